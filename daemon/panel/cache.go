@@ -45,36 +45,38 @@ type cache struct {
 	tasks   state.Tasks
 	aliases byte // their table
 
-	// account guards the rest, and the watches. Commits need it, so it is never held while the store is read.
+	// account guards the other fields and the watches. Commits need it, so it is never held while reading the
+	// store.
 	account  *memory.Account
-	revision uint64 // of the last commit
+	revision uint64 // revision of the last commit
 	watches  map[entity.CollectionID]*watch
 	retired  map[entity.CollectionID]bool // the collections whose watches were dropped for lack of readers
 }
 
-// watch has the panel of a collection, and the changes that it lacks.
+// watch holds a collection's panel and the changes that have not been applied to it yet.
 type watch struct {
 	cache      *cache
 	collection entity.CollectionID
 	shape      shape
 
-	// rebuilding ends with the first build by the task; nil: the watch does not follow a retired one, so readers do not wait for that.
+	// rebuilding is done once the task has rebuilt a retired panel. It is nil for any other watch, whose
+	// readers do not wait for the build.
 	rebuilding context.Context
 	rebuilt    context.CancelFunc
 
 	making   chan struct{} // held during an update, and while a reader builds the panel
 	changing sync.RWMutex  // guards the content of the panel
 
-	panel    *recommend.Panel // nil: it is not built yet
-	revision uint64           // of the panel; before it is built, the first one from which it can be
-	applied  uint64           // the index of the last entry of the log in that revision; 0: the panel is not built yet
+	panel    *recommend.Panel // nil until built
+	revision uint64           // the panel's revision; before it is built, the earliest usable one
+	applied  uint64           // last log index in that revision; 0 until built
 	log      []change         // the changes after revision that the panel lacks, in order
 	erased   uint64           // the revision of the last deletion of a user; 0 once removeDeleted has reached it
 	large    bool             // the work is left to the task
 	started  bool             // the task waits or runs
 	resumes  time.Time        // the end of the task's pause
 	lastUse  time.Time        // by a reader, or by warming
-	failed   error            // of the task; the next reader gets it
+	failed   error            // the task's error, returned to the next reader
 	entry    memory.Entry
 }
 
@@ -172,12 +174,12 @@ func (w *watch) start(delay time.Duration) {
 	}
 }
 
-// changesUntil returns the changes that the panel lacks of a revision. REQUIRES: account held.
+// changesUntil returns the unapplied changes up to revision. REQUIRES: account held.
 func (w *watch) changesUntil(revision uint64) []change {
 	return w.log[:sort.Search(len(w.log), func(i int) bool { return w.log[i].revision > revision })]
 }
 
-// panelFor returns the panel for a reader; nil: the task builds it.
+// panelFor returns the panel for a reader, or nil if it is being built in the background.
 func (w *watch) panelFor(view *state.View, o Options) (*recommend.Panel, error) {
 	account := w.cache.account
 	account.Lock()
@@ -330,7 +332,7 @@ func (w *watch) work(view *state.View) {
 	}
 }
 
-// pauseAfter returns how long the task pauses after an update that took so long.
+// pauseAfter returns how long the task should pause after an update of the given duration.
 func pauseAfter(took time.Duration) time.Duration {
 	usual := min(pauseFactor*took, usualPause)
 	least := min(leastPauseFactor*took, longestPause)

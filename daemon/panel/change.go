@@ -15,8 +15,8 @@ import (
 type change struct {
 	revision uint64
 	user     entity.User
-	at       int64  // of interested: the time of the signal in Unix milliseconds
-	item     uint32 // of interested: the number or the alias; of renumbered: the block
+	at       int64  // for interested: the signal's time in Unix milliseconds
+	item     uint32 // for interested: item number or alias; for renumbered: the block
 	kind     changeKind
 }
 
@@ -97,9 +97,9 @@ func byUser(changes []change) iter.Seq[[]change] {
 	}
 }
 
-// follows reports whether the history after some changes of its user follows from h and these changes alone. That is so if the user has
-// only seen items, or has shown interests that are later than all of h. A dislike, or a signal with an earlier time, needs the parts of
-// the history that a panel does not keep.
+// follows reports whether the user's new history can be computed from h and changes alone. It can if the user
+// has only seen items, or shown interests newer than all of h. A dislike or a backdated signal needs parts of
+// the history that the panel does not keep.
 func follows(h recommend.History, changes []change) bool {
 	through := h.Through
 	if through == 0 {
@@ -116,7 +116,8 @@ func follows(h recommend.History, changes []change) bool {
 	return true
 }
 
-// extended returns a history after some changes, with at most so many items; false: it stays as it is. REQUIRES: follows(h, changes).
+// extended applies changes to h, keeping at most kept items. It returns false if h is unchanged. REQUIRES:
+// follows(h, changes).
 func extended(h recommend.History, changes []change, kept int) (recommend.History, bool) {
 	var room [8]recommend.Interest
 	news := room[:0] // the latest first

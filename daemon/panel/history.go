@@ -11,12 +11,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Requester is what a view has about the user of a request.
+// Requester holds the requesting user's history in a view.
 type Requester struct {
 	User recommend.User
-	// Items has the numbers of all items that they have sent a signal for.
+	// Items holds the numbers of all items that the user has sent a signal for.
 	Items []uint32
-	// Interests and Dislikes have their latest ones among the items that have a number, at most recommend.MaxGiven.
+	// Interests and Dislikes hold the user's latest interests and dislikes among numbered items, up to
+	// recommend.MaxGiven.
 	Interests, Dislikes []Given
 
 	view    *state.View
@@ -30,7 +31,7 @@ type Given struct {
 	Number uint32
 }
 
-// Read returns the history of a user; empty: no user. Errors: those of the store.
+// Read returns user's history. user may be empty for an anonymous request.
 func Read(view *state.View, c entity.CollectionID, user string) (*Requester, error) {
 	p := &Requester{view: view, c: c}
 	if user == "" {
@@ -69,7 +70,7 @@ func generationsOf(view *state.View, c entity.CollectionID) ([]uint32, error) {
 	return g.Stored(), err
 }
 
-// history is the interactions of one user: those of the current generation, and those of the one before it.
+// history holds one user's interactions in the current and previous generations.
 type history [2]entity.Interactions
 
 // historyOf reads the interactions of a user.
@@ -122,10 +123,10 @@ func (p *Requester) latest(h history, meaning entity.Meaning) (all []Given, err 
 	return all, nil
 }
 
-// appendLatest appends the latest interactions that have this meaning, at most so many. If an item is both liked and disliked, the
-// later signal holds. passed is the number of interests and dislikes that it has met.
+// appendLatest appends up to most of the latest interactions with the given meaning. If an item is both liked
+// and disliked, the later signal wins. passed is the number of interests and dislikes examined.
 func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, most int) (_ []entity.Interaction, passed int) {
-	var known *numbers // nil: there is one record, which has each item once
+	var known *numbers // nil with a single record, which has no duplicates
 	if !h[0].Empty() && !h[1].Empty() {
 		known = new(numbers)
 	}
@@ -167,7 +168,7 @@ func (h history) through() (at int64) {
 	return at
 }
 
-// number returns the number of the item that a record names by its number or its alias; 0: there is no such item.
+// number resolves item, a number or an alias, to its number, or 0 if there is no such item.
 func (p *Requester) number(item uint32) (uint32, error) {
 	if item < entity.FirstAlias {
 		return item, nil
@@ -195,7 +196,7 @@ func (p *Requester) number(item uint32) (uint32, error) {
 // numbers is a small set.
 type numbers struct {
 	list   []uint32
-	filter [64]uint64 // has bit n%4096 for each n: most searches are not necessary
+	filter [64]uint64 // bit n%4096 is set for each n, which avoids most searches
 }
 
 // add adds n, and reports whether it is new.

@@ -12,7 +12,7 @@ const (
 	// idleAfter is how long a panel is kept current without a reader. The reader that comes after that waits for a build, which takes
 	// seconds for millions of users. So the time is longer than the period of a daily or a weekly job.
 	idleAfter = 8 * 24 * time.Hour
-	// longestWait is how long that reader waits at most.
+	// longestWait is the maximum time that a reader waits for a retired panel to be rebuilt.
 	longestWait = 5 * time.Second
 )
 
@@ -26,8 +26,8 @@ func (w *watch) retireIfIdle() bool {
 	return true
 }
 
-// awaitPanel is panelFor after a wait for the task, if that builds a panel that was retired. It leaves the reader half of its time,
-// which suffices for a feed without the panel.
+// awaitPanel is like panelFor, but first waits if a retired panel is being rebuilt. It leaves the reader half
+// of its time, which is enough for a feed without the panel.
 func (w *watch) awaitPanel(view *state.View, o Options) (*recommend.Panel, error) {
 	if w.rebuilding == nil {
 		return nil, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// updateUsers is the number of users that one change of a panel has. Its readers wait meanwhile.
+// updateUsers is the number of users updated per batch. Readers are blocked during a batch.
 const updateUsers = 128
 
 // mostPassed bounds the interests and dislikes of a history up to the last interest that a panel keeps of it. A full record loses only
@@ -51,7 +51,7 @@ func withLoader(view *state.View, c entity.CollectionID, s shape, do func(*loade
 	return nil
 }
 
-// shortened returns the name of a user in a panel.
+// shortened returns the short hash that identifies user in a panel.
 func shortened(user entity.User) recommend.User {
 	return recommend.User(binary.BigEndian.Uint64(user[:]))
 }
@@ -74,7 +74,7 @@ func (l *loader) interests(user entity.User, h history) recommend.History {
 	return out
 }
 
-// build reads the panel of a view. Errors: errLarge if the histories have more than so many bytes, those of the store.
+// build builds a panel from view. It returns errLarge if the histories exceed mostBytes.
 func build(view *state.View, c entity.CollectionID, s shape, mostBytes int) (*recommend.Panel, error) {
 	p := recommend.NewPanel(s.Limits)
 	err := withLoader(view, c, s, func(l *loader) error { return l.scan(p, mostBytes) })

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// entryBytes is about what an entry takes besides its prefix and what its value refers to.
+	// entryBytes is the approximate size of an entry, excluding its prefix and the data that its value refers
+	// to.
 	entryBytes = 256
 	// stampedBytes is the length of the longest prefix that has a stamp of its own.
 	stampedBytes = 32
@@ -21,18 +22,19 @@ const (
 	bytesPerStamp = 1024
 )
 
-// cache keeps what readers of one store have read of its postings, or computed from them. Each entry depends only on the terms
-// that begin with a prefix. A commit stamps all prefixes of the terms that it writes with its revision, so an entry holds for a view
-// if its stamp is later than neither of the two. Signals write no terms, and leave all entries valid.
+// cache holds the postings that readers of one store have loaded, and values computed from them. Each entry
+// depends only on the terms with some prefix. A commit stamps every prefix of the terms that it writes with
+// its revision, so an entry is valid for a view if the stamp is no newer than either of them. Signals write
+// no terms, and invalidate nothing.
 type cache struct {
-	// account guards the rest. Commits need it, so it is never held while the store is read.
+	// account guards the other fields. Commits need it, so it is never held while reading the store.
 	account *memory.Account
 	stamps  []uint64 // revisions, by the hash of a collection and a prefix; a collision only makes an entry be read again
 	floor   uint64   // the revision at which any term may have changed last
 	entries map[entryKey]*entry
 	runs    map[runKey]*entry
 
-	revision     uint64 // of the last commit
+	revision     uint64 // revision of the last commit
 	dictionaries map[dictionaryKey]*dictionary
 	// listing is a lock for the tasks that list dictionaries. The memory of a listing counts for no budget until it is finished.
 	listing chan struct{}
@@ -45,8 +47,8 @@ type entryKey struct {
 
 type entry struct {
 	memory.Entry
-	value    any    // it does not change
-	revision uint64 // of the view that it is from
+	value    any    // immutable
+	revision uint64 // revision at which it was read
 }
 
 func newCache(account *memory.Account, revision uint64) *cache {
@@ -101,7 +103,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	}
 }
 
-// dropWithin outdates what depends on the keys in a deleted range. REQUIRES: account held.
+// dropWithin invalidates the entries that depend on keys in a deleted range. REQUIRES: account held.
 func (c *cache) dropWithin(revision uint64, w state.Write) {
 	if !overlaps(w) {
 		return
@@ -162,7 +164,7 @@ func (c *cache) changed(collection entity.CollectionID, prefix []byte) uint64 {
 	return max(c.floor, *c.stampOf(collection, prefix))
 }
 
-// get returns the value of an entry for a view with this revision; nil: there is none.
+// get returns the cached value that is valid at revision, or nil.
 func (c *cache) get(revision uint64, collection entity.CollectionID, kind string, prefix []byte) any {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -174,7 +176,7 @@ func (c *cache) get(revision uint64, collection entity.CollectionID, kind string
 	return e.value
 }
 
-// put keeps a value from a view with this revision, which refers to so many bytes, unless it is too large or outdated.
+// put caches a value of size bytes that was read at revision, unless it is too large or already stale.
 func (c *cache) put(revision uint64, collection entity.CollectionID, kind string, prefix []byte, value any, size int) {
 	key := entryKey{collection, kind, string(prefix)}
 	c.account.Lock()

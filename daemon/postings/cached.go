@@ -18,21 +18,21 @@ const (
 	kindUnion     = "union"
 )
 
-// Cached gives the answers of a Reader, and shares what it has read with the other readers of the store. Callers must not change
-// what it returns. It is owned by one goroutine.
+// Cached is a Reader backed by a cache that all readers of the store share. Callers must not modify its
+// results. It is not safe for concurrent use.
 type Cached struct {
 	view       *state.View
 	collection entity.CollectionID
 	cache      *cache
-	plain      *Reader // nil: the cache has had everything so far
+	plain      *Reader // nil until the first cache miss
 
-	whole   *Cached // nil: this one has all items, see Confined
+	whole   *Cached // nil unless this is a result of Confined
 	items   text.Set
-	heads   map[string]text.Head // that were confined so far
+	heads   map[string]text.Head // confined heads so far
 	scratch []text.Posting
 }
 
-// NewCached returns a Cached for the postings of a collection in view. Errors: that of the view.
+// NewCached returns a Cached for the postings of collection c in view.
 func NewCached(view *state.View, c entity.CollectionID) (*Cached, error) {
 	shared, err := state.CacheOf(view, memory.Postings, newCache)
 	if err != nil {
@@ -41,12 +41,11 @@ func NewCached(view *state.View, c entity.CollectionID) (*Cached, error) {
 	return &Cached{view: view, collection: c, cache: shared}, nil
 }
 
-// Remember returns what compute returns, or has returned for the same kind and prefix. The result must depend on nothing else
-// but the terms that begin with prefix and their postings, and must not change. size is the memory that it refers to, in bytes.
-// Errors: those of compute and of the view.
+// Remember memoizes compute by kind and prefix. The result must be immutable, and must depend only on the
+// terms that start with prefix and their postings. size is the memory that it refers to, in bytes.
 func Remember[T any](r *Cached, kind string, prefix []byte, compute func() (value T, size int, err error)) (T, error) {
 	if value, ok := r.Recall(kind, prefix).(T); ok {
-		return value, r.view.Err() // a search ends at its deadline even if it does not read the store
+		return value, r.view.Err() // Enforce the deadline even if the store is never read.
 	}
 	value, size, err := compute()
 	if err == nil {
@@ -63,7 +62,7 @@ func (r *Cached) Recall(kind string, prefix []byte) any {
 	return r.cache.get(r.view.Revision(), r.collection, kind, prefix)
 }
 
-// Keep offers a value to later readers, see Remember. It replaces the one with the same kind and prefix.
+// Keep caches value, replacing any entry with the same kind and prefix. See Remember.
 func (r *Cached) Keep(kind string, prefix []byte, value any, size int) {
 	if r.whole == nil {
 		r.cache.put(r.view.Revision(), r.collection, kind, prefix, value, size)

@@ -2,8 +2,9 @@ package postings
 
 import "github.com/tidaldb/tidal/daemon/text"
 
-// Confined returns a Cached for an index that has only the given items. It neither recalls nor keeps values, because they would
-// depend on the items. Walk alone visits the terms of other items too, because it passes most terms without reading their heads.
+// Confined returns a view of the index restricted to items. It does not recall or keep values, because they
+// would depend on the items. Only Walk also visits other items' terms, because it skips most terms without
+// reading their heads.
 func (r *Cached) Confined(items text.Set) *Cached {
 	return &Cached{view: r.view, collection: r.collection, cache: r.cache, whole: r, items: items, heads: map[string]text.Head{}}
 }

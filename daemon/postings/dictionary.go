@@ -12,34 +12,37 @@ import (
 )
 
 const (
-	// stepBytes is how much of the store a task can list in the time of one step of a walk there, which usually reads a block.
+	// stepBytes is the amount of the store that a task can list in the time of one on-disk walk step, which
+	// usually reads a block.
 	stepBytes = 4096
-	// A dictionary is dropped once commits have written more than leastEdits of its terms, and more than one of editShare.
+	// A dictionary is dropped once commits have written more than leastEdits of its terms, and more than
+	// 1/editShare of them.
 	leastEdits = 2048
 	editShare  = 16
-	// editBytes is about the memory of an edit.
+	// editBytes is the approximate size of an edit.
 	editBytes = 64
-	// warmedBytes is the size in the store from which the terms with an initial are listed before any search needs them. Those take at
-	// most one of warmedShare parts of the budget.
+	// warmedBytes is the stored size at which a dictionary is preloaded. Preloaded dictionaries use at most
+	// 1/warmedShare of the budget.
 	warmedBytes = 256 << 10
 	warmedShare = 4
 )
 
-// dictionary has the terms with one text.Initial that have a record in the store. A task lists them once, and commits then note the
-// records that they write. No read waits for that task: it walks the store meanwhile.
+// dictionary is an in-memory list of the stored terms with one text.Initial. A background task builds it
+// once, and commits then record their changes. Reads never wait for the task, and walk the store until it
+// finishes.
 //
-// The account of the cache guards its fields.
+// Its fields are guarded by the cache's account.
 type dictionary struct {
 	entry memory.Entry
 
 	walked  int  // the steps of walks in the store
 	started bool // The task has been started, and commits note their writes.
 
-	listing *listing // nil: the task has not finished, or the terms are too many
+	listing *listing // nil until the task finishes, or if there are too many terms
 	edits   []edit   // ascending, one for each term; a commit replaces the slice
-	since   uint64   // The listing with the edits holds for the views from this revision on.
+	since   uint64   // The listing plus edits is valid from this revision on.
 
-	committing []edit // of the present commit
+	committing []edit // edits of the current commit
 }
 
 type dictionaryKey struct {
@@ -47,7 +50,7 @@ type dictionaryKey struct {
 	prefix     string // see text.Initial
 }
 
-// edit says what has become of a term since it was listed.
+// edit records a change to a term since it was listed.
 type edit struct {
 	term      []byte
 	hasRecord bool
@@ -55,7 +58,7 @@ type edit struct {
 
 func compareEdits(a, b edit) int { return bytes.Compare(a.term, b.term) }
 
-// mergeEdits returns the edits of later, and those of earlier for other terms, in order. It changes neither.
+// mergeEdits merges two sorted edit lists into a new one. If both contain a term, later wins.
 func mergeEdits(earlier, later []edit) []edit {
 	if len(later) == 0 {
 		return earlier
@@ -119,7 +122,7 @@ func (d *dictionary) resize() {
 	d.entry.Resize(int64(size))
 }
 
-// listed returns the terms with a prefix that have records in the view with a revision; nil: they are not in memory.
+// listed returns the listing and edits for key as of revision, or nil if they are not cached.
 func (c *cache) listed(key dictionaryKey, revision uint64) (*listing, []edit) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -131,8 +134,8 @@ func (c *cache) listed(key dictionaryKey, revision uint64) (*listing, []edit) {
 	return d.listing, d.edits
 }
 
-// unstarted returns a dictionary, and makes it if there is none; nil: its task has been started, or there is no room for it.
-// REQUIRES: account held.
+// unstarted returns the dictionary for key, creating it if necessary. It returns nil if its task has already
+// started or it does not fit. REQUIRES: account held.
 func (c *cache) unstarted(key dictionaryKey) *dictionary {
 	d := c.dictionaries[key]
 	if d == nil {
@@ -146,7 +149,7 @@ func (c *cache) unstarted(key dictionaryKey) *dictionary {
 	return d
 }
 
-// noteWalk counts the steps of a walk in the store. It returns those of all such walks, or 0 if no task is needed.
+// noteWalk records the steps of an on-disk walk. It returns the total so far, or 0 if no task is needed.
 func (c *cache) noteWalk(key dictionaryKey, steps int) (walked int) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -158,7 +161,8 @@ func (c *cache) noteWalk(key dictionaryKey, steps int) (walked int) {
 	return d.walked
 }
 
-// startListing starts a task that lists some dictionaries one after the other, but for those that have one.
+// startListing starts a task that lists the dictionaries for keys in turn, skipping any that already have a
+// task.
 func (c *cache) startListing(keys []dictionaryKey, tasks state.Tasks) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -205,7 +209,7 @@ func (c *cache) finishListing(key dictionaryKey, d *dictionary, l *listing, ok b
 	}
 }
 
-// readListing lists the records of the terms with a prefix; nil: that would take more than so many bytes.
+// readListing lists the stored terms for key. It returns nil if that would take more than mostBytes.
 func readListing(view *state.View, key dictionaryKey, mostBytes int) (_ *listing, err error) {
 	it := view.Iter(recordBounds(key.collection, []byte(key.prefix)))
 	defer closing.Into(&err, it)
@@ -220,7 +224,7 @@ func readListing(view *state.View, key dictionaryKey, mostBytes int) (_ *listing
 	return l.finished(), nil
 }
 
-// Warm has the large dictionaries listed in the background, as far as they fit. Errors: those of the view.
+// Warm starts loading the large dictionaries in the background, as many as fit.
 func (r *Cached) Warm() error {
 	plain, err := r.reader()
 	if err != nil {

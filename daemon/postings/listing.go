@@ -9,12 +9,12 @@ import (
 // listedPerBlock is how many terms of a listing can be skipped in one step.
 const listedPerBlock = 32
 
-// listing has terms in order, with front coding: of each term it keeps only what follows the part that it has in common with the one
-// before it. That takes about 9 bytes for a term, and is a trie in preorder, so a walk can skip a branch without looking at its terms.
-// It does not change once it is finished.
+// listing is a sorted, front-coded term list: each term stores only the suffix that differs from the previous
+// term. That takes about 9 bytes per term and forms a trie in preorder, so a walk can skip a branch without
+// examining its terms. It is immutable once finished.
 type listing struct {
 	shared   []uint8 // for each term, how many bytes it has in common with the one before it
-	lengths  []uint8 // of each suffix
+	lengths  []uint8 // length of each suffix
 	suffixes []byte
 	blocks   []listedBlock
 
@@ -23,7 +23,7 @@ type listing struct {
 
 // listedBlock describes listedPerBlock terms.
 type listedBlock struct {
-	end         uint32 // of their suffixes
+	end         uint32 // end offset of their suffixes
 	leastShared uint8
 }
 
@@ -57,7 +57,7 @@ func (l *listing) terms() int { return len(l.shared) }
 
 func (l *listing) bytes() int { return 2*len(l.shared) + len(l.suffixes) + 8*len(l.blocks) }
 
-// listingCursor is a place in a listing.
+// listingCursor is a position in a listing.
 type listingCursor struct {
 	listing *listing
 	term    []byte // valid until the cursor moves

@@ -5,8 +5,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// List returns the postings of a term. If h has blocks, it is the head that the term has in this view. Otherwise it has all postings
-// itself, and may also be one that the caller has made. Errors: text.ErrPostings, or those of the view.
+// List returns term's postings. If h refers to blocks, it must be the term's head in this view. Otherwise it
+// contains all the postings, and may have been built by the caller. Corrupt postings return text.ErrPostings.
 func (r *Cached) List(term []byte, h text.Head) (list.List, error) {
 	newest, err := list.Build(func(d *text.Decoded) error { return appendNewest(d, h) })
 	if err != nil {
@@ -44,7 +44,7 @@ func (r *Cached) older(term []byte, h text.Head) (list.List, error) {
 	})
 }
 
-// ListOf returns the postings of a term whose head the caller does not have. Errors: those of List.
+// ListOf is like List, but looks up the term's head first.
 func (r *Cached) ListOf(term []byte) (list.List, error) {
 	h, err := r.Head(term)
 	if err != nil {
@@ -53,14 +53,14 @@ func (r *Cached) ListOf(term []byte) (list.List, error) {
 	return r.List(term, h)
 }
 
-// Term is the term of a word with the head that it has in a view.
+// Term is a word term with its head in a view.
 type Term struct {
-	Word string // of a text.Analyzer
+	Word string // as produced by a text.Analyzer
 	Head text.Head
 }
 
-// Union returns list.Union for some terms, of which there is at least one. A few letters begin much of a dictionary, and are what all
-// users type first, so searches share the result. Errors: those of List.
+// Union returns the list.Union of terms, which must not be empty. The result is cached, because short
+// prefixes match much of the dictionary and every user types them first.
 func (r *Cached) Union(terms []Term) (list.United, error) {
 	kind, prefix := []byte(kindUnion), terms[0].Word
 	for _, t := range terms {
@@ -81,7 +81,7 @@ func (r *Cached) Union(terms []Term) (list.United, error) {
 	})
 }
 
-// commonLength returns how many bytes a and b have in common at their beginnings.
+// commonLength returns the length of the common prefix of a and b.
 func commonLength[S string | []byte](a, b S) (n int) {
 	for n < min(len(a), len(b)) && a[n] == b[n] {
 		n++

@@ -18,7 +18,7 @@ type runKey struct {
 	number     uint64
 }
 
-// runSpan says which runs a view has.
+// runSpan identifies the runs in a view.
 type runSpan struct {
 	merging entity.Merging
 	count   int // from merging.First on
@@ -39,7 +39,7 @@ func readRunSpan(view *state.View, c entity.CollectionID) (span runSpan, err err
 	return span, nil
 }
 
-// storedRuns returns the runs of the view, and copies only those from the store that no other reader has.
+// storedRuns returns the view's runs, reading only the uncached ones from the store.
 func (r *Cached) storedRuns() (_ storedRuns, err error) {
 	span, err := Remember(r, kindRuns, nil, func() (runSpan, int, error) {
 		span, err := readRunSpan(r.view, r.collection)
@@ -89,9 +89,9 @@ func (c *cache) recallRuns(revision uint64, first runKey, records [][]byte) (all
 	return all
 }
 
-// run returns a run of the view with this revision; nil: it is not in memory. REQUIRES: account held.
+// run returns a run as of revision, or nil if it is not cached. REQUIRES: account held.
 func (c *cache) run(revision uint64, key runKey) []byte {
-	// Only a deleted range can give a number to another run.
+	// A run number is reused only after a range deletion.
 	e := c.runs[key]
 	if e == nil || c.floor > min(e.revision, revision) {
 		return nil
@@ -100,8 +100,8 @@ func (c *cache) run(revision uint64, key runKey) []byte {
 	return e.value.([]byte)
 }
 
-// shareRun offers a run from a view with this revision to later readers. It returns the copy to use, which is that of another reader if
-// that was faster.
+// shareRun caches a run that was read at revision. It returns the copy to use, which may be one that another
+// reader cached first.
 func (c *cache) shareRun(revision uint64, key runKey, record []byte) []byte {
 	c.account.Lock()
 	defer c.account.Unlock()

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// checkedSteps is how many terms a walk in memory visits before it looks whether its view has ended.
+	// checkedSteps is the number of terms that an in-memory walk visits between checks for cancellation.
 	checkedSteps = 1024
 	// termsPerStep is how many neighbouring terms of the store cost as much as one skip.
 	termsPerStep = 64
@@ -58,8 +58,9 @@ func (r *Cached) Walk(prefix []byte, visit Visitor) (err error) {
 	return w.run(visit)
 }
 
-// walkStore is Walk without a dictionary. It has one made once the walks have cost as much as that will, so that a dictionary which is
-// evicted or outdated again and again never costs much more than it saves.
+// walkStore implements Walk without an in-memory dictionary. It starts building one once the walks have cost
+// as much as the build will, so a dictionary that is repeatedly evicted or invalidated never costs much more
+// than it saves.
 func (r *Cached) walkStore(key dictionaryKey, prefix []byte, visit Visitor) error {
 	plain, err := r.reader()
 	if err != nil {
@@ -114,11 +115,11 @@ type memoryWalk struct {
 	edits  []edit
 	inRuns *text.ChangesCursor
 
-	term      []byte        // the present one
-	hasRecord bool          // of that term
-	changes   *text.Changes // likewise; nil: it has none
+	term      []byte        // the current term
+	hasRecord bool          // whether term has a record
+	changes   *text.Changes // term's changes, or nil
 
-	records   *state.Iter // nil: no head has been read
+	records   *state.Iter // nil until a head is read
 	key, past []byte      // scratch
 }
 
@@ -161,7 +162,7 @@ func (w *memoryWalk) nextRecorded() (term []byte, ok bool) {
 	}
 }
 
-// passRecorded moves the listing and the edits beyond a term that neither has passed, and before which neither is.
+// passRecorded advances the listing and the edits past term. Neither may be positioned before it.
 func (w *memoryWalk) passRecorded(term []byte) {
 	if len(w.edits) > 0 && bytes.Equal(w.edits[0].term, term) {
 		w.edits = w.edits[1:]
@@ -171,7 +172,8 @@ func (w *memoryWalk) passRecorded(term []byte) {
 	}
 }
 
-// pass moves beyond the present term and, if skip is above 0, beyond those that begin with so many of its bytes.
+// pass advances past the current term and, if skip is positive, past all terms that share its first skip
+// bytes.
 func (w *memoryWalk) pass(skip int) error {
 	if skip == 0 {
 		w.passRecorded(w.term)
@@ -202,7 +204,7 @@ func (w *memoryWalk) head() (text.Head, error) {
 	if !w.hasRecord {
 		return withChanges(text.Head{}, w.changes), nil
 	}
-	if h, known := r.Recall(kindHead, term).(text.Head); known { // Most words begin only their own term, which was just looked up.
+	if h, known := r.Recall(kindHead, term).(text.Head); known { // Most words are a prefix only of their own term, which was just looked up.
 		return h, nil
 	}
 

@@ -55,8 +55,9 @@ func (p *Panel) Index() {
 
 func itself(m *member) *member { return m }
 
-// selectFirst moves the first users, as far as their interests fit into room, to the beginning of all, in any order. It returns their
-// number and their entries. The next user follows them directly. This is quickselect, which takes linear time.
+// selectFirst moves the top users whose interests fit in room to the front of all, in any order, directly
+// followed by the next user. It returns their count and total entries. It uses quickselect, which takes
+// linear time.
 func selectFirst[T any](all []T, room int, memberOf func(*T) *member) (count, entries int) {
 	for rest := all; len(rest) > 0; {
 		// The middle one is a good pivot for users in random order, and for those that an earlier call has left.

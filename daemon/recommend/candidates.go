@@ -12,10 +12,10 @@ type candidates struct {
 	ranks []uint64    // scratch
 }
 
-// idleCandidates has released candidates, which take 150 kB.
+// idleCandidates pools candidates values, which take 150 kB each.
 var idleCandidates = sync.Pool{New: func() any { return new(candidates) }}
 
-// newCandidates returns empty candidates with room for so many users. They must be released.
+// newCandidates returns an empty set with capacity for room users. The caller must release it.
 func newCandidates(room int) *candidates {
 	c := idleCandidates.Get().(*candidates)
 	c.keys.reset(room)
@@ -25,8 +25,8 @@ func newCandidates(room int) *candidates {
 
 func (c *candidates) release() { idleCandidates.Put(c) }
 
-// share notes that the user with a key has shown interest in given item k at a time. It returns the candidate, which the caller names.
-// The items must be noted in their order.
+// share records that the user identified by key showed interest in given item k at time. It returns the
+// candidate, for the caller to fill in its identity. Items must be recorded in order.
 func (c *candidates) share(key uint64, time uint32, k int, weight uint32) *neighbour {
 	at := c.keys.add(key)
 	if at == len(c.all) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// index has all users of each item that are inside a panel.
+// index is an inverted index from items to their users in the panel.
 type index struct {
 	// Numbers and aliases are both dense, and a request looks up thousands, which a map would make its largest cost.
 	numbered, aliased itemTable
@@ -15,10 +15,11 @@ type index struct {
 	free  []uint32    // positions in lists
 }
 
-// itemTable has the items with numbers, or those with aliases.
+// itemTable indexes either the numbered items or the aliased ones.
 type itemTable struct {
-	positions []uint32 // of each item in index.lists; 0: it has no users
-	// counts has the length of each list, up to manyUsers. Unlike the lists, it is small enough to stay in the processor's cache.
+	positions []uint32 // each item's position in index.lists; 0 if it has no users
+	// counts holds each list's length, capped at manyUsers. Unlike the lists, it is small enough to stay in
+	// the CPU cache.
 	counts []uint8
 }
 
@@ -60,7 +61,7 @@ func lookUp[T uint8 | uint32](all []T, at uint32) T {
 	return all[at]
 }
 
-// tableOf returns the table that has an item, and its place there.
+// tableOf returns item's table and its position there.
 func (x *index) tableOf(item uint32) (*itemTable, uint32) {
 	if item < FirstAlias {
 		return &x.numbered, item
@@ -140,7 +141,7 @@ func (x *index) build(p *Panel, users []member) {
 // withRoom returns the capacity for a large slice of this length, so that the first updates do not copy it.
 func withRoom(length int) int { return length + length/16 }
 
-// replace changes the postings of a user from those of was to those of now. Usually the two differ in one item.
+// replace updates a user's postings from was to now, which usually differ by one item.
 func (x *index) replace(p *Panel, slot uint32, was, now []Interest) {
 	for i, j := 0, 0; i < len(was) || j < len(now); {
 		switch {

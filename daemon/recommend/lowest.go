@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// moveLowest moves so many of the lowest values to the beginning, in any order. This is introselect: quickselect, which falls back to
-// sorting after too many bad pivots.
+// moveLowest moves the count lowest values to the front, in any order. It uses introselect: quickselect with
+// a fallback to sorting after too many bad pivots.
 func moveLowest(values []uint64, count int) {
 	const few = 12
 	for rounds := 4 * bits.Len(uint(len(values))); 0 < count && count < len(values); rounds-- {
@@ -48,5 +48,5 @@ func partition(values []uint64, bound uint64) int {
 	return low
 }
 
-// resized returns a slice of a length, in the memory of s if that suffices. Its elements are arbitrary.
+// resized returns a slice of the given length with arbitrary contents, reusing s if it is large enough.
 func resized[T any](s []T, length int) []T { return slices.Grow(s[:0], length)[:length] }

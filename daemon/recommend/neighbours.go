@@ -7,26 +7,28 @@ import (
 	"slices"
 )
 
-// The items of a user are divided among the shards of a collection, so no panel of a shard can score alone. In each step, every panel
-// returns its Part, and Neighbours.Add combines them:
+// A user's items are spread over a collection's shards, so no shard's panel can compute scores alone. Scoring
+// takes three steps. In each, every panel returns a Part, and Neighbours.Add combines them:
 //
-//  1. The users of the given items, from which the neighbours are chosen.
-//  2. How many items each neighbour has.
-//  3. The highest score. The only panel of a replicated collection does not need this step.
+//   - The first finds the users of the given items, from whom the neighbours are chosen.
+//   - The second counts each neighbour's items.
+//   - The third finds the highest score. A replicated collection has a single panel, and skips this step.
 //
-// Members exchange Part and Neighbours as JSON: the names of their fields never change.
+// Members exchange Part and Neighbours as JSON, so their field names must not change.
 
-// Steps is the number of these steps.
+// Steps is the number of steps needed to build Neighbours.
 const Steps = 3
 
-// Request is what one panel is asked for.
+// Request is a query to one panel.
 type Request struct {
 	Given []Given // the newest first
-	// Requester is left out of the neighbours; nil: nobody is.
+	// Requester, if not nil, is excluded from the neighbours.
 	Requester *User
-	// Like asks for what goes with the given items at any time. Otherwise recent interests count more.
+	// Like requests items related to the given ones, regardless of time. Otherwise recent interests count
+	// more.
 	Like bool
-	// Own has the numbers of the items that do not count for the highest score, because the requester has them already.
+	// Own lists the item numbers to ignore when finding the highest score, because the requester already has
+	// them.
 	Own []uint32
 }
 
@@ -34,7 +36,7 @@ type Request struct {
 type Given struct {
 	Item uint32 // its number or its alias
 	At   int64  // orders the items of all shards: the highest value comes first
-	ID   string // for explanations; empty: they do not name the item
+	ID   string // for explanations, which omit the item if it is empty
 }
 
 // Part is the result of one step in one panel.
@@ -49,7 +51,7 @@ type Part struct {
 type Match struct {
 	At    int64  `json:"at"`
 	ID    string `json:"id,omitempty"`
-	Count uint32 `json:"count"` // of all its users
+	Count uint32 `json:"count"` // total number of users
 	// Newest has a record for each of the first perItem users, little-endian.
 	//
 	//	| user u64 | time u32 |
@@ -58,17 +60,17 @@ type Match struct {
 
 // Neighbours are the users that have most in common with a request. The zero value is before the first step.
 type Neighbours struct {
-	Step int `json:"step"` // how many were added
+	Step int `json:"step"` // number of completed steps
 	// Users has a record for each neighbour, little-endian. Bit k of shared is set if the neighbour is among the users of given item k.
 	//
 	//	| user u64 | overlap u32 | anchor u32 | shared u32 |
 	Users   []byte   `json:"users,omitempty"`
-	Weights []uint32 `json:"weights,omitempty"` // of each given item
+	Weights []uint32 `json:"weights,omitempty"` // one per given item
 	Latest  uint32   `json:"latest,omitempty"`
 	Sizes   []byte   `json:"sizes,omitempty"`
 	Best    uint64   `json:"best,omitempty"`
 
-	ids []string // of each given item
+	ids []string // one per given item
 }
 
 const matchBytes, neighbourBytes = 12, 20
@@ -79,7 +81,7 @@ type neighbour struct {
 	overlap uint32 // the sum of the weights of the shared items
 	anchor  uint32 // the time of their interest in the newest shared item
 	shared  uint32
-	slot    uint32 // in the only panel; it is no part of the record
+	slot    uint32 // used only with a single panel; not serialized
 }
 
 func (x *neighbour) rank() uint64 { return uint64(x.overlap)<<32 | uint64(x.anchor) }
@@ -92,7 +94,7 @@ func (n *Neighbours) at(i int) neighbour {
 	return neighbour{user: User(order.Uint64(b)), overlap: order.Uint32(b[8:]), anchor: order.Uint32(b[12:]), shared: order.Uint32(b[16:])}
 }
 
-// Step returns the part of the panel in the next step of n.
+// Step returns p's contribution to the next step of n.
 func (p *Panel) Step(r Request, n *Neighbours) (part Part) {
 	switch n.Step {
 	case 0:
@@ -174,8 +176,9 @@ func (n *Neighbours) choose(matches []Match) {
 	n.setUsers(finalists[:min(len(finalists), maxNeighbours)])
 }
 
-// votersAlone takes the first two steps for the only panel, and returns a ranking that has the neighbours as its voters. It finds the
-// neighbours of Step and Add in any order. It names the thousands of candidates by their slots, and looks up only those who may become neighbours.
+// votersAlone runs the first two steps for an unsharded panel, and returns a ranking with the neighbours as
+// its voters. It finds the same neighbours as Step and Add, though not in the same order. It identifies the
+// thousands of candidates by slot, and looks up only the finalists.
 func (p *Panel) votersAlone(request Request, n *Neighbours) *Ranking {
 	given := slices.Clone(request.Given[:min(len(request.Given), MaxGiven)])
 	slices.SortStableFunc(given, func(a, b Given) int { return cmp.Compare(b.At, a.At) })
@@ -226,7 +229,8 @@ func (p *Panel) votersOf(n *Neighbours) *Ranking {
 	return r
 }
 
-// addGiven notes the next given item, and returns its weight. An item counts the more, the newer it is and the fewer users it has.
+// addGiven records the next given item and returns its weight, which is higher for newer items and for items
+// with fewer users.
 func (n *Neighbours) addGiven(id string, users uint32) uint32 {
 	k := len(n.ids)
 	weight := uint32(1 << 24 / math.Sqrt(float64((uint64(users)+fewUsers)*uint64(1+k))))

@@ -2,14 +2,14 @@ package recommend
 
 import "math/bits"
 
-// numberSet gives each of some numbers its place among them, so that what is known about them can be kept in a slice. Unlike a hash
-// table it has no collisions, and so needs no branch for a number. It always has the number 0, at the place 0.
+// numberSet maps a set of numbers to dense indexes, so that data about them can be kept in a slice. Unlike a
+// hash table it has no collisions, so lookups need no branches. It always contains 0, at index 0.
 //
-// It is a bitmap with a rank index. If most of its words would be empty, only the others are stored, and a second bitmap says which
-// those are. That takes 40 kB for ten million items.
+// It is a bitmap with a rank index. If most of its words would be empty, only the non-empty ones are stored,
+// and a second bitmap records which they are. That takes 40 kB for ten million items.
 type numberSet struct {
 	words   rankedBits
-	present rankedBits // has bit n/64 for each number n; empty: all words are stored
+	present rankedBits // bit n/64 is set for each number n; empty if all words are stored
 }
 
 // rankedBits is a bitmap that can count the bits before a given one.
@@ -20,7 +20,8 @@ type rankedWord struct {
 	before uint32 // the number of bits in earlier words
 }
 
-// fill makes s the set of some numbers up to highest, which may repeat, and returns its size. It replaces each of them by its place.
+// fill builds s from numbers, which may repeat and must not exceed highest, and returns its size. It replaces
+// each number with its index.
 func (s *numberSet) fill(numbers []uint32, highest uint32) int {
 	s.present = s.present[:0]
 	if isSparse := int(highest/64) > 2*len(numbers); isSparse {
@@ -53,7 +54,7 @@ func (s *numberSet) closeGaps(numbers []uint32, highest uint32) uint32 {
 	return uint32(64*words - 1)
 }
 
-// find returns the place of a number; 0: it is not in the set.
+// find returns n's index, or 0 if it is not in the set.
 func (s *numberSet) find(n uint32) uint32 {
 	if len(s.present) > 0 {
 		if !s.present.has(n / 64) {

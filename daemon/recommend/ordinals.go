@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// ordinals counts off keys from 0, in the order in which they are added, so that what is known about them can be kept in
-// slices. It is several times as fast as a map. Call reset first.
+// ordinals numbers keys from 0 in insertion order, so that data about them can be kept in slices. It is
+// several times faster than a map. Call reset before use.
 type ordinals struct {
 	keys []uint64 // by ordinal
-	// slots has each ordinal plus 1, at the first free place from the hash of its key on. At least half is free.
+	// slots is a hash table of ordinals plus 1, with linear probing. It is at most half full.
 	slots []uint32
-	shift uint8 // of a hash of 32 bits
+	shift uint8 // applied to a 32-bit hash
 }
 
-// reset empties o, and makes room for so many keys.
+// reset empties o and sizes it for room keys.
 func (o *ordinals) reset(room int) {
 	size := bits.Len(uint(2 * room))
 	o.keys, o.slots, o.shift = slices.Grow(o.keys[:0], room), slices.Grow(o.slots[:0], 1<<size)[:1<<size], uint8(32-size)

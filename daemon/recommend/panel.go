@@ -5,35 +5,37 @@ import (
 	"container/heap"
 )
 
-// Limits say which users a Panel has.
+// Limits determines which users a Panel includes.
 type Limits struct {
-	Entries int // of all users together
-	// Least is the number of interests that a user needs: 2, or 1 in a shard, which does not know the items of the others.
-	// Users with one interest come after all others.
+	Entries int // total over all users
+	// Least is the minimum number of interests per user: 2, or 1 in a shard, since the user may have more in
+	// other shards. Users with one interest rank last.
 	Least int
 }
 
 // reserve returns the number of entries that a panel keeps beyond those that count.
 func (l Limits) reserve() int { return l.Entries/8 + MaxKept }
 
-// Panel has the newest users, as far as their interests fit. It depends only on the last history that it was given of each user.
-// Its readers may run concurrently with each other.
+// Panel is the in-memory sample for collaborative filtering: the most recently active users, up to a limit on
+// their total interests. Its contents depend only on each user's latest history. Concurrent reads are safe.
 type Panel struct {
 	limits Limits
 	users  []member // by slot
 	slots  map[User]uint32
 	free   []uint32 // slots
 
-	// inside has the users that count. reserve has the next ones, which take the room that deletions leave.
+	// inside holds the users that are used for scoring. reserve holds the next in line, who fill the space
+	// freed by deletions.
 	inside, reserve queue
-	floor           *member // the first user that was dropped from the reserve; nil: none was
+	floor           *member // highest-ranked user dropped from the reserve, or nil
 
-	// Until Index is called, the panel only collects users, with so many entries: the map, the queues and the index are empty.
+	// Until Index is called, the panel only collects users and counts their entries. The map, queues and
+	// index are empty.
 	indexed   bool
 	collected int
 
 	index   index
-	numbers []uint32 // of the items, by alias - FirstAlias; 0: there is no such item
+	numbers []uint32 // item numbers by alias - FirstAlias; 0 if there is no such item
 
 	latest      uint32 // the time of the newest interest inside
 	latestEnded bool   // latest may be too high
@@ -42,8 +44,8 @@ type Panel struct {
 // member is a user of a Panel. Its items are replaced and never changed, so a Ranking can keep them.
 type member struct {
 	History
-	time  uint32 // of the newest interest
-	place uint32 // in its queue
+	time  uint32 // time of the newest interest
+	place uint32 // position in its queue
 }
 
 func (m *member) rank() uint64 { return rankOf(len(m.Items), m.time) }
@@ -70,7 +72,7 @@ func NewPanel(limits Limits) *Panel {
 	return p
 }
 
-// Update replaces the histories of users. A user without items leaves. The panel keeps the slices of items.
+// Update replaces users' histories, and removes users who have no items. The panel retains the item slices.
 func (p *Panel) Update(histories ...History) {
 	for _, h := range histories {
 		if !p.indexed {
@@ -85,7 +87,8 @@ func (p *Panel) Update(histories ...History) {
 	}
 }
 
-// History returns the last history of a user; false: the panel has not kept it. The caller must not change its items.
+// History returns user's latest history, or false if the panel has not kept it. The caller must not modify
+// its items.
 func (p *Panel) History(user User) (History, bool) {
 	slot, known := p.slots[user]
 	if !known {
@@ -94,10 +97,10 @@ func (p *Panel) History(user User) (History, bool) {
 	return p.users[slot].History, true
 }
 
-// SetNumber makes an alias stand for the item with a number; 0: for none.
+// SetNumber maps alias to an item number, or to no item if number is 0.
 func (p *Panel) SetNumber(alias, number uint32) { *element(&p.numbers, alias-FirstAlias) = number }
 
-// number returns that of an item in an Interest; 0: there is no such item.
+// number resolves an Interest's item to its number, or 0 if there is no such item.
 func (p *Panel) number(item uint32) uint32 {
 	if item < FirstAlias {
 		return item
@@ -111,17 +114,19 @@ func (p *Panel) Exhausted() bool { return p.floor != nil && p.reserve.Len() == 0
 // Entries returns the number of interests that count.
 func (p *Panel) Entries() int { return p.inside.entries }
 
-// MostEntryBytes is the memory of an entry if each user and each item has only two. Usually it takes a third of that.
+// MostEntryBytes is the worst-case memory per entry, when every user and item has only two. Typical usage is
+// a third of that.
 const MostEntryBytes = 112
 
-// Bytes returns about how much memory the panel takes.
+// Bytes returns the panel's approximate memory usage.
 func (p *Panel) Bytes() int64 {
 	const userBytes, entryBytes = 48 + 30, 9 // with their parts of the map and of a queue, and with unused capacity
 	entries := p.inside.entries + p.reserve.entries
 	return int64(userBytes*len(p.users)+entryBytes*entries+4*cap(p.numbers)) + p.index.bytes(p.inside.entries)
 }
 
-// admit returns the member for a history; false: the user has too few interests, or comes after a user who was dropped.
+// admit returns the member for h, or false if the user has too few interests or ranks below a user who was
+// dropped.
 func (p *Panel) admit(h History) (member, bool) {
 	if len(h.Items) < p.limits.Least {
 		return member{}, false
@@ -168,7 +173,7 @@ func (p *Panel) balance() {
 	}
 }
 
-// cutReserve drops the last users of the reserve, until it has at most so many entries.
+// cutReserve drops the lowest-ranked users until the reserve holds at most the given number of entries.
 func (p *Panel) cutReserve(entries int) {
 	slots := p.reserve.slots
 	kept, _ := selectFirst(slots, entries, func(slot *uint32) *member { return &p.users[*slot] })
@@ -197,7 +202,7 @@ func (p *Panel) release(slot uint32) {
 	p.users[slot], p.free = member{}, append(p.free, slot)
 }
 
-// enter adds a user to a queue, and returns the items that the index must have of them.
+// enter adds a user to a queue and returns the interests to index for them.
 func (p *Panel) enter(slot uint32, reserved bool) []Interest {
 	if reserved {
 		heap.Push(&p.reserve, slot)
@@ -207,7 +212,7 @@ func (p *Panel) enter(slot uint32, reserved bool) []Interest {
 	return p.users[slot].Items
 }
 
-// leave removes a user from their queue, and returns the items that the index has of them.
+// leave removes a user from their queue and returns their indexed interests.
 func (p *Panel) leave(slot uint32) []Interest {
 	m := &p.users[slot]
 	if p.reserve.has(slot) {
@@ -218,7 +223,7 @@ func (p *Panel) leave(slot uint32) []Interest {
 	return m.Items
 }
 
-// reindex replaces the items that the index has of a user.
+// reindex replaces a user's indexed interests.
 func (p *Panel) reindex(slot uint32, was, now []Interest) {
 	p.index.replace(p, slot, was, now)
 	switch {
@@ -243,7 +248,7 @@ func (p *Panel) findLatest() {
 // queue is a heap of users.
 type queue struct {
 	panel   *Panel
-	sign    int // 1: the first user is at the root; -1: the last one
+	sign    int // 1 puts the first user at the root, -1 the last
 	slots   []uint32
 	entries int
 }

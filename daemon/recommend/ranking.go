@@ -8,25 +8,25 @@ import (
 	"sync"
 )
 
-// Ranking has the scores of all items that the neighbours have in one panel. It does not refer to that panel, and is owned by one
-// goroutine. A nil Ranking has no items.
+// Ranking holds the scores of all the neighbours' items in one panel. It does not reference the panel, and is
+// not safe for concurrent use. A nil Ranking is empty.
 type Ranking struct {
-	best    uint64 // the highest score before scores are scaled, but for Request.Own
+	best    uint64 // highest unscaled score, excluding Request.Own
 	scored  numberSet
-	tallies []tally // by the place of the item in scored; the first one is for the aliases that stand for no item
+	tallies []tally // by index in scored; element 0 collects unresolved aliases
 	// order has the key of each item, see orderKey. A feed needs only the first of thousands, so they are sorted on demand.
 	order  []uint64
 	sorted int // how many keys are in their final places
 
 	// These have an element for each interest of each voter.
 	interests []Interest
-	places    []uint32 // of the item in scored
+	places    []uint32 // the item's index in scored
 
 	voters  []voter
 	weights []uint32 // see Neighbours
 }
 
-// tally is what the neighbours say about an item.
+// tally accumulates the neighbours' votes for an item.
 type tally struct {
 	score uint64
 	item  uint32 // as in an Interest
@@ -40,7 +40,7 @@ type voter struct {
 	neighbour
 	items    []Interest
 	strength float64
-	latest   uint32 // 0: the age of an interest does not count
+	latest   uint32 // 0 if the age of an interest is ignored
 }
 
 // vote returns what the voter adds to the score of one of their items. It is below 2^49.
@@ -56,7 +56,8 @@ type Scored struct {
 	Users  int    // neighbours who are interested in it
 }
 
-// rankings has released rankings. Each has up to a megabyte, and collecting that would cost more than the scores.
+// rankings pools Ranking values. Each takes up to a megabyte, and garbage collection would cost more than
+// scoring.
 var rankings = sync.Pool{New: func() any { return new(Ranking) }}
 
 // newRanking returns a ranking without voters.
@@ -66,7 +67,7 @@ func newRanking() *Ranking {
 	return r
 }
 
-// Release ends the use of r.
+// Release returns r to the pool. It must not be used afterwards.
 func (r *Ranking) Release() {
 	if r != nil {
 		clear(r.voters)
@@ -74,7 +75,8 @@ func (r *Ranking) Release() {
 	}
 }
 
-// Rank scores the items of the neighbours, and first takes the steps that n lacks, as the only panel. Release the result.
+// Rank scores the neighbours' items. If n is incomplete, it first runs the missing steps as the only panel.
+// The caller must release the result.
 func (p *Panel) Rank(request Request, n *Neighbours) *Ranking {
 	var r *Ranking
 	if n.Step == 0 {
@@ -145,7 +147,7 @@ func (r *Ranking) sumVotes() {
 	r.tallies[0] = tally{}
 }
 
-// addVotes adds the votes of v to tallies. places begins with those of its items.
+// addVotes adds v's votes to tallies. places starts with the tally indexes of v's items.
 func (v *voter) addVotes(tallies []tally, places []uint32) {
 	var vote uint64
 	var time uint32
@@ -162,10 +164,10 @@ func (v *voter) addVotes(tallies []tally, places []uint32) {
 	}
 }
 
-// commonness is what the votes for an item with so many users are divided by.
+// commonness returns the divisor for the votes of an item with the given number of users.
 func commonness(users int) float64 { return math.Sqrt(float64(users + fewUsers)) }
 
-// commonnessOfFew has the commonness for each number of users below manyUsers.
+// commonnessOfFew is a lookup table of commonness for user counts below manyUsers.
 var commonnessOfFew = func() (table [manyUsers + 1]float64) {
 	for users := range table {
 		table[users] = commonness(users)
@@ -223,7 +225,8 @@ func (r *Ranking) Len() int {
 	return len(r.order)
 }
 
-// At returns the item at a place below Len. Items are ordered by descending score, then by ascending number.
+// At returns the item at index place, which must be below Len. Items are ordered by descending score, then
+// ascending number.
 func (r *Ranking) At(place int) Scored {
 	const leastSorted = 64 // usually enough for a page
 	if place >= r.sorted {
@@ -253,7 +256,8 @@ func (r *Ranking) Find(number uint32) Scored {
 	return Scored{Number: number, Score: t.score, Users: int(t.users)}
 }
 
-// Reasons returns the places of the given items that have a part in the score of an item of r, the largest part first.
+// Reasons returns the indexes of the given items that contribute to an item's score, largest contribution
+// first.
 func (r *Ranking) Reasons(number uint32) (places []int) {
 	item := r.tallies[r.scored.find(number)].item
 	var parts [MaxGiven]uint64
@@ -275,7 +279,7 @@ func (r *Ranking) Reasons(number uint32) (places []int) {
 	return places
 }
 
-// Lower returns what is left of a score of the item with this number, if r is the ranking for disliked items.
+// Lower returns score after the penalty for item number. r must be the ranking for disliked items.
 func (r *Ranking) Lower(number uint32, score uint64) uint64 {
 	return score - score*r.Find(number).Score*FallPercent/(100*One)
 }

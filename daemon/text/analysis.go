@@ -7,29 +7,32 @@ import (
 	"unicode/utf8"
 )
 
-// Version is a version of the analysis. What a released version makes of a text never changes, because members must agree on it.
+// Version is an analyzer version. A released version's output never changes, because all members must agree
+// on it.
 type Version uint8
 
 const (
 	// Version1 folds accents before it stems, and has one term for each word. It is the zero Version.
 	Version1 Version = iota
-	// Version2 stems first, indexes forms (see Form), and knows more scripts. It needs the capability finding.
+	// Version2 stems before folding, indexes surface forms (see Form), and supports more scripts. It requires
+	// the finding capability.
 	Version2
-	// Version3 leaves out markup, links and possessives, and indexes titles as a whole and as they are written. It needs the capability
-	// titles.
+	// Version3 strips markup, links and possessives, and indexes whole titles and their exact spelling. It
+	// requires the titles capability.
 	Version3
-	// Version4 reads Markdown beside HTML and hides only complete markup, leaves out times, and indexes the parts of names and long numbers
-	// without their separators. It needs the capability prose.
+	// Version4 handles Markdown as well as HTML, strips only complete markup, and skips timestamps. It
+	// indexes the parts of camel-case names, and long numbers without their separators. It requires the prose
+	// capability.
 	Version4
 
 	// Latest is the version of new collections.
 	Latest = Version4
 )
 
-// Number returns the number by which users know v, from 1.
+// Number returns v's user-facing number, which starts at 1.
 func (v Version) Number() int { return int(v) + 1 }
 
-// VersionOf returns the version that users know by a number; false: there is none.
+// VersionOf returns the Version for a user-facing number, or false if there is none.
 func VersionOf(number int) (Version, bool) {
 	if number < Version1.Number() || number > Latest.Number() {
 		return 0, false
@@ -37,14 +40,14 @@ func VersionOf(number int) (Version, bool) {
 	return Version(number - 1), true
 }
 
-// NewAnalyzerOf returns an Analyzer for a language, one of Languages, in a version of the analysis.
+// NewAnalyzerOf returns a version v Analyzer for language, which must be one of Languages.
 func NewAnalyzerOf(language string, v Version) *Analyzer {
 	a := NewAnalyzer(language)
 	a.version = v
 	return a
 }
 
-// Fold returns word as it is compared with the beginnings of terms: in lower case and without accents.
+// Fold lower-cases word and strips its accents, for comparison with term prefixes.
 func (a *Analyzer) Fold(word string) string {
 	if a.version == Version1 {
 		return Fold(word)
@@ -97,7 +100,8 @@ func roleAt(s string) (class, int) {
 	return role(r), n
 }
 
-// signsAfter returns how many bytes of rest belong to word: a single letter with "#" or "++" is another word than the letter.
+// signsAfter returns the number of bytes of rest that belong to word, so that "C#" and "C++" are distinct
+// from "C".
 func signsAfter(word, rest string) int {
 	for _, signs := range [...]string{"#", "++", "＃", "＋＋"} {
 		if strings.HasPrefix(rest, signs) {
@@ -109,7 +113,8 @@ func signsAfter(word, rest string) int {
 	return 0
 }
 
-// characters returns the places in run at which characters begin, each with its marks, and then the length of run.
+// characters returns the offset of each character in run, including its combining marks, followed by
+// len(run).
 func characters(run string) (places []int) {
 	for i, r := range run {
 		if i == 0 || role(r) != mark {
@@ -119,7 +124,8 @@ func characters(run string) (places []int) {
 	return append(places, len(run))
 }
 
-// Places returns where the words of s begin and end, in bytes, as version 2 finds them. Those of scripts without spaces overlap.
+// Places iterates over the byte ranges of the words in s, as tokenized by version 2. In scripts without
+// spaces, the ranges overlap.
 func Places(s string) iter.Seq2[int, int] {
 	return func(yield func(start, end int) bool) {
 		for t := range tokens(s) {
@@ -164,8 +170,9 @@ func (a *Analyzer) stemmed(word string) []byte {
 // Term returns the term of a word that is not empty, in version 2.
 func (a *Analyzer) Term(word string) string { return string(a.stemmed(word)) }
 
-// Variant returns a second term of a word in version 2; empty: it has none. It is the term of the word as it is typed without
-// accents, which a stemmer may cut elsewhere, or without the Arabic article. Items and queries both have it.
+// Variant returns word's alternative term in version 2, or "" if it has none. That is the term for the word
+// typed without accents, which may stem differently, or without the Arabic article. It is used for both items
+// and queries.
 func (a *Analyzer) Variant(word string) string {
 	if a.later != nil {
 		return a.laterVariant(word)

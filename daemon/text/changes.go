@@ -5,10 +5,11 @@ import "bytes"
 // nearEntries is how many entries of a run a skip reads before it searches the offsets instead.
 const nearEntries = 4
 
-// ChangesCursor moves over what runs together do to terms, in the order of the terms. It leaves out terms that have not changed in the end.
+// ChangesCursor iterates in term order over the combined changes in a set of runs, skipping terms with no net
+// change.
 //
-// It merges the runs as it goes, so its memory and its time do not depend on how many terms it never reaches. All errors of its methods
-// are ErrPostings, and end its use.
+// It merges the runs lazily, so its cost does not depend on terms that it never reaches. Its methods fail
+// only with ErrPostings, after which it must not be used.
 type ChangesCursor struct {
 	runs   Runs
 	prefix []byte
@@ -18,7 +19,8 @@ type ChangesCursor struct {
 	ended   bool
 }
 
-// Begun returns a cursor over the terms that begin with prefix, which is at the first of them. The cursor keeps prefix.
+// Begun returns a cursor over the terms that start with prefix, positioned at the first. The cursor retains
+// prefix.
 func (all Runs) Begun(prefix []byte) (*ChangesCursor, error) { return all.cursor(prefix, prefix) }
 
 // cursor returns a cursor over the terms with a prefix, at the first one that is not below from.
@@ -53,7 +55,8 @@ func (all Runs) cursor(from, prefix []byte) (*ChangesCursor, error) {
 	return c, c.Next()
 }
 
-// Changes returns those of the present term; nil: the cursor has passed the last one. Their postings are valid until the cursor moves.
+// Changes returns the current term's changes, or nil at the end. Their postings are valid until the cursor
+// moves.
 func (c *ChangesCursor) Changes() *Changes {
 	if c.ended {
 		return nil
@@ -83,7 +86,7 @@ func (c *ChangesCursor) Next() error {
 	return nil
 }
 
-// SkipTo moves to the first term that is not below term, unless the present one is such a term.
+// SkipTo advances to the first term at or after term. It never moves backwards.
 func (c *ChangesCursor) SkipTo(term []byte) error {
 	if c.ended || bytes.Compare(c.present.Term, term) >= 0 {
 		return nil
@@ -115,7 +118,7 @@ func (c *ChangesCursor) advanceRoot() error {
 	return nil
 }
 
-// skip returns the part of rest, which is an end of the entries of r, whose terms are not below term.
+// skip advances rest, a suffix of r's entries, to the first entry at or after term.
 func (r *Run) skip(rest, term []byte) ([]byte, error) {
 	for range nearEntries {
 		if len(rest) == 0 {

@@ -5,19 +5,22 @@ import (
 	"iter"
 )
 
-// This file divides names such as NullPointerException. It is part of version 4 of the analysis, and frozen like it.
+// This file splits camel-case names such as NullPointerException. It is part of analyzer version 4, and must
+// not change.
 //
-// The parts of a name are not words of their own, or "java" would find JavaScript. The index has each two neighbouring parts as one word
-// instead, and a search tries each two of its neighbouring words as one. So two or more parts find the name if they are in order.
+// The parts are not indexed as separate words, or "java" would find JavaScript. Instead, each adjacent pair
+// of parts is indexed as one word, and a search also tries each adjacent pair of query words joined. Two or
+// more consecutive parts therefore find the name.
 
 const (
 	// maxParts bounds the parts of a name.
 	maxParts = 16
-	// minPartBytes is the least mean length of those parts. A random id such as "aB3dEfG9" has shorter ones.
+	// minPartBytes is the minimum average part length, which excludes random ids such as "aB3dEfG9".
 	minPartBytes = 3
 )
 
-// Pairs iterates over the ranges of a word that have two neighbouring parts of it, if it has more than two. Versions before 4 have none.
+// Pairs iterates over the byte ranges of adjacent pairs of parts in word, if it has more than two parts. It
+// yields nothing before version 4.
 func (a *Analyzer) Pairs(word string) iter.Seq2[int, int] {
 	return func(yield func(start, end int) bool) {
 		if !a.mayHavePairs(word) {
@@ -42,7 +45,8 @@ func (a *Analyzer) mayHavePairs(word string) bool {
 	return a.version >= Version4 && len(word) >= 3*minPartBytes && len(word) <= maxWordBytes && isASCII(word)
 }
 
-// appendBounds appends the places at which the parts of a word begin, and then its length. Digits belong to the part before them.
+// appendBounds appends the offset of each part of word, followed by len(word). Digits belong to the preceding
+// part.
 func appendBounds(bounds []int, word string) []int {
 	isLowerAt := func(i int) bool { return i < len(word) && word[i] >= 'a' && word[i] <= 'z' }
 
@@ -70,7 +74,8 @@ func hasLowerCase(s string) bool {
 	return false
 }
 
-// addPairs adds the Pairs of a word, which is plain if it is folded. They add nothing to the length of the item.
+// addPairs indexes the Pairs of word, whose folded form is plain. They do not count towards the document
+// length.
 func (d *Document) addPairs(a *Analyzer, word string, plain []byte, weight int) {
 	for start, end := range a.Pairs(word) {
 		pair := word[start:end]

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Decoded has postings as two columns of equal length. The zero Decoded is empty.
+// Decoded holds postings as two parallel slices. The zero Decoded is empty.
 type Decoded struct {
 	Numbers []uint32
 	Weights []Weight
@@ -26,9 +26,10 @@ func (d *Decoded) Add(number uint32, w Weight) {
 	d.Weights = append(d.Weights, w)
 }
 
-// Append appends encoded postings. It is DecodePostings for long lists, and several times as fast. Error: ErrPostings.
+// Append decodes the postings in b and appends them. For long lists it is several times faster than
+// DecodePostings. It returns ErrPostings if b is malformed.
 func (d *Decoded) Append(b []byte) error {
-	const leastBytes = 2 // of a posting
+	const leastBytes = 2 // per posting
 	d.Numbers = slices.Grow(d.Numbers, len(b)/leastBytes)
 	d.Weights = slices.Grow(d.Weights, len(b)/leastBytes)
 
@@ -48,8 +49,9 @@ func (d *Decoded) Append(b []byte) error {
 	return nil
 }
 
-// appendShortSteps appends the first postings of b as long as their differences have one or two bytes. They follow the item last. It
-// returns their bytes and the last number, which may overflow if b is malformed. REQUIRES: both columns have room.
+// appendShortSteps decodes postings from b, following item last, as long as their deltas take one or two
+// bytes. It returns the bytes read and the last item number, which may overflow if b is malformed. REQUIRES:
+// both slices have enough capacity.
 func (d *Decoded) appendShortSteps(b []byte, last uint32) (read int, reached uint64) {
 	numbers := d.Numbers[len(d.Numbers):cap(d.Numbers)]
 	weights := d.Weights[len(d.Weights):cap(d.Weights)]

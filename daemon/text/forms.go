@@ -9,7 +9,7 @@ import (
 const (
 	// formMark begins the term of a Form. No other term of an Analyzer begins with it.
 	formMark = '='
-	// MaxJoined is how many words are joined at most.
+	// MaxJoined is the maximum number of words that are joined into one term.
 	MaxJoined = 6
 	// nameWords is how many words at the beginning of a name are joined with their neighbours across spaces.
 	nameWords = 16
@@ -17,23 +17,24 @@ const (
 	emphasis = "**"
 )
 
-// Form is a term of version 2 beside those of words: a word as it was written, if its stem is another text, or several
-// words that were joined. Forms add nothing to the length of an item.
+// Form is an additional term in version 2: either a word's surface form, if it differs from the stem, or
+// several joined words. Forms do not count towards the document length.
 //
 //	| "=" | text | ":" | kind | "0" + Covered |
 //
-// The kind is "j" for joined words, and otherwise "w" or, from version 3 on, a result of accentsOf.
+// The kind is "j" for joined words. Otherwise it is "w" or, since version 3, a result of accentsOf.
 type Form struct {
 	Text   []byte // folded
 	Joined bool
-	// Covered is how many bytes of Text are also the beginning of an ordinary term of the item. Shorter beginnings need no Form.
+	// Covered is the length of the prefix that Text shares with one of the item's ordinary terms. Prefixes
+	// that short match without the Form.
 	Covered int
 }
 
-// FormPrefix returns what the terms of all Forms begin with whose text begins with folded.
+// FormPrefix returns the term prefix for all Forms whose text starts with folded.
 func FormPrefix(folded string) string { return string(formMark) + folded }
 
-// JoinedPrefix returns what the terms of all joined Forms with this text begin with.
+// JoinedPrefix returns the term prefix for all joined Forms whose text is folded.
 func JoinedPrefix(folded string) string { return FormPrefix(folded) + ":j" }
 
 // JoinedTerm returns the term of the Form that joins two folded words.
@@ -42,7 +43,8 @@ func JoinedTerm(first, second string) string {
 	return string(term)
 }
 
-// ParseForm returns the Form in a term of an Analyzer, and aliases it; false: it is the term of a word.
+// ParseForm parses an analyzer term as a Form, which aliases term. It returns false for an ordinary word
+// term.
 func ParseForm(term []byte) (Form, bool) {
 	n := len(term)
 	if n < 5 || term[0] != formMark {
@@ -51,11 +53,11 @@ func ParseForm(term []byte) (Form, bool) {
 	return Form{Text: term[1 : n-3], Joined: term[n-2] == 'j', Covered: int(term[n-1] - '0')}, true
 }
 
-// IsForm reports whether a term of the index is that of a Form.
+// IsForm reports whether the index term is a Form.
 func IsForm(term []byte) bool { return len(term) > 1 && term[0] == kindWord && term[1] == formMark }
 
-// Initial returns the beginning of a term of the index, or of a prefix of terms, up to the first letter of its word or its Form; nil: it
-// has none.
+// Initial returns an index term or term prefix up to the first letter of its word or Form, or nil if it has
+// no such letter.
 func Initial(term []byte) []byte {
 	marks := 1
 	if IsForm(term) {
@@ -78,14 +80,15 @@ func (d *Document) addBeside(texts []byte, count int) {
 	d.length -= uint64(count)
 }
 
-// addText2 is AddText from version 2 on. A text with a weight above 1 is taken for a name, which users also type without its spaces.
+// addText2 implements AddText for version 2 and later. A string with a weight above 1 is treated as a name,
+// which users may type without spaces.
 func (d *Document) addText2(a *Analyzer, s string, weight int) {
 	var (
 		before   token
 		previous []byte // the word before, folded
 		plain    []byte
 		chain    []byte // the connected words up to the one before, folded
-		parts    int    // of chain
+		parts    int    // number of words in chain
 		first    int    // the length of its first part
 		count    int
 	)
@@ -137,7 +140,7 @@ func (d *Document) addText2(a *Analyzer, s string, weight int) {
 	d.addNumbers(a, s, weight)
 }
 
-// addWord adds the terms of a word, which is plain if it is folded.
+// addWord adds the terms for word, whose folded form is plain.
 func (d *Document) addWord(a *Analyzer, word string, plain []byte, weight int) {
 	term := a.stemmed(word)
 	if len(term) == 0 {
@@ -154,14 +157,14 @@ func (d *Document) addWord(a *Analyzer, word string, plain []byte, weight int) {
 	}
 }
 
-// addJoined adds words that were joined, of which the first has so many bytes.
+// addJoined adds a joined Form. first is the length of its first word in bytes.
 func (d *Document) addJoined(joined []byte, first, weight int) {
 	if len(joined) <= maxWordBytes {
 		d.addBeside(Form{Text: joined, Covered: first}.appendTerm(d.texts, 'j'), weight)
 	}
 }
 
-// addUnspaced adds each two neighbouring characters of run, and each single one, which can be a word too.
+// addUnspaced adds the bigrams of run, and also its single characters, which can be words too.
 func (d *Document) addUnspaced(a *Analyzer, run string, weight int) {
 	at := characters(run)
 	if len(at) == 2 {
@@ -176,11 +179,11 @@ func (d *Document) addUnspaced(a *Analyzer, run string, weight int) {
 	}
 }
 
-// Find returns where s has a term, in bytes, in version 2: the term of a word, its Variant, a Form, or a single character of a
-// script without spaces. A place may be there twice.
+// Find returns the byte ranges in s that produce term in version 2, possibly with duplicates. term may be a
+// word's term, its Variant, a Form, or a single character in a script without spaces.
 func (a *Analyzer) Find(s, term string) (places [][2]int) {
 	form, isForm := ParseForm([]byte(term))
-	var starts []int // of the latest words
+	var starts []int // offsets of the most recent words
 	var plains []string
 	for t := range tokens(s) {
 		word := s[t.start:t.end]

@@ -2,14 +2,14 @@ package text
 
 import "sync"
 
-// borrowedKnownSets bounds the terms that a borrowed Analyzer remembers to 512 KB, because each concurrent read has one.
+// borrowedKnownSets limits a borrowed Analyzer's term cache to 512 KB, because every concurrent read has one.
 const borrowedKnownSets = 1 << 13
 
-// idleAnalyzers has those that were released.
+// idleAnalyzers pools released analyzers.
 var idleAnalyzers sync.Pool
 
-// BorrowAnalyzer is NewAnalyzerOf for a caller that sees few words. The Analyzer may still have the terms that it has found for earlier
-// callers, which spares most words the stemmer. The caller should call Release.
+// BorrowAnalyzer is like NewAnalyzerOf, for a caller that analyzes only a few words. A pooled Analyzer keeps
+// its term cache, so most words need no stemming. The caller should call Release.
 func BorrowAnalyzer(language string, v Version) *Analyzer {
 	if a, ok := idleAnalyzers.Get().(*Analyzer); ok && a.language == language && a.version == v {
 		return a
@@ -21,5 +21,5 @@ func BorrowAnalyzer(language string, v Version) *Analyzer {
 	return a
 }
 
-// Release gives an Analyzer of BorrowAnalyzer to later callers. It must not be used afterwards.
+// Release returns an Analyzer from BorrowAnalyzer to the pool. It must not be used afterwards.
 func (a *Analyzer) Release() { idleAnalyzers.Put(a) }

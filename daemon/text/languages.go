@@ -15,17 +15,18 @@ import (
 	"github.com/blevesearch/snowballstem/turkish"
 )
 
-// This file has the languages that came with version 4 of the analysis, and is frozen like it. Their stemmers need letters that folding
-// removes. A word of theirs has the same term in every version, so a collection can change its language and its version in any order.
+// This file defines the languages added in analyzer version 4, and must not change. Their stemmers need
+// letters that folding removes. Their words have the same terms in every version, so a collection can change
+// its language and version in either order.
 
 // laterLanguage is a language whose letters are not all in Latin-1.
 type laterLanguage struct {
 	stem func(*snowballstem.Env) bool
-	// letter returns r as the stemmer expects it; 0: r is folded.
+	// letter returns r as the stemmer expects it, or 0 if r should be folded.
 	letter func(r rune) rune
-	// mutates says that the stemmer removes letters from the beginning of a word, as those of "mbád".
+	// mutates means that the stemmer removes initial mutations, as in "mbád".
 	mutates bool
-	// setsOffEndings says that the ending of a name follows an apostrophe, as in "Ankara'da".
+	// setsOffEndings means that a name's suffix follows an apostrophe, as in "Ankara'da".
 	setsOffEndings bool
 }
 
@@ -33,17 +34,18 @@ var laterLanguages = map[string]*laterLanguage{
 	"arabic":    {stem: arabic.Stem, letter: between('ء', 'ي')},
 	"hungarian": {stem: hungarian.Stem, letter: replacing("áéíóöőúüűÁÉÍÓÖŐÚÜŰ", "áéíóöőúüűáéíóöőúüű")},
 	"irish":     {stem: irish.Stem, letter: replacing("áéíóúÁÉÍÓÚ", "áéíóúáéíóú"), mutates: true},
-	// The stemmer has the cedilla where today's texts have the comma.
+	// The stemmer expects a cedilla where modern text uses a comma below.
 	"romanian": {stem: romanian.Stem, letter: replacing("ăâîşţșțĂÂÎŞŢȘȚ", "ăâîşţşţăâîşţşţ")},
 	"russian":  {stem: russian.Stem, letter: russianLetter},
 	"tamil":    {stem: tamil.Stem, letter: between(0xb82, 0xbd7)},
 	"turkish":  {stem: turkish.Stem, letter: replacing("çğıöşüÇĞIİÖŞÜ", "çğıöşüçğıiöşü"), setsOffEndings: true},
 }
 
-// IsLaterLanguage reports whether one of Languages came with version 4 of the analysis, and so needs its capability.
+// IsLaterLanguage reports whether language was added in analyzer version 4, and so requires that version's
+// capability.
 func IsLaterLanguage(language string) bool { return laterLanguages[language] != nil }
 
-// EarlyLanguages returns the other Languages.
+// EarlyLanguages returns the Languages that predate analyzer version 4.
 func EarlyLanguages() []string { return slices.DeleteFunc(Languages(), IsLaterLanguage) }
 
 // KeepsInitials reports whether each word that begins with a letter from a to z has a term that begins with the same one.
@@ -96,7 +98,8 @@ func russianLetter(r rune) rune {
 	return 0
 }
 
-// laterAccents has for each combining accent the letters that take it in the later languages, and the results.
+// laterAccents maps each combining accent to a function that composes it with a base letter of the later
+// languages.
 var laterAccents = map[rune]func(base rune) rune{
 	0x301: replacing("aeiouAEIOU", "áéíóúÁÉÍÓÚ"),
 	0x302: replacing("aiAI", "âîÂÎ"),
@@ -152,8 +155,8 @@ func (a *Analyzer) laterTerm(word string) {
 	}
 }
 
-// laterVariant is Variant for a later language. In Turkish, even a word of ASCII may have one: the I of "FILM" is meant as an i, but is
-// the capital of ı.
+// laterVariant implements Variant for a later language. In Turkish, even an ASCII word may have a variant:
+// the I in "FILM" is meant as i, but is the capital of ı.
 func (a *Analyzer) laterVariant(word string) string {
 	plain := string(appendPlain(nil, word))
 	if rest, ok := strings.CutPrefix(plain, "ال"); ok && utf8.RuneCountInString(rest) >= 3 {

@@ -6,12 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// This file finds the links in a text. It is part of version 3 of the analysis, and frozen like it.
+// This file finds links in text. It is part of analyzer version 3, and must not change.
 
-// linkedFiles are the endings of the files to which catalogues and articles link.
+// linkedFiles lists the extensions of files that catalogues and articles commonly link to.
 var linkedFiles = strings.Split("avif bmp gif htm html jpeg jpg mp3 mp4 pdf php png svg tif tiff webm webp", " ")
 
-// IsLink reports whether s has nothing but links, of which there is at least one.
+// IsLink reports whether s consists of one or more links and nothing else.
 func IsLink(s string) bool {
 	rest := WithoutLinks(s)
 	for range tokens(rest) {
@@ -20,16 +20,17 @@ func IsLink(s string) bool {
 	return rest != s
 }
 
-// WithoutLinks returns s with spaces instead of the bytes of its links, so its other words keep their places.
+// WithoutLinks returns s with its links replaced by spaces, so that other words keep their offsets.
 //
-// A link has a scheme, begins with "www.", or is the path of a picture or a page. A text that is one path from the root is a link too.
-// Names of hosts, addresses of e-mail and names of files stay, because people search for those.
+// A link has a scheme, starts with "www.", or is the path of an image or a page. A string that is a single
+// absolute path is also a link. Host names, email addresses and file names are kept, because people search
+// for them.
 func WithoutLinks(s string) string {
 	if strings.IndexByte(s, '/') < 0 && !strings.Contains(s, "ww.") && !strings.Contains(s, "WW.") {
 		return s
 	}
 
-	var blanked []byte // nil: s has no link so far
+	var blanked []byte // nil until a link is found
 	for at := 0; at < len(s); {
 		field, separatorBytes := s[at:], 0
 		if end := strings.IndexFunc(field, endsLinks); end >= 0 {
@@ -62,7 +63,8 @@ func WithoutLinks(s string) string {
 	return string(blanked)
 }
 
-// endsLinks reports whether no link contains r. Beyond ASCII, that holds for all spaces, punctuation and symbols.
+// endsLinks reports whether r cannot be part of a link. That includes all non-ASCII spaces, punctuation and
+// symbols.
 func endsLinks(r rune) bool {
 	if r < utf8.RuneSelf {
 		return strings.ContainsRune(" \t\r\n\"<>|", r)
@@ -70,8 +72,8 @@ func endsLinks(r rune) bool {
 	return role(r) == none
 }
 
-// linkIn returns the range of the first link in a part of a text without spaces; an empty one if it has none. isWhole says that the
-// text has no other part.
+// linkIn returns the range of the first link in a space-delimited field, or an empty range. isWhole means
+// that the field is the entire string.
 func linkIn(field string, isWhole bool, paths *pathFinder) (start, end int) {
 	if start, found := firstAddress(field); found {
 		return start, endOfLink(field, start, paths)
@@ -81,7 +83,7 @@ func linkIn(field string, isWhole bool, paths *pathFinder) (start, end int) {
 		return start, endOfLink(field, start, paths)
 	}
 
-	// Any other link takes the rest of the field, so that no byte is read again and again.
+	// Any other link extends to the end of the field, which keeps the scan linear.
 	link := strings.TrimLeft(field, "([")
 	isRooted := isWhole && len(field) > 1 && field[0] == '/' && (field[1] == '/' || isASCIILetter(field[1]))
 	isInline := strings.HasPrefix(link, "data:") && strings.Contains(link, "/")
@@ -91,7 +93,8 @@ func linkIn(field string, isWhole bool, paths *pathFinder) (start, end int) {
 	return 0, 0
 }
 
-// firstAddress returns where the first link begins that has a scheme or "www.". It looks no further than the first link of Markdown.
+// firstAddress returns the start of the first link with a scheme or "www.". It stops at the first Markdown
+// link.
 func firstAddress(field string) (start int, found bool) {
 	for i := range len(field) {
 		rest := field[i:]
@@ -139,11 +142,11 @@ func endOfLink(field string, start int, paths *pathFinder) int {
 
 func isIdeograph(r rune) bool { return r >= utf8.RuneSelf && role(r) == ideograph }
 
-// hostEndings are the endings of hosts after which a further word is rarely a part of the host.
+// hostEndings lists top-level domains that are rarely followed by another label.
 var hostEndings = strings.Split("com edu gov info net org", " ")
 
-// withoutNextWord cuts off a word that follows a link in prose without a space, as in "www.example.com.Durable nylon". To search the end of
-// a link by mistake does less harm than to lose a word. The result is not empty.
+// withoutNextWord removes a word that follows link without a space, as in "www.example.com.Durable nylon".
+// Indexing the end of a link by mistake does less harm than losing a word. The result is never empty.
 func withoutNextWord(link string) string {
 	trimmed := strings.TrimRight(link, ".,;:!?)")
 	before := strings.TrimRightFunc(trimmed, isPartOfWord)
@@ -154,7 +157,7 @@ func withoutNextWord(link string) string {
 
 	rest, separator := before[:len(before)-1], before[len(before)-1]
 	hasHost := strings.Contains(strings.Replace(rest, "www.", "", 1), ".")
-	if !hasHost || strings.Contains(rest, "?") { // The values of a query are separated by anything.
+	if !hasHost || strings.Contains(rest, "?") { // A query string can contain any separator.
 		return link
 	}
 
@@ -178,12 +181,13 @@ func isPartOfWord(r rune) bool {
 	return role(r) == letter || role(r) == mark
 }
 
-// pathFinder finds the paths of files in the rest of one field, which gets shorter from call to call. All links before a question mark
-// share the end of their path, so pathFinder reads it only once. Its lengths count from the end of the field.
+// pathFinder detects file paths in successively shorter suffixes of one field. All links before a question
+// mark share the end of their path, so it is scanned only once. Lengths are measured from the end of the
+// field.
 type pathFinder struct {
 	hasRead bool
 	query   int // the length of the question mark and of what follows it
-	name    int // the length from the slash before the name of the file; 0: the path has no such name
+	name    int // length from the slash before the file name, or 0 if there is none
 }
 
 // endsInFile reports whether link has a slash and then the name of a file, before any question mark.

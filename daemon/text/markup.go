@@ -8,16 +8,18 @@ import (
 	"unicode/utf8"
 )
 
-// This file finds what a reader sees of a text with HTML. It is part of version 3 of the analysis, and frozen like it. The HTML standard
-// has declared its table of entities final, so package html may decode them.
+// This file extracts the visible text from strings that contain HTML. It is part of analyzer version 3, and
+// must not change. The HTML standard has declared its entity table final, so it is safe to decode entities
+// with package html.
 //
-// A parser of HTML would not do: most texts are no HTML, and it would take "List<String>" and "a<b" for tags.
+// An HTML parser would not work, because most strings are not HTML and it would treat "List<String>" and
+// "a<b" as tags.
 
 // joiner stands for an inline tag between two letters. Like a hyphen, it makes them two words and also one: a reader sees one word in
 // "<b>W</b>ool", and two in "<span>soft</span><span>warm</span>" if a style sheet says so.
 const joiner = "\u200c"
 
-// The elements of HTML that texts usually have. A browser continues the line at the inline ones.
+// Common HTML elements. Inline elements do not break the line.
 var (
 	inlineElements = strings.Split("a abbr b bdi bdo big cite code del dfn em font i ins kbd mark q s samp small span strike strong sub sup "+
 		"time tt u var wbr", " ")
@@ -29,14 +31,15 @@ var (
 		"section source span summary table time video", " ")
 	// titleElements style a title, beside the inline ones.
 	titleElements = strings.Split("br h1 h2 h3 h4 h5 h6 p", " ")
-	// hiddenElements have content that is no text.
+	// hiddenElements have content that is not displayed.
 	hiddenElements = []string{"script", "style"}
 )
 
-// Origins has for each byte of a visible text the range of bytes in the stored text from which it comes. nil: the texts are aligned.
+// Origins maps each byte of visible text to the byte range in the stored text that it came from. It is nil if
+// the offsets are identical.
 type Origins [][2]int32
 
-// Of returns the ranges of the stored text that have a range of the visible one. They leave out the tags within it.
+// Of maps the visible range [start, end) to ranges in the stored text, excluding any tags within it.
 func (o Origins) Of(start, end int) (ranges [][2]int) {
 	if o == nil {
 		return [][2]int{{start, end}}
@@ -54,22 +57,22 @@ func (o Origins) Of(start, end int) (ranges [][2]int) {
 	return ranges
 }
 
-// Visible returns s without its tags, and with characters instead of its entities. It takes time in proportion to the length of s.
+// Visible strips the tags from s and decodes its entities, in linear time.
 func Visible(s string) string {
 	visible, _ := Reading{}.Visible(s)
 	return visible
 }
 
-// Reading is a way to find what a reader sees of a text.
+// Reading holds the options for extracting visible text.
 type Reading struct {
-	// Title says that the text is one. Its tags then count only if they style its words. Others are what it is about, as in
-	// "Understanding <div> and </div>".
+	// Title marks the text as a title, in which only styling tags are stripped. Other tags are its subject,
+	// as in "Understanding <div> and </div>".
 	Title bool
-	// Traces is for a caller that must find the words in the stored text again.
+	// Traces requests Origins, for callers that need to locate words in the stored text.
 	Traces bool
 }
 
-// Visible is the function of that name, read in this way.
+// Visible is like the Visible function, but uses the options in how.
 func (how Reading) Visible(s string) (string, Origins) {
 	if strings.IndexByte(s, '<') < 0 && strings.IndexByte(s, '&') < 0 {
 		return s, nil
@@ -77,7 +80,7 @@ func (how Reading) Visible(s string) (string, Origins) {
 	r := markupReader{source: s, Reading: how}
 	r.run()
 
-	// Feeds of products often escape their HTML as a whole.
+	// Product feeds often escape all of their HTML.
 	if !r.hasTags && r.hasEscapedTags {
 		r = markupReader{source: string(r.visible), Reading: how, earlier: r.origins}
 		r.run()
@@ -90,7 +93,7 @@ func (how Reading) Visible(s string) (string, Origins) {
 	return string(r.visible), r.origins
 }
 
-// WithoutEntities returns s with characters instead of its entities. It keeps the tags.
+// WithoutEntities decodes the entities in s, but keeps its tags.
 func WithoutEntities(s string) string {
 	if strings.IndexByte(s, '&') < 0 {
 		return s
@@ -105,7 +108,7 @@ type markupReader struct {
 	source    string
 	keepsTags bool
 	Reading
-	earlier Origins // of source, if that is the result of an earlier pass
+	earlier Origins // origins of source, if it came from an earlier pass
 
 	visible        []byte
 	origins        Origins
@@ -148,13 +151,13 @@ func (r *markupReader) run() {
 	}
 }
 
-// hidesComment reports whether a comment is no part of the text. A comment that does not end is one only in markup, which an export
-// has cut off.
+// hidesComment reports whether a comment should be stripped. An unterminated comment is stripped only in
+// markup, which an export may have truncated.
 func (r *markupReader) hidesComment(ends bool) bool {
 	return !r.keepsTags && !r.Title && (ends || r.hasTags)
 }
 
-// isMarkup reports whether the tag or the comment in a range of the source is no part of the text.
+// isMarkup reports whether the tag or comment at source[from:to] should be stripped.
 func (r *markupReader) isMarkup(from, to int, name string) bool {
 	if r.keepsTags || !r.Title {
 		return !r.keepsTags
@@ -196,7 +199,7 @@ func (r *markupReader) show(characters string, from, to int) {
 	}
 }
 
-// hide passes a tag of the element with a name.
+// hide skips a tag of the named element.
 func (r *markupReader) hide(name string) {
 	r.hasTags = true
 	r.afterInline = slices.Contains(inlineElements, name)
@@ -213,7 +216,7 @@ func (r *markupReader) standIn(characters string) {
 	}
 }
 
-// entityAt returns the characters for the entity at the beginning of s, and its length; 0: there is none.
+// entityAt decodes the entity at the start of s. length is 0 if there is none.
 func entityAt(s string) (characters string, length int) {
 	const longestEntity, escapedAmpersand, space = 34, "&amp;", "&nbsp"
 	if s[0] != '&' {
@@ -245,8 +248,9 @@ func entityAt(s string) (characters string, length int) {
 	return characters, end
 }
 
-// tagAt returns the length of the tag or the comment at the beginning of s, and the name of its element in lower case; 0: there is none.
-// hasEndTags says that the text is surely markup. Otherwise a tag needs a known name, or attributes with values.
+// tagAt returns the lower-case element name and length of the tag or comment at the start of s. length is 0
+// if there is none. hasEndTags means that the text is known to be markup. Otherwise a tag needs a known name
+// or attributes with values.
 func tagAt(s string, hasEndTags bool) (name string, length int) {
 	if strings.HasPrefix(s, "<!--") {
 		if end := strings.Index(s, "-->"); end >= 0 {
@@ -324,5 +328,5 @@ func hiddenContent(tag, name, rest string) int {
 	}
 }
 
-// isWord reports whether s is a word of ASCII in lower case, apart from its case.
+// isWord reports whether s equals the lower-case ASCII word, ignoring case.
 func isWord(s, word string) bool { return len(s) == len(word) && isASCII(s) && Fold(s) == word }

@@ -5,21 +5,22 @@ import (
 	"strings"
 )
 
-// This file finds the long numbers that people write in groups, such as ISBNs and telephone numbers. It is part of version 4 of the
-// analysis, and frozen like it.
+// This file finds long numbers that are written in groups, such as ISBNs and phone numbers. It is part of
+// analyzer version 4, and must not change.
 
 const (
-	// A long number has so many digits, from a local telephone number to an international one.
+	// The length of a long number ranges from a local to an international phone number.
 	minNumberDigits, maxNumberDigits = 7, 17
-	// maxGroups bounds the groups of a number. More are a table.
+	// maxGroups is the maximum number of groups. More suggest a table.
 	maxGroups = 8
-	// maxSingleDigits bounds its groups of one digit. More are a list, or fractions.
+	// maxSingleDigits is the maximum number of single-digit groups. More suggest a list or fractions.
 	maxSingleDigits = 3
 	// maxSeparatorBytes is the length of ") - ".
 	maxSeparatorBytes = 4
-	// areaDigits is the length of a usual area code, and nationalDigits that of a number with it.
+	// areaDigits is the usual length of an area code, and nationalDigits is the length of a number including
+	// it.
 	areaDigits, nationalDigits = 3, 10
-	// maxCountryDigits is the length of the longest code of a country.
+	// maxCountryDigits is the length of the longest country code.
 	maxCountryDigits = 3
 	// isbnDigits is the length of an ISBN that may end in an X.
 	isbnDigits = 10
@@ -27,7 +28,7 @@ const (
 
 // Number is a long number in groups.
 type Number struct {
-	Start  int      // in the text
+	Start  int      // byte offset in the text
 	Groups []string // two or more, each of which is a word
 }
 
@@ -73,7 +74,7 @@ func appendGroups(groups []string, s string, at int) (_ []string, end int) {
 			return groups, end
 		}
 
-		// One dot is that of a fraction.
+		// A single dot is a decimal point.
 		isDot := separator == "."
 		if separator == "" || isDot && !afterDot && !isBeforeDot(s[at:]) {
 			return groups, end
@@ -100,7 +101,7 @@ func groupAt(s string) string {
 	return s[:n]
 }
 
-// isLastWord reports whether rest, which follows an x, shows that to be no sign between two measures.
+// isLastWord reports whether rest, the text after an x, shows that the x is not a multiplication sign.
 func isLastWord(rest string) bool { return !strings.HasPrefix(rest, " ") || rest == " " }
 
 // isBeforeDot reports whether s begins with digits, a dot and a further digit.
@@ -145,8 +146,8 @@ func isLongNumber(groups []string) bool {
 	return digits >= minNumberDigits && digits <= maxNumberDigits && singles <= maxSingleDigits && (!hasLetter || digits == isbnDigits)
 }
 
-// addNumbers adds the long numbers of s as joined words: as a whole, without the codes of a country and an area, and without a last group
-// that may begin the next sentence.
+// addNumbers indexes each long number in s as joined words: in full, without its country and area codes, and
+// without a last group that may start the next sentence.
 func (d *Document) addNumbers(a *Analyzer, s string, weight int) {
 	if a.version < Version4 || countDigits(s) < minNumberDigits {
 		return
@@ -177,8 +178,8 @@ func (d *Document) addNumbers(a *Analyzer, s string, weight int) {
 	d.addNationalNumbers(s, weight)
 }
 
-// addNationalNumbers adds each number such as +14155552671 without the code of its country. Nothing shows how long that code is, so it
-// tries each length.
+// addNationalNumbers indexes numbers such as +14155552671 without their country code. The code's length is
+// unknown, so it tries each one.
 func (d *Document) addNationalNumbers(s string, weight int) {
 	for {
 		_, after, found := strings.Cut(s, "+")

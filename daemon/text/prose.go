@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// This file finds what a reader sees of a text that may be HTML, Markdown or neither. It is part of version 4 of the analysis, and frozen
-// like it.
+// This file extracts the visible text from strings that may be HTML, Markdown or plain text. It is part of
+// analyzer version 4, and must not change.
 //
-// An item does not say in which format its texts are. To search the name of a tag by mistake does little harm, and to lose a paragraph
-// does much. So each rule hides only what is complete and well-formed, and anything else is text.
+// Items do not declare their format. Indexing a tag name by mistake does little harm, whereas losing a
+// paragraph does a lot. Each rule therefore strips only complete, well-formed markup, and treats anything
+// else as text.
 
-// Seen is what a reader sees of a text.
+// Seen is the visible text of a string.
 type Seen struct {
 	Text    string
 	Origins Origins
@@ -19,8 +20,7 @@ type Seen struct {
 	code [][2]int // the ranges of Text that are code, in order
 }
 
-// Prose returns s without its tags, and with characters instead of its entities. Code stays as it is. It takes time in proportion to the
-// length of s.
+// Prose strips the tags from s and decodes its entities, leaving code unchanged. It runs in linear time.
 func (how Reading) Prose(s string) Seen {
 	has := func(c byte) bool { return strings.IndexByte(s, c) >= 0 }
 	mayHaveLinksInCode := (has('`') || has('\n') || strings.Contains(s, "[/")) && mayHaveLinks(s)
@@ -29,7 +29,7 @@ func (how Reading) Prose(s string) Seen {
 	}
 	r := readProse(markupReader{source: s, Reading: how})
 
-	// Feeds of products often escape their HTML as a whole.
+	// Product feeds often escape all of their HTML.
 	if !r.hasTags && r.hasEscapedTags && len(r.code) == 0 && isLaidOut(string(r.visible)) {
 		r = readProse(markupReader{source: string(r.visible), Reading: how, earlier: r.origins})
 	}
@@ -55,14 +55,15 @@ func isLaidOut(unescaped string) bool {
 // spaces are the white space of HTML and Markdown.
 const spaces = " \t\r\n"
 
-// proseReader makes one pass over a text. Its methods that read take a place in the source, and return the place after what they have read.
+// proseReader makes one pass over a string. Its read methods take an offset in the source and return the
+// offset after what they consumed.
 type proseReader struct {
 	markupReader
 	code [][2]int
 
-	elements    map[string]element // those with an end tag, by tag.key; nil: no tag has been read
+	elements    map[string]element // elements with an end tag, by tag.key; nil until a tag is read
 	depth       int                // how many elements are open
-	tagEnd      int                // the place after the last hidden tag
+	tagEnd      int                // offset after the last stripped tag
 	codeElement string             // the key of the open element whose content is code
 	codeStart   int                // in the visible text
 
@@ -94,7 +95,7 @@ func readProse(from markupReader) *proseReader {
 	return r
 }
 
-// endOfPlain returns the first place from at on where markup may begin.
+// endOfPlain returns the first offset, starting from at, where markup may begin.
 func endOfPlain(s string, at int) int {
 	for ; at < len(s); at++ {
 		if c := s[at]; c == '<' || c == '&' || c == '`' || c == '\n' || c == '[' {
@@ -197,7 +198,7 @@ func (r *proseReader) endCodeElement() {
 	}
 }
 
-// byteAt returns a byte of the source, which has the end of a line on both sides.
+// byteAt returns a byte of the source, or a line ending if at is out of range.
 func (r *proseReader) byteAt(at int) byte {
 	if at < 0 || at >= len(r.source) {
 		return '\n'
@@ -205,8 +206,8 @@ func (r *proseReader) byteAt(at int) byte {
 	return r.source[at]
 }
 
-// declarationAt returns the length of the comment, or of a declaration such as that of a document type, at the beginning of s; 0: there is
-// none, or it does not end.
+// declarationAt returns the length of the comment or declaration, such as a doctype, at the start of s. It
+// returns 0 if there is none or it is unterminated.
 func declarationAt(s string) int {
 	const commentStart, commentEnd, dataStart = "<!--", "-->", "<![CDATA["
 	if len(s) < 2 || s[1] != '!' && s[1] != '?' {
@@ -217,7 +218,8 @@ func declarationAt(s string) int {
 	}
 
 	if strings.HasPrefix(s, commentStart) {
-		// An end after the next start is that of another comment. This also reads no byte twice.
+		// A terminator after the next comment start belongs to that comment. Stopping there also keeps the
+		// scan linear.
 		own, _, _ := strings.Cut(s[len("<!"):], commentStart)
 		content, _, isClosed := strings.Cut(own, commentEnd)
 		if !isClosed || endsInCode(content) {
@@ -245,7 +247,7 @@ func (r *proseReader) scriptAfter(t tag, at int) int {
 
 	rest := r.source[at+t.length:]
 	end := nextTagOf(t.name, rest)
-	if !strings.HasPrefix(rest[end:], "</") { // The end tag is that of a later script.
+	if !strings.HasPrefix(rest[end:], "</") { // The end tag belongs to a later script.
 		return 0
 	}
 
@@ -257,7 +259,7 @@ func (r *proseReader) scriptAfter(t tag, at int) int {
 	return end
 }
 
-// nextTagOf returns the place of the first start tag or end tag of an element in s, or the length of s.
+// nextTagOf returns the offset of the named element's first start or end tag in s, or len(s).
 func nextTagOf(name, s string) int {
 	for at := 0; ; at++ {
 		next := strings.IndexByte(s[at:], '<')

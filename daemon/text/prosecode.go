@@ -5,18 +5,20 @@ import (
 	"unicode/utf8"
 )
 
-// This file finds the code in Markdown, in which tags, entities and links are text. It is part of version 4 of the analysis, and frozen like it.
+// This file finds Markdown code, in which tags, entities and links are literal text. It is part of analyzer
+// version 4, and must not change.
 
 const (
 	// minFence is the length of the shortest fence.
 	minFence = 3
-	// maxSpanTicks bounds the backticks that open code within a line. The rest of a paragraph is read in vain at most once for each length.
+	// maxSpanTicks limits the backticks that can open an inline code span. The rest of a paragraph is scanned
+	// unsuccessfully at most once per length.
 	maxSpanTicks = 4
 	// codeIndent is the indentation of a block of code without fences.
 	codeIndent = "    "
 )
 
-// readBlock reads the block of code that begins with the line at a place, if any.
+// readBlock reads the code block that starts on the line at the given offset, if any.
 func (r *proseReader) readBlock(at int) int {
 	if r.codeElement != "" {
 		return at
@@ -26,7 +28,7 @@ func (r *proseReader) readBlock(at int) int {
 	if n := fencedAt(rest); n > 0 {
 		return r.keepCode(at, at+n)
 	}
-	if strings.HasPrefix(rest, "# ") || strings.HasPrefix(rest, "##") { // A heading of Markdown is in no element.
+	if strings.HasPrefix(rest, "# ") || strings.HasPrefix(rest, "##") { // A Markdown heading is never inside an element.
 		r.depth = 0
 	}
 	if n := r.indentedAt(at); n > 0 {
@@ -64,8 +66,8 @@ func runAt(s string) (n int) {
 	return n
 }
 
-// fencedAt returns the length of the fenced block at the beginning of s, without the end of its last line; 0: there is none. A block that
-// is not closed takes the rest of the text, which is then searched as it is.
+// fencedAt returns the length of the fenced block at the start of s, excluding its final line ending, or 0 if
+// there is none. An unclosed block extends to the end of the text, which is then indexed verbatim.
 func fencedAt(s string) int {
 	margin, opening, _ := fenceIn(s)
 	if opening == "" {
@@ -95,7 +97,8 @@ func isIndented(line string) bool {
 	return strings.HasPrefix(line, codeIndent) || strings.HasPrefix(line, "\t")
 }
 
-// indentedAt is fencedAt for an indented block at a place. HTML is indented too, so such a block is code only beside the prose of Markdown.
+// indentedAt is like fencedAt, for an indented block at the given offset. HTML is indented too, so such a
+// block counts as code only next to Markdown prose.
 func (r *proseReader) indentedAt(at int) int {
 	rest := r.source[at:]
 	if r.depth > 0 || !isIndented(rest) {
@@ -140,7 +143,7 @@ func indentedLines(s string) (length int) {
 	return length
 }
 
-// readBackticks reads code within a paragraph, or backticks that open none.
+// readBackticks reads an inline code span, or backticks that do not open one.
 func (r *proseReader) readBackticks(at int) int {
 	ticks := runAt(r.source[at:])
 	isApostrophe := ticks == 1 && endsInLetter(r.source[:at])
@@ -158,7 +161,7 @@ func (r *proseReader) readBackticks(at int) int {
 // forumCodeEnd closes code in BBCode, in any case.
 const forumCodeEnd = "[/code]"
 
-// readForumCode reads what BBCode has between [code] or [code=php] and their end, or the bracket alone.
+// readForumCode reads a BBCode [code] or [code=php] block, or just the bracket if there is none.
 func (r *proseReader) readForumCode(at int) int {
 	hasAt := func(at int, word string) bool { return isWord(r.source[at:min(at+len(word), len(r.source))], word) }
 	opens := r.byteAt(at+1)|0x20 == 'c' && (hasAt(at, "[code]") || hasAt(at, "[code="))
@@ -188,7 +191,8 @@ func endsInLetter(s string) bool {
 	return kind == letter
 }
 
-// spanAt returns the length of the code that so many backticks open at the beginning of s; 0: they are not closed in their paragraph.
+// spanAt returns the length of the code span opened by ticks backticks at the start of s, or 0 if it is not
+// closed within its paragraph.
 func spanAt(s string, ticks int) int {
 	for at := ticks; at < len(s); at++ {
 		switch s[at] {
@@ -230,7 +234,8 @@ func (r *proseReader) keepCode(from, to int) int {
 	return to
 }
 
-// endsInCode reports whether what follows the content of a comment or a script is within the code of Markdown, and so does not close it.
+// endsInCode reports whether the terminator after a comment's or script's content is inside Markdown code,
+// and so does not close it.
 func endsInCode(content string) bool {
 	lastLine := content[strings.LastIndexByte(content, '\n')+1:]
 	return strings.Count(lastLine, "`")%2 == 1 || strings.Count(content, "\n```")%2 == 1

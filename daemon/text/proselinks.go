@@ -6,11 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// This file finds the links in prose. It is part of version 4 of the analysis, and frozen like it.
+// This file finds links in prose. It is part of analyzer version 4, and must not change.
 
-// WithoutLinks returns the text with spaces instead of the bytes of its links, so its other words keep their places.
+// WithoutLinks returns the text with its links replaced by spaces, so that other words keep their offsets.
 //
-// Unlike the function of that name, it keeps all code, and the paths of files in a sentence, as in "open src/index.html".
+// Unlike the WithoutLinks function, it keeps all code, as well as file paths in a sentence, as in "open
+// src/index.html".
 func (s Seen) WithoutLinks() string {
 	if !mayHaveLinks(s.Text) {
 		return s.Text
@@ -52,7 +53,8 @@ func blankLinks(out []byte, s string) {
 	}
 }
 
-// endOfField returns the first place from at on that no link includes, and the length of the character there.
+// endOfField returns the offset and size of the first character, starting from at, that cannot be part of a
+// link.
 func endOfField(s string, at int) (end, size int) {
 	for at < len(s) {
 		if isASCIILetter(s[at]) {
@@ -96,7 +98,8 @@ func nextLink(field string, paths *pathFinder) (start, end int, isLink bool) {
 	return 0, len(field), strings.HasPrefix(field, "data:") && strings.Contains(field, ";base64,")
 }
 
-// isTarget reports whether what follows "](" is the target of a link of Markdown, and not an argument as in "handlers[i](event)".
+// isTarget reports whether s, which follows "](", is a Markdown link target rather than an argument, as in
+// "handlers[i](event)".
 func isTarget(s string) bool {
 	if strings.ContainsAny(s, "/#") || strings.HasPrefix(s, "mailto:") || strings.HasPrefix(s, "www.") {
 		return true

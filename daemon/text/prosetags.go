@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// This file tells tags from other texts in angle brackets, such as "List<String>", "<your-token>" and "a<b and c>d". It is part of version 4
-// of the analysis, and frozen like it.
+// This file distinguishes tags from other text in angle brackets, such as "List<String>", "<your-token>" and
+// "a<b and c>d". It is part of analyzer version 4, and must not change.
 
 var (
 	// breakElements need no end tag, and are seldom the subject of a text.
@@ -14,24 +14,25 @@ var (
 	// flagAttributes have no value.
 	flagAttributes = strings.Split("allowfullscreen async autofocus autoplay checked controls crossorigin defer disabled download hidden "+
 		"itemscope loop multiple muted noshade nowrap open playsinline readonly required reversed scoped selected setup", " ")
-	// flagPrefixes begin the names of further attributes that need none.
+	// flagPrefixes are the prefixes of other attributes that need no value.
 	flagPrefixes = []string{"aria-", "data-", "ng-", "v-"}
 )
 
-// maxStrays is how many words that are no attributes a tag may have, as in <font size="2" face=Times New Roman>.
+// maxStrays is the maximum number of non-attribute words in a tag, as in <font size="2" face=Times New
+// Roman>.
 const maxStrays = 2
 
-// tag is what has the syntax of a tag of HTML.
+// tag is a piece of text with the syntax of an HTML tag.
 type tag struct {
 	name   string // in lower case
-	key    string // the name by which a start tag and an end tag belong together
+	key    string // used to pair start and end tags
 	length int
 
 	isEnd   bool
 	isEmpty bool // It ends in "/>".
 	isCut   bool // The text ends within it.
 
-	values, quoted int  // the attributes with a value, and those of them that have it in quotes
+	values, quoted int  // number of attributes with a value, and with a quoted value
 	strays         int  // see maxStrays
 	beginsWithWord bool // A stray word precedes all values.
 	quotesBracket  bool // A value has a closing bracket.
@@ -41,9 +42,9 @@ func (t *tag) isKnown() bool {
 	return slices.Contains(inlineElements, t.name) || slices.Contains(blockElements, t.name) || slices.Contains(hiddenElements, t.name)
 }
 
-// element is what a proseReader has about all elements with one name.
+// element tracks all occurrences of one element name.
 type element struct {
-	lastEnd int // the place of the last end tag
+	lastEnd int // offset of the last end tag
 	open    int
 }
 
@@ -76,7 +77,8 @@ func nameAt(s string) string {
 	return s[:end]
 }
 
-// namesOf returns tag.name and tag.key. A name in mixed case is that of a type or a component, so "<Link>" is another element than "<link>".
+// namesOf returns tag.name and tag.key. A mixed-case name is a type or component, so "<Link>" is distinct
+// from "<link>".
 func namesOf(written string) (name, key string) {
 	name = lowerASCII(written)
 	if name == written || !hasLowerCase(written) {
@@ -85,7 +87,7 @@ func namesOf(written string) (name, key string) {
 	return name, written
 }
 
-// lowerASCII returns s with the letters from a to z instead of their capitals.
+// lowerASCII lower-cases the ASCII letters in s.
 func lowerASCII(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
@@ -199,7 +201,7 @@ func lengthBefore(s, characters string) int {
 	return len(s)
 }
 
-// isMarkupTag reports whether the tag at a place is no part of the text.
+// isMarkupTag reports whether t, at the given offset, should be stripped.
 func (r *proseReader) isMarkupTag(t tag, at int) bool {
 	e, end := r.elements[t.key], at+t.length
 	isPaired := e.lastEnd > at

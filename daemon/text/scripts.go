@@ -5,10 +5,12 @@ import (
 	"unicode/utf8"
 )
 
-// This file has what version 2 of the analysis knows about scripts, beyond the table of letters. It is frozen like that table.
+// This file holds analyzer version 2's rules for scripts, in addition to the letter table. Like that table,
+// it must not change.
 
-// role returns what r, which is not ASCII, is to a word in version 2. An ideograph is here any character of a script whose
-// words are not reliably divided by spaces, and a mark is whatever belongs to the character before it.
+// role classifies the non-ASCII rune r for tokenizing in version 2. Here an ideograph is any character in a
+// script that does not reliably separate words with spaces, and a mark is anything that attaches to the
+// preceding character.
 func role(r rune) class {
 	switch r {
 	case 0x2bb, 0x2bc: // apostrophes that Unicode counts as letters
@@ -50,7 +52,8 @@ func optional(r rune) bool {
 		r >= 0x610 && r <= 0x61a || r == 0x640 || r >= 0x64b && r <= 0x65f || r == 0x670 || r >= 0x6d6 && r <= 0x6ed // Arabic
 }
 
-// digit returns the ASCII digit for one of Arabic, Persian, Devanagari, Thai, Lao, Myanmar or Khmer; 0: r is none.
+// digit converts an Arabic, Persian, Devanagari, Thai, Lao, Myanmar or Khmer digit to ASCII. It returns 0 for
+// any other rune.
 func digit(r rune) byte {
 	for _, zero := range [...]rune{0x660, 0x6f0, 0x966, 0xe50, 0xed0, 0x1040, 0x17e0} {
 		if r >= zero && r <= zero+9 {
@@ -60,8 +63,8 @@ func digit(r rune) byte {
 	return 0
 }
 
-// appendPlain appends word in lower case, without accents and optional marks, and with one letter for those that readers
-// take for the same. It is cut to the length of the longest term.
+// appendPlain appends word in lower case, without accents or optional marks, and with equivalent letters
+// normalized. The result is truncated to the maximum term length.
 func appendPlain(b []byte, word string) []byte {
 	if isASCII(word) {
 		return appendFolded(b, word)
@@ -80,7 +83,7 @@ func appendPlain(b []byte, word string) []byte {
 		}
 	}
 	start := len(b)
-	for _, r := range composed(string(folded)) { // kana of half width have become two characters
+	for _, r := range composed(string(folded)) { // half-width kana have become two characters
 		before := len(b)
 		b = appendVariant(b, r)
 		if len(b)-start > maxWordBytes {
@@ -98,7 +101,7 @@ func appendVariant(b []byte, r rune) []byte {
 		return b
 	case digit(r) != 0:
 		return append(b, digit(r))
-	case r == 0x5da || r == 0x5dd || r == 0x5df || r == 0x5e3 || r == 0x5e5: // final letters of Hebrew
+	case r == 0x5da || r == 0x5dd || r == 0x5df || r == 0x5e3 || r == 0x5e5: // Hebrew final letters
 		r++
 	case r == 0x622 || r == 0x623 || r == 0x625 || r == 0x671: // alef
 		r = 0x627
@@ -112,7 +115,7 @@ func appendVariant(b []byte, r rune) []byte {
 		r = 0x643
 	case r >= 0x30a1 && r <= 0x30f6: // katakana become hiragana
 		r -= 0x60
-	case r >= 0xac00 && r <= 0xd7a3: // Hangul is typed letter by letter, so the beginning of a syllable must be that of a term
+	case r >= 0xac00 && r <= 0xd7a3: // Hangul is typed letter by letter, so a partial syllable must be a prefix of the term.
 		n := r - 0xac00
 		b = utf8.AppendRune(utf8.AppendRune(b, 0x1100+n/(21*28)), 0x1161+n/28%21)
 		if n%28 == 0 {
@@ -176,7 +179,7 @@ func connects(gap string) bool {
 	return n > 0 && n == len(gap) && strings.ContainsRune("-'./_&*`´·‐‑–‘’ʻʼ׳״־－＇．／\u200c", r)
 }
 
-// Unspaced reports whether word is of a script in which version 2 makes a term of each two neighbouring characters.
+// Unspaced reports whether word is in a script that version 2 indexes as bigrams.
 func Unspaced(word string) bool {
 	r, _ := utf8.DecodeRuneInString(word)
 	return r >= utf8.RuneSelf && role(r) == ideograph

@@ -5,7 +5,7 @@ import "unicode/utf8"
 // maxTypos is the highest result of Typos.
 const maxTypos = 2
 
-// Typos returns how many typing errors a term may differ from a word of n letters.
+// Typos returns the number of typos allowed in a word of n letters.
 func Typos(n int) int {
 	switch {
 	case n < 4:
@@ -16,25 +16,28 @@ func Typos(n int) int {
 	return maxTypos
 }
 
-// Speller compares the terms of a dictionary with one word. An error is a letter too much, too few or wrong, or two neighbours
-// exchanged. Neighbours in a dictionary begin alike, so it keeps what it has computed for the beginning of the last term, and tells
-// which beginnings no similar term has. It is owned by one goroutine.
+// Speller is a bit-parallel Levenshtein automaton that compares dictionary terms with one word. An edit is an
+// insertion, a deletion, a substitution or an adjacent transposition. Consecutive terms share prefixes, so it
+// reuses the state computed for the previous term, and reports prefixes that cannot lead to a match. It is
+// not safe for concurrent use.
 type Speller struct {
 	word  []rune
 	ascii [utf8.RuneSelf]uint64 // see places
 	most  int
 	rows  []spellerRow // row i is for the first i letters of the last term
 	have  int          // the last row that is computed
-	dead  bool         // no beginning of word is near enough in that row
+	dead  bool         // no prefix of word is close enough in that row
 }
 
-// spellerRow compares a beginning of a term with all beginnings of the word at once. Bit j stands for the first j+1 letters of the word.
+// spellerRow compares one term prefix with all prefixes of the word at once. Bit j represents the word's
+// first j+1 letters.
 type spellerRow struct {
-	within [maxTypos + 1]uint64 // by the number of errors: the beginnings that differ by at most so many
-	places uint64               // of the last letter of the term
+	within [maxTypos + 1]uint64 // within[k] holds the prefixes within k edits
+	places uint64               // positions of the term's last letter in the word
 }
 
-// NewSpeller returns a Speller for word, which is a term and so has 1 to 64 letters, and at most most errors, a result of Typos.
+// NewSpeller returns a Speller for word, a term of 1 to 64 letters. most is the maximum edit distance, as
+// returned by Typos.
 func NewSpeller(word string, most int) *Speller {
 	s := &Speller{word: []rune(word), most: most}
 	for j, r := range s.word {
@@ -47,7 +50,7 @@ func NewSpeller(word string, most int) *Speller {
 	return s
 }
 
-// places returns a bit for each place at which the word has a letter.
+// places returns a bitmap of the positions of letter in the word.
 func (s *Speller) places(letter rune) (set uint64) {
 	if letter < utf8.RuneSelf {
 		return s.ascii[letter]
@@ -60,8 +63,9 @@ func (s *Speller) places(letter rune) (set uint64) {
 	return set
 }
 
-// Next compares term, whose first shared letters are those of the term before it, with the word. ok says that they differ by few
-// enough errors. If dead is above 0, no term that begins with so many letters of this one does.
+// Next compares term with the word. shared is the length of its common prefix with the previous term. ok
+// reports whether it is within the maximum edit distance. If dead is positive, no term that starts with
+// term[:dead] can match.
 func (s *Speller) Next(term []rune, shared int) (errors int, ok bool, dead int) {
 	if shared < s.have {
 		s.have, s.dead = shared, false
@@ -80,7 +84,8 @@ func (s *Speller) Next(term []rune, shared int) (errors int, ok bool, dead int) 
 	return 0, false, 0
 }
 
-// Begun returns the length of the shortest beginning of the last term that differs from the word by few enough errors; 0: there is none.
+// Begun returns the length of the last term's shortest prefix that is within the maximum edit distance of the
+// word, or 0 if there is none.
 func (s *Speller) Begun() int {
 	for letters := max(len(s.word)-s.most, 1); letters <= s.have; letters++ {
 		if s.rows[letters].within[s.most]>>uint(len(s.word)-1)&1 == 1 {
@@ -94,8 +99,8 @@ func (s *Speller) Begun() int {
 func (s *Speller) step(letter rune) {
 	i := s.have
 	before, last, now := &s.rows[max(i-1, 0)], &s.rows[i], &s.rows[i+1]
-	// longer returns the beginnings that have one letter more than those of a row. The empty one has no bit: it differs by as many
-	// errors as the row has letters.
+	// longer extends each of a row's prefixes by one letter. The empty prefix has no bit: its distance equals
+	// the row's length.
 	longer := func(r *spellerRow, letters, errors int) uint64 {
 		return r.within[errors]<<1 | uint64(letters-errors-1)>>63
 	}
@@ -110,7 +115,8 @@ func (s *Speller) step(letter rune) {
 	s.dead = s.have > s.most && now.within[s.most]&(1<<len(s.word)-1) == 0
 }
 
-// Letters replaces letters by those of term, and returns how many of the first ones have stayed.
+// Letters decodes term into letters, reusing the slice, and returns the length of the prefix that is
+// unchanged.
 func Letters(letters []rune, term []byte) (now []rune, shared int) {
 	now = letters[:0]
 	for len(term) > 0 {

@@ -6,31 +6,31 @@ import (
 	"strings"
 )
 
-// This file says which values are times. It is part of version 4 of the analysis, and frozen like it. Filters have their own parser, which
-// may learn further spellings.
+// This file detects timestamps. It is part of analyzer version 4, and must not change. Filters have their own
+// parser, which is free to gain new formats.
 
 const (
 	// The lengths of "2024-01", and of the longest time that JavaScript writes.
 	minTimeBytes, maxTimeBytes = 7, 80
 	// minTimeDigits is the number of digits in "May 1, 2024".
 	minTimeDigits = 5
-	// Other numbers than these years are more likely a part of a code.
+	// Numbers outside this range of years are more likely part of a code.
 	firstYear, lastYear = 1600, 2199
 )
 
-// The words of times. A longer one precedes its beginnings.
+// Words that occur in timestamps. Each is listed before its own prefixes.
 var (
 	monthNames = strings.Split("january february march april may june july august september october november december "+
 		"jan feb mar apr jun jul aug sept sep oct nov dec", " ")
 	weekdayNames = strings.Split("monday tuesday wednesday thursday friday saturday sunday mon tue wed thu fri sat sun", " ")
-	// zoneNames are those that may follow a time of day. Another word makes the value a text.
+	// zoneNames lists the zones that may follow a time of day. Any other word makes the value ordinary text.
 	zoneNames = strings.Split("utc gmt acdt acst aedt aest akdt akst awst bst cdt cest cet cst edt eest eet est hkt hst ist jst kst mdt msk mst "+
 		"nzdt nzst pdt pst sast sgt west wet z", " ")
-	// neverDates are what databases write instead of no date.
+	// neverDates are database placeholders for a missing date.
 	neverDates = []string{"0000-00-00", "0001-01-01", "9999-12-31"}
 )
 
-// IsTime reports whether all of s is a date or a time as programs write them. A year alone is none.
+// IsTime reports whether all of s is a machine-formatted date or time. A year alone does not count.
 func IsTime(s string) bool {
 	if len(s) < minTimeBytes || len(s) > maxTimeBytes || countDigits(s) < minTimeDigits {
 		return false
@@ -61,7 +61,7 @@ func countDigits(s string) (n int) {
 	return n
 }
 
-// isMonth reports whether s is a month such as 2024-01. The season 2010-11 is none.
+// isMonth reports whether s is a month such as 2024-01, as opposed to a season such as 2010-11.
 func isMonth(s string) bool {
 	if len(s) != len("2024-01") || s[4] != '-' || countDigits(s) != len(s)-1 {
 		return false
@@ -72,8 +72,8 @@ func isMonth(s string) bool {
 	return year >= 1900 && year < 2100 && month >= 1 && month <= 12 && month != (year+1)%100
 }
 
-// timeReader has the rest of a text in lower case. The methods for whole times work on a copy. The others take a part from the beginning,
-// and report whether it was there.
+// timeReader holds the unread part of a lower-case string. Methods that match a whole timestamp work on a
+// copy. The others consume a prefix and report whether it matched.
 type timeReader struct{ rest string }
 
 // isYearFirst reports whether the text is like 2024-01-15.
@@ -138,7 +138,7 @@ func (t *timeReader) endsInZone() bool {
 	return t.rest == ""
 }
 
-// clock takes a time of day with its zone.
+// clock consumes a time of day and its zone.
 func (t *timeReader) clock() bool {
 	hasMinutes := t.number(1, 2, 0, 24) && t.take(":") && t.number(2, 2, 0, 59)
 	if !hasMinutes || t.take(":") && !t.number(2, 2, 0, 60) {
@@ -152,7 +152,7 @@ func (t *timeReader) clock() bool {
 	return true
 }
 
-// zone takes any name and offset of a zone, and the explanation that JavaScript or Java adds.
+// zone consumes an optional zone name and offset, and any description that JavaScript or Java appends.
 func (t *timeReader) zone() {
 	t.zoneName()
 	if t.take(" +", " -", "+", "-") {
@@ -174,7 +174,7 @@ func (t *timeReader) zoneName() {
 	}
 }
 
-// take takes the first of some texts with which the rest begins.
+// take consumes the first of texts that is a prefix of the input.
 func (t *timeReader) take(texts ...string) bool {
 	if t.rest == "" {
 		return false
@@ -187,7 +187,7 @@ func (t *timeReader) take(texts ...string) bool {
 	return i >= 0
 }
 
-// number takes a whole number with so many digits and within a range.
+// number consumes an integer with fewest to most digits and a value from lowest to highest.
 func (t *timeReader) number(fewest, most, lowest, highest int) bool {
 	digits, value := 0, 0
 	for digits < len(t.rest) && digits <= most && isDigit(t.rest[digits]) {

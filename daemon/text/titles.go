@@ -5,24 +5,25 @@ import (
 	"unicode/utf8"
 )
 
-// This file has the terms by which version 3 of the analysis knows how an item writes its title and its words. It is frozen.
+// This file defines the terms that record an item's exact title and spellings. It is part of analyzer version
+// 3, and must not change.
 
 // spellingMark begins the term for a word of a name that is its own stem, and so has no Form. No other term of an Analyzer does.
 const spellingMark = '!'
 
-// hash64 is the hash FNV-1a.
+// hash64 is an FNV-1a hash.
 type hash64 uint64
 
 const emptyHash hash64 = 14695981039346656037
 
 func (h hash64) with(b byte) hash64 { return (h ^ hash64(b)) * 1099511628211 }
 
-// Title is a whole text, as the index has it for titles. The zero Title is that of a text without words.
+// Title is the indexed representation of a whole title. It is zero for a string without words.
 type Title struct {
 	// Key is the same for texts with the same letters and digits, whatever their case, accents, spaces and punctuation are.
 	Key string
-	// Writing is the weight of the posting. Texts with the same Key have different ones if their accents or their punctuation differ, but
-	// for one pair in 128.
+	// Writing is stored as the posting's weight. It distinguishes titles with the same Key but different
+	// accents or punctuation, with a 1 in 128 chance of a collision.
 	Writing Weight
 }
 
@@ -32,7 +33,7 @@ const hyphenBit Weight = 1 << 7
 // Hyphenates reports whether a hyphen begins a word of a title with this Title.Writing.
 func Hyphenates(writing Weight) bool { return writing&hyphenBit != 0 }
 
-// AppendTitleTerm appends the term of the index for a Title.Key.
+// AppendTitleTerm appends the index term for a Title.Key.
 func AppendTitleTerm(b []byte, key string) []byte { return append(append(b, kindTitle), key...) }
 
 // TitleOf returns the Title of a visible text.
@@ -111,8 +112,8 @@ func accentsOf(word string) byte {
 	return 'A' + byte(places%23) // No two of the first eleven powers of two leave the same remainder.
 }
 
-// Spelling returns the term that items have for a word if they write it exactly so, apart from its case; empty: there is none. If the
-// word is its own stem, only names have that term, because it would otherwise double the index.
+// Spelling returns the term for word's exact spelling, ignoring case, or "" if there is none. If the word is
+// its own stem, the term is indexed only for names, because it would otherwise double the size of the index.
 func (a *Analyzer) Spelling(word string) string {
 	if a.version < Version3 || Unspaced(word) {
 		return ""
@@ -121,7 +122,7 @@ func (a *Analyzer) Spelling(word string) string {
 	return string(term)
 }
 
-// appendSpelling appends the term of the index for how a word is written, if it has one. The word is plain if it is folded.
+// appendSpelling appends the index term for word's exact spelling, if it has one. plain is the folded word.
 func (a *Analyzer) appendSpelling(b []byte, word string, plain []byte, inName bool) []byte {
 	kind := byte(unaccented)
 	if a.version >= Version3 {
@@ -141,7 +142,7 @@ func (a *Analyzer) appendSpelling(b []byte, word string, plain []byte, inName bo
 	return append(append(append(b, kindWord, spellingMark), plain...), kind)
 }
 
-// SpelledWord returns the folded word in a result of Spelling that is no Form.
+// SpelledWord returns the folded word from a result of Spelling that is not a Form.
 func SpelledWord(term string) (word string, ok bool) {
 	if len(term) < 3 || term[0] != spellingMark {
 		return "", false
@@ -149,7 +150,7 @@ func SpelledWord(term string) (word string, ok bool) {
 	return term[1 : len(term)-1], true
 }
 
-// IsSpelling reports whether a term of the index is a result of Spelling that is no Form.
+// IsSpelling reports whether the index term is a result of Spelling that is not a Form.
 func IsSpelling(term []byte) bool {
 	return len(term) > 1 && term[0] == kindWord && term[1] == spellingMark
 }
@@ -159,8 +160,8 @@ func IsStem(term []byte) bool {
 	return len(term) > 1 && term[0] == kindWord && term[1] != formMark && term[1] != spellingMark
 }
 
-// IsPossessive reports whether the word of s in a range of bytes is the "s" of "women's". After a single letter it is none, because it
-// may begin "O'Sullivan".
+// IsPossessive reports whether s[start:end] is a possessive "s", as in "women's". It is false after a single
+// letter, which could be the start of "O'Sullivan".
 func IsPossessive(s string, start, end int) bool {
 	if end-start != 1 || s[start]|0x20 != 's' {
 		return false

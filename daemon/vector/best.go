@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// Estimated is an item, or a list, with the estimate of its code.
+// Estimated is an item or list with its estimated similarity.
 type Estimated struct {
 	Estimate int64
 	Number   uint32
 }
 
-// precedes orders by falling estimate, and then by rising number.
+// precedes orders by descending estimate, then ascending number.
 func (x Estimated) precedes(y Estimated) bool {
 	return x.Estimate > y.Estimate || x.Estimate == y.Estimate && x.Number < y.Number
 }
@@ -20,7 +20,7 @@ func (x Estimated) precedes(y Estimated) bool {
 // Best keeps the items with the highest estimates and, among equal ones, the lowest numbers. The order in which they are added
 // does not matter.
 type Best struct {
-	heap []Estimated // the last item comes first, once it is full
+	heap []Estimated // once full, the worst item is at the root
 	last Estimated   // an item must precede it
 }
 
@@ -35,7 +35,7 @@ func (b *Best) Wants(x Estimated) bool { return x.precedes(b.last) }
 // Least returns an estimate below which no item would be kept.
 func (b *Best) Least() int64 { return b.last.Estimate }
 
-// Add adds an item that b wants.
+// Add adds x, for which Wants must be true.
 func (b *Best) Add(x Estimated) {
 	if len(b.heap) == cap(b.heap) {
 		b.sink(0, x)

@@ -8,23 +8,25 @@ import (
 	"slices"
 )
 
-// Centres divide the codes of a collection into lists, one for each centre. The list of a code depends only on that code and
-// the centres, and is the same on every machine. Centres do not change once they are in use.
+// Centres holds the centroids of an inverted file (IVF) index, which partition a collection's codes into one
+// list each. A code's list depends only on the code and the centroids, and is the same on every machine.
+// Centres must not be modified once in use.
 //
-// The centres are arranged in groups of similar ones, so that a code is compared with only a part of them.
+// Similar centroids are grouped, so that a code is compared with only some of them.
 type Centres struct {
-	// Probes is the number of lists in which a search finds nearly all of its ten nearest vectors. 0: that would be so many
-	// that a search estimates all codes.
+	// Probes is the number of lists that a search must probe to find nearly all of the ten nearest
+	// neighbours. It is 0 if an exhaustive scan should be used instead.
 	Probes int
-	// Codes and Fit describe the collection from which the centres were made: about how many codes it had, and FitOf them.
+	// Codes and Fit describe the collection at training time: its approximate number of codes, and their
+	// FitOf.
 	Codes uint32
 	Fit   int32
 
 	dimension int
-	tried     int    // number of groups with whose centres a code is compared
+	tried     int    // number of groups searched when assigning a code
 	ends      []int  // for each group, the list after its last one; ascending
 	groups    []byte // the code of the mean of each group
-	codes     []byte // of each centre
+	codes     []byte // one per centroid
 }
 
 // The encoding of Centres, little-endian. Its version also stands for the rules of Assigner and Nearest.
@@ -77,7 +79,7 @@ func DecodeCentres(b []byte) (*Centres, error) {
 	return c, nil
 }
 
-// Dimension returns that of the vectors.
+// Dimension returns the vector dimension.
 func (c *Centres) Dimension() int { return c.dimension }
 
 // Lists returns the number of lists, from 1 to 65,535.
@@ -103,7 +105,7 @@ func (c *Centres) Nearest(q *Query, n int) []uint32 {
 	return lists
 }
 
-// Assigner finds the lists of codes. It is owned by one goroutine.
+// Assigner assigns codes to lists. It is not safe for concurrent use.
 type Assigner struct {
 	c             *Centres
 	q             *Query
@@ -116,7 +118,7 @@ func (c *Centres) NewAssigner() *Assigner {
 	return &Assigner{c: c, q: codeQuery(c.dimension), groups: make([]int64, len(c.ends))}
 }
 
-// List returns the list of a code: that of the nearest centre in the nearest groups.
+// List returns the list for code, which belongs to the nearest centroid in the nearest groups.
 func (a *Assigner) List(code []byte) int {
 	list, _ := a.nearest(code)
 	return list

@@ -7,13 +7,14 @@ import (
 )
 
 const (
-	// chunkBytes is how much of a plane the kernel of a processor reads at once, and chunkDimensions the bits in it.
+	// chunkBytes is the number of bytes of a bit plane that a SIMD kernel reads at once, and chunkDimensions
+	// is the same in bits.
 	chunkBytes      = 32
 	chunkDimensions = 8 * chunkBytes
 )
 
-// Above iterates over the places of a valid block whose estimates are greater than *least, and those estimates. The loop
-// may raise *least. Most codes of a collection are far from the query, and cost no call of the loop's body.
+// Above iterates over the positions and estimates of the codes in a valid block that score above *least. The
+// loop body may raise *least. Most codes are far from the query, and are skipped without calling it.
 func (q *Query) Above(block []byte, least *int64) iter.Seq2[int, int64] {
 	return func(yield func(int, int64) bool) {
 		if len(block) == 0 {
@@ -33,7 +34,7 @@ func (q *Query) Above(block []byte, least *int64) iter.Seq2[int, int64] {
 	}
 }
 
-// Estimates sets out to the estimates of the first len(out) of the codes that follow each other.
+// Estimates fills out with the estimates for the first len(out) of the concatenated codes.
 func (q *Query) Estimates(out []int64, codes []byte) {
 	size := q.codeBytes()
 	for i := q.accelerated(out, codes); i < len(out); i++ {

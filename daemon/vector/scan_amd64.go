@@ -21,8 +21,8 @@ func (q *Query) accelerated(out []int64, codes []byte) int {
 	return n
 }
 
-// estimatesAVX2 writes the estimates of n > 0 codes of size bytes to out. high is the position of the second plane in a
-// code; 0: there is none.
+// estimatesAVX2 writes the estimates of n > 0 codes of size bytes to out. high is the offset of a code's
+// second plane, or 0 if it has none.
 //
 //go:noescape
 func estimatesAVX2(out *int64, codes *byte, n, size, high int, weights *byte, chunks int, offset int64)

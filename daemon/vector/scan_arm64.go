@@ -17,8 +17,8 @@ func (q *Query) accelerated(out []int64, codes []byte) int {
 	return n
 }
 
-// estimatesNEON writes the estimates of n > 0 codes with so many planes to out. planeBytes is the size of a plane of a code and of
-// the query, and a multiple of 16.
+// estimatesNEON writes the estimates of n > 0 codes with the given number of planes to out. planeBytes is the
+// size of each plane in a code and in the query, and must be a multiple of 16.
 //
 //go:noescape
 func estimatesNEON(out *int64, codes *byte, n, planes int, query *uint64, planeBytes int, highest int64)

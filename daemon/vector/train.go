@@ -7,17 +7,17 @@ import (
 )
 
 const (
-	// maxCentresBytes bounds the codes of the centres, which are one record of the log.
+	// maxCentresBytes limits the size of the centroids, which form a single log record.
 	maxCentresBytes = 512 << 10
-	// samplePerList is how many codes k-means gets for each centre.
+	// samplePerList is the number of training codes per centroid.
 	samplePerList = 48
 	// listsPerRoot is the number of lists divided by the square root of the number of codes.
 	listsPerRoot = 3
-	// A code is compared with the centres of one in triedShare groups, and of at most mostTried. More would save searches probes,
-	// and make lists slower to build.
+	// A code is compared with the centroids in 1/triedShare of the groups, up to mostTried groups. Trying
+	// more would reduce the probes per search, but make lists slower to build.
 	triedShare = 4
 	mostTried  = 16
-	// rounds of k-means for the centres, and for their groups in each of these.
+	// The number of k-means iterations for the centroids and, within each, for their groups.
 	rounds      = 6
 	groupRounds = 4
 
@@ -25,14 +25,15 @@ const (
 	FitOne = 1000
 )
 
-// ListsFor returns into how many lists so many codes should be divided, and how many of them Train should get.
+// ListsFor returns the number of lists for a collection with the given number of codes, and the sample size
+// to pass to Train.
 func ListsFor(codes, dimension int) (lists, sample int) {
 	lists = max(1, min(int(listsPerRoot*math.Sqrt(float64(codes))), maxCentresBytes/CodeBytes(dimension), codes/samplePerList))
 	return lists, lists * samplePerList
 }
 
-// Train finds so many centres by k-means. sample has at least as many codes, one after the other, in random order. The caller
-// sets the exported fields of the result. Error: that of ctx.
+// Train runs k-means to find one centroid for each of lists. sample must hold at least that many concatenated
+// codes, in random order. The caller sets the result's exported fields. Train fails only if ctx is done.
 func Train(ctx context.Context, sample []byte, dimension, lists int) (*Centres, error) {
 	size := CodeBytes(dimension)
 	c := &Centres{dimension: dimension, codes: slices.Clone(sample[:lists*size])}
@@ -102,7 +103,7 @@ func (m means) add(cluster int, q *Query) {
 	}
 }
 
-// replace overwrites the code of each cluster with that of its mean direction, if it has one.
+// replace overwrites each cluster's code with the code for its mean direction, if it has one.
 func (m means) replace(codes []byte) {
 	r, size := make([]int32, padded(m.dimension)), CodeBytes(m.dimension)
 	for cluster, sum := range m.sums {
@@ -117,8 +118,8 @@ func (m means) replace(codes []byte) {
 	}
 }
 
-// FitOf returns about the mean cosine between some codes and their centres, times FitOne. It falls when the vectors of a
-// collection move away from those for which the centres were made.
+// FitOf returns the approximate mean cosine similarity between codes and their centroids, times FitOne. It
+// falls as a collection's vectors drift away from the training data.
 func (c *Centres) FitOf(codes []byte) int32 {
 	a := c.NewAssigner()
 	var near, own int64
@@ -129,8 +130,8 @@ func (c *Centres) FitOf(codes []byte) int32 {
 	return int32(float64(near) / float64(max(own, 1)) * FitOne)
 }
 
-// Trial measures in how many lists a search must look, by searching for some of the collection's own codes. The errors of
-// their levels scatter their neighbours, so searches for full vectors do somewhat better.
+// Trial calibrates the number of lists to probe by searching for some of the collection's own codes.
+// Quantization error scatters their neighbours, so searches with full vectors get somewhat better recall.
 type Trial struct {
 	c        *Centres
 	searches []trialSearch
@@ -138,7 +139,7 @@ type Trial struct {
 
 type trialSearch struct {
 	q       *Query
-	best    []int64  // estimates, falling
+	best    []int64  // estimates, descending
 	nearest [][]byte // their codes
 }
 
@@ -146,11 +147,11 @@ const (
 	trialNeighbours = 10
 	// trialMisses is the share of the neighbours that may lie outside of the probed lists, in thousandths.
 	trialMisses = 15
-	// leastProbes is a reserve for searches that are less like the collection's vectors than these are like each other.
+	// leastProbes is a safety margin for queries that differ from the collection's own vectors.
 	leastProbes = 16
 )
 
-// NewTrial begins searches for codes of the collection, which follow each other. Train should not have got them.
+// NewTrial starts a search for each of the concatenated codes, which should have been held out from Train.
 func (c *Centres) NewTrial(codes []byte) *Trial {
 	t := &Trial{c: c}
 	for code := range slices.Chunk(codes, CodeBytes(c.dimension)) {
@@ -161,7 +162,7 @@ func (c *Centres) NewTrial(codes []byte) *Trial {
 	return t
 }
 
-// Add shows the searches a valid block. They must see every block of the collection.
+// Add feeds a valid block to the searches. It must be called for every block in the collection.
 func (t *Trial) Add(block []byte) {
 	const kept = 1 + trialNeighbours // the first one is the code itself
 	var buffer [BlockItems]int64

@@ -1,10 +1,8 @@
-// Package list has the postings of a term in the form in which a search combines and scores them.
+// Package list implements the in-memory posting lists that searches combine and score.
 //
-// The stored postings are compact, but must be decoded from their beginning. A List can look up one item, be intersected with a set
-// at 64 items a step, and skip the items that cannot be among the best ones. It does not change once it is made, so all searches
-// share it.
-//
-// Callers: postings makes and caches lists; the stages of query read them.
+// Stored postings are compact, but must be decoded sequentially. A List supports point lookups, intersection
+// with a bitmap 64 items at a time, and skipping items that cannot make the top k. It is immutable, so all
+// searches share it.
 package list
 
 import (
@@ -16,39 +14,42 @@ import (
 )
 
 const (
-	// A segment is a bitmap if at least one of denseShare items is in it. From there on a bitmap with its ranks and ceilings takes about
-	// as much memory as the numbers would.
+	// A segment is a bitmap if it contains at least 1/denseShare of the items. At that density, a bitmap with
+	// its ranks and ceilings is about as large as an array.
 	denseShare = 24
 	// blockPostings is how many postings of an array share a ceiling.
 	blockPostings = 32
-	// segmentBytes is the memory of a segment without its slices.
+	// segmentBytes is the size of a segment, excluding its slices.
 	segmentBytes = 128
 )
 
-// List has items, each with a weight. The zero List is empty.
+// List is a posting list: a set of items, each with a weight. The zero List is empty.
 type List struct {
-	segments []*segment // No item is in two of them, and none is empty.
+	segments []*segment // disjoint and non-empty
 }
 
-// segment has postings by ascending number. As in a Roaring bitmap, few items are an array, and many are a bitmap.
+// segment holds postings in ascending item order. As in a Roaring bitmap, it is an array if sparse and a
+// bitmap if dense.
 type segment struct {
 	weights []text.Weight
 
-	numbers []uint32 // nil: it is a bitmap
+	numbers []uint32 // nil for a bitmap
 
 	bitmap text.Set
 	ranks  []uint32 // for each word of the bitmap, how many items precede it
 
-	// ceilings has the text.Weight.Cover of each block: of a word of the bitmap, or of blockPostings of the array. These are the block
-	// maxima of S. Ding and T. Suel (2011), as weights, so that they hold for any statistics.
+	// ceilings holds the text.Weight.Cover of each block, which is one bitmap word or blockPostings array
+	// entries. This is the block-max index of S. Ding and T. Suel (2011), stored as weights so that it is
+	// valid for any statistics.
 	ceilings []text.Weight
-	ceiling  text.Weight // of all blocks
+	ceiling  text.Weight // over all blocks
 }
 
-// idle has the scratch memory of Build.
+// idle pools scratch memory for Build.
 var idle = sync.Pool{New: func() any { return new(text.Decoded) }}
 
-// Build returns a list of the postings that fill adds, in any order and each item once. Errors: that of fill.
+// Build returns a list of the postings that fill adds. They may be in any order, but must not repeat an item.
+// Build fails only if fill does.
 func Build(fill func(*text.Decoded) error) (List, error) {
 	d := idle.Get().(*text.Decoded)
 	defer idle.Put(d)
@@ -116,7 +117,7 @@ func (l List) Len() (items int) {
 	return items
 }
 
-// Bytes returns about the memory of l.
+// Bytes returns the approximate memory used by l.
 func (l List) Bytes() (size int) {
 	for _, s := range l.segments {
 		size += segmentBytes + cap(s.weights) + cap(s.ceilings) + 4*(cap(s.numbers)+cap(s.ranks)) + 8*cap(s.bitmap)
@@ -124,7 +125,7 @@ func (l List) Bytes() (size int) {
 	return size
 }
 
-// First returns the lowest number of an item; 0: the list is empty.
+// First returns the lowest item number, or 0 if the list is empty.
 func (l List) First() (first uint32) {
 	for _, s := range l.segments {
 		if own := s.first(); first == 0 || own < first {
@@ -142,7 +143,7 @@ func (s *segment) first() uint32 {
 	return uint32(i*64 + bits.TrailingZeros64(s.bitmap[i]))
 }
 
-// bound returns a number that no item is above.
+// bound returns an upper bound on the item numbers.
 func (l List) bound() (bound uint32) {
 	for _, s := range l.segments {
 		if s.numbers != nil {
@@ -178,7 +179,8 @@ func (s *segment) find(number uint32) (text.Weight, bool) {
 	return 0, false
 }
 
-// rankOf returns how many items of a set precede one that is in it. ranks has that for the beginning of its word.
+// rankOf returns the number of items in set that precede number, which must be in it. ranks holds the count
+// at the start of each word.
 func rankOf(set text.Set, ranks []uint32, number uint32) uint32 {
 	return ranks[number/64] + uint32(bits.OnesCount64(set[number/64]&(1<<(number%64)-1)))
 }
@@ -218,7 +220,7 @@ func (l List) Each(among text.Set, do func(number uint32, w text.Weight)) {
 	}
 }
 
-// Without returns l without some postings, which ascend. It returns l itself if that has none of them.
+// Without returns l minus the sorted postings in removed. It returns l itself if it contains none of them.
 func (l List) Without(removed []text.Posting) List {
 	var gone []uint32
 	for _, p := range removed {

@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// searchSteps is about how many postings of an array can be passed in the time of one binary search.
+// searchSteps is the approximate number of array postings that can be scanned in the time of one binary
+// search.
 const searchSteps = 64
 
 // sums adds up scores term at a time, for the items of one set. It has a cell for each of them, so its memory and its time follow the
@@ -17,13 +18,14 @@ type sums struct {
 	among   text.Set
 	ranks   []uint32 // for each word of among that has items, how many items precede it
 	numbers []uint32 // the items, ascending
-	cells   []cell   // of each of numbers
+	cells   []cell   // parallel to numbers
 }
 
-// cell has the sum of an item.
+// cell accumulates one item's score.
 type cell struct {
 	sum uint32
-	// latest has the number of the last word that the item has, from 1, and below it scoreBits with the score for that word.
+	// latest packs the 1-based number of the last matching word above that word's score, which takes the low
+	// scoreBits.
 	latest uint32
 }
 
@@ -97,7 +99,8 @@ func (s *sums) addBitmap(from *segment, scores *[256]uint32, tag uint32) {
 	}
 }
 
-// raise gives the item a score for the word with a tag, unless another clause of that word has given it more. Words come with rising tags.
+// raise records score for the word identified by tag, unless another of its clauses scored higher. Tags must
+// be ascending.
 func (c *cell) raise(tag, score uint32) {
 	before := max(c.latest, tag)
 	c.latest = max(before, tag|score)

@@ -6,10 +6,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// United has the items that are in any of several lists, and gives each the highest score that any of those would.
+// United is the union of several lists, in which each item gets the highest score that any of them would give
+// it.
 //
-// The weights of one item have at most two lengths: that of its title, and that of all its texts. Which weight scores highest depends on
-// the statistics, which change with every write. So it keeps the best one of each length, unless one of them is better in every way.
+// An item's weights have at most two lengths: its title's and its whole text's. Which scores higher depends
+// on statistics that change with every write, so United keeps the best weight for each length, unless one
+// dominates the other.
 type United struct {
 	frequent List // all items, each with its highest frequency
 	short    List // the items that also have a weight with a shorter length
@@ -24,10 +26,11 @@ func (u United) Clauses(scores *[256]uint32) Word {
 	return word
 }
 
-// Bytes returns about the memory of u.
+// Bytes returns the approximate memory used by u.
 func (u United) Bytes() int { return u.frequent.Bytes() + u.short.Bytes() }
 
-// byFrequency and byLength are scores from which a weight can be read again, in the lowest byte. Each prefers what its name says.
+// byFrequency and byLength are score tables that prefer higher frequencies and shorter lengths respectively.
+// The weight can be recovered from a score's lowest byte.
 var byFrequency, byLength = func() (byFrequency, byLength [256]uint32) {
 	const lengthBits, longest = 5, 31
 	for w := range uint32(len(byLength)) {
@@ -38,10 +41,10 @@ var byFrequency, byLength = func() (byFrequency, byLength [256]uint32) {
 	return byFrequency, byLength
 }()
 
-// idleSets has the scratch memory of Union.
+// idleSets pools scratch memory for Union.
 var idleSets = sync.Pool{New: func() any { return new(text.Set) }}
 
-// Union unites lists.
+// Union returns the union of lists.
 func Union(lists []List) (u United) {
 	frequent, short, last := make(Word, len(lists)), make(Word, len(lists)), uint32(0)
 	for i, l := range lists {

@@ -5,7 +5,7 @@ import "github.com/tidaldb/tidal/daemon/text"
 // scoreBits is how many bits the score of a word may have.
 const scoreBits = 25
 
-// MaxWords is the most words whose scores can be added up.
+// MaxWords is the maximum number of words whose scores can be summed.
 const MaxWords = 1<<(32-scoreBits) - 1
 
 // Clause is a list with the score that each weight gives an item.
@@ -30,7 +30,7 @@ func (w Word) AddTo(set text.Set) {
 	}
 }
 
-// Score returns the score of an item; 0: it does not have the word.
+// Score returns an item's score, or 0 if it does not contain the word.
 func (w Word) Score(number uint32) (score uint32) {
 	for _, c := range w {
 		if weight, ok := c.List.Find(number); ok {
@@ -47,7 +47,7 @@ func (w Word) isBest(i int, number, score uint32) bool {
 			continue
 		}
 
-		// Of equal scores, that of the earlier clause counts.
+		// On a tie, the earlier clause wins.
 		least := score
 		if j > i {
 			least++

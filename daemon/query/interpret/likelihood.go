@@ -6,9 +6,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file weighs the corrections with one typo by how likely each is to have caused what was typed, as a noisy-channel model does (M.
-// Kernighan et al., 1990). A word has one way to lose, double or swap the letter at a place, and twenty-five ways to get a wrong one. So
-// "chadne" is more likely the beginning of "chandelier" than that of "channel".
+// This file weights single-typo corrections by how likely each is to have produced the input, as in a noisy
+// channel model (M. Kernighan et al., 1990). At any position there is one way to omit, double or transpose a
+// letter, but twenty-five ways to substitute it. So "chadne" is more likely the start of "chandelier" than of
+// "channel".
 
 // Score multipliers for single-typo corrections, relative to text.Full.
 const (

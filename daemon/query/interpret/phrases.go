@@ -128,7 +128,8 @@ func (d *dictionary) addPostings(items text.Set, term []byte, h text.Head) error
 	return err
 }
 
-// asOneWord returns the words of a phrase joined, as the index joins those of "Spider-Man"; "" if it would not.
+// asOneWord joins a phrase's words the way the index joins "Spider-Man". It returns "" if the index would not
+// join them.
 func (l Lexer) asOneWord(written string, tokens []Token) (joined string) {
 	if !l.knowsForms() || len(tokens) > text.MaxJoined || len(strings.Fields(written)) > 1 {
 		return ""

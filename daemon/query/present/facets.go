@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Facet counts the values of an attribute among all matches, the most frequent ones first. Members exchange it as JSON, so the names of
-// its fields never change.
+// Facet counts an attribute's values among all matches, most frequent first. Members exchange it as JSON, so
+// its field names must not change.
 type Facet struct {
 	Attribute string       `json:"Attribute"`
 	Values    []FacetValue `json:"Values"`

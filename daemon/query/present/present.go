@@ -116,7 +116,7 @@ func Feed(c *corpus.Corpus, ranking rank.Ranking, r Request, explain func(*rank.
 // Ranked is the item of a Hit.
 type Ranked = rank.Item
 
-// Hit is an item that a search has found. Members exchange it as JSON, so the names of its fields never change.
+// Hit is a search result. Members exchange it as JSON, so its field names must not change.
 type Hit struct {
 	Ranked
 	Explanation *TextExplanation `json:"Explanation"` // nil unless requested for a full-text query

@@ -72,7 +72,7 @@ type Entry struct {
 	rating uint64 // in a personalized feed: Score times recommend.One
 }
 
-// Item is an item of a feed, with its attributes. Members exchange it as JSON, so the names of its fields never change.
+// Item is a feed item with its attributes. Members exchange it as JSON, so its field names must not change.
 type Item struct {
 	ID      string  `json:"ID"`
 	Score   float64 `json:"Score"`

@@ -20,7 +20,7 @@ type Sort []SortKey
 // SortKey orders items by the values of an attribute, in a value.Order. An item with several values is placed by the
 // one that comes first. Items without a value come last in both directions.
 type SortKey struct {
-	Attribute  string `json:"Attribute"` // a path, "id" or api.SortByScore; empty: the index of the entry that created the item
+	Attribute  string `json:"Attribute"` // a path, "id" or api.SortByScore; empty for creation order
 	Descending bool   `json:"Descending"`
 	// HighestFirst makes a descending key begin with times and numbers, see value.HighestFirst. That needs ident.CapGroups in a shard.
 	HighestFirst bool `json:"HighestFirst,omitempty"`

@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Boost multiplies the scores of the items that satisfy a filter. Members exchange it as JSON, so the names of its fields never change.
+// Boost multiplies the scores of the items that match a filter. Members exchange it as JSON, so its field
+// names must not change.
 type Boost struct {
 	Filter filter.Filter `json:"Filter"`
 	Factor float64       `json:"Factor"` // above 0

@@ -72,7 +72,8 @@ type WordSet uint64
 // MaxWordSets bounds Best.Words.
 const MaxWordSets = interpret.MaxWords
 
-// Best describes the items with the highest score for a text. Members exchange it as JSON, so the names of its fields never change.
+// Best describes a query's top-scoring items. Members exchange it as JSON, so its field names must not
+// change.
 type Best struct {
 	Score uint32    `json:"Score"` // excluding popularity and stop words; 0 if nothing matches
 	Words []WordSet `json:"Words"` // the words of each such item, sorted and deduplicated

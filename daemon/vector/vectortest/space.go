@@ -10,11 +10,11 @@ import (
 const (
 	latentDimension = 64
 	clusters        = 500
-	noise           = 0.3 // its length, beside a vector of length 1
+	noise           = 0.3 // magnitude, relative to a unit vector
 )
 
-// Space makes vectors that resemble embeddings of texts: clusters of unequal size in a space of fewer dimensions with a
-// falling spectrum, and some noise.
+// Space generates vectors that resemble text embeddings: unevenly sized clusters in a lower-dimensional
+// subspace with a decaying spectrum, plus noise.
 type Space struct{ axes, centres [][]float32 }
 
 // NewSpace returns the space of a dimension, which is the same in every run.
@@ -34,7 +34,7 @@ func NewSpace(dimension int) Space {
 	return s
 }
 
-// Vector returns the nth vector, which has the length 1.
+// Vector returns the nth unit vector.
 func (s Space) Vector(n int) []float32 {
 	r := rand.New(rand.NewPCG(5, uint64(n)))
 	latent := normal(r, latentDimension)
@@ -69,7 +69,7 @@ func normalize(v []float32) {
 	}
 }
 
-// Dot returns the product of two vectors.
+// Dot returns the dot product of a and b.
 func Dot(a, b []float32) (sum float32) {
 	for i, x := range a {
 		sum += x * b[i]
@@ -82,7 +82,7 @@ func Unclustered(dimension, n int) []float32 {
 	return normal(rand.New(rand.NewPCG(6, uint64(n))), dimension)
 }
 
-// Bytes returns v as package vector takes it.
+// Bytes encodes v for package vector.
 func Bytes(v []float32) []byte {
 	b := make([]byte, 0, 4*len(v))
 	for _, x := range v {
