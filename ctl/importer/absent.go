@@ -9,8 +9,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// checkAbsent judges the fields of a JSON file that flags have named and no row has. Call it once all rows are known. It returns warnings,
-// or a *ColumnError if the name is more likely a typo than a field that this file happens to lack.
+// checkAbsent checks for JSON fields that were named in flags but occur in no row. Call it after reading all
+// rows. It returns warnings, or a *ColumnError if a name looks more like a typo than a field that this file
+// happens to lack.
 func (m *Mapping) checkAbsent(r *table.Reader) (warnings []string, _ error) {
 	absent := r.Absent()
 	for _, role := range m.Kind.Roles() {

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// The name of a source follows from its first event, which a flag or a correction changes. So an import also leaves aliases that
-// are made from single rows, and looks for those of earlier imports. Like the bytes of a line, the names must not change.
+// A source's name is derived from its first event, which a flag or a correction can change. An import
+// therefore also stores aliases derived from individual rows, and looks for the aliases of earlier imports.
+// Like the encoding of a line, these names must never change.
 
 const (
 	// aliasedRows is the number of rows that leave aliases. With two, a file is still found when one of them is edited.
@@ -24,7 +25,8 @@ func isProbe(n uint64) bool {
 	return n <= 8 || n <= lastProbe && n>>bits.TrailingZeros64(n) <= 3
 }
 
-// addAliases adds the aliases of row n. That of its cells is the same with any flags, and that of its event in any saved form.
+// addAliases adds row n's aliases. The cell alias is independent of flags, and the event alias is independent
+// of the file format.
 func (s *Survey) addAliases(n uint64, cells []string, e event, timed bool) {
 	alias := func(format string, args ...any) string {
 		sum := sha256.Sum256(fmt.Appendf(nil, format, args...))
@@ -34,7 +36,7 @@ func (s *Survey) addAliases(n uint64, cells []string, e event, timed bool) {
 		cells[i] = strings.ToLower(cell)
 	}
 	slices.Sort(cells)
-	place := n // Without a time, an equal row at another place is likely to be another event.
+	place := n // Without a timestamp, an identical row at another position is probably a different event.
 	if timed {
 		place = 0
 	}

@@ -58,14 +58,16 @@ type Catalog struct {
 	runes   map[string]rune // by the name of the attribute
 	kinds   Stock
 
-	// varying has the columns of variants: those that continuation rows fill, and varied, which earlier variants have.
+	// varying holds the variant columns: the ones that continuation rows fill, plus varied, which earlier
+	// variants use.
 	varying, varied map[string]bool
-	// merged has the only variant of each stored item that has variants and is merged; nil if it has several.
+	// merged holds the single variant of each stored item that is being merged, or nil if the item has
+	// several.
 	merged map[string][]byte
 
 	// Rows are numbered from 1, with the refused ones, because rows of JSON can share a line.
-	lastRow map[uint64]uint64 // of an item that has several, by its first row
-	strays  map[uint64]string // the reason for each row that only other rows make a refused one
+	lastRow map[uint64]uint64 // last row of each multi-row item, by its first row
+	strays  map[uint64]string // reasons for rows that are rejected only because of other rows
 
 	overrides map[string][]override // by id, in the order of their rows
 }
@@ -74,7 +76,7 @@ type Catalog struct {
 type head struct {
 	id                 string
 	row                uint64
-	entry                   // Its shape is that of this row alone.
+	entry                   // Its shape covers only this row.
 	refused, continued bool // The row is refused, or a further row has continued it.
 }
 

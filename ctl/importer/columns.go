@@ -1,7 +1,6 @@
-// Package importer turns the rows of a table into lines of POST /ingest. It decides what each column means, which
-// settings the collection needs, and what the rows do to its items. Its only requests read and store notes about earlier imports.
-//
-// Callers: the commands below `tidalctl import`.
+// Package importer converts table rows into POST /ingest lines. It determines what each column means, which
+// settings the collection needs, and how the rows affect existing items. Its only requests read and store
+// notes about earlier imports.
 package importer
 
 import (
@@ -16,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Kind is what the rows of a file are.
+// Kind is the type of data in a file's rows.
 type Kind string
 
 // The kinds, as the command line names them.
@@ -54,8 +53,8 @@ func (k Kind) Roles() []Role {
 	return []Role{Item, Vector}
 }
 
-// usualNames returns the names of the columns for a role in groups. A column of an earlier group wins over one of a later
-// group, and two columns of one group are ambiguous.
+// usualNames returns the recognized column names for role, grouped by priority. An earlier group wins over a
+// later one, and two columns from the same group are ambiguous.
 func usualNames(k Kind, role Role) [][]string {
 	item := []string{"itemid", "item"}
 	product := strings.Fields(`sku movieid filmid productid articleid bookid songid trackid videoid postid gameid animeid recipeid
@@ -89,7 +88,7 @@ func usualNames(k Kind, role Role) [][]string {
 	return [][]string{strings.Fields("vector embedding embeddings vec emb"), {"values"}}
 }
 
-// Choices are the decisions that the user has made by flags.
+// Choices holds the options that the user set with flags.
 type Choices struct {
 	Collection string
 	// FormerName is the name that earlier imports of signals have used for a collection that was restored under another one. Their
@@ -97,7 +96,7 @@ type Choices struct {
 	FormerName string
 	// Columns names the columns of some roles. An empty name means that no column has the role.
 	Columns map[Role]string
-	// Signal is the type of all signals. If it is set, no column is taken for the signal or the rating.
+	// Signal is the type of all signals. If it is set, no signal or rating column is used.
 	Signal string
 	// DislikeUpTo is the highest rating that is a dislike. If it is nil, it follows from the highest rating of the file.
 	DislikeUpTo *float64
@@ -105,7 +104,8 @@ type Choices struct {
 	// Repeats is RepeatsVariants or RepeatsLast. If it is empty, a row continues the item above it if it has its id, and leaves
 	// one of its attributes empty.
 	Repeats string
-	// Merge says that items keep the attributes that the file does not give, and DeleteMissing that other items are deleted.
+	// Merge keeps attributes that are missing from the file, and DeleteMissing deletes items that are missing
+	// from it.
 	Merge, DeleteMissing bool
 
 	// ClearEmpty are the columns whose empty cells remove the attribute in a merge.
@@ -114,11 +114,11 @@ type Choices struct {
 	// NotSetIsID reads "(not set)" as an id, as earlier releases did. Only then does a file continue their import of it.
 	NotSetIsID bool
 
-	// Earlier are the decisions about earlier files. They hold where no flag says otherwise.
+	// Earlier holds the decisions made for earlier files. They apply unless a flag overrides them.
 	Earlier Guesses
 }
 
-// ColumnError reports that the columns of a file do not fit. Its text names the flag that helps.
+// ColumnError reports that a file's columns cannot be mapped. Its message suggests a flag.
 type ColumnError struct{ Detail string }
 
 func (e *ColumnError) Error() string { return e.Detail }
@@ -127,12 +127,12 @@ func columnError(format string, args ...any) error {
 	return &ColumnError{fmt.Sprintf(format, args...)}
 }
 
-// Mapping is the meaning of the columns of one file.
+// Mapping assigns roles to the columns of one file.
 type Mapping struct {
 	Kind Kind
-	// Columns has the column of each role that the file has.
+	// Columns maps each role in the file to its column.
 	Columns map[Role]string
-	// Components are the columns of a vector that has one number in each.
+	// Components lists the columns of a vector that is stored with one dimension per column.
 	Components []string
 	// Unused are the columns that are not imported.
 	Unused []string
@@ -142,7 +142,7 @@ type Mapping struct {
 	choices Choices
 	present []string // the columns of the look-ahead, and the paths of its first row
 	listing string   // present, for messages
-	columns []string // of a delimited file, in which a row without a value has an empty cell
+	columns []string // set for a delimited file, where a missing value is an empty cell
 	cleared []string // Choices.ClearEmpty, as the file names them
 }
 
@@ -203,7 +203,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		}
 		fit := usualColumns(r, free, kind, role)
 		if role == Signal && len(fit) > 0 && bare(fit[0]) == "type" && m.mayHaveRating(free) {
-			// Beside a rating, "type" is more often that of the item than that of the event.
+			// Next to a rating, "type" more often describes the item than the event.
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s uses it instead",
 				fit[0], words.Quote(fit[0])))
 			continue
@@ -249,10 +249,10 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	return m, m.findCleared(r, all)
 }
 
-// usualColumns returns those of the free columns that could have a role, by their names.
+// usualColumns returns the columns in free whose names suggest role.
 func usualColumns(r *table.Reader, free []string, kind Kind, role Role) []string {
 	names := usualNames(kind, role)
-	if role == ID && hasRowsOfVariants(r) { // A SKU is then that of a variant.
+	if role == ID && hasRowsOfVariants(r) { // The SKU then identifies a variant.
 		names = slices.Concat([][]string{{"id"}, {"handle", "urlhandle"}}, names)
 	}
 	return fitting(free, names)
@@ -284,7 +284,7 @@ func (m *Mapping) checkFirstElement(r *table.Reader) {
 	}
 }
 
-// findCleared finds the columns of Choices.ClearEmpty. all lists those of the file.
+// findCleared resolves the columns in Choices.ClearEmpty. all lists the file's columns, for error messages.
 func (m *Mapping) findCleared(r *table.Reader, all string) error {
 	if form := r.Describe(); form.Delimiter != "" {
 		for _, c := range form.Columns {
@@ -304,13 +304,13 @@ func (m *Mapping) findCleared(r *table.Reader, all string) error {
 	return nil
 }
 
-// anonymousColumn returns an unused column with the id that analytics give a visitor before the login, or nothing.
+// anonymousColumn returns an unused column that holds an anonymous visitor id from an analytics tool, or "".
 func (m *Mapping) anonymousColumn() string {
 	fit := fitting(m.Unused, [][]string{strings.Fields("anonymousid userpseudoid visitorid deviceid clientid distinctid cookieid"), {"sessionid"}})
 	return cmp.Or(fit...)
 }
 
-// WithoutUsers returns a warning about the events of a survey that have no user; empty: all have one.
+// WithoutUsers returns a warning about the events in s that have no user, or "" if there are none.
 func (m *Mapping) WithoutUsers(s *Survey) string {
 	if s.Anonymous.Count == 0 {
 		return ""
@@ -368,7 +368,7 @@ func (m *Mapping) setTypes(r *table.Reader) error {
 	return nil
 }
 
-// fitting returns the columns that have a name of the first group that any of them has.
+// fitting returns the columns that match the first group of names with any match.
 func fitting(columns []string, groups [][]string) (fit []string) {
 	for _, names := range groups {
 		for _, c := range columns {

@@ -16,11 +16,12 @@ import (
 
 // Comparison is the effect of a file of items on the items of a collection that were passed to Add.
 type Comparison struct {
-	// Existing counts the items of the file that the collection has, and Losing those of them that lose an attribute.
+	// Existing counts the file's items that are already in the collection, and Losing counts how many of them
+	// lose an attribute.
 	Existing, Losing uint64
 	// Dropped counts the items that lose each attribute.
 	Dropped map[string]uint64
-	// Missing has the ids that the file lacks, if Choices.DeleteMissing is set.
+	// Missing lists the ids that are not in the file, if Choices.DeleteMissing is set.
 	Missing []string
 
 	file  *Catalog
@@ -31,7 +32,8 @@ type Comparison struct {
 	// replaced counts the items whose variants a merge replaces. The old ones have the attributes in lost, and the rows do not.
 	replaced uint64
 	lost     map[string]bool
-	// unvaried has the attributes that the file puts into variants, and that other items have only outside of them.
+	// unvaried holds the attributes that the file puts in variants, but that other items have only at the top
+	// level.
 	unvaried map[string]bool
 	// uncleared counts, by attribute, the items that keep it in a merge although their cell is empty.
 	uncleared map[string]uint64
@@ -164,7 +166,7 @@ func (c *Comparison) loss() string {
 	return "the import drops attributes that are missing from the file: " + strings.Join(parts, ", ") + "; --merge keeps them"
 }
 
-// Warnings returns sentences about the ways in which the items of the file differ from those of the collection.
+// Warnings describes the ways in which the file's items differ from the collection's.
 func (c *Comparison) Warnings() (warnings []string) {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 	if loss := c.loss(); loss != "" {

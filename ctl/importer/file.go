@@ -17,12 +17,12 @@ type File struct {
 	*Mapping
 	reader *table.Reader
 	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
-	cells  []string  // Those of the last row, if it came from ahead.
+	cells  []string  // The last row's cells, if it came from ahead.
 
 	itemless  uint64 // The events that read and Survey have left out.
 	hasNotSet bool   // A row has notSet for its item or its user.
 
-	catalog        *Catalog    // Nil: each row stands for itself.
+	catalog        *Catalog    // If nil, rows are not grouped.
 	group          []table.Row // The rows of an item so far, if it has several.
 	rows, groupEnd uint64      // The numbers of the last row that nextItem has read, and of the last row of the group.
 }
@@ -33,7 +33,7 @@ type readRow struct {
 	cells []string
 }
 
-// Open reads the beginning of a file and finds its columns. The errors are those of table.Open and Map.
+// Open reads the start of a file and maps its columns. It passes on errors from table.Open and Map.
 func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choices) (*File, error) {
 	form.Earlier, form.Each = choices.Earlier, kind == Signals
 	r, err := table.Open(in, name, form)

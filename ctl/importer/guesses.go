@@ -16,8 +16,8 @@ import (
 // maxGuessBytes bounds the value of a stored guess, so that all of them fit into one note.
 const maxGuessBytes = 128
 
-// Guesses are the decisions about the files of one kind that a collection has, by table.Guess.Key. A value is empty if the files
-// have differed, so that a later file must decide.
+// Guesses holds the decisions made for a collection's files of one kind, by table.Guess.Key. A value is empty
+// if earlier files disagreed, so a later file cannot inherit it.
 type Guesses map[string]string
 
 // guessesJob names the note with the guesses. Like the keys in it, the name must not change.
@@ -25,14 +25,14 @@ func guessesJob(collection string, kind Kind) load.Job {
 	return load.Job{Collection: collection, Source: "import-guesses-" + string(kind)}
 }
 
-// StoredGuesses returns the guesses of earlier imports. Errors: those of package client.
+// StoredGuesses returns the guesses from earlier imports.
 func StoredGuesses(ctx context.Context, c *client.Client, collection string, kind Kind) (g Guesses, _ error) {
 	text, err := load.Note(ctx, c, guessesJob(collection, kind))
 	_ = json.Unmarshal([]byte(text), &g) // Without a note there are none.
 	return g, err
 }
 
-// Store stores g in a collection. Errors: those of package client.
+// Store saves g in collection.
 func (g Guesses) Store(ctx context.Context, c *client.Client, collection string, kind Kind) error {
 	text, _ := json.Marshal(g) // Strings can always be encoded.
 	return load.SetNote(ctx, c, guessesJob(collection, kind), string(text))
@@ -77,7 +77,7 @@ func (f *File) Guesses(s *Survey, types Types) []table.Guess {
 	case types.only != "":
 		guesses = append(guesses, table.Guess{Flag: "signal", Value: types.only, Given: f.choices.Signal != ""})
 	case f.has(Rating):
-		// Survey has compared both with those of earlier files.
+		// Survey has already checked both against earlier files.
 		guesses = append(guesses,
 			table.Guess{Flag: limitKey, Value: fmt.Sprint(types.dislikeUpTo), Given: true},
 			table.Guess{Flag: scaleKey, Value: s.scale.String(), Given: true})

@@ -114,7 +114,7 @@ func (m *Mapping) event(row table.Row) (e event, err error) {
 	return e, err
 }
 
-// check returns a *table.RowError if a row has no line.
+// check returns a *table.RowError if row cannot be converted to a line.
 func (m *Mapping) check(row table.Row) error {
 	_, err := newEncoder(m, Types{}).line(row)
 	return err
@@ -186,11 +186,11 @@ func appendObject(b []byte, row table.Row, wanted func(name string) bool) []byte
 	return append(b, '}')
 }
 
-// leastMillis is the smallest number that a member takes for milliseconds and not for seconds.
+// leastMillis is the smallest number that a member interprets as milliseconds rather than seconds.
 const leastMillis = 100_000_000_000
 
-// appendSignal decides the identity of a file in the cluster: if it writes other bytes for the same row, a file that an earlier
-// version has imported is counted again.
+// appendSignal appends the line for a signal. Its output identifies the file in the cluster, so it must never
+// change: otherwise a file imported by an earlier version would be counted again.
 func (e *encoder) appendSignal(b []byte, row table.Row) ([]byte, error) {
 	ev, err := e.event(row)
 	if err != nil {
@@ -266,8 +266,8 @@ func (f *File) Preview(types Types, n int) (lines []string, _ error) {
 	return lines, nil
 }
 
-// RefusalOf returns the row of a line that the cluster has refused. Of a time in the future, the cluster says only how far it is ahead.
-// A refused line has no more than a code, but such a time is enough to explain a bad_request.
+// RefusalOf converts a line that the cluster rejected to a Refusal. For a future timestamp, the cluster
+// reports only how far ahead it is, or just bad_request, so the reason is rebuilt from the line.
 func RefusalOf(line load.Refusal) Refusal {
 	r := Refusal{Line: int(line.Number), Reason: line.Detail, Row: string(line.Raw)}
 	var signal struct{ TS int64 }

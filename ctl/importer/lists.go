@@ -22,7 +22,7 @@ const (
 var (
 	// barCell matches a cell such as Drama|Crime. A bar between spaces is usual in titles.
 	barCell = regexp.MustCompile(`[^\s|]\|[^\s|]`)
-	// arrayCell matches a list of JSON, Python or PostgreSQL.
+	// arrayCell matches a JSON, Python or PostgreSQL array.
 	arrayCell = regexp.MustCompile(`^\[\s*(["'].*["']|[-\d][-\d.,\s]*,[-\d.,\s]*)\s*\]$|^\{(?:[^{}:]*,[^{}:]*|"[^"]*")\}$`)
 	// listName matches the bare name of a column that usually has several values.
 	listName = regexp.MustCompile(`(?:tags|genres?|categories|keywords|labels|topics|colou?rs|sizes|materials|skills|^cast|^actors|` +
@@ -31,7 +31,8 @@ var (
 	markup = regexp.MustCompile(`&#?\w+;|[<>{}\[\]=]|://|:.*;`)
 )
 
-// ListNotes returns a note for each attribute whose cells in these rows look like lists, but are stored as one text each.
+// ListNotes returns a note for each attribute whose cells in rows look like lists but are stored as single
+// strings.
 func (f *File) ListNotes(rows []table.Row) (notes []string) {
 	if f.Kind != Items {
 		return nil
@@ -111,11 +112,11 @@ func likelyList(c table.Column, cells []string, rows int) (separator, example st
 type splitting struct {
 	separated int    // the cells that have the separator
 	first     string // the first of them
-	prose     int    // those of them whose parts are not like the elements of a list
-	tight     int    // those of them that have words, and no space after the separator
+	prose     int    // separated cells whose parts do not look like list elements
+	tight     int    // separated cells with words and no space after the separator
 
 	lengths           map[int]bool    // the numbers of parts in all cells
-	parts             map[string]bool // of the separated cells
+	parts             map[string]bool // distinct parts of the separated cells
 	leading, trailing map[string]bool // the first and the last parts of those cells
 }
 

@@ -42,8 +42,8 @@ func (s *Survey) Period() Period {
 	return p
 }
 
-// Overlapping returns the stored periods that overlap with p. If continued is set, the file continues an earlier import, whose
-// period is left out. Errors: those of package client.
+// Overlapping returns the stored periods that overlap p. If continued is set, the file resumes an earlier
+// import, whose period is excluded.
 func (p Period) Overlapping(ctx context.Context, c *client.Client, collection string, continued bool) ([]Period, error) {
 	note, err := load.Note(ctx, c, periodsJob(collection))
 	return slices.DeleteFunc(parsePeriods(note), func(other Period) bool {
@@ -51,7 +51,7 @@ func (p Period) Overlapping(ctx context.Context, c *client.Client, collection st
 	}), err
 }
 
-// Store adds p to the periods of a collection. Errors: those of package client.
+// Store adds p to collection's stored periods.
 func (p Period) Store(ctx context.Context, c *client.Client, collection string) error {
 	return load.UpdateNote(ctx, c, periodsJob(collection), func(note string) string {
 		text, _ := json.Marshal(p.addTo(parsePeriods(note))) // Strings and integers can always be encoded.
@@ -59,7 +59,7 @@ func (p Period) Store(ctx context.Context, c *client.Client, collection string) 
 	})
 }
 
-// addTo returns the periods with p, by their beginnings. Beyond maxPeriods, the two that are closest become one.
+// addTo returns periods with p added, sorted by start time. Beyond maxPeriods, the two closest are merged.
 func (p Period) addTo(periods []Period) []Period {
 	if i := slices.IndexFunc(periods, func(other Period) bool { return other.File == p.File && p.File != "" }); i >= 0 {
 		periods[i].From, periods[i].To = min(periods[i].From, p.From), max(periods[i].To, p.To)
@@ -73,7 +73,7 @@ func (p Period) addTo(periods []Period) []Period {
 	gap := func(i int) int64 { return periods[i+1].From - periods[i].To }
 	closest := -1
 	for i := range len(periods) - 1 {
-		// The period of p stays its own, so that an interrupted import can go on without a warning.
+		// Never merge p itself, so that an interrupted import can resume without a warning.
 		if periods[i] != p && periods[i+1] != p && (closest < 0 || gap(i) < gap(closest)) {
 			closest = i
 		}

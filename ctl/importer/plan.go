@@ -15,7 +15,7 @@ const (
 	day  = 24 * time.Hour
 	year = 365 * day
 
-	// defaultHalfLife is that of a collection that declares none.
+	// defaultHalfLife is the half-life of a collection that does not declare one.
 	defaultHalfLife = 7 * day
 	// weightlessAfter is the age in half-lives at which a signal has less than a thousandth of its weight.
 	weightlessAfter = 10
@@ -98,8 +98,8 @@ func (p *Plan) addTypes(types Types) error {
 	return nil
 }
 
-// chooseHalfLife changes the half-life only if the user asks for that. Old events count for personal feeds whatever it is, and a longer
-// one would make popularity less current.
+// chooseHalfLife changes the half-life only on request. Old events count for personalized feeds regardless of
+// it, and a longer one would make popularity less current.
 func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error {
 	if asked != 0 && asked != p.HalfLife {
 		if inUse {
@@ -136,7 +136,7 @@ func suitableHalfLife(age time.Duration) time.Duration {
 	return 100 * year
 }
 
-// Duration writes a half-life in the form that --half-life takes.
+// Duration formats a half-life as --half-life accepts it.
 func Duration(d time.Duration) string {
 	switch {
 	case d%day == 0:
@@ -147,7 +147,7 @@ func Duration(d time.Duration) string {
 	return d.String()
 }
 
-// roughly writes an age, rounded down.
+// roughly formats an age, rounded down.
 func roughly(age time.Duration) string {
 	switch {
 	case age >= 2*year:

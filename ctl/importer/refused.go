@@ -21,7 +21,7 @@ import (
 
 // Refusal is a row that was not imported.
 type Refusal struct {
-	Line   int    `json:"line"` // in the file, from 1
+	Line   int    `json:"line"` // 1-based line in the file
 	Reason string `json:"reason"`
 	Row    string `json:"row"` // as it was written
 }
@@ -29,23 +29,25 @@ type Refusal struct {
 // firstRefusals is the number of refusals that are kept for the summary.
 const firstRefusals = 5
 
-// RefusedFile collects refusals in a CSV file. Its columns are line, reason and those of the imported file, so the rows can be
-// corrected and imported from there; an object of a JSON file is one cell. The file is created at the first refusal, so a
-// clean import leaves none.
+// RefusedFile collects rejected rows in a CSV file. It has line and reason columns followed by the imported
+// file's columns, so the rows can be corrected and imported from it. A JSON object is written as one cell.
+// The file is created on the first rejection, so a clean import leaves none.
 type RefusedFile struct {
 	// Path is the name of the file. Unless Replace is set, an existing file is kept, and Path gets a number; and if
 	// its directory cannot be written, Path moves to the temporary one.
 	Path    string
 	Replace bool
-	// Out, unless it is nil, gets the rows instead of a file, and Path only names it. Terminal says that Out must get no control characters.
+	// Out, if not nil, receives the rows instead of a file, and Path is only its display name. If Terminal is
+	// set, no control characters are written to it.
 	Out      io.Writer
 	Terminal bool
-	// KeepAll makes First have all rows, including those of AddEarlier. Nothing is written then.
+	// KeepAll collects all rows in First, including rows passed to AddEarlier, instead of writing them.
 	KeepAll bool
-	// Form is that of the imported file.
+	// Form is the format of the imported file.
 	Form table.Description
 
-	// Count and First, which has the lowest lines, are those of Add. Earlier counts the calls of AddEarlier.
+	// Count and Earlier count the calls to Add and AddEarlier. First holds the added rows with the lowest
+	// line numbers.
 	Count, Earlier uint64
 	First          []Refusal
 
@@ -111,7 +113,8 @@ func (f *RefusedFile) cells(row string) []string {
 	return append(cells, make([]string, max(0, len(f.Form.Columns)-len(cells)))...)
 }
 
-// write buffers nothing, because the cluster may not name a refused signal again to the successor of an import that was killed.
+// write is unbuffered, because if the import is killed, the cluster may not report a rejected signal again
+// when it is resumed.
 func (f *RefusedFile) write(cells []string) error {
 	for i := range cells {
 		cells[i] = inert(cells[i])
@@ -192,7 +195,7 @@ func (f *RefusedFile) Close() error {
 
 var number = regexp.MustCompile(`^[+-][0-9.]+(?:[eE][+-]?[0-9]+)?$`)
 
-// inert returns a cell that no spreadsheet runs. A number stays one.
+// inert protects cell against spreadsheet formula injection. Numbers are left unchanged.
 func inert(cell string) string {
 	if number.MatchString(cell) {
 		return cell

@@ -70,7 +70,8 @@ func (f *File) laterRows(row table.Row) []override {
 	return later
 }
 
-// withoutReplaced returns a row without the attributes that later rows replace. Every row sets or removes those of --clear-empty.
+// withoutReplaced returns row without the attributes that later rows replace. Every row either sets or
+// removes the --clear-empty attributes.
 func (c *Catalog) withoutReplaced(row table.Row, later []override) table.Row {
 	row.Fields = slices.DeleteFunc(slices.Clone(row.Fields), func(f table.Field) bool {
 		replaces := func(o override) bool { return o.replaces.has(c.runes[f.Name]) }

@@ -18,7 +18,7 @@ const (
 	bands
 )
 
-// bandTops has the highest rating of each band.
+// bandTops holds the highest rating in each band.
 var bandTops = [bands]float64{-math.SmallestNonzeroFloat64, 0, 1, 5, 10, 100, math.Inf(1)}
 
 func bandOf(rating float64) (band int) {
@@ -51,7 +51,8 @@ func (s *scale) String() string {
 	return fmt.Sprintf("%d %d", s.low, s.high)
 }
 
-// earlierScale returns the limit of earlier files, if there is one, and their scale, which is nil if any rating is taken.
+// earlierScale returns the dislike threshold of earlier files, if any, and their scale, which is nil if any
+// rating is accepted.
 func earlierScale(earlier Guesses) (limit *float64, s *scale) {
 	if n, err := strconv.ParseFloat(earlier[limitKey], 64); err == nil {
 		limit = &n

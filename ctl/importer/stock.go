@@ -38,7 +38,7 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 // variantNames returns the attributes that the objects in a list of variants have.
 func variantNames(list []byte) map[string]bool {
 	var variants []map[string]json.RawMessage
-	_ = json.Unmarshal(list, &variants) // Anything else is no list of variants.
+	_ = json.Unmarshal(list, &variants) // Anything else is not a list of variants.
 
 	names := map[string]bool{}
 	for _, variant := range variants {
@@ -78,7 +78,7 @@ func (s *Stock) names() []string { return slices.Sorted(maps.Keys(s.kinds)) }
 // Has reports whether an item has the attribute.
 func (s *Stock) Has(name string) bool { return s.kinds[name] != nil }
 
-// usual returns the kind that nine of ten values of an attribute have, or nothing, and the number of the values.
+// usual returns the kind shared by 90% of an attribute's values, if any, and the number of values.
 func (s *Stock) usual(name string) (usual table.Type, values uint64) {
 	for _, n := range s.kinds[name] {
 		values += n

@@ -25,14 +25,14 @@ const (
 	sampledItems = 25
 	// ageSteps is the number of buckets for each doubling of an age, so an age is known within 9 %.
 	ageSteps = 8
-	// clockSlack is how far this machine's clock may be behind that of the cluster, which refuses times in the future.
+	// clockSlack is how far the local clock may lag behind the cluster's, which rejects future timestamps.
 	clockSlack = time.Minute
 )
 
 // Tally counts events of some sort.
 type Tally struct {
 	Count uint64
-	// Line is that of the first, and Value is its cell.
+	// Line and Value are the line number and cell of the first one.
 	Line  int
 	Value string
 }
@@ -56,7 +56,7 @@ type Survey struct {
 	MinRating, MaxRating float64
 	// Oldest and Newest are the range of the times that are not in the future. They are zero if there is no such time.
 	Oldest, Newest time.Time
-	// Items has the item of each of some events, sampled uniformly.
+	// Items holds the items of a uniform sample of events.
 	Items []string
 	// Future counts the events that the cluster will refuse for their time, and Nobody those with a user such as NULL.
 	Future, Nobody Tally
@@ -70,7 +70,7 @@ type Survey struct {
 
 	ratings ratingBands
 	limit   float64 // the highest rating that is a dislike
-	scale   *scale  // nil: any rating is taken
+	scale   *scale  // nil if any rating is accepted
 	now     time.Time
 	timed   uint64
 	ages    [40 * ageSteps]uint64 // by the logarithm of the age in seconds
@@ -146,8 +146,9 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 	}
 }
 
-// settleRatings finds the scale and the limit. A short file need not show its whole scale, so those of earlier files hold. The
-// error is a *ColumnError if the ratings exceed that scale.
+// settleRatings determines the rating scale and the dislike threshold. A short file may not span its whole
+// scale, so the values from earlier files take precedence. It returns a *ColumnError if the ratings exceed
+// that scale.
 func (s *Survey) settleRatings(m *Mapping) error {
 	if !m.has(Rating) {
 		return nil

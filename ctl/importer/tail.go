@@ -38,7 +38,7 @@ func (t *Tail) Lines(f *File, types Types, refuse func(Refusal) error) iter.Seq2
 	}
 }
 
-// Store stores t beside a source. Errors: those of package client.
+// Store saves t alongside source.
 func (t Tail) Store(ctx context.Context, c *client.Client, collection, source string) error {
 	text := ""
 	if t.Refused > 0 {
@@ -47,8 +47,8 @@ func (t Tail) Store(ctx context.Context, c *client.Client, collection, source st
 	return load.SetNote(ctx, c, tailJob(collection, source), text)
 }
 
-// StoredTail returns the tail of the file that has left a source where it is. It is zero unless that file ended with refused rows.
-// Errors: those of package client.
+// StoredTail returns the tail of the file that last advanced s. It is zero unless that file ended with
+// rejected rows.
 func StoredTail(ctx context.Context, c *client.Client, s api.Source) (t Tail, err error) {
 	text, err := load.Note(ctx, c, tailJob(s.Collection, s.Name))
 	if _, unread := fmt.Sscan(text, &t.Events, &t.Refused); unread != nil || t.Events != s.Lines {

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The signal types of a file that names none.
+// Default signal types for a file that does not specify any.
 const (
 	typeView      = "view"
 	typeRating    = "rating"
@@ -21,13 +21,13 @@ const (
 
 // Types decides the signal type of each row. The zero value serves files of items and embeddings.
 type Types struct {
-	// Used has the types that the rows have, with the declaration that the collection has or needs for each.
+	// Used maps the types that occur in the rows to their existing or required declarations.
 	Used map[string]api.SignalType
 
 	names       map[string]string // the type for each value of the signal column
 	only        string            // the type of all rows, if no column decides it
 	dislikeUpTo float64
-	scale       *scale // nil: any rating is taken
+	scale       *scale // nil if any rating is accepted
 }
 
 // Types returns the types of a surveyed file in a collection that has the declared ones.
@@ -108,7 +108,8 @@ func typeName(value string, declared, used map[string]api.SignalType) string {
 var showsNoInterest = regexp.MustCompile(`impression|shown$|(list|promotion|promo)(view|filter)|view(item|product)?(list|promotion|promo|searchresults)|` +
 	`remove|refund|cancel|^return(ed)?$|orderreturn|^un(like|save|follow|fav|subscri|bookmark)`)
 
-// usualType declares a new type by its name. Taking a dislike for interest would bring the user more of the same.
+// usualType infers a new type's declaration from its name. Treating a dislike as interest would show the user
+// more of the same.
 func usualType(name string) api.SignalType {
 	switch bare(name) {
 	case "lowrating", "dislike", "thumbsdown", "downvote", "notinterested":

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/importer/table"
 )
 
-// variantsName is the attribute that has the rows of an item.
+// variantsName is the attribute that holds an item's rows.
 const variantsName = "variants"
 
 // Follow makes Lines return one line for the rows of each item. c must be the catalog of another pass over the same file.
@@ -96,7 +96,7 @@ func (c *Catalog) variantsOf(rows []table.Row) (objects [][]byte) {
 func (c *Catalog) mergeVariant(stored []byte, row table.Row) [][]byte {
 	var variant map[string]json.RawMessage
 	if json.Unmarshal(stored, &variant) != nil {
-		return nil // The item has several variants, and a single row says nothing of them.
+		return nil // A single row cannot update an item with several variants.
 	}
 
 	concerned := false
@@ -116,7 +116,8 @@ func (c *Catalog) mergeVariant(stored []byte, row table.Row) [][]byte {
 	return [][]byte{object}
 }
 
-// KeepVariants gives the items of the file variants with the attributes that those of earlier items have. Call it before Compare.
+// KeepVariants makes the file's variants use the same attributes as the variants of earlier items. Call it
+// before Compare.
 func (c *Catalog) KeepVariants(earlier *Stock) {
 	if c.kinds.Has(variantsName) {
 		return

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// A row of JSON has only the fields that it needs, and BigQuery leaves out those that are null. So the look-ahead, or the whole file, may
-// lack a field that the user has named. Only the end of the file shows whether that was a typo.
+// A JSON row contains only the fields it needs, and BigQuery omits null fields. The look-ahead, or even the
+// whole file, may therefore lack a field that the user named. Whether that was a typo is known only at the
+// end of the file.
 
 // Expect is Find for a name that the user has given. In a JSON file it also accepts a column or a path that the look-ahead lacks.
 func (r *Reader) Expect(name string) (string, bool) {
@@ -66,10 +67,10 @@ func (r *Reader) Absent() (names []string) {
 	return names
 }
 
-// SawAll reports whether the look-ahead has the whole file.
+// SawAll reports whether the look-ahead covers the whole file.
 func (r *Reader) SawAll() bool { return r.sawAll }
 
-// Late returns the names of the members of JSON rows that have occurred only after the look-ahead, and that nobody has expected.
+// Late returns the JSON members that first occurred after the look-ahead and were not passed to Expect.
 func (r *Reader) Late() (names []string) {
 	if o, ok := r.source.(*objects); ok {
 		for name, c := range o.columns {
@@ -82,7 +83,7 @@ func (r *Reader) Late() (names []string) {
 	return names
 }
 
-// Filled returns in how many rows of the look-ahead a column has a value.
+// Filled returns the number of look-ahead rows in which the named column has a value.
 func (r *Reader) Filled(name string) int {
 	if c := r.findNamed(name); c != nil {
 		return c.seen.values + c.seen.placeholders

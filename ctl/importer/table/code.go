@@ -16,7 +16,7 @@ var (
 // mayBeCode reports whether a number is spelled like 2E10 or 116 408.
 func mayBeCode(text []byte) bool { return bytes.ContainsAny(text, " eE") && codeSpelling.Match(text) }
 
-// codeEvidence summarizes the numbers of a column for the question whether they are codes.
+// codeEvidence collects evidence on whether a column's numbers are really codes.
 type codeEvidence struct {
 	first     example // A number that may be a code.
 	measured  bool    // A number has a sign or a mark, which codes lack.

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// This file has the decode function of each notation, except that of times.
+// This file contains the decoders for all notations except "times".
 
 var (
 	// textFormula matches ="00123".
@@ -104,7 +104,7 @@ func decodeMongoDB(c *cell, text []byte, _ *Options) match {
 	return fullMatch
 }
 
-// decodeNull reads the NULL of the clients of databases. Null is a family name.
+// decodeNull decodes the NULL that database clients write. It leaves "Null" alone, because that is a surname.
 func decodeNull(c *cell, text []byte, _ *Options) match {
 	isNull := string(text) == "NULL" || string(text) == "null"
 	if !isNull || c.literal || c.guarded || c.json != nil {
@@ -115,7 +115,8 @@ func decodeNull(c *cell, text []byte, _ *Options) match {
 	return fullMatch
 }
 
-// decodeJSON reads a cell that is a JSON object, such as a point of GeoJSON, or an array that has objects. Other arrays are for --list.
+// decodeJSON decodes a cell that is a JSON object, such as a GeoJSON point, or an array that contains
+// objects. Other arrays are handled by --list.
 func decodeJSON(c *cell, text []byte, _ *Options) match {
 	if !isContainer(text) || !jsontext.Value(text).IsValid() {
 		return noMatch
@@ -129,8 +130,8 @@ func decodeJSON(c *cell, text []byte, _ *Options) match {
 	return weakMatch
 }
 
-// decodeArray reads the arrays that appendList takes for a text: [red, blue] of Java, and {'80s,"hard rock"} of PostgreSQL, which
-// begins like a set of Python.
+// decodeArray decodes the arrays that appendList treats as text: Java's [red, blue], and PostgreSQL's
+// {'80s,"hard rock"}, which starts like a Python set.
 func decodeArray(c *cell, text []byte, _ *Options) match {
 	if !isContainer(text) || !isUnknownArray(text) {
 		return noMatch

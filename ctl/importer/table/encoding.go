@@ -27,7 +27,7 @@ const (
 	byteOrderMark = "\xef\xbb\xbf"
 )
 
-// otherNames has, by encodingKey, the names that x/text lacks or gives another meaning.
+// otherNames holds the encoding names that x/text lacks or interprets differently, by encodingKey.
 var otherNames = map[string]encoding.Encoding{
 	"utf8sig":  unicode.UTF8,
 	"ascii":    unicode.UTF8,
@@ -62,7 +62,7 @@ func encodingNamed(name string) (encoding.Encoding, error) {
 		return e, nil
 	}
 
-	// The index of web labels lacks the code pages of DOS, and spellings such as euc_kr.
+	// The index of web labels lacks DOS code pages and spellings such as euc_kr.
 	for _, e := range slices.Concat(charmap.All, japanese.All, korean.All) {
 		if encodingKey(fmt.Sprint(e)) == key {
 			return e, nil

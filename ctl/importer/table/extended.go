@@ -22,7 +22,7 @@ var wrapperPath = regexp.MustCompile(`(?:\.\$(?:oid|uuid|date|number(?:Int|Long|
 // mayHaveWrappers is cheap, and true for all JSON that has any.
 func mayHaveWrappers(text []byte) bool { return bytes.Contains(text, []byte(`"$`)) }
 
-// HasWrappers reports whether a valid JSON value contains values of Extended JSON that a Reader unwraps.
+// HasWrappers reports whether valid contains Extended JSON values that a Reader would unwrap.
 func HasWrappers(valid []byte) bool {
 	_, found := appendUnwrapped(nil, valid)
 	return found
@@ -59,7 +59,8 @@ func appendUnwrapped(dst, valid []byte) (_ []byte, found bool) {
 // maxWrapperBytes bounds a wrapper, with the spaces of a file that is indented.
 const maxWrapperBytes = 512
 
-// unwrap returns the plain JSON for the object at the beginning of valid JSON, and the length of that object; 0: it is no wrapper.
+// unwrap returns the plain JSON for the wrapper object at the start of text, and the object's length, which
+// is 0 if it is not a wrapper.
 func unwrap(text []byte) (plain []byte, length int) {
 	if !bytes.HasPrefix(bytes.TrimLeft(text[1:], jsonSpace), []byte(`"$`)) {
 		return nil, 0
@@ -156,7 +157,8 @@ func firstWrapperPath(valid []byte) string {
 	}
 }
 
-// pathOf returns the names of the members in which a decoder is, each after a dot. Filters name no indexes of arrays.
+// pathOf returns d's current path, with a dot before each member name. Array indexes are omitted, as in
+// filters.
 func pathOf(d *jsontext.Decoder) string {
 	var path strings.Builder
 	depth := 0
@@ -169,10 +171,11 @@ func pathOf(d *jsontext.Decoder) string {
 	return path.String()
 }
 
-// SawWrappers reports whether the look-ahead has values of Extended JSON.
+// SawWrappers reports whether the look-ahead contains Extended JSON values.
 func (r *Reader) SawWrappers() bool { return r.sawWrappers }
 
-// WrapperPaths returns one path for each column in which the look-ahead has such values, as in "sale_until.$date".
+// WrapperPaths returns one path, such as "sale_until.$date", for each column with Extended JSON values in the
+// look-ahead.
 func (r *Reader) WrapperPaths() (paths []string) {
 	for _, c := range r.columns {
 		if c.wrapperPath != "" {
@@ -182,8 +185,8 @@ func (r *Reader) WrapperPaths() (paths []string) {
 	return paths
 }
 
-// KeepWrappers leaves the values of Extended JSON as the objects that they are, except in columns whose type was set. Call it before the
-// first Next.
+// KeepWrappers leaves Extended JSON values as objects, except in columns with an explicit type. Call it
+// before the first Next.
 func (r *Reader) KeepWrappers() {
 	if o, ok := r.source.(*objects); ok && r.sawWrappers {
 		o.keepsWrappers = true

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Guess is a decision about the meaning of a file that another file could lead to differently.
+// Guess is a decision about how to interpret a file, which could come out differently for another file.
 type Guess struct {
 	Flag  string // The flag that makes the decision, without hyphens.
-	Scope string // The spelling that it applies to, such as the separator of dates; empty: any.
+	Scope string // The spelling that it applies to, such as a date separator, or empty for all.
 	Value string // As the flag takes it.
 	Given bool   // The user has passed the flag.
 }
@@ -51,7 +51,8 @@ func (r *Reader) Guesses() (guesses []Guess) {
 		}
 	}
 
-	// Times may also come after the look-ahead, or in a later file, which must know that no release has imported this one.
+	// Timestamps may also appear after the look-ahead or in a later file, so record that this file was not
+	// imported by an older release.
 	hasZone := slices.ContainsFunc(guesses, func(g Guess) bool { return g.Flag == "time-zone" })
 	switch {
 	case hasZone:

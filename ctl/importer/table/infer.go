@@ -24,15 +24,15 @@ type column struct {
 
 	sightings map[string]sighting // By the name of the notation.
 
-	kept      bool   // The type is that of earlier values.
+	kept      bool   // The type was kept from earlier values.
 	inherited string // The flag and the value that the column has from earlier files, if any.
 
-	hasWrappers bool   // It has values of Extended JSON.
+	hasWrappers bool   // It contains Extended JSON values.
 	wrapperPath string // The path from the column to the first of them, such as ".$date"; empty if a filter cannot name it.
 
-	within  *column   // The column whose JSON has this one, or nil.
-	path    string    // The place in that JSON, from a dot on.
-	sources []*column // The columns of which this one is the first with a value.
+	within  *column   // The column whose JSON contains this one, or nil.
+	path    string    // The path within that JSON, starting with a dot.
+	sources []*column // Fallback columns; the first one with a value is used.
 	id      bool      // See ID.
 }
 
@@ -48,7 +48,7 @@ func (e *example) keep(line int, text []byte) {
 	}
 }
 
-// or returns e, or other if e is none.
+// or returns e, or other if e is zero.
 func (e example) or(other example) example { return cmp.Or(e, other) }
 
 func (e example) String() string {
@@ -66,18 +66,18 @@ type evidence struct {
 	point, comma int // Quantities under that mark.
 	letters      int // Cells that are t or f, as PostgreSQL writes booleans.
 	codes        int
-	dates        int // Dates that a Date column would take.
-	isoDates     int // Dates that filters and sorts take for times as they are written.
-	times        int // Times, under one order of dates at least.
+	dates        int // Dates that a Date column would accept.
+	isoDates     int // Dates that filters and sorts recognize as written.
+	times        int // Valid timestamps under at least one date order.
 
 	notNumber, byPoint, byComma example
 	guarded                     example // A cell that an apostrophe marks as text.
-	rounded                     example // A number as a spreadsheet shows one that has too many digits.
-	shortYear                   example // A date such as 4/13/25, which is none unless the order of dates is given.
+	rounded                     example // A long number that a spreadsheet has rounded.
+	shortYear                   example // A value such as 4/13/25, which is a date only if the date order is given.
 	eitherMark                  example // A number whose value depends on the mark.
 	fractional                  example // A number that is not spelled as an integer.
 	priced                      example // A number with a currency.
-	currency                    string  // That of priced.
+	currency                    string  // The currency of priced.
 	otherCurrency               example
 	quoted                      example // A number in a JSON string.
 	dayFirst, monthFirst        example
@@ -85,7 +85,7 @@ type evidence struct {
 	notTime, noOffset           example
 	localClock                  example // A time of day without an offset.
 	localISO                    example // One that filters read as it is written, or an object or an array that has one.
-	separator                   byte    // That of the dates whose spelling does not show their order, or 0.
+	separator                   byte    // The separator of dates whose order is ambiguous, or 0.
 
 	code                codeEvidence
 	singles             int // Cells in single quotes.
@@ -231,7 +231,8 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 	}
 }
 
-// areTimes reports whether a column that stays text has only times. Its placeholders are then no words.
+// areTimes reports whether a text column contains only timestamps, in which case its placeholders are not
+// words.
 func (e *evidence) areTimes() bool { return e.values > 0 && e.isoDates == e.values }
 
 // mark returns the decimal mark that the column's own numbers show, or 0.
@@ -350,7 +351,7 @@ func (r *Reader) ambiguity(c *column) error {
 	return fmt.Errorf("line %d: %s", at.line, r.explain(cell{column: c, text: []byte(at.text)}, err))
 }
 
-// explain words the failure of a cell.
+// explain returns the error message for a cell.
 func (c *column) explain(text []byte, err error) string {
 	reason := fmt.Sprintf("column %q: %s %v", c.Name, excerpt(text), err)
 	if c.kept {

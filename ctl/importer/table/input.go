@@ -49,7 +49,7 @@ func explainReadError(err error) error {
 	return err
 }
 
-// foreignFormat names a format that users have at hand and that this package does not read.
+// foreignFormat returns an error that identifies common file formats that this package cannot read.
 func foreignFormat(head []byte) error {
 	const (
 		save    = "save the sheet as CSV UTF-8"

@@ -11,7 +11,7 @@ import (
 var (
 	// pythonList matches a list, a tuple or a set of strings.
 	pythonList = regexp.MustCompile(`(?s)^(?:\[(?:'.*|".*'.*)\]|\('.*['",]\)|\{'.*['"]\})$`)
-	// arrayBounds precede an array of PostgreSQL that does not begin with the index 1.
+	// arrayBounds matches the prefix of a PostgreSQL array whose first index is not 1.
 	arrayBounds = regexp.MustCompile(`^(?:\[-?\d+:-?\d+\])+=`)
 )
 
@@ -27,7 +27,8 @@ func appendList(dst, text []byte, separator string) ([]byte, error) {
 	return appendSeparated(dst, text, separator)
 }
 
-// appendArray appends an array of JSON, Python or PostgreSQL, or returns false if text is none. REQUIRES: text is not empty.
+// appendArray appends a JSON, Python or PostgreSQL array, or returns false if text is not one. REQUIRES: text
+// is not empty.
 func appendArray(dst, text []byte) (out []byte, isArray bool, err error) {
 	switch {
 	case text[0] != '[' && text[0] != '{' && text[0] != '(':
@@ -95,11 +96,11 @@ func appendPythonList(dst, elements []byte) ([]byte, error) {
 	return append(out, ']'), nil
 }
 
-// maxDimensions is that of an array in PostgreSQL.
+// maxDimensions is PostgreSQL's limit on array dimensions.
 const maxDimensions = 6
 
-// appendPostgresArray reads the array at the beginning of text, such as {red,"dark blue",NULL}, and returns what follows it. The elements
-// become texts, as those between bars do. NULL is left out.
+// appendPostgresArray reads the array at the start of text, such as {red,"dark blue",NULL}, and returns the
+// remainder. Elements become strings, as in a bar-separated list, and NULL is omitted.
 func appendPostgresArray(dst, text []byte, depth int) (out, rest []byte, ok bool) {
 	rest, ok = bytes.CutPrefix(text, []byte("{"))
 	if !ok || depth == maxDimensions {

@@ -9,20 +9,21 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A notation is the way in which some program writes a value into a cell, such as ObjectId(65aa…) for an id. The same cell can be
-// meant as a text, and collections have such texts. So a Reader decodes a notation only if Options.Notations names it, and otherwise
-// reports it in a note.
+// A notation is a program's convention for writing a value in a cell, such as ObjectId(65aa…) for an id.
+// The same cell could be meant as plain text, and existing collections contain such strings. A Reader
+// therefore decodes a notation only if it is listed in Options.Notations, and otherwise mentions it in a
+// note.
 type notation struct {
 	name string
 	// what describes the cells, and effect continues a sentence that begins with the flag.
 	what, effect string
 	// applies reports whether the notation matters in a column, once the type of that column is decided. Nil stands for all columns.
 	applies func(c *column) bool
-	// decode replaces the value of a filled cell that is in the notation. text is that of the cell without padding.
+	// decode replaces the value of a non-empty cell that uses the notation. text is the cell's trimmed text.
 	decode func(c *cell, text []byte, opts *Options) match
 }
 
-// match says how well a cell fits a notation.
+// match describes how well a cell fits a notation.
 type match int
 
 const (
@@ -94,7 +95,7 @@ func (c *column) keepsPlaceholders() bool {
 type sighting struct {
 	found     bool    // The column has a fullMatch.
 	undecoded example // A cell that the options leave in the notation.
-	match     match   // That of undecoded.
+	match     match   // How well undecoded matches.
 }
 
 // try returns a cell as a notation decodes it.
@@ -152,7 +153,7 @@ func (r *Reader) decode(c cell) cell {
 	return c
 }
 
-// explain words the failure of a cell, and names the flag if the cause is a notation.
+// explain returns the error message for a cell, suggesting a flag if a notation is the cause.
 func (r *Reader) explain(c cell, err error) string {
 	for i := range notations {
 		n := &notations[i]

@@ -73,11 +73,11 @@ func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 // maxCurrencyBytes bounds the spelling of a currency.
 const maxCurrencyBytes = 16
 
-// currencySign matches the sign of a currency, which may follow the letters of a country as in R$, and the common abbreviations.
-// The older encodings lack most signs, so their files have the abbreviations.
+// currencySign matches a currency symbol, optionally after a country prefix as in R$, or a common
+// abbreviation. Legacy encodings lack most symbols, so their files use abbreviations.
 var currencySign = regexp.MustCompile(`^(?:` + strings.Join([]string{
 	`[A-Z]{0,3}\p{Sc}`,
-	`\\`, // Shift JIS and the code page 949 show this byte as the sign of the yen and of the won.
+	`\\`, // Shift JIS and code page 949 display this byte as the yen and won signs.
 	`(?:[Kk]r|zł|Kč|Ft|lei|[Dd]in|TL|Rs|Rp|RM|Fr)\.?`,
 	`(?:лв|р|руб|грн|дин|ден|тг)\.?`,
 	`円|元|圓|圆|원|đ|บาท|ש["״]ח|ر\.س|د\.إ|ج\.م|ريال`,
@@ -119,7 +119,7 @@ func withoutCurrency(b []byte) (amount []byte, currency string) {
 	return amount, string(unit)
 }
 
-// isCurrencyCode reports whether s is a code of ISO 4217, such as USD.
+// isCurrencyCode reports whether s is an ISO 4217 code, such as USD.
 func isCurrencyCode(s string) bool {
 	_, err := iso4217.ParseISO(s)
 	return err == nil && s == strings.ToUpper(s)
@@ -196,7 +196,7 @@ func isOneOf(b []byte, words ...string) bool {
 
 // IsMissing recognizes the placeholders that databases, R, pandas, spreadsheets and analytics write for a missing value.
 func IsMissing(b []byte) bool {
-	isZeroDate := bytes.HasPrefix(b, []byte("0000-00-00")) && len(bytes.Trim(b, "0-: .")) == 0 // of MySQL
+	isZeroDate := bytes.HasPrefix(b, []byte("0000-00-00")) && len(bytes.Trim(b, "0-: .")) == 0 // MySQL's zero date
 	return len(b) == 0 || isZeroDate || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
 		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?", "undefined", "(not set)")
 }

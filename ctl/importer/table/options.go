@@ -34,7 +34,7 @@ type Options struct {
 	Text          []string // --text: columns that stay text.
 	Numbers       []string // --number: columns of numbers. A row with any other value in them is refused.
 	Lists         []string // --list: columns whose cells are lists of text.
-	ListSeparator string   // --list-separator: if empty, that of earlier files, or "|".
+	ListSeparator string   // --list-separator: defaults to the one used for earlier files, or "|".
 
 	// Each makes a path with an asterisk repeat its row for each element of that array.
 	Each bool
@@ -44,7 +44,8 @@ type Options struct {
 	// Notations (--notation) names the notations of other programs that are decoded. The function Notations returns the names.
 	Notations []string
 
-	// Earlier has the values of the guesses about earlier files by Guess.Key. They decide what this file leaves open.
+	// Earlier holds the guesses for earlier files, by Guess.Key. They resolve anything that this file leaves
+	// ambiguous.
 	Earlier map[string]string
 
 	zoneGiven bool

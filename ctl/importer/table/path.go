@@ -14,11 +14,12 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A derived column takes its cell from those of other columns. It becomes a column when Reader.Find or an option names it.
+// A derived column takes its cells from other columns. It is created when Reader.Find or an option refers to
+// it.
 //
-//   - A path such as properties.product_id or items.0.sku names a value within the JSON of another column.
-//   - With Options.Each, a path such as items.*.sku repeats its row for each element of that array.
-//   - A list such as user_id,visitor_id names the first of these columns or paths that has a value.
+//   - A path such as properties.product_id or items.0.sku selects a value inside another column's JSON.
+//   - With Options.Each, a path such as items.*.sku repeats the row for each array element.
+//   - A list such as user_id,visitor_id selects the first of these columns or paths that has a value.
 
 // each stands for the elements of an array in a path.
 const each = ".*"

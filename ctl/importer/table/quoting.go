@@ -7,7 +7,7 @@ import (
 
 // dialect is the way in which a delimited file protects delimiters and line breaks within a cell.
 type dialect struct {
-	quote     byte // Zero: quotes are text.
+	quote     byte // Zero if quotes are ordinary text.
 	backslash bool // A backslash escapes the next character.
 }
 

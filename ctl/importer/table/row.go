@@ -20,7 +20,7 @@ const (
 	List    Type = "list"   // An array of strings.
 	Vector  Type = "vector" // An array of numbers, written as [1, 2], {1,2}, 1 2 or 1|2.
 	Time    Type = "time"   // Field.Time is set, and Field.JSON is an RFC 3339 string in UTC.
-	Date    Type = "date"   // Dates in another spelling than ISO 8601, which become strings such as 2025-04-03.
+	Date    Type = "date"   // Non-ISO 8601 dates, which become strings such as 2025-04-03.
 	Empty   Type = "empty"  // The look-ahead has no value; the first value decides the type.
 	Any     Type = "any"    // Each value has its own type, as in a JSON file.
 	Skip    Type = "skip"   // The column is left out of the rows.
@@ -84,7 +84,7 @@ func (r Row) Clone() Row {
 // RowError reports a row that cannot be read. The caller may go on reading.
 type RowError struct {
 	Line   int
-	Raw    string // As Row.Raw. Of a row over MaxRow, only the beginning.
+	Raw    string // As Row.Raw, but truncated if the row exceeds MaxRow.
 	Reason string
 	// LeftOut reports that the row is not wrong, but has nothing to import.
 	LeftOut bool

@@ -50,10 +50,10 @@ type cell struct {
 	quoted  bool
 	padded  bool // Space precedes the cell.
 	guarded bool // The cell is text, because it was protected from being run as a formula.
-	literal bool // It is quoted although the file does not quote every cell, so it is no word for a missing value.
+	literal bool // It is quoted although the file does not quote every cell, so it is not a placeholder.
 	typed   bool // A notation has made it a JSON value other than a string.
 
-	unwrapped bool // It had values of Extended JSON.
+	unwrapped bool // It contained Extended JSON values.
 }
 
 func (c cell) filled() bool { return len(bytes.TrimSpace(c.text)) > 0 }
@@ -82,9 +82,9 @@ type Reader struct {
 
 	started bool
 	err     error  // The final error.
-	cells   []cell // Of the last row.
+	cells   []cell // The last row's cells.
 	record  record // The last one.
-	element int    // Of the arrays of record, for the next row; 0: that is from another record.
+	element int    // The array element for the next row, or 0 to read a new record.
 	fields  []Field
 	values  []byte // Backs the JSON of fields.
 }
@@ -326,7 +326,7 @@ func (r *Reader) Next() (Row, error) {
 	return Row{Line: rec.line, Raw: rec.raw, Fields: r.fields}, refusal
 }
 
-// Cells returns the filled cells of the row that Next has just returned, as they are written and with those of skipped columns.
+// Cells returns the raw non-empty cells of the row that Next just returned, including skipped columns.
 func (r *Reader) Cells() (cells []string) {
 	for _, c := range r.cells {
 		if c.filled() {

@@ -47,7 +47,7 @@ func looksWestern(b []byte) bool {
 
 	var words, garbled int
 	for word := range bytes.FieldsFuncSeq(text, separatesWords) {
-		// A repeated symbol, as in the rating •••, is no evidence.
+		// A repeated symbol, as in the rating •••, does not count as evidence.
 		if isASCII(bytes.Trim(word, "£•…–—")) {
 			continue
 		}

@@ -8,9 +8,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// Filters and sorts take a time without an offset for one in UTC. So --time-zone gives such an attribute its offset.
+// Filters and sorts treat a timestamp without an offset as UTC, so --time-zone adds an offset to such
+// attributes.
 
-// utcName matches the name of an attribute that says itself that its times are in UTC, as WooCommerce's date_created_gmt does.
+// utcName matches attribute names that indicate UTC, such as WooCommerce's date_created_gmt.
 var utcName = regexp.MustCompile(`(?:^|[ _.(-])(?i:gmt|utc)\)?$|[a-z](?:Gmt|GMT|Utc|UTC)$`)
 
 // takesZone reports whether the times of a column of attributes may get an offset. A column that is text by a flag, or like its earlier
@@ -20,7 +21,7 @@ func (c *column) takesZone() bool {
 	return (isInferredText || c.Type == Date) && !utcName.MatchString(c.Name)
 }
 
-// hasLocalTimes reports whether the look-ahead has times of day without an offset in such a column.
+// hasLocalTimes reports whether the look-ahead contains timestamps in c that would get an offset.
 func (c *column) hasLocalTimes() bool { return c.localTime().line > 0 }
 
 // localTime returns the first cell of the look-ahead that has a time which takes an offset, or none.
@@ -34,21 +35,22 @@ func (c *column) localTime() example {
 	return c.seen.localISO
 }
 
-// isLocalTime reports whether a cell may be a time that needs an offset. Among other texts, only one that filters take for a time does,
-// so that a cell such as "infinity" changes nothing for the rest of its column.
+// isLocalTime reports whether text may be a timestamp that needs an offset. In a mixed column, only values
+// that filters recognize as timestamps qualify, so a cell such as "infinity" does not affect the rest.
 func (c *column) isLocalTime(text []byte) bool {
 	isTime := len(text) <= maxTimeLength && (c.Type == Date || value.Read(string(text)).Kind == value.KindTime)
 	return isTime && c.takesZone()
 }
 
-// keepsLocalTimes reports that a release has imported earlier files, without regard to --time-zone. Filters on their times mean the local
-// ones. This version leaves a guess about the zone with every first file.
+// keepsLocalTimes reports whether earlier files were imported by a release that ignored --time-zone, so that
+// existing filters expect local times. This version stores a zone guess with every first file.
 func (o *Options) keepsLocalTimes() bool {
 	_, hasZone := o.Earlier["time-zone"]
 	return len(o.Earlier) > 0 && !hasZone
 }
 
-// nestedLocalTime matches a JSON string that is a time of day without an offset, and no name of a member. Its quote follows no backslash.
+// nestedLocalTime matches a JSON string value, but not a member name, that is a timestamp without an offset.
+// Its quotes must not be escaped.
 var nestedLocalTime = regexp.MustCompile(`[:,\[]\s*"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?)"\s*[,\]}]`)
 
 // addsZone reports whether the times of attributes get the offset of --time-zone.
@@ -82,7 +84,8 @@ func endsInUTCName(text []byte) bool {
 	return isName && utcName.Match(text[bytes.LastIndexByte(text, '"')+1:])
 }
 
-// appendZoned appends a time of day without an offset as a JSON string with that of --time-zone. It returns false for any other text.
+// appendZoned appends a timestamp that has no offset as a JSON string with the --time-zone offset. It returns
+// false for any other text.
 func (r *Reader) appendZoned(dst []byte, c *column, text []byte) (_ []byte, ok bool) {
 	d, ok := scanDate(text)
 	if !ok || !d.hasClock || d.hasOffset {

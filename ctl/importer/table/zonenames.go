@@ -10,7 +10,7 @@ import (
 
 // This file decodes the notation "times", which PostgreSQL writes with any DateStyle but ISO.
 
-// zoneOffsets has the abbreviations that stand for one offset.
+// zoneOffsets maps unambiguous zone abbreviations to their offsets.
 var zoneOffsets = map[string]string{
 	"WET": "+0000", "WEST": "+0100", "CET": "+0100", "CEST": "+0200", "EET": "+0200", "EEST": "+0300",
 	"MET": "+0100", "MEST": "+0200", "MEZ": "+0100", "MESZ": "+0200",
@@ -21,7 +21,8 @@ var zoneOffsets = map[string]string{
 	"AKST": "-0900", "AKDT": "-0800", "HST": "-1000", "HDT": "-0900",
 }
 
-// ambiguousZones has the abbreviations whose offset depends on the place or on the year, with examples for --time-zone.
+// ambiguousZones maps abbreviations whose offset depends on the place or year to example values for
+// --time-zone.
 var ambiguousZones = map[string]string{
 	"AST": "America/Halifax",
 	"BST": "Europe/London",
@@ -85,7 +86,8 @@ func decodeTime(c *cell, text []byte, opts *Options) match {
 	return fullMatch
 }
 
-// offsetIn returns the offset, such as +0100, for which the zone of --time-zone uses the abbreviation of d; empty: it does not use it.
+// offsetIn returns the offset, such as +0100, that d's abbreviation has in the --time-zone zone, or "" if
+// that zone does not use it.
 func (d date) offsetIn(opts *Options) string {
 	name := string(d.zoneName)
 	d.zoneName = nil

@@ -1,7 +1,7 @@
-// Package formula keeps spreadsheets from running the text of a CSV cell, and restores that text.
+// Package formula protects CSV cells against spreadsheet formula injection, and reverses that protection.
 //
-// A spreadsheet that expects another delimiter than the file's ignores the quotes around a cell. A cell can therefore begin after
-// any delimiter or line break within the text. All functions take time in proportion to the length of their text.
+// A spreadsheet that expects a different delimiter ignores the quotes around a cell, so a cell can start
+// after any delimiter or line break in the text. All functions run in linear time.
 package formula
 
 import (
@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// signs begin a formula. Some spreadsheets also take them in full width.
+	// signs start a formula. Some spreadsheets also accept their full-width forms.
 	signs = "=+-@＝＋－＠"
 	// dividers may end a cell or a row.
 	dividers = ",;\t|\r\n\v\f\u0085\u2028\u2029"
@@ -69,9 +69,9 @@ func Unguard(text string) string {
 	return out.String() + text[copied:]
 }
 
-// GuardJSON is Guard for a compact JSON array or object, which an apostrophe would change or break. The result is JSON with the same
-// value. A sign in a string becomes an escape. A negative number is no formula unless a bracket follows it, so a line break
-// separates the two.
+// GuardJSON is like Guard, for a compact JSON array or object, which an apostrophe would change or break. The
+// result is JSON with the same value. Signs in strings are escaped. A negative number is a formula only if a
+// bracket follows it, so a line break is inserted between them.
 func GuardJSON(text string) string {
 	var out strings.Builder
 	copied, scanned, inString := 0, 0, false
