@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	// maxResponseBytes bounds the response of another member. The largest one is a feed or a search with api.MaxFeedLimit
-	// items of api.MaxItemBytes each, and their explanations.
+	// maxResponseBytes limits the size of a peer's response. The largest is a feed or search with
+	// api.MaxFeedLimit items of api.MaxItemBytes each, plus their explanations.
 	maxResponseBytes = 128 << 20
-	// defaultResultsBytes is the size of Results that a caller receives if it names none: the default of gRPC.
+	// defaultResultsBytes is the size limit on Results for a caller that does not advertise one. It is gRPC's
+	// default message limit.
 	defaultResultsBytes = 4 << 20
-	// resultOverhead is what a result takes beside its bytes in Results, at most.
+	// resultOverhead is the maximum framing overhead per result in Results.
 	resultOverhead = 6
 )
 
@@ -24,9 +25,10 @@ const (
 var errResultTooLarge = api.NewProblem(api.CodeOutcomeUnknown, "the leader has refused so many records that it cannot list them; "+
 	"the other records of this request were applied")
 
-// fitResults shortens results until they take at most limit bytes in a reply. The caller would reject a larger reply as a whole,
-// and all writes of the request would fail with it. The largest results first lose the details of their refusals, all but
-// the first; if that is not enough, they are replaced by a problem. So only writes with many refused records are affected.
+// fitResults trims results to fit in a reply of limit bytes. The caller would reject a larger reply outright,
+// failing every write in the batch. The largest results first lose the details of all but their first
+// refusal. If that is not enough, they are replaced by an error. Only writes with many rejected records are
+// affected.
 func fitResults(results []Result, limit int) {
 	if !slices.ContainsFunc(results, func(r Result) bool { return len(r.Refused) > 0 }) {
 		return // see TestLimits_ResultsWithoutRefusalsFit
@@ -55,7 +57,7 @@ func fitResults(results []Result, limit int) {
 	}
 }
 
-// dropDetails leaves the detail of the first refusal, and the record numbers and codes of all.
+// dropDetails removes the detail from every refusal in r except the first. Record numbers and codes are kept.
 func dropDetails(r *Result) {
 	short := make([]command.Refusal, len(r.Refused)) // the state machine may have kept the original
 	for i, f := range r.Refused {

@@ -12,16 +12,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
 )
 
-// headerClient marks a relayed request, and has the network address of its client. It is a header instead of a field of
-// the message, so that members that do not know it ignore it.
+// headerClient marks a relayed request, and carries its client's network address. It is a header rather than
+// a message field, so that earlier versions ignore it.
 const headerClient = "X-Tidal-Client"
 
-// Relay has the member at addr run r as a request of the client at the network address client. That member checks the
-// client's key again, and may forward the request as it would any other. The faults of a drill do not apply: they cut
-// members off from each other, not from their clients.
+// Relay asks the member at addr to handle r as if it came directly from the network address client. That
+// member checks the API key again, and may forward the request like any other. Injected faults do not apply,
+// because they separate members from each other, not from clients.
 //
-// Relay returns the status and the header of the response, and a reader of its body, which has no size limit and ends
-// with ctx. The caller closes it. Errors, also those of a read, are as of Do.
+// Relay returns the response's status and headers, and a reader for its body, which has no size limit and is
+// cancelled with ctx. The caller must close it. Relay and the reader return the same error types as Do.
 func (c *Client) Relay(ctx context.Context, addr, client string, r *Request) (*Response, io.ReadCloser, error) {
 	relayed := *r
 	relayed.First, relayed.Header = true, http.Header{}
@@ -56,18 +56,19 @@ func (c *Client) forward(ctx context.Context, addr string, r *Request) (*Respons
 	return &Response{Status: int(first.GetStatus()), Header: decodeHeader(first.GetHeader()), Body: first.GetBody()}, parts, nil
 }
 
-// responseParts is the body of a response, as it arrives.
+// responseParts is a streaming response body.
 type responseParts struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	client *Client
-	used   *shared // nil: closed
+	used   *shared // nil after Close
 	addr   string
 	call   grpc.ServerStreamingClient[proxypb.Response]
-	rest   []byte // of the last part, not read yet
+	rest   []byte // unread remainder of the last part
 }
 
-// next returns the next part. Errors: io.EOF, *LostError.
+// next returns the next part, io.EOF at the end of the response, or a *LostError if the response was
+// interrupted.
 func (p *responseParts) next() ([]byte, error) {
 	part, err := p.call.Recv()
 	if err != nil && !errors.Is(err, io.EOF) {

@@ -4,7 +4,7 @@ package reach
 
 import "syscall"
 
-// These are the errors of sockets that have a reason of their own.
+// Socket errors that get a specific explanation.
 const (
 	errRefused   = syscall.ECONNREFUSED
 	errNoHost    = syscall.EHOSTUNREACH

@@ -2,7 +2,7 @@ package reach
 
 import "golang.org/x/sys/windows"
 
-// Sockets on Windows return the errors of Winsock, and never the POSIX errors that package syscall defines there.
+// Windows sockets return Winsock errors, never the POSIX errors that package syscall defines there.
 const (
 	errRefused   = windows.WSAECONNREFUSED
 	errNoHost    = windows.WSAEHOSTUNREACH

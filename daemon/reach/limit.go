@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// reviewEvery is how often a limit that was extended is computed again. It can shrink, for example when a member stops sending.
+// reviewEvery is how often an extended timeout is recomputed. It can shrink, for example when a member stops
+// sending.
 const reviewEvery = 100 * time.Millisecond
 
-// AfterLimit calls expire once both least and the result of needed have passed. Both count from now. needed is first called when least
-// has passed, so it can use what was measured meanwhile, and a quick response costs no measurement.
+// AfterLimit is an adaptive timeout: it calls expire once both least and needed() have elapsed, counting from
+// now. needed is first called after least, so it can use measurements taken in the meantime, and a fast
+// response never calls it.
 func AfterLimit(least time.Duration, needed func() time.Duration, expire func()) (stop func()) {
 	began := time.Now()
 
@@ -42,7 +44,8 @@ func AfterLimit(least time.Duration, needed func() time.Duration, expire func())
 	}
 }
 
-// WithLimit is context.WithTimeout for the limit of AfterLimit. The context gets no deadline of its own, because that is not known yet.
+// WithLimit is like context.WithTimeout, but with the adaptive timeout of AfterLimit. The context has no
+// deadline of its own, because the deadline is not known in advance.
 func WithLimit(parent context.Context, least time.Duration, needed func() time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	stop := AfterLimit(least, needed, func() { cancel(context.DeadlineExceeded) })
@@ -52,7 +55,7 @@ func WithLimit(parent context.Context, least time.Duration, needed func() time.D
 	}
 }
 
-// limited is a context that reports the end of its limit as a timeout, and not as a cancellation.
+// limited is a context that reports its expiry as a timeout rather than a cancellation.
 type limited struct{ context.Context }
 
 // Err implements context.Context.

@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// AttemptDelay is how long one address of a name is tried alone before the next one is tried too. RFC 8305 recommends this value.
+// AttemptDelay is the head start that each address gets before the next is tried too. RFC 8305 recommends
+// this value.
 const AttemptDelay = 250 * time.Millisecond
 
-// Race connects to the first of the addresses that accepts ("Happy Eyeballs", RFC 8305). It begins the attempts in their order, each
-// AttemptDelay after the one before or as soon as one has failed, so an address that drops packets costs little.
+// Race connects to whichever of addresses accepts first (Happy Eyeballs, RFC 8305). It starts the attempts in
+// order, each AttemptDelay after the previous one or as soon as one fails, so an address that drops packets
+// costs little.
 //
-// It returns the connection and the position of its address. If the connection is nil, errs has the error of each address. When Race
-// returns, no attempt is still running.
+// It returns the connection and the index of its address. If the connection is nil, errs holds each address's
+// error. No attempt is still running when Race returns.
 func Race(ctx context.Context, addresses []string, connect func(ctx context.Context, address string) (net.Conn, error)) (_ net.Conn, winner int, errs []error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -11,36 +11,39 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 )
 
-// contactWithin is the least time for which a leader counts as new.
+// contactWithin is the minimum time for which a leader counts as new.
 const contactWithin = time.Second
 
 // isNew reports whether the leader was elected so recently that healthy members may not have responded to it yet, and that
 // requests which waited at the previous leader may still be on their way.
 func isNew(v membership.View) bool { return v.Now.Sub(v.Led) < max(contactWithin, v.Policy.Round) }
 
-// missesMembers reports whether a check fails because a member does not respond to the leader or does not follow it. While
-// the leadership moves, that says nothing about the member.
+// missesMembers reports whether a check failed because a member is not responding to or following the leader.
+// During a leadership change, such a failure is not evidence against the member.
 func missesMembers(checks []membership.Check) bool {
 	gates := []string{membership.GateContact, membership.GatePresent, membership.GateNew, membership.GateRest, GateLastCopy}
 	return slices.ContainsFunc(checks, func(c membership.Check) bool { return !c.OK && slices.Contains(gates, c.Code) })
 }
 
-// isMoving reports whether the leadership has begun to move since this round of decisions began, for whatever reason.
+// isMoving reports whether a leadership change has started, for any reason, since this round of decisions
+// began.
 func (l *leader) isMoving(o *lifecycle.Opening) bool {
 	s := o.Replica.Status()
 	return s.State != raft.StateLeader || s.Term != l.term || s.Transferee != 0
 }
 
-// handsOver reports whether a transfer that handOver began may still succeed. The status of the replica shows it too late.
+// handsOver reports whether a transfer started by handOver may still succeed. The replica's status reflects
+// the transfer too late to be used for this.
 func (l *leader) handsOver(v membership.View) bool {
 	return !l.handing.IsZero() && v.Now.Sub(l.handing) < l.opts.Handover
 }
 
-// handOver transfers the leadership, because the record of x needs another leader. It reports whether the transfer
-// may still succeed. Afterwards x ends with an error that names the new leader.
+// handOver transfers leadership because request x must be carried out by a different leader. It reports
+// whether the transfer may still succeed. After the transfer, x fails with an error that identifies the new
+// leader.
 //
-// A new leader first serves the other requests. Otherwise two members that are both to lose their votes could pass the
-// leadership back and forth for ever.
+// A new leader serves its other requests first. Otherwise two members that are both about to lose their votes
+// could pass leadership back and forth forever.
 func (l *leader) handOver(o *lifecycle.Opening, x *Request, v membership.View) bool {
 	if x.handedOver {
 		return false

@@ -13,19 +13,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// meters time the stages of the writes. Only the loop uses them; at each tick it publishes a reading.
+// meters measures the latency of each write stage. Only the loop uses it, and publishes a reading at each
+// tick.
 type meters struct {
 	started time.Time
-	ticked  time.Duration // since started
+	ticked  time.Duration // time of the last tick, relative to started
 
 	appliedBytes uint64 // at the last tick
-	// recentBytes are those of each recent second, by its number. They reach further back than the times that they explain.
+	// recentBytes is a ring buffer of the bytes applied in each recent second. It covers a longer window than
+	// the latencies that it helps to explain.
 	recentBytes [12]uint64
-	// commits has the commit index at the beginning of each recent second in which this member led, by its number.
+	// commits is a ring buffer of the commit index at the start of each recent second in which this member
+	// was the leader.
 	commits [behindSeconds + 1]uint64
 
 	tick, sync, apply progress.Meter
-	acks              map[ident.MemberID]*ackMeter // of the other members, on the leader
+	acks              map[ident.MemberID]*ackMeter // one per peer; only on the leader
 }
 
 type ackMeter struct {
@@ -33,18 +36,19 @@ type ackMeter struct {
 	responded time.Duration // when the voter was last active
 }
 
-// away reports whether the member stores nothing for a reason that has its own report.
+// away reports whether the member is not storing entries for a reason that is reported separately.
 func (a *ackMeter) away(now time.Duration, p consensus.Progress) bool {
 	return p.Full || now-a.responded > absentAfter
 }
 
-// absentAfter is how long a voter may not respond before it is away rather than slow. Its time starts anew when it returns.
+// absentAfter is how long a voter must be unresponsive to count as absent rather than slow. Its meter
+// restarts when it returns.
 const absentAfter = progress.StuckMS * time.Millisecond
 
 // behindSeconds is how long a member may lack a committed entry.
 const behindSeconds = progress.StuckMS / 1000
 
-// reading is what the meters showed at one tick. It is never changed.
+// reading is an immutable snapshot of the meters at one tick.
 type reading struct {
 	api.Measurements
 	at time.Time
@@ -54,7 +58,8 @@ func newMeters() *meters {
 	return &meters{started: time.Now(), acks: map[ident.MemberID]*ackMeter{}}
 }
 
-// follow takes the positions after a turn of the loop. Of the frames that were handed to the disk, durable are finished.
+// follow updates the meters after a loop iteration. frames counts the frames submitted to the disk, and
+// durable those that have been synced.
 func (m *meters) follow(s *Status, durable, frames uint64) {
 	now := time.Since(m.started)
 	m.sync.Follow(now, durable, frames)
@@ -129,8 +134,9 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 	return r
 }
 
-// Measured returns the times of the stages that the replica measures: Tick, Sync, Apply, BytesPerSecond, Acks and Behind, which are
-// read-only. It takes no lock. If the loop is blocked, the wait of Tick grows. Under a Driver, all times are 0.
+// Measured returns the replica's measurements: Tick, Sync, Apply, BytesPerSecond, Acks and Behind. The caller
+// must not modify them. It takes no lock, and Tick.WaitingMS grows while the loop is blocked. Under a Driver,
+// all timings are 0.
 func (r *Replica) Measured() api.Measurements {
 	last := r.reading.Load()
 	if last == nil {
@@ -139,7 +145,7 @@ func (r *Replica) Measured() api.Measurements {
 
 	m := last.Measurements
 	m.Tick.WaitingMS = float64(max(time.Since(last.at)-r.opts.Tick, 0).Milliseconds())
-	if r.stateless.Load() != nil { // It applies nothing on purpose, and its quarantine says so.
+	if r.stateless.Load() != nil { // It deliberately applies nothing, which its quarantine already reports.
 		m.Apply = api.Timing{}
 	}
 	return m

@@ -7,30 +7,31 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// An entry costs every member a sync and several messages, whatever its size. So while one entry waits for its commit, the writes for
-// the next one gather.
+// Every entry costs each member a sync and several messages, regardless of its size. While one entry waits to
+// commit, new writes are therefore batched into the next (group commit).
 const (
-	// They gather for gatherEach for each write in that entry, and at most for gatherLongest. Members in one region commit a large
-	// entry sooner. Over a slower link, entries are pipelined at this distance, and a write at a quiet cluster takes one round trip.
+	// Writes are batched for gatherEach per write in the in-flight entry, up to gatherLongest. Within one
+	// region, a large entry commits sooner than that. Over a slower link, entries are pipelined at this
+	// interval, and a write to an idle cluster takes one round trip.
 	gatherEach    = time.Millisecond
 	gatherLongest = 16 * time.Millisecond
-	// gatherBytes is the size of the queue from which on waiting saves nothing.
+	// gatherBytes is the queue size beyond which further batching saves nothing.
 	gatherBytes = 128 << 10
 )
 
-// rideLongest is how long the announcement of a commit waits for the next entry, which makes the same announcement. It waits only
-// if the last entry has followed a commit that fast, and so saves half of the messages of a busy client.
+// rideLongest is how long a commit notification waits to piggyback on the next entry. It only waits if the
+// previous entry followed a commit that quickly. This halves the number of messages for a busy client.
 const rideLongest = 2 * time.Millisecond
 
-// pacer lets a loop that runs in real time make fewer entries and messages. A nil pacer delays nothing.
+// pacer batches a real-time loop's entries and messages. A nil pacer delays nothing.
 type pacer struct {
-	until  time.Time   // up to when writes gather behind the newest batch
+	until  time.Time   // deadline for batching writes behind the newest entry
 	timer  *time.Timer // wakes the loop then
 	armed  bool        // the timer is set for the newest batch
 	unsent []*pb.Message
 
-	announced time.Time   // when unsent last began to have only announcements
-	waiting   bool        // it still has them
+	announced time.Time   // when unsent last came to hold only commit notifications
+	waiting   bool        // whether it still holds them
 	busy      bool        // the newest batch came within rideLongest of that time
 	ride      *time.Timer // wakes the loop when they have waited long enough
 	riding    time.Time   // when that timer fires
@@ -47,7 +48,8 @@ func (p *pacer) stop() {
 	p.ride.Stop()
 }
 
-// holds reports whether the queued bytes wait for more. uncommitted: the log has entries that are not committed.
+// holds reports whether a queue of queued bytes should wait for more writes. uncommitted is whether the log
+// has uncommitted entries.
 func (p *pacer) holds(uncommitted bool, queued int64) bool {
 	if p == nil || !uncommitted || queued >= gatherBytes {
 		return false
@@ -60,7 +62,7 @@ func (p *pacer) holds(uncommitted bool, queued int64) bool {
 	return left > 0
 }
 
-// noteProposal records that a batch of so many writes is proposed now.
+// noteProposal records that a batch with the given number of writes is being proposed.
 func (p *pacer) noteProposal(writes int) {
 	if p == nil {
 		return
@@ -74,7 +76,7 @@ func (p *pacer) noteProposal(writes int) {
 	}
 }
 
-// send sends messages, or keeps them until the end of the turn.
+// send sends msgs, or buffers them until the end of the loop iteration.
 func (l *loop) send(msgs []*pb.Message) {
 	if l.pacer == nil {
 		l.opts.Net.Send(l.opts.Group, msgs)
@@ -85,7 +87,7 @@ func (l *loop) send(msgs []*pb.Message) {
 	}
 }
 
-// flushMessages sends the messages of a turn, unless the replica has failed meanwhile.
+// flushMessages sends the buffered messages, unless the replica has failed in the meantime.
 func (l *loop) flushMessages() {
 	if l.pacer == nil || len(l.pacer.unsent) == 0 || l.pacer.rides(time.Now()) {
 		return
@@ -116,11 +118,11 @@ func (p *pacer) rides(now time.Time) bool {
 	return true
 }
 
-// announces reports whether m has no other news than a commit.
+// announces reports whether m is only a commit notification: an append message with no entries.
 func announces(m *pb.Message) bool { return m.GetType() == pb.MsgApp && len(m.GetEntries()) == 0 }
 
-// appendMessage appends m to unsent messages. It drops the last one to the same peer if that only announces a commit, and m says the
-// same and more. Raft sends such a message after each commit, and the peer would answer it.
+// appendMessage appends m to unsent. It drops the last message to the same peer if that is only a commit
+// notification which m supersedes. Raft sends one after every commit, and the peer would respond to each.
 func appendMessage(unsent []*pb.Message, m *pb.Message) []*pb.Message {
 	for i, last := range slices.Backward(unsent) {
 		if last.GetTo() != m.GetTo() {

@@ -13,16 +13,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/space"
 )
 
-// A follower whose disk is full reports that with each acknowledgement, in fields that Raft does not read in a response: Entries
-// has one entry for writes and, if deletions are refused too, a second one. Index is the free space and Term the needed space, in
-// bytes. A member that has room sends no report. Neither does a member of an earlier release, which also ignores them.
+// A follower with a full disk reports it in each acknowledgement, using fields that Raft ignores in a
+// response. Entries holds one entry if writes are rejected, and a second if deletions are too. In each, Index
+// is the free space and Term is the required space, in bytes. A member with enough space sends no report.
+// Earlier releases neither send nor read these reports.
 
 func acknowledges(m *pb.Message) bool {
 	return m.GetType() == pb.MsgAppResp || m.GetType() == pb.MsgHeartbeatResp
 }
 
-// roomForEntries returns the room of this replica as a follower. Beyond Options.MaxEntryBytes it has none, and no amount of free space
-// would change that.
+// roomForEntries returns whether this replica, as a follower, has disk space for more entries. Beyond
+// Options.MaxEntryBytes it never does, regardless of the free space.
 func (l *loop) roomForEntries() *space.Room {
 	if limit := l.opts.MaxEntryBytes; limit > 0 && l.entryBytes >= limit {
 		return &space.Room{Full: &space.FullError{}, Spent: &space.FullError{Deletion: true}}
@@ -30,7 +31,7 @@ func (l *loop) roomForEntries() *space.Room {
 	return l.room.Load()
 }
 
-// accepts reports whether there is room for the entries of a message, and counts them.
+// accepts reports whether there is disk space for m's entries, and accounts for them.
 func (l *loop) accepts(m *pb.Message) bool {
 	if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 {
 		return true
@@ -39,14 +40,14 @@ func (l *loop) accepts(m *pb.Message) bool {
 		return false
 	}
 
-	// The message that passes the limit is dropped too, because a single one can be large.
+	// Also drop the message that crosses the limit, because a single message can be large.
 	for _, e := range m.GetEntries() {
 		l.entryBytes += int64(len(e.GetData()))
 	}
 	return l.roomForEntries().Spent == nil
 }
 
-// reportRoom adds the report of room to m, if it is an acknowledgement.
+// reportRoom adds a disk space report to m, if it is an acknowledgement.
 func reportRoom(m *pb.Message, room *space.Room) {
 	for _, e := range []*space.FullError{room.Full, room.Spent} {
 		if e != nil && acknowledges(m) {
@@ -55,7 +56,7 @@ func reportRoom(m *pb.Message, room *space.Room) {
 	}
 }
 
-// noteRoom records the room of the sender of m, if it is an acknowledgement.
+// noteRoom records the sender's disk space report from m, if it is an acknowledgement.
 func (l *loop) noteRoom(m *pb.Message) {
 	from, report := ident.MemberID(m.GetFrom()), m.GetEntries()
 	if !acknowledges(m) || len(report) == 0 && l.rooms[from].Full == nil {
@@ -72,8 +73,9 @@ func (l *loop) noteRoom(m *pb.Message) {
 	l.rooms = rooms
 }
 
-// full returns why the leader does not admit a write that only deletes or not, or nil. Its own disk must have room, and so must
-// those of a majority of the voters. If no voter lacks room, a missing majority is left to Raft.
+// full returns an error if the leader must reject a write for lack of disk space. deletes is whether the
+// write only deletes data. The leader and a majority of the voters must have enough space. If no voter is
+// full, a missing quorum is left to Raft.
 func (x *shared) full(deletes bool) error {
 	if own := x.room.Load().Refuses(deletes); own != nil {
 		return own
@@ -87,11 +89,12 @@ func (x *shared) full(deletes bool) error {
 	return s.refusal(deletes, x.opts.Name, func(p consensus.Progress) bool { return !p.Learner })
 }
 
-// LacksRoom reports whether this replica, as the leader, refuses the writes of clients because disks are full.
+// LacksRoom reports whether this replica, as the leader, rejects client writes because disks are full.
 func (r *Replica) LacksRoom() bool { return r.full(false) != nil }
 
-// ShardRefusal returns a *space.FullError if more of the holders of a shard are full than can store a write, or nil. The others
-// count as absent, for which the logs keep the entries. REQUIRES: this replica leads and has room.
+// ShardRefusal returns a *space.FullError if more of a shard's holders are full than can store a write, and
+// otherwise nil. The remaining holders count as absent, and the logs retain the entries for them. REQUIRES:
+// this replica is the leader and has disk space.
 func (s *Status) ShardRefusal(holders []ident.MemberID, name func(ident.MemberID) string) error {
 	spare := 0
 	for _, id := range holders {
@@ -107,7 +110,8 @@ func (s *Status) ShardRefusal(holders []ident.MemberID, name func(ident.MemberID
 	return s.refusal(false, name, func(p consensus.Progress) bool { return slices.Contains(holders, p.ID) })
 }
 
-// refusal returns a *space.FullError that names the needed members that respond and have no room for a write; nil: there are none.
+// refusal returns a *space.FullError listing the members that are needed and responding but lack the disk
+// space for a write, or nil if there are none.
 func (s *Status) refusal(deletes bool, name func(ident.MemberID) string, needed func(consensus.Progress) bool) (err error) {
 	var all []string
 	for _, p := range s.Progress {
@@ -119,7 +123,7 @@ func (s *Status) refusal(deletes bool, name func(ident.MemberID) string, needed 
 	return err
 }
 
-// lackOfRoom describes the report of a member without room.
+// lackOfRoom describes the named member's disk space shortage.
 func lackOfRoom(name string, e *space.FullError) string {
 	if e.NeedBytes == 0 { // see roomForEntries
 		return name + " keeps its free space for a snapshot"
@@ -127,7 +131,8 @@ func lackOfRoom(name string, e *space.FullError) string {
 	return fmt.Sprintf("%s has %d bytes free and needs %d", name, e.FreeBytes, e.NeedBytes)
 }
 
-// AdmitsDeletions reports whether the disks of this replica and of a majority of the voters have room for deletions.
+// AdmitsDeletions reports whether this replica and a majority of the voters have enough disk space for
+// deletions.
 func (r *Replica) AdmitsDeletions() bool { return r.full(true) == nil }
 
 // AppliedBytes returns the size of the payloads that were applied since the replica was opened. A View shows at least those.

@@ -6,24 +6,25 @@ import (
 	"time"
 )
 
-// An entry that is proposed must be applied, however long that takes, while a write in the queue can still be dropped when its
-// caller gives up. So a leader proposes only as much as it can apply soon. With a bound in bytes alone, a member that lacks
-// processor time would work for half a minute on writes for which nobody waits any longer.
+// A proposed entry must be applied, however long that takes, whereas a queued write can still be dropped when
+// its caller gives up. A leader therefore only proposes as much as it can apply soon. With a fixed byte
+// limit, a CPU-starved member could spend half a minute on writes whose callers have already timed out.
 const (
-	// windowTime is the work of the applier that may be proposed and not applied. It is longer than a round trip between regions,
-	// so that the applier does not run dry.
+	// windowTime is how much apply work may be proposed but not yet applied. It is longer than a cross-region
+	// round trip, so that the applier does not run dry.
 	windowTime = 400 * time.Millisecond
 	// leastWindow is the window in bytes at the start, and after a stall.
 	leastWindow = 64 << 10
-	// speedMemory is about how much work of the applier its speed is taken from.
+	// speedMemory is roughly the span of apply work that the speed estimate averages over.
 	speedMemory = time.Second
-	// replacedPerByte is about how many bytes of stored items the applier deletes in the time that it takes for a byte of an entry.
+	// replacedPerByte is roughly how many bytes of stored items the applier can delete in the time that it
+	// takes to apply one byte of an entry.
 	replacedPerByte = 8
 )
 
-// applySpeed measures how many bytes the applier takes in windowTime. Only the applier calls note.
+// applySpeed estimates how many bytes the applier processes in windowTime. Only the applier calls note.
 type applySpeed struct {
-	bytes, seconds float64 // sums in which older work counts less
+	bytes, seconds float64 // decaying sums
 	window         atomic.Int64
 }
 
@@ -33,14 +34,15 @@ func (s *applySpeed) note(bytes uint64, took time.Duration) {
 	s.bytes = s.bytes*kept + float64(bytes)
 	s.seconds = s.seconds*kept + took.Seconds()
 
-	// The first few entries say little, so the window grows no faster than the work that was seen.
+	// The first few entries give a poor estimate, so limit the window to a multiple of the work seen so far.
 	s.window.Store(int64(s.bytes * min(windowTime.Seconds()/s.seconds, 4)))
 }
 
 // windowBytes returns how many bytes of client writes may be proposed and not applied.
 func (s *applySpeed) windowBytes() int { return int(max(s.window.Load(), leastWindow)) }
 
-// backlog has the entries of client writes that this leader has proposed and not applied, oldest first, with their work in bytes.
+// backlog tracks the client write entries that this leader has proposed but not applied, oldest first, with
+// their cost in bytes.
 type backlog struct {
 	entries []backlogEntry
 	bytes   int
@@ -56,7 +58,7 @@ func (b *backlog) add(index uint64, bytes int) {
 	b.bytes += bytes
 }
 
-// after forgets the entries up to the index applied, and returns the bytes of the others.
+// after drops the entries up to index applied, and returns the cost of the rest.
 func (b *backlog) after(applied uint64) int {
 	for len(b.entries) > 0 && b.entries[0].index <= applied {
 		b.bytes -= b.entries[0].bytes
@@ -65,7 +67,7 @@ func (b *backlog) after(applied uint64) int {
 	return b.bytes
 }
 
-// hiddenWork returns the work of a write that its size does not show, in bytes of the window.
+// hiddenWork returns the part of a write's apply cost that its size does not reflect, in equivalent bytes.
 func (r *Replica) hiddenWork(write []byte) int {
 	if r.opts.Replaced == nil {
 		return 0
@@ -73,16 +75,17 @@ func (r *Replica) hiddenWork(write []byte) int {
 	return r.opts.Replaced(write) / replacedPerByte
 }
 
-// entryRoom is the work that the next entry of client writes may have, in bytes of the window.
+// entryRoom is the budget for the next entry of client writes, in bytes of the window.
 type entryRoom struct {
 	shared int // for several writes together
 	alone  int // for a single write
 }
 
-// roomIn returns the room for an entry of at most so many bytes, if a part of a window is taken by entries that are not applied.
+// roomIn returns the budget for an entry of at most entryBytes, when unapplied bytes of window are in use.
 //
-// A write is one entry, and cannot be divided. One that exceeds the whole window therefore waits until nothing else is in flight, where
-// its caller can still withdraw it, and then keeps all others waiting.
+// A write cannot be split across entries. A write larger than the whole window therefore stays in the queue,
+// where its caller can still cancel it, until nothing else is in flight. It then blocks all other writes
+// while it is applied.
 func roomIn(window, unapplied, entryBytes int) entryRoom {
 	room := entryRoom{alone: window - unapplied}
 	room.shared = min(room.alone, window/2, entryBytes-entryOverhead)
@@ -92,7 +95,8 @@ func roomIn(window, unapplied, entryBytes int) entryRoom {
 	return room
 }
 
-// nextEntryRoom returns the room for the next entry. A Driver has no window, because its runs must not depend on real time.
+// nextEntryRoom returns the budget for the next entry. A Driver has no window, because its runs must not
+// depend on real time.
 func (l *loop) nextEntryRoom() entryRoom {
 	unapplied := l.backlog.after(l.applied.get())
 	if l.pacer == nil {

@@ -8,10 +8,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
-// progressBytes is how much of the log is applied between two reports of progress.
+// progressBytes is how much of the log is applied between progress reports.
 const progressBytes = 64 << 20
 
-// ofRaft returns each as a function for the entries of a store.
+// ofRaft adapts each, which takes Raft entries, to take a backup store's entries.
 func ofRaft(each func([]*pb.Entry) error) func([]archive.Entry) error {
 	return func(stored []archive.Entry) error {
 		entries := make([]*pb.Entry, len(stored))
@@ -22,7 +22,8 @@ func ofRaft(each func([]*pb.Entry) error) func([]archive.Entry) error {
 	}
 }
 
-// withProgress returns each with reports of how far the log is applied to what, on the way to index upto.
+// withProgress is like ofRaft, but also logs the replay's progress towards index upto. what identifies the
+// store being restored.
 func withProgress(log *slog.Logger, what string, upto uint64, each func([]*pb.Entry) error) func([]archive.Entry) error {
 	bytes := 0
 	return ofRaft(func(entries []*pb.Entry) error {

@@ -16,24 +16,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// UnfitError says why a store cannot bring a lost shard back with all its writes.
+// UnfitError explains why a backup store cannot restore a lost shard with all its writes.
 type UnfitError struct{ Reason string }
 
 func (e *UnfitError) Error() string { return e.Reason }
 
 func unfit(format string, args ...any) error { return &UnfitError{fmt.Sprintf(format, args...)} }
 
-// LostShard makes one copy of a shard for the cluster that has lost it. Unlike a restored cluster, the copy keeps its indexes, so
-// that a member continues it from the logs like any old copy.
+// LostShard rebuilds one replica of a lost shard for a running cluster. Unlike a restored cluster, the
+// replica keeps its log indexes, so that a member can catch it up from the logs like any stale replica.
 type LostShard struct {
-	// Plan has the backup, and only the segments that are needed to reach the logs of the cluster.
+	// Plan holds the backup, and only the segments needed to reach the cluster's logs.
 	Plan archive.Plan
 
 	loss shard.Loss
 	from backup.Store
 }
 
-// OpenLostShard finds the newest backup in a store from which a lost shard can be made. Error: *UnfitError, those of the store.
+// OpenLostShard finds the newest backup in from that can rebuild the shard described by loss. It returns an
+// *UnfitError if there is none.
 func OpenLostShard(ctx context.Context, from backup.Store, loss shard.Loss) (*LostShard, error) {
 	c, err := backup.Scan(ctx, from)
 	if err != nil {
@@ -44,7 +45,7 @@ func OpenLostShard(ctx context.Context, from backup.Store, loss shard.Loss) (*Lo
 		return nil, err
 	}
 	plan, err := planLoss(c.All(), segments, loss)
-	if err != nil && len(c.Damaged) > 0 { // That backup may be the one with the shard, and another store may have it whole.
+	if err != nil && len(c.Damaged) > 0 { // The corrupt backup may be the one with the shard, and another store may have it intact.
 		return nil, fmt.Errorf("%w; without it, %s", &c.Damaged[0], err.Error())
 	}
 	if err != nil {
@@ -53,8 +54,8 @@ func OpenLostShard(ctx context.Context, from backup.Store, loss shard.Loss) (*Lo
 	return &LostShard{Plan: plan, loss: loss, from: from}, nil
 }
 
-// planLoss chooses among backups, the newest first. A backup is of use if it has the shard as it last began, or is so old that the
-// log after it has all writes of the shard.
+// planLoss picks the newest usable backup. A backup is usable if it contains the shard as last created or
+// reset, or is old enough that the log after it contains all of the shard's writes.
 func planLoss(backups []backup.Backup, segments []archive.Segment, loss shard.Loss) (archive.Plan, error) {
 	if len(backups) == 0 {
 		return archive.Plan{}, unfit("the store has no backups")
@@ -90,9 +91,12 @@ func planLoss(backups []backup.Backup, segments []archive.Segment, loss shard.Lo
 		loss.Number, reached, loss.Needs())
 }
 
-// Create makes the copy in o.Dir, which is durable then. It also makes the replicated state of the backup in scratch, because
-// only that determines which records of the log were void. The caller removes scratch, and o.Dir after an error. progress is
-// called with each index that was reached. Errors: *UnfitError, *backup.DamagedError, those of the store and the disk.
+// Create durably builds the replica in o.Dir. It also restores the backup's replicated state into scratch,
+// because only that determines which log records were void. progress is called with each index reached. The
+// caller must remove scratch, and also o.Dir after an error.
+//
+// It returns an *UnfitError if the backup does not match the cluster, and a *backup.DamagedError if it is
+// corrupt.
 func (l *LostShard) Create(ctx context.Context, o state.Options, scratch string, progress func(index uint64)) error {
 	if err := l.create(ctx, o, scratch, progress); err != nil {
 		return fmt.Errorf("backup %s: %w", l.Plan.Backup.Short(), err)
@@ -160,7 +164,8 @@ type lostReplay struct {
 	copy              feeder.Copy
 }
 
-// sameHistory refuses a state from before a recovery, after which the same indexes mean other entries.
+// sameHistory rejects a state from before a recovery, because the same indexes then refer to different
+// entries.
 func (r *lostReplay) sameHistory() error {
 	view := r.replicated.NewView()
 	roster, err := apply.Roster(view)
@@ -173,7 +178,7 @@ func (r *lostReplay) sameHistory() error {
 	return nil
 }
 
-// sameShard refuses a copy of a shard that has begun again since the member described it.
+// sameShard returns an error if the shard has been reset since the member described it.
 func (r *lostReplay) sameShard() error {
 	view := r.replicated.NewView()
 	p, err := apply.Placement(view)
@@ -197,6 +202,6 @@ func (r *lostReplay) apply(entries []*pb.Entry) (err error) {
 		return err
 	}
 	f := feeder.Feeder{Copies: []*feeder.Copy{&r.copy}, Placement: r.loss.Placement, Schemas: schemas}
-	_, err = f.FeedFrom(view, entries) // The copy in a backup is ahead of its state, so it may reflect some of them already.
+	_, err = f.FeedFrom(view, entries) // A backup's shard is ahead of its state, so it may already include some of the entries.
 	return err
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// Open finds what place names: DIRECTORY for the newest full backup, or DIRECTORY@TARGET as in archive.Split. It reads and
-// verifies the log up to the target, so that a restore that cannot succeed is refused before the member has written anything.
+// Open opens the backup at place, which is DIRECTORY for the newest full backup, or DIRECTORY@TARGET as in
+// archive.Split. It reads and verifies the log up to the target, so that an impossible restore fails before
+// the member has written anything.
 func Open(ctx context.Context, place string) (*Backup, error) {
 	dir, target, err := archive.Split(place)
 	if err != nil {
@@ -30,7 +31,7 @@ func Open(ctx context.Context, place string) (*Backup, error) {
 	return b, nil
 }
 
-// OpenIn is Open for a target in any store.
+// OpenIn is like Open, for a target in any kind of store.
 func OpenIn(ctx context.Context, store backup.Store, target archive.Target) (*Backup, error) {
 	l, err := archive.Resolve(ctx, store, target)
 	if err != nil {
@@ -84,7 +85,7 @@ func (b *Backup) Announce(log *slog.Logger) {
 // bases returns the full backups from which the target can be reached, in the order in which they are tried.
 func (b *Backup) bases() []backup.Backup { return slices.Concat([]backup.Backup{b.Backup}, b.others) }
 
-// timeOf returns a stamp for a log line.
+// timeOf formats s for logging.
 func timeOf(s ident.Stamp) string {
 	if s == 0 {
 		return "none"

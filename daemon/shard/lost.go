@@ -2,18 +2,20 @@ package shard
 
 import "github.com/tidaldb/tidal/daemon/ident"
 
-// Loss is what a running member knows of a shard without copies. A copy that is made from a backup must fit it.
+// Loss is a running member's description of a shard that has lost all its replicas. A replica rebuilt from a
+// backup must match it.
 type Loss struct {
 	Number    int
-	Cluster   string // the id
+	Cluster   string // the cluster id
 	History   string // see ident.History
 	Placement Placement
-	// LogAfter is the entry after which the longest log of the members that respond begins.
+	// LogAfter is the entry just before the start of the longest log among the responding members.
 	LogAfter ident.EntryID
 }
 
 // Shard returns the shard that is lost.
 func (l Loss) Shard() Shard { return l.Placement.Shards[l.Number-1] }
 
-// Needs returns the lowest index at which a member can continue a copy from the logs of the cluster.
+// Needs returns the minimum index that a rebuilt replica must reach, so that a member can catch it up from
+// the cluster's logs.
 func (l Loss) Needs() uint64 { return max(l.LogAfter.Index, l.Shard().First.Index) }

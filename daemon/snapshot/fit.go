@@ -2,7 +2,8 @@ package snapshot
 
 import "time"
 
-// awaitedFor is how long after a refusal its consumer counts as waiting. A consumer that waits asks again much sooner.
+// awaitedFor is how long a consumer counts as waiting after its request was rejected. A consumer that is
+// still waiting retries much sooner.
 const awaitedFor = time.Minute
 
 // Fit bounds the size of the artifact that a consumer gets. The zero value accepts any artifact.
@@ -19,15 +20,15 @@ func (f Fit) check(bytes uint64) error {
 	return nil
 }
 
-// Awaited reports whether a consumer waits for an artifact that is smaller than the state is now. The owner of the store should then
-// give back the space of deleted data.
+// Awaited reports whether a consumer is waiting for an artifact smaller than the current state. If so, the
+// store's owner should reclaim the space of deleted data.
 func (s *Stager) Awaited() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.mu.refused.IsZero() && s.opts.Now().Sub(s.mu.refused) < awaitedFor
 }
 
-// admitLocked is Fit.check that also notes a refusal for Awaited. REQUIRES: s.mu held.
+// admitLocked calls fit.check, and records a rejection for Awaited. REQUIRES: s.mu held.
 func (s *Stager) admitLocked(fit Fit, bytes uint64) error {
 	err := fit.check(bytes)
 	if err != nil {
@@ -36,10 +37,11 @@ func (s *Stager) admitLocked(fit Fit, bytes uint64) error {
 	return err
 }
 
-// nextBytesLocked predicts the size of a new artifact from that of the store's tables.
+// nextBytesLocked predicts a new artifact's size from tableBytes, the size of the store's SSTables.
 //
-// The prediction leaves out unflushed writes, whose size in memory says little about their size in a table. If it is too low, one
-// artifact is staged in vain. That flushes the store and shows the size of the other files, so the next prediction is exact.
+// It ignores unflushed writes, whose size in memory is a poor guide to their size on disk. If the prediction
+// is too low, one artifact is staged needlessly. That flushes the store and reveals the size of the other
+// files, so the next prediction is exact.
 //
 // REQUIRES: s.mu held.
 func (s *Stager) nextBytesLocked(tableBytes uint64) uint64 {

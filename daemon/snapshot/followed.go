@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// followedFor is how long a request for the log outweighs those for later entries, which may come from a faster backup.
+// followedFor is how long a log request takes precedence over requests for later entries, which may come from
+// a faster backup follower.
 const followedFor = time.Minute
 
 // Follow notes that a backup is copying the log from index on.
@@ -19,8 +20,9 @@ func (s *Stager) Follow(index uint64) {
 	}
 }
 
-// Followed returns the first entry that a backup may still ask for; 0: none has asked for the maximum age of a pin. Unlike a
-// pin, it is only a wish: the backup saves the whole state if the entry is gone.
+// Followed returns the first entry that a backup follower may still request, or 0 if none has made a request
+// within the maximum pin age. Unlike a pin, this is only a hint: if the entry is gone, the follower takes a
+// full backup.
 func (s *Stager) Followed() uint64 {
 	now := s.opts.Now()
 	s.mu.Lock()
@@ -35,7 +37,7 @@ const (
 	// wantedFor is how long the log is kept after the last read of a change feed's snapshot: for the next page, for a consumer
 	// that connects again, and for the changes that follow the rows.
 	wantedFor = 10 * time.Minute
-	// maxWanted bounds the snapshots that are told apart.
+	// maxWanted limits the snapshots that are tracked individually.
 	maxWanted = 1024
 )
 
@@ -50,12 +52,13 @@ func (s *Stager) Want(index uint64) {
 	if _, known := s.mu.wanted[index]; !known && len(s.mu.wanted) >= maxWanted {
 		last := slices.Max(slices.Collect(maps.Keys(s.mu.wanted)))
 		delete(s.mu.wanted, last)
-		index = min(index, last) // one wish stands for both
+		index = min(index, last) // One hint covers both.
 	}
 	s.mu.wanted[index] = now
 }
 
-// Wanted returns the first entry that the snapshots of change feeds need; 0: none does. Like Followed, it is only a wish.
+// Wanted returns the first entry that change feed snapshots need, or 0 if none does. Like Followed, it is
+// only a hint.
 func (s *Stager) Wanted() (first uint64) {
 	now := s.opts.Now()
 	s.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// noRoom is the Request.Room of a consumer that can store nothing. It is not 0, which means that the room is unknown.
+// noRoom is the Request.Room of a consumer with no disk space. It is not 0, because 0 means unknown.
 const noRoom = 1
 
 // room is the space for an artifact on the disk of its consumer.
@@ -17,7 +17,7 @@ type room struct {
 	reserve uint64 // see FetcherOptions
 }
 
-// measure returns the room that there is now.
+// measure returns the disk space currently available.
 func (f *Fetcher) measure() (room, error) {
 	parent := f.opts.FS.PathDir(f.opts.Dir(ID{}.String()))
 	usage, err := f.opts.FS.GetDiskUsage(parent)
@@ -49,7 +49,7 @@ func (r room) forArtifact() uint64 {
 	return r.free - r.reserve
 }
 
-// check returns a *NoRoomError unless the artifact of a manifest fits.
+// check returns a *NoRoomError unless the artifact described by m fits.
 func (r room) check(m *Manifest) error {
 	if need := uint64(m.Bytes()) + r.reserve; r.known && r.free < need {
 		return &NoRoomError{Need: need, Free: r.free}

@@ -7,8 +7,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// newestPlacement returns the placement in the replicated state if it is newer than followed, which the copies have. While a
-// member opens its copies after a start, its status would otherwise say that there are no shards, and that all is well.
+// newestPlacement returns the newer of the replicated state's placement and followed, the one that the shard
+// replicas use. Otherwise a member that is still opening its replicas would report a healthy cluster with no
+// shards.
 func (s *Self) newestPlacement(followed shard.Placement) shard.Placement {
 	if s.opts.Placement == nil {
 		return followed
@@ -26,8 +27,8 @@ func (s *Self) newestPlacement(followed shard.Placement) shard.Placement {
 	return followed
 }
 
-// shardsBehind says by name why a ready member cannot serve whole reads of shards yet: it would ask members that no longer
-// hold them, or one of its own copies is still applying the log.
+// shardsBehind returns, by member name, why a ready member cannot serve complete shard reads yet. Either it
+// would query members that no longer hold the shards, or one of its own replicas is still catching up.
 func (v *view) shardsBehind() map[string]string {
 	behind := map[string]string{}
 	for _, s := range v.shards() {

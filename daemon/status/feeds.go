@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// Where a member gives another one its report on the change feeds, and the round that it has gathered.
+// Paths at which a member serves its change feed report, and the round that it has gathered, to its peers.
 const (
 	PathFeedReport = "/internal/feeds/report"
 	PathFeedRound  = "/internal/feeds/round"

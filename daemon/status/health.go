@@ -12,8 +12,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/integrity"
 )
 
-// health is the verdict: critical when nothing can be written, or some items cannot be read, degraded when something is lost that
-// redundancy still covers, unknown when no member responded.
+// health computes the overall health. It is critical if writes have stopped or some items are unreadable,
+// degraded if redundancy is covering a failure, and unknown if no member responded.
 func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost, short string) api.Health {
 	h := api.Health{Level: api.HealthOK, Reasons: []api.Reason{}}
 	if !slices.ContainsFunc(v.rows, func(r Report) bool { return r.Local != nil }) {
@@ -62,7 +62,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 		return r.Quarantine.Cause, true
 	})
 	if slices.ContainsFunc(regions, func(r api.Region) bool { return r.IsLeader && r.Quarantine != nil }) {
-		h.Level = api.HealthCritical // it takes no writes
+		h.Level = api.HealthCritical // It cannot accept writes.
 	}
 	members(api.ReasonUnreachable, func(r *api.Region) (string, bool) {
 		if r.Reachable || r.Heard {
@@ -156,13 +156,13 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 	return h
 }
 
-// fullText says how much a full disk lacks. It rounds so that the amount it names is enough.
+// fullText describes a full disk's shortfall. It rounds so that freeing the stated amount is enough.
 func fullText(d api.Disk) string {
 	need := cmp.Or(d.NeedBytes, d.ReserveBytes+d.ReserveBytes/4) // an earlier version has the same rule
 	return fmt.Sprintf("%d MiB are free, and client writes need %d MiB", d.FreeBytes>>20, (need+1<<20-1)>>20)
 }
 
-// faultsText says what a member keeps up: "f-1 against us-west, ap-south until 12:00:20Z".
+// faultsText describes a member's active faults, as in "f-1 against us-west, ap-south until 12:00:20Z".
 func faultsText(faults []api.Fault) string {
 	var ids, peers []string
 	var end time.Time

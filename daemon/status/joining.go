@@ -10,10 +10,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// The leader sees little of a member that joins. That member answers no Raft message until it has installed its snapshot, and then
-// the heartbeats queue behind batches of entries. So a status goes by the progress that the member reports.
+// The leader sees little of a joining member's progress. The member does not respond to Raft messages until
+// it has installed its snapshot, and after that heartbeats queue behind batches of entries. The status
+// therefore relies on the member's own progress reports.
 
-// catchUpOf returns the catch-up of a member, judged with what the other members report; nil if it reports none.
+// catchUpOf returns r's catch-up progress, re-evaluated against the other members' reports, or nil if r
+// reports none.
 func (v *view) catchUpOf(r *Report) *api.CatchUp {
 	if r.Local == nil || r.Local.CatchUp == nil || r.Empty || r.Former {
 		return nil
@@ -32,7 +34,8 @@ func (v *view) catchUpOf(r *Report) *api.CatchUp {
 	return &c
 }
 
-// awaitsItsTurn reports whether the leader is preparing the snapshot of r, or is busy with those of other members.
+// awaitsItsTurn reports whether the leader is still preparing r's snapshot, or is busy with other members'
+// snapshots.
 func (v *view) awaitsItsTurn(r *Report, leader *api.LocalStatus) bool {
 	receives := func(other Report) bool {
 		return other.Local != nil && other.Local.CatchUp.Advances() && other.Local.CatchUp.Phase == api.CatchUpSnapshot
@@ -40,14 +43,14 @@ func (v *view) awaitsItsTurn(r *Report, leader *api.LocalStatus) bool {
 	return leader.Pending[r.Member.ID].Reason == api.PendingInstalling || slices.ContainsFunc(v.rows, receives)
 }
 
-// cutOff is Report.cutOff, except for a member without a vote that gains on the leader. A voter stays cut off, because the writes that
-// depend on it would time out all the same.
+// cutOff is like Report.cutOff, but returns false for a non-voting member that is gaining on the leader. A
+// voter still counts as cut off, because writes that depend on it would time out regardless.
 func (v *view) cutOff(r *Report) bool {
 	return r.cutOff() && (r.Member.Role == api.RoleVoter || !v.catchUpOf(r).Gains())
 }
 
-// withoutFilledLinks drops the faults of links that the catch-up of a member without a vote explains. It slows all its links, and on
-// that with the leader, other messages wait for seconds behind the entries.
+// withoutFilledLinks drops the link faults that a non-voting member's catch-up explains. The transfer slows
+// all of its links, and on the link to the leader, other messages queue behind the entries for seconds.
 func (v *view) withoutFilledLinks(links forecast.Links) forecast.Links {
 	for i := range v.rows {
 		r := &v.rows[i]
@@ -65,9 +68,10 @@ func (v *view) withoutFilledLinks(links forecast.Links) forecast.Links {
 	return links
 }
 
-// reconciled returns the leader's reason against the promotion of a learner, corrected by the catch-up of that learner.
+// reconciled returns p, the leader's reason for not promoting the named learner, corrected with the learner's
+// own progress report c.
 func reconciled(p api.Pending, name string, c *api.CatchUp) api.Pending {
-	// The other reasons do not end when the learner has caught up, or say so already.
+	// The other reasons either are unrelated to catching up, or already describe it.
 	aboutProgress := []string{api.PendingNoContact, api.PendingBehind, api.PendingFallingBehind}
 	if c == nil || !slices.Contains(aboutProgress, p.Reason) {
 		return p
@@ -87,7 +91,7 @@ func reconciled(p api.Pending, name string, c *api.CatchUp) api.Pending {
 		return p
 	}
 
-	// The leader's own rate follows the single batches, and would contradict the reason.
+	// The leader's own rate fluctuates with each batch, and would contradict the reason.
 	p.Rate = nil
 	p.ETAMS = nil
 	if c.Phase == api.CatchUpLog && c.ETAMS != nil && *c.ETAMS > 0 {
@@ -97,7 +101,8 @@ func reconciled(p api.Pending, name string, c *api.CatchUp) api.Pending {
 	return p
 }
 
-// explainCatchUp corrects the leader's part of w by the row of the learner, as reconciled does in a status.
+// explainCatchUp corrects the leader's part of w using the learner's status row, as reconciled does for a
+// status.
 func explainCatchUp(w *api.Why, row api.Region) {
 	if w.Pending == nil {
 		return

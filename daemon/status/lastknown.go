@@ -8,16 +8,16 @@ import (
 // readPatience is how long a status waits for one read of the state. Two of them fit into the time that a member has to respond.
 const readPatience = 200 * time.Millisecond
 
-// lastKnown reads a value from the state for the status, which is needed most when reads of the disk hang. The zero value is
-// ready for use, and it is safe for concurrent use.
+// lastKnown reads a value from the state with a timeout, because the status is needed most when the disk
+// hangs. The zero value is ready to use, and it is safe for concurrent use.
 type lastKnown[T any] struct {
 	mu      sync.Mutex
 	value   T
 	overdue int // reads that have exceeded readPatience and still run
 }
 
-// get returns the result of read, or that of the last read if this one is late. A read of the disk cannot be interrupted, so
-// its goroutine remains, and no further one begins until it has ended.
+// get returns read's result, or the previous result if read times out. A disk read cannot be interrupted, so
+// its goroutine lingers, and no new read starts until it has finished.
 func (l *lastKnown[T]) get(read func() T) T {
 	l.mu.Lock()
 	defer l.mu.Unlock()

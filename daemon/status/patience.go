@@ -8,23 +8,26 @@ import (
 )
 
 const (
-	// responseReserve is what a request to other members leaves, at most, of the caller's time for the response to travel.
+	// responseReserve is the maximum part of the caller's timeout that is reserved for sending the response
+	// back.
 	responseReserve = 500 * time.Millisecond
 
 	// defaultStatusTimeout is the default of ClusterOptions.StatusTimeout.
 	defaultStatusTimeout = 500 * time.Millisecond
 )
 
-// A limit bounds a request to the member at addr. No limit waits longer than StatusTimeout for a member that is silent.
+// A limit sets the timeout for a request to the member at addr. No limit waits longer than StatusTimeout for
+// a silent member.
 type limit func(ctx context.Context, addr string) (context.Context, context.CancelFunc)
 
-// toShow is the limit for a report that is only shown. It grows with the distance of the member, as far as the caller has time.
+// toShow is the limit for a report that is only displayed. It grows with the member's network latency, within
+// the caller's deadline.
 func (c *Cluster) toShow(ctx context.Context, addr string) (context.Context, context.CancelFunc) {
 	if c.opts.StatusTimeout < defaultStatusTimeout { // The operator prefers a quick status to a complete one.
 		return context.WithTimeout(ctx, c.opts.StatusTimeout)
 	}
 
-	// The upper bound is a deadline, so that the request tells the other member how long it is waited for.
+	// Set the upper bound as a deadline, so that it is propagated to the other member.
 	ctx, cancelBound := context.WithTimeout(ctx, max(c.opts.StatusTimeout, spare(ctx, c.opts.FanOut)))
 	ctx, cancel := reach.WithLimit(ctx, c.opts.StatusTimeout, func() time.Duration { return c.opts.Distance(addr).Patience() })
 	return ctx, func() {
@@ -44,13 +47,13 @@ func (c *Cluster) toDecide(ctx context.Context, addr string) (context.Context, c
 	})
 }
 
-// Within bounds requests to other members by FanOut, and by a part of the time that the caller gave where that is less: a
-// member that is silent must not cost the caller what all the others report.
+// Within limits requests to other members to FanOut, or to part of the caller's remaining time if that is
+// shorter. This way one silent member cannot make the caller miss all the others' reports.
 func (c *Cluster) Within(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, spare(ctx, c.opts.FanOut))
 }
 
-// withinRelayed is Within for a request that the other member can only answer after it has asked further members.
+// withinRelayed is like Within, for a request that makes the other member query further members.
 func (c *Cluster) withinRelayed(ctx context.Context) (context.Context, context.CancelFunc) {
 	var farthest time.Duration
 	for _, m := range c.self.opts.Member.Roster().Core() {
@@ -70,7 +73,8 @@ func spare(ctx context.Context, wait time.Duration) time.Duration {
 	return min(wait, left-min(left/4, responseReserve))
 }
 
-// Half returns a context that ends after half of the time that ctx has left. A look at the cluster leaves the rest to what depends on it.
+// Half returns a context that expires after half of the time remaining in ctx. It is for inspecting the
+// cluster while leaving time to act on the result.
 func Half(ctx context.Context) (context.Context, context.CancelFunc) {
 	until, ends := ctx.Deadline()
 	if !ends {

@@ -12,17 +12,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// heardWithin is how recent the contact with a member must be to show that it runs. It is well below linkLost, so a member that has
-// stopped is never heard by one peer while it has a bad link with another.
+// heardWithin is how recent the contact with a member must be for it to count as running. It is well below
+// linkLost, so a stopped member cannot appear alive to one peer while another already reports a bad link.
 const heardWithin = linkLost / 2
 
-// assess finds the bad links, the members that are only heard, and the progress of all.
+// assess determines the bad links, the members that are only reachable indirectly, and every member's health.
 func (v *view) assess(observer string) {
 	if !v.initialized {
 		return
 	}
 
-	// The first round shows the links. They say whose times count in the second.
+	// The first pass finds the bad links, which determine whose timings count in the second.
 	v.heard = map[*Report]bool{}
 	for i := range v.rows {
 		v.heard[&v.rows[i]] = v.witnessed(&v.rows[i])
@@ -43,7 +43,8 @@ func (v *view) witnessed(r *Report) bool {
 		return false
 	}
 
-	// The last gossip of a member outlives it by seconds, so it counts only while that member is in contact itself.
+	// A member's last gossip outlives it by seconds, so it only counts while that member is itself in
+	// contact.
 	vouches := func(witness Report) bool { return witness.gossipsOf(r) && v.inContact(&witness) }
 	return v.inContact(r) || slices.ContainsFunc(v.rows, vouches)
 }
@@ -51,14 +52,14 @@ func (v *view) witnessed(r *Report) bool {
 // inContact reports whether a member that has responded is in contact with r.
 func (v *view) inContact(r *Report) bool {
 	return slices.ContainsFunc(v.rows, func(witness Report) bool {
-		// Members list only their links to voters. The end of a process shows there at once.
+		// Members only list their links to voters. Those links reveal a process exit immediately.
 		linked := func(l api.Link) bool { return l.Peer == r.Member.Name && l.Up }
 		return witness.hears(r, heardWithin) && (r.Member.Role != api.RoleVoter || slices.ContainsFunc(witness.Local.Links, linked))
 	})
 }
 
-// gossipsOf reports whether the measurements that r sends by itself show a working link with a voter. They are small, so they also
-// pass a link that drops the response of r.
+// gossipsOf reports whether r's gossiped measurements show a working link with voter. They are small, so they
+// can cross a link that drops r's status response.
 func (r *Report) gossipsOf(voter *Report) bool {
 	if r.Gossip == nil || r.Gossip.Closed {
 		return false
@@ -68,7 +69,7 @@ func (r *Report) gossipsOf(voter *Report) bool {
 	return measured && !link.Closed && !slices.Contains(r.Gossip.Unheard, voter.Member.ID)
 }
 
-// hears reports whether r has responded, and has had contact with another member within a time.
+// hears reports whether r has responded, and has had contact with other within the given duration.
 func (r *Report) hears(other *Report, within time.Duration) bool {
 	if r.Local == nil {
 		return false
@@ -78,10 +79,10 @@ func (r *Report) hears(other *Report, within time.Duration) bool {
 	return known && time.Duration(agoMS)*time.Millisecond < within
 }
 
-// present reports whether r has an open replica, by its own word or that of others.
+// present reports whether r has an open replica, according to itself or its peers.
 func (v *view) present(r *Report) bool { return r.group() != nil && !r.closed() || v.heard[r] }
 
-// measurements returns those of r; nil if they are not known.
+// measurements returns r's measurements, or nil if they are unknown.
 func (v *view) measurements(r *Report) *api.Measurements {
 	switch {
 	case r.Local != nil:
@@ -126,8 +127,8 @@ func (v *view) judge() {
 	}
 }
 
-// reportedLinks returns the links that the members report beside their measurements: those that drills cut or delay, and the streams
-// that are down, which earlier versions report too.
+// reportedLinks returns the bad links that members report outside their measurements: injected faults, and
+// streams that are down, which earlier versions report too.
 func (v *view) reportedLinks() (links forecast.Links) {
 	voters := slices.DeleteFunc(slices.Clone(v.rows), func(r Report) bool { return r.Member.Role != api.RoleVoter || r.closed() })
 	for i := range v.rows {
@@ -156,7 +157,8 @@ func (v *view) reportedLinks() (links forecast.Links) {
 	return links
 }
 
-// renamed returns the links with other names for their ends, without those of which an end has none.
+// renamed returns links with their ends mapped through names. It drops links with an end that is not in
+// names.
 func renamed(links forecast.Links, names map[string]string) (all forecast.Links) {
 	for _, l := range links {
 		l.From, l.To = names[l.From], names[l.To]
@@ -167,7 +169,8 @@ func renamed(links forecast.Links, names map[string]string) (all forecast.Links)
 	return all
 }
 
-// merged returns each direction once, in the order of the names. A drill explains all that is wrong between the two members.
+// merged combines links into one entry per direction, sorted by name. An injected fault is taken to explain
+// every problem between the two members.
 func merged(links forecast.Links) (all forecast.Links) {
 	index := map[[2]string]int{}
 	drilled := map[[2]string]bool{}
@@ -208,8 +211,8 @@ func (v *view) isVoter(name string) bool {
 	return slices.ContainsFunc(v.rows, func(r Report) bool { return r.Member.Name == name && r.Member.Role == api.RoleVoter })
 }
 
-// linkReasons returns the reasons of the members that are to blame for links that are broken, keep failing, or are slow. New connections
-// that fail do no harm yet, so they do not make a cluster degraded.
+// linkReasons returns the health findings for members that are responsible for broken, flapping or slow
+// links. A failure of new connections does no harm yet, so it does not degrade the cluster.
 func (v *view) linkReasons() (broken, others []api.Reason) {
 	links := v.links.Where(func(l api.BadLink) bool { return !l.Drill })
 	impeded := func(name string) bool {
@@ -230,7 +233,7 @@ func (v *view) linkReasons() (broken, others []api.Reason) {
 			broken = append(broken, api.Reason{Code: api.ReasonLinkDown, Member: name, Detail: detail})
 		}
 
-		// Otherwise the reason of the member that is slow says it.
+		// If either end is itself slow, that member's own finding covers it.
 		slow := links.Of(name).Where(func(l api.BadLink) bool { return l.Slow && !impeded(l.From) && !impeded(l.To) })
 		if len(slow) > 0 {
 			others = append(others, api.Reason{Code: api.ReasonLinkSlow, Member: name, Detail: slow.Describe()})

@@ -9,10 +9,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// justNow is the age up to which the last message of the leader shows that nothing is queued in front of the next one.
+// justNow is how recent the leader's last message must be to show that its messages are not being delayed in
+// a queue.
 const justNow = 2 * time.Second
 
-// pursuit is how this member follows the leader over time.
+// pursuit tracks this member's progress relative to the leader over time.
 type pursuit struct {
 	mu      sync.Mutex
 	catchUp progress.CatchUp
@@ -25,7 +26,7 @@ func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	s.pursuit.mu.Lock()
 	defer s.pursuit.mu.Unlock()
 
-	// The member is read under the lock, because an older position that comes second would count as a setback.
+	// Read the status under the lock, because positions observed out of order would count as a setback.
 	m := s.opts.Member.Status()
 	var last uint64
 	if m.Data != nil {
@@ -45,7 +46,8 @@ func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	return report, growth
 }
 
-// positionOf returns where a member is. own is how it judges itself, and before is its last phase.
+// positionOf returns m's catch-up position. own is its health self-assessment, and before is its previous
+// phase.
 func positionOf(m member.Status, own api.MemberProgress, before string, now time.Time) progress.Position {
 	joining := m.Phase == member.PhaseJoining && (m.Invited || m.ID != 0)
 	p := progress.Position{Joins: joining || roleOf(m) == api.RoleLearner}

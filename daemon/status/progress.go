@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// Progress returns how this member judges itself.
+// Progress returns this member's assessment of its own health.
 func (s *Self) Progress() api.MemberProgress {
 	if s.opts.Progress == nil {
 		return progress.Well()
@@ -16,7 +16,8 @@ func (s *Self) Progress() api.MemberProgress {
 	return s.opts.Progress.Judged().Own()
 }
 
-// progressOf returns the progress of r. A member of an earlier version reports only how long its disk has made it wait.
+// progressOf returns r's health assessment. Earlier versions only report how long they have waited for the
+// disk.
 func (v *view) progressOf(r *Report) api.MemberProgress {
 	p, ok := v.progress[r]
 	if !ok {
@@ -60,7 +61,7 @@ func storesNothing(p api.MemberProgress) bool {
 	return p.Condition == api.ConditionStuck && (p.Stage == api.StageSync || p.Stage == api.StageReplicate)
 }
 
-// unwell returns the reason of a member that is slow or stuck, unless another of its reasons explains that.
+// unwell returns the health finding for a slow or stuck member, unless one of its other findings explains it.
 func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 	p := v.progressOf(r)
 	if p.Condition == api.ConditionWell {
@@ -76,20 +77,20 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 		return reason, true
 	}
 
-	if r.Local == nil { // It is only heard.
+	if r.Local == nil { // It is only reachable indirectly.
 		return reason, true
 	}
 
 	full := r.Local.Disk != nil && r.Local.Disk.Full
 	catchesUp := !r.Local.Ready && (p.Stage == api.StageReplicate || p.Condition == api.ConditionSlow)
 
-	// The entries of a backlog are old, however quickly the member works them off.
+	// A backlog's entries are old, however quickly the member applies them.
 	failsClients := r.Member.Role == api.RoleVoter && p.Stage == api.StageForward
 	gains := v.catchUpOf(r).Gains() && !failsClients
 	return reason, !full && !catchesUp && !gains && r.Sound() && !r.awaitsSnapshot()
 }
 
-// progressText says how a member is: "slow: a sync of its disk takes 812 ms".
+// progressText describes a member's condition, as in "slow: syncing its disk takes 812 ms".
 func progressText(p api.MemberProgress) string {
 	timing := p.Of(p.Stage)
 	switch p.Condition {
@@ -103,7 +104,8 @@ func progressText(p api.MemberProgress) string {
 
 const fullOfClients = "it has reached its client connection limit, so it refuses new clients"
 
-// WritesCheck is the check of /readyz/writes that fails while clients should leave this member; found is false otherwise.
+// WritesCheck returns a failing /readyz/writes check while clients should use another member. Otherwise found
+// is false.
 func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 	p := s.Progress()
 	var cause string
@@ -121,8 +123,8 @@ func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 	return api.ReadyCheck{Name: "progress", Detail: cause + "; see tidalctl status"}, !p.Serves
 }
 
-// SpareCheck is the check of /readyz/writes that fails on one follower while bad links leave the cluster no voter to lose; found is false
-// on all others.
+// SpareCheck returns a failing /readyz/writes check on one follower while bad links leave the cluster with no
+// spare voter. On all other members, found is false.
 func (s *Self) SpareCheck() (check api.ReadyCheck, found bool) {
 	const detail = "bad links between this member and other voters leave the cluster with no spare voter; see tidalctl status"
 	return api.ReadyCheck{Name: "links", Detail: detail}, s.opts.Progress != nil && s.opts.Progress.Judge().IsWithdrawn()
@@ -138,7 +140,7 @@ func timingText(t api.Timing) string {
 	return fmt.Sprintf("it usually takes %.1f ms", t.UsualMS)
 }
 
-// whyProgress answers where the writes of a member spend their time.
+// whyProgress breaks down a member's write latency by stage.
 func whyProgress(local api.LocalStatus) []api.Question {
 	p := local.Progress
 	if p == nil {

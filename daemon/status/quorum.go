@@ -9,11 +9,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// picture returns the picture of the rows of a status.
+// picture builds the forecasting model from a status's rows.
 func (v *view) picture(regions []api.Region) forecast.Picture {
 	p := forecast.PictureOf(api.Status{Regions: regions, BadLinks: v.links})
 
-	// A voter has no connection to a member that its roster lacks. That is no fault of the network, so the status does not list it.
+	// A voter does not connect to a member that is missing from its roster. That is not a network fault, so
+	// the status does not list it.
 	for i := range v.rows {
 		r := &v.rows[i]
 		for j := 0; r.Member.Role == api.RoleVoter && j < len(v.rows); j++ {
@@ -26,8 +27,8 @@ func (v *view) picture(regions []api.Region) forecast.Picture {
 	return p
 }
 
-// pivot returns the name of the member with which the voters are counted: the leader or, where there is none or it is cut off, the
-// voter that most of them reach.
+// pivot returns the name of the member from whose side the quorum is counted. It is the leader or, if there
+// is none or it is cut off, the voter that the most voters can reach.
 func (v *view) pivot(p forecast.Picture) string {
 	if v.leader != "" && v.electing == nil {
 		return v.nameOf(v.leader)
@@ -101,8 +102,8 @@ func (v *view) leaderHears(r *Report) bool {
 	return timed && ack.WaitingMS < progress.StuckMS && !slices.Contains(measured.Behind, r.Member.ID)
 }
 
-// awaitsSnapshot reports whether the log of the leader no longer reaches back to that of r, or r has given up its state for
-// a snapshot.
+// awaitsSnapshot reports whether r needs a snapshot, because the leader has truncated the entries that it
+// needs or because it deleted its state to free disk space.
 func (r *Report) awaitsSnapshot() bool {
 	g := r.group()
 	return g != nil && g.Reseed != nil && (g.Reseed.Reason == api.ReseedCompacted || g.Reseed.Reason == string(lifecycle.CauseNoRoom))

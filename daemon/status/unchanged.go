@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/member"
 )
 
-// changes remembers when the situation of a member last changed.
+// changes tracks when a member's situation last changed.
 type changes struct {
 	mu        sync.Mutex
 	situation string
@@ -22,13 +22,14 @@ type changes struct {
 // position is the applied index of a replica or of a copy, with the index that it has to reach.
 type position struct{ applied, goal uint64 }
 
-// catchesUp reports whether a position has moved that was far behind. The usual writes are no change, and neither is a goal that
-// moves away.
+// catchesUp reports whether a position that was far behind has advanced. Ordinary writes do not count, and
+// neither does a receding goal.
 func catchesUp(before, now []position) bool {
 	return !slices.EqualFunc(before, now, func(a, b position) bool { return a.applied == b.applied || a.applied+behindEvents >= a.goal })
 }
 
-// unchanged returns for how long nothing has changed that an operator could be waiting for. It must be called every second.
+// unchanged returns the time since the last change that an operator might be waiting for. It must be called
+// every second.
 func (s *Self) unchanged(m member.Status) time.Duration {
 	situation, positions := s.situation(m)
 

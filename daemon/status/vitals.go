@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
 
-// PathSamples is where a member reads the local status of another one, with the samples for the parameter seconds.
+// PathSamples is the path at which a member serves its local status to its peers, with samples for the
+// requested number of seconds.
 const PathSamples = "/internal/samples"
 
 // lagKnownFor is how long after its last contact with a leader a member still reports its own lag.
@@ -41,15 +42,16 @@ func (s *Self) reading() (out vitals.Reading) {
 	return out
 }
 
-// LocalWithSamples is Local with the samples for a series of this many seconds.
+// LocalWithSamples is like Local, but includes the samples for the given number of seconds.
 func (s *Self) LocalWithSamples(seconds int) api.LocalStatus {
 	local := s.Local()
 	local.Samples = s.vitals.Samples(seconds)
 	return local
 }
 
-// Vitals returns the last seconds of all members, from 1 to api.VitalsSeconds. It waits for a silent member as long as Status
-// does, and up to four times as long for the larger responses of a long series.
+// Vitals returns all members' time series for the last seconds, which must be between 1 and
+// api.VitalsSeconds. It waits for a silent member as long as Status does, and up to four times as long for a
+// long series, whose responses are larger.
 func (c *Cluster) Vitals(ctx context.Context, seconds int) api.VitalsSeries {
 	ctx, cancel := c.Within(ctx)
 	defer cancel()
@@ -73,7 +75,7 @@ func mergeVitals(rows []Report, seconds int, now time.Time) api.VitalsSeries {
 	return vitals.Merge(sources, seconds, now)
 }
 
-// addVitals gives a status, which has a region for each of rows, the vitals of the last second.
+// addVitals adds the last second's vitals to s, which must have one region for each of rows.
 func addVitals(s *api.Status, rows []Report) {
 	last := mergeVitals(rows, 1, s.At)
 	s.Vitals = last.Cluster[0]

@@ -1,6 +1,5 @@
-// Package loopback finds members whose address leads each machine to itself, so that members on other machines cannot reach them.
-//
-// Callers: tidald, the commands that write bundles, and package verdict.
+// Package loopback detects members that advertise a loopback address, which members on other machines cannot
+// reach.
 package loopback
 
 import (
@@ -10,7 +9,7 @@ import (
 	"strings"
 )
 
-// Is reports whether the host of addr, which is HOST:PORT, is localhost or a loopback address. It resolves no name.
+// Is reports whether the host in addr (HOST:PORT) is localhost or a loopback address. It does not use DNS.
 func Is(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr) // An invalid address has no host.
 	if ip, err := netip.ParseAddr(host); err == nil {
@@ -19,8 +18,8 @@ func Is(addr string) bool {
 	return strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
 }
 
-// Warnings returns a sentence if only some of the addresses at which members reach each other are loopback addresses. That is
-// no error: the other addresses may be of the same machine, or tunnels may connect the members.
+// Warnings returns a warning if peerAddrs mixes loopback and other addresses. This is not an error, because
+// the other addresses may belong to the same machine, or the members may be connected by tunnels.
 func Warnings(peerAddrs []string) []string {
 	var local, others []string
 	for _, addr := range peerAddrs {

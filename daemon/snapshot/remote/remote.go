@@ -1,7 +1,5 @@
-// Package remote carries the artifacts of package snapshot over the streams of package peer. These two packages do not import
-// each other.
-//
-// Callers: lifecycle (the replicated state), copies (the copies of shards).
+// Package remote transfers package snapshot's artifacts over package peer's streams, so that neither package
+// has to import the other.
 package remote
 
 import (
@@ -32,7 +30,7 @@ func (s Source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, 
 	return header, chunks{stream}, nil
 }
 
-// chunks is a stream of package peer.
+// chunks adapts a peer.SnapshotStream to snapshot.Stream.
 type chunks struct{ *peer.SnapshotStream }
 
 // Next implements snapshot.Stream.
@@ -44,13 +42,14 @@ func (c chunks) Next() (snapshot.Chunk, error) {
 // Response is the transfer of an artifact to the member that has asked for it.
 type Response struct {
 	Lease *snapshot.Lease
-	// Term and LogFrom are those of snapshot.Header.
+	// Term and LogFrom are sent in the snapshot.Header fields with the same names.
 	Term, LogFrom uint64
 	// Check, if set, is called before each chunk. Its error ends the transfer.
 	Check func() error
 }
 
-// Send sends the header and the chunks. It resumes where r says, if the caller has a part of the same artifact.
+// Send sends the header and the chunks. If the requester already has part of the same artifact, it resumes at
+// the position in r.
 func (x Response) Send(ctx context.Context, r peer.SnapshotRequest, to peer.SnapshotSender) error {
 	h := peer.SnapshotHeader{Needed: true, Term: x.Term, Manifest: x.Lease.Manifest(), LogFrom: x.LogFrom}
 	if snapshot.ID(r.Have) == x.Lease.ID() {

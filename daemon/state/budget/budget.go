@@ -1,10 +1,9 @@
-// Package budget divides the cores and the memory of a member among the reads of its clients.
+// Package budget shares a member's CPU cores and memory fairly among client reads.
 //
-// A request opens one Budget where it enters a member, and carries it in its context, which has its deadline. It computes only
-// during a Turn (turn.go), and charges what it loads for its response until that is sent (memory.go). A state.View charges each of
-// its reads to a turn, so every loop over the store ends at the deadline and lets other requests pass.
-//
-// Callers: httpd opens budgets, data takes turns, state and query charge them.
+// A request opens one Budget when it enters a member, and carries it in its context along with its deadline.
+// It only computes during a Turn (turn.go), and is charged for the data in its response until that is sent
+// (memory.go). A state.View charges each read to a turn, so every loop over the store stops at the deadline
+// and yields to other requests.
 package budget
 
 import (
@@ -28,47 +27,48 @@ type Pool struct {
 	accounts map[string]*account
 
 	running, waiting int           // turns
-	clock            time.Duration // the highest account.used with which a turn has begun
-	last             *account      // whose turn has begun last
+	clock            time.Duration // virtual time: the highest account.used at which a turn has started
+	last             *account      // the account whose turn started last
 	sharedUntil      time.Time     // until then, several keys count as active
 
-	held, short int           // bytes, and requests that wait for more
-	reserve     *Budget       // the request that may exceed the shares; nil: none
-	freed       chan struct{} // closed when bytes are released; nil: no request waits for that
+	held, short int           // bytes charged, and requests waiting for memory
+	reserve     *Budget       // the one request that may exceed its share, or nil
+	freed       chan struct{} // closed when bytes are released; nil if no request is waiting
 }
 
-// account is what the requests of one API key use.
+// account tracks the resource usage of one API key's requests.
 type account struct {
-	used           time.Duration // of cores
+	used           time.Duration // CPU time
 	running, begun int           // turns
-	fresh, paused  []*Turn       // that wait to begin and to continue, in order
+	fresh, paused  []*Turn       // FIFO queues of turns waiting to start and to resume
 	held, short    int           // as in Pool
 }
 
-// NewPool returns a pool of at least one core. Responses in flight have at most one and a half times bytes.
+// NewPool returns a pool with the given number of cores, at least one. In-flight responses use at most 1.5
+// times bytes.
 func NewPool(cores, bytes int) *Pool {
 	return &Pool{cores: cores, bytes: bytes, accounts: map[string]*account{}}
 }
 
 // Usage is a measurement of a Pool.
 type Usage struct {
-	Running, Waiting int // requests that have a core, and that wait for one
-	Bytes            int // of responses in flight
+	Running, Waiting int // requests that hold a core, and requests waiting for one
+	Bytes            int // size of the in-flight responses
 }
 
-// Usage returns the present usage.
+// Usage returns the current usage.
 func (p *Pool) Usage() Usage {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Usage{p.running, p.waiting, p.held}
 }
 
-// Budget is what one request uses. It is safe for concurrent use. A nil Budget has no limits.
+// Budget tracks one request's resource usage. It is safe for concurrent use. A nil Budget has no limits.
 type Budget struct {
 	pool    *Pool
 	account *account
 	held    int           // bytes
-	waited  time.Duration // for memory, in total
+	waited  time.Duration // total time spent waiting for memory
 }
 
 type contextKey struct{}
@@ -100,7 +100,7 @@ func (b *Budget) Close() {
 // BusyError refuses a request that has waited too long, or that finds the queue of its key full.
 type BusyError struct {
 	For   string // "a core" or "memory"
-	Queue int    // the limit of the full queue; 0: the request has waited
+	Queue int    // the full queue's limit, or 0 if the request timed out
 }
 
 func (e *BusyError) Error() string {

@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// smallBytes is the size up to which a response may use the part of the memory that large ones leave free.
+	// smallBytes is the largest response that may use the memory reserved for small responses.
 	smallBytes = 256 << 10
-	// maxShort bounds the requests of a key that wait for memory.
+	// maxShort limits the requests per key that may wait for memory.
 	maxShort = 64
 	// stall is how long one write of a response may block while its memory is needed, or after its deadline.
 	stall = 2 * time.Second
 )
 
-// Hold charges n bytes to b until it is closed, and waits for them if necessary. Errors: *BusyError, the cause of ctx, an
-// *api.Problem if the request needs more than half of the pool.
+// Hold charges n bytes to b until it is closed, waiting for memory if necessary. It returns a *BusyError
+// under overload, and an *api.Problem if the request needs more than half of the pool.
 func (b *Budget) Hold(ctx context.Context, n int) error {
 	if b == nil {
 		return nil
@@ -28,7 +28,8 @@ func (b *Budget) Hold(ctx context.Context, n int) error {
 	return err
 }
 
-// Hold is Budget.Hold during a turn. A request that waits for memory lets others begin in its place.
+// Hold is like Budget.Hold, for use during a turn. While it waits for memory, other requests can start in its
+// place.
 func (t *Turn) Hold(n int) error {
 	if t == nil || t.budget == nil {
 		return nil
@@ -94,9 +95,9 @@ func (b *Budget) hold(ctx context.Context, n int, idle func()) (waited bool, err
 	return true, err
 }
 
-// take charges n bytes if there is room. A key gets half of the pool, and large responses leave an eighth to small ones. One request
-// at a time may exceed that, because requests that each have a part of their memory would otherwise wait for each other.
-// REQUIRES: Pool.mu held.
+// take charges n bytes if they are available. A key may use half of the pool, and an eighth is reserved for
+// small responses. One request at a time may exceed these limits, because requests that each hold part of
+// their memory could otherwise deadlock. REQUIRES: Pool.mu held.
 func (b *Budget) take(n int) bool {
 	p, spare := b.pool, 0
 	if b.held+n > smallBytes {
@@ -136,7 +137,7 @@ func (b *Budget) release(n int) {
 	}
 }
 
-// needed reports whether a request waits for memory that b has.
+// needed reports whether another request is waiting for memory that b holds.
 func (b *Budget) needed() bool {
 	p := b.pool
 	p.mu.Lock()
@@ -148,7 +149,7 @@ func (b *Budget) needed() bool {
 // which must make the write fail. It never does that after it has returned.
 func (b *Budget) Send(ctx context.Context, w io.Writer, piece []byte, abort func()) (int, error) {
 	var mu sync.Mutex
-	var check *time.Timer // nil: the write has ended
+	var check *time.Timer // nil once the write has finished
 	mu.Lock()
 	check = time.AfterFunc(stall, func() {
 		mu.Lock()

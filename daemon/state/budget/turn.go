@@ -8,26 +8,27 @@ import (
 )
 
 const (
-	// slice is how long a request computes before it queues again.
+	// slice is a request's time slice: how long it computes before it yields.
 	slice = time.Millisecond
 	// clockSteps is how many steps pass between two readings of the clock.
 	clockSteps = 8
-	// maxFresh bounds the requests of a key that wait to begin.
+	// maxFresh limits the requests per key that may wait to start.
 	maxFresh = 4096
-	// begunPerCore bounds the requests of a key that have begun, because each of them has a view and working memory.
+	// begunPerCore limits each key's started requests per core, because each holds a view and working memory.
 	begunPerCore = 4
 	// sharedFor is how long a key leaves a core free after another key has had a turn.
 	sharedFor = 10 * time.Second
-	// Work in the background looks after every yieldSteps whether requests wait for a core, and then rests for a slice. The steps of a scan
-	// take about a quarter of one.
+	// Background work checks every yieldSteps steps whether requests are waiting for a core, and if so sleeps
+	// for a time slice. In a scan, this many steps take about a quarter of a slice.
 	yieldSteps = 1024
 )
 
-// Turn is the use of a core by a request. Whenever a core is free, the key that has used the least time gets it, and the requests of
-// that key get it in rotation. A Turn is owned by one goroutine. A nil Turn has no limits.
+// Turn is a request's claim on a CPU core. Scheduling is fair across API keys: a free core goes to the key
+// that has used the least time, and that key's requests share it round-robin. A Turn is owned by one
+// goroutine. A nil Turn has no limits.
 type Turn struct {
 	ctx    context.Context
-	budget *Budget // nil: the turn needs no core
+	budget *Budget // nil if the turn needs no core
 
 	granted        chan struct{}
 	begun, running bool
@@ -35,15 +36,17 @@ type Turn struct {
 	steps          int
 	held           int // the bytes that it has charged to the budget
 
-	yieldsTo   *Pool // nil: the turn is not that of work in the background
+	yieldsTo   *Pool // only set for background work
 	yieldSteps atomic.Uint32
 }
 
-// Until returns a turn that needs no core, has no limit of memory, and ends with ctx. It is safe for concurrent use.
+// Until returns a turn that needs no core, has no memory limit, and ends with ctx. It is safe for concurrent
+// use.
 func Until(ctx context.Context) *Turn { return &Turn{ctx: ctx} }
 
-// Background is Until for work that no request has asked for, such as building a cache. It rests most of the time while requests wait
-// for a core of p, which may be nil. Go's scheduler knows no priorities, and would give each such task as much time as all requests get.
+// Background is like Until, for background work such as building a cache. The turn sleeps most of the time
+// while requests are waiting for one of p's cores. p may be nil. Go's scheduler has no priorities, and would
+// otherwise give each such task as much time as all requests combined.
 func (p *Pool) Background(ctx context.Context) *Turn { return &Turn{ctx: ctx, yieldsTo: p} }
 
 // Turn returns a turn that ends with ctx, and has not begun. The caller must call End.
@@ -71,14 +74,15 @@ func (t *Turn) TryBegin() bool {
 	return t.running
 }
 
-// Begin waits for a core. Errors: *BusyError, the cause of the context.
+// Begin waits for a core. It returns a *BusyError under overload, or the context's cause if that ends first.
 func (t *Turn) Begin() error {
 	late := time.NewTimer(maxWait)
 	defer late.Stop()
 	return t.queue(late.C)
 }
 
-// End gives the core back, and the memory of the turn unless the response keeps it.
+// End releases the core. It also releases the turn's memory, unless keep is set because the response still
+// uses it.
 func (t *Turn) End(keep bool) {
 	if t == nil || t.budget == nil {
 		return
@@ -92,8 +96,8 @@ func (t *Turn) End(keep bool) {
 	t.leave()
 }
 
-// Step is called between small pieces of work. It lets other requests pass once the slice of t is over. Error: the cause of the
-// context.
+// Step must be called between small units of work. It yields to other requests once t's time slice is used
+// up, and returns the context's cause once that has ended.
 func (t *Turn) Step() error {
 	switch {
 	case t == nil:
@@ -113,9 +117,9 @@ func (t *Turn) Step() error {
 	return t.queue(nil)
 }
 
-// Lock sends to lock, which has room for one value. While it waits, it occupies neither a core, which the holder may need, nor a
-// place among the requests that have begun, so that it blocks no other read.
-// Error: the cause of the context; the lock is not held then.
+// Lock acquires lock, a channel with a capacity of 1. While it waits, it releases its core, which the holder
+// may need, and its slot among the started requests, so that it blocks no other read. If the context ends
+// first, Lock returns its cause without holding the lock.
 func (t *Turn) Lock(lock chan struct{}) error {
 	select {
 	case lock <- struct{}{}:
@@ -138,7 +142,7 @@ func (t *Turn) Lock(lock chan struct{}) error {
 	return err
 }
 
-// pause gives back the core and the place of t until the next call of queue.
+// pause releases t's core and slot until the next call to queue.
 func (t *Turn) pause() {
 	if t.budget != nil {
 		t.budget.pool.mu.Lock()
@@ -185,7 +189,7 @@ func (t *Turn) line() *[]*Turn {
 
 func (t *Turn) enqueue() {
 	p, a := t.budget.pool, t.budget.account
-	a.used = max(a.used, p.clock-slice) // An idle key saves up no more than it needs to be next.
+	a.used = max(a.used, p.clock-slice) // An idle key only accumulates enough credit to go next.
 	t.since = time.Now()
 	*t.line() = append(*t.line(), t)
 	p.waiting++
@@ -213,7 +217,7 @@ func (t *Turn) stop() {
 	}
 }
 
-// leave gives back the core, and the place among the requests that have begun.
+// leave releases t's core and its slot among the started requests.
 func (t *Turn) leave() {
 	t.stop()
 	if t.begun {
@@ -223,7 +227,7 @@ func (t *Turn) leave() {
 	t.budget.pool.dispatch()
 }
 
-// next returns the turn of a that has waited longest among those that may run, or nil.
+// next returns the account's longest-waiting runnable turn, or nil.
 func (a *account) next(cores int) *Turn {
 	fresh := len(a.fresh) > 0 && a.begun < begunPerCore*cores
 	switch {
@@ -238,7 +242,8 @@ func (a *account) next(cores int) *Turn {
 // dispatch gives free cores to waiting turns.
 func (p *Pool) dispatch() {
 	for p.running < p.cores && p.waiting > 0 {
-		// While all cores compute, the runtime is slow to notice new requests, so they would wait before they reach this queue.
+		// While all cores are busy, the runtime is slow to notice new requests, so they would wait before
+		// even reaching this queue.
 		most, now := p.cores, time.Now()
 		if now.Before(p.sharedUntil) {
 			most = max(p.cores-1, 1)

@@ -1,10 +1,10 @@
-// Package layer holds the writes of a store between two checkpoints, so that a key which changes many times reaches the disk once.
+// Package layer is a store's write buffer (memtable). It holds the writes between two checkpoints, so that a
+// key that changes many times is written to disk only once.
 //
-// A Layer is a log of writes with a hash index, in memory that has no pointers. One goroutine writes. Readers take no lock, and see the
-// log up to the end of their Version. Most reads and all writes of a signal name their key, so keys are sorted only when a reader
-// iterates over their table, which is the first byte of a key (order.go).
-//
-// Callers: state.
+// A Layer is an append-only log with a hash index, in pointer-free memory. One goroutine writes to it.
+// Readers take no lock, and see the log up to the end of their Version. Most reads, and all writes for a
+// signal, are point operations, so keys are only sorted when a reader iterates over their table, which is
+// identified by a key's first byte (order.go).
 package layer
 
 import (
@@ -23,19 +23,20 @@ const (
 	// MaxBytes is the most that may be written to a layer. Up to half of a chunk can stay unused.
 	MaxBytes = 1 << 30
 
-	// keyBytes is about what a key takes in the index and in the order, and rangeBytes what a deleted range is charged: each
-	// further one copies their list.
+	// keyBytes is the approximate overhead per key in the index and the sort order. rangeBytes is the charge
+	// per deleted range, which is high because each new range copies the whole list.
 	keyBytes, rangeBytes = 32, 1024
 	refBytes             = 4
 	voidBit              = 1 << 63
 )
 
-// ref is the place of a record in the log: the number of its chunk and its offset there. Later records have higher ones; 0: none.
+// ref is a record's address in the log: its chunk number and its offset in that chunk. Later records have
+// higher refs, and 0 means none. A record is laid out as:
 //
-//	| ref of the previous record of the key u32 | a write, as in Writes |
+//	| ref of the key's previous record u32 | a write, as in Writes |
 type ref uint32
 
-// Layer is the writes since a checkpoint. Its methods are for the goroutine that writes.
+// Layer holds the writes since a checkpoint. Only the writing goroutine may call its methods.
 type Layer struct {
 	seed   maphash.Seed
 	chunks atomic.Pointer[[][]byte]
@@ -45,16 +46,16 @@ type Layer struct {
 	index  atomic.Pointer[[]atomic.Uint64]
 	orders [lastTable + 1]atomic.Pointer[order]
 
-	free        []byte // of the last chunk
+	free        []byte // unused part of the last chunk
 	now         Version
 	keys, bytes int
 }
 
-// Version is a layer at one moment. It never changes, and any goroutine may read it.
+// Version is an immutable snapshot of a layer, which any goroutine may read.
 type Version struct {
 	l      *Layer
 	end    ref
-	ranges ranges // They delete what is below the layer. Its own keys in them have void records.
+	ranges ranges // range tombstones for the data below; the layer's own keys in them have void records
 }
 
 // SameLayer reports whether both are versions of one layer.
@@ -69,13 +70,13 @@ func New() *Layer {
 	return l
 }
 
-// Bytes returns about how much memory the layer takes. Its writes take less on the disk.
+// Bytes returns the layer's approximate memory usage. Its writes take less space on disk.
 func (l *Layer) Bytes() int { return l.bytes }
 
 // Version returns the layer with all writes so far.
 func (l *Layer) Version() Version { return l.now }
 
-// Write adds writes, which earlier versions do not show.
+// Write appends writes to the layer. Existing versions do not see them.
 func (l *Layer) Write(writes Writes) {
 	for len(writes) > 0 {
 		w, size := writes.first()
@@ -135,7 +136,7 @@ func (l *Layer) deleteRange(lower, upper []byte) {
 	l.bytes += rangeBytes + len(lower) + len(upper)
 }
 
-// allocate returns the place and the memory of the next record.
+// allocate reserves size bytes for the next record, and returns its address and memory.
 func (l *Layer) allocate(size int) (at ref, record []byte) {
 	if size > len(l.free) {
 		l.bytes += len(l.free)
@@ -196,13 +197,13 @@ func (l *Layer) write(at ref) Write {
 	return w
 }
 
-// Result is what layers know about a key.
+// Result is the outcome of looking up a key in the layers.
 type Result uint8
 
 // The results.
 const (
-	Unchanged Result = iota // The key is as it is below the layers.
-	Appended                // The value follows the one below, if there is one.
+	Unchanged Result = iota // The layers do not affect the key.
+	Appended                // The value must be appended to the one on disk, if there is one.
 	Replaced                // The value is the whole value.
 	Deleted
 )
@@ -210,10 +211,10 @@ const (
 // Stack is the layers above the disk, the newest one first.
 type Stack []Version
 
-// Get returns what the layers know about a key. The value is read-only.
+// Get looks up key in the layers. The caller must not modify the value.
 func (s Stack) Get(key []byte) (value []byte, r Result) {
 	var room [8][]byte
-	parts := room[:0] // the last one first
+	parts := room[:0] // newest first
 	for _, v := range s {
 		_, at := v.l.find(v.l.hash(key), key)
 		parts, r = v.collect(parts, at)
@@ -227,8 +228,8 @@ func (s Stack) Get(key []byte) (value []byte, r Result) {
 	return join(parts, r)
 }
 
-// collect adds the values of the visible records of a key to parts, from the record at back to the newest one that is no Append.
-// The result is that of this record; Unchanged: there is none.
+// collect walks a key's visible records backwards from at, adding their values to parts, until it reaches one
+// that is not an Append. It returns that record's Result, or Unchanged if there is none.
 func (v Version) collect(parts [][]byte, at ref) ([][]byte, Result) {
 	for ; at != 0; at = v.l.previous(at) {
 		if at >= v.end {
@@ -246,7 +247,7 @@ func (v Version) collect(parts [][]byte, at ref) ([][]byte, Result) {
 	return parts, Unchanged
 }
 
-// join returns the value that parts make up, and what it is.
+// join concatenates parts, and returns the value with its final Result.
 func join(parts [][]byte, r Result) ([]byte, Result) {
 	switch {
 	case len(parts) == 0:
@@ -263,7 +264,7 @@ func join(parts [][]byte, r Result) ([]byte, Result) {
 	return bytes.Join(parts, nil), r
 }
 
-// Covering returns a deleted range that contains a key; nil: there is none.
+// Covering returns a deleted range that contains key, or nil if there is none.
 func (s Stack) Covering(key []byte) *Range {
 	for _, v := range s {
 		if r := v.ranges.covering(key); r != nil {
@@ -273,8 +274,9 @@ func (s Stack) Covering(key []byte) *Range {
 	return nil
 }
 
-// Net iterates over the fewest writes that have the effect of the layer: its deleted ranges, and then at most one Set, Append or
-// Delete for each key, in ascending order. The layer must get no further writes, and any goroutine may call Net then.
+// Net iterates over the minimal writes that have the same effect as the layer: its deleted ranges, and then
+// at most one Set, Append or Delete per key, in ascending order. The layer must no longer be written to, and
+// any goroutine may then call Net.
 func (l *Layer) Net() iter.Seq[Write] {
 	return func(yield func(Write) bool) {
 		for _, r := range l.now.ranges {
@@ -294,7 +296,7 @@ func (l *Layer) Net() iter.Seq[Write] {
 	}
 }
 
-// sortable is a key with its beginning, so that sorting rarely has to read the log.
+// sortable is a key reference with an inline prefix, so that sorting rarely has to read the log.
 type sortable struct {
 	first  [4]uint64
 	newest ref

@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// runRatio is how many times as long as the next one each run of an order is, at least.
+	// runRatio is the minimum size ratio between consecutive sorted runs.
 	runRatio  = 8
 	lastTable = 0xff
 )
 
-// order has the keys of one table, each as one of its records. Readers sort them.
+// order holds one table's keys, each as a reference to one of its records. Readers sort them lazily.
 type order struct {
 	mu       sync.Mutex // is never held for long, because the writer needs it
 	unsorted []ref
@@ -22,10 +22,10 @@ type order struct {
 	voided atomic.Bool // a key has become void
 
 	sorting sync.Mutex
-	runs    [][]ref // Each is ascending and has a key once. Neither the runs nor their list ever change.
+	runs    [][]ref // sorted and free of duplicates; the runs and the list are immutable
 }
 
-// orderOf returns the order of a table, and makes it if necessary. It is for the goroutine that writes.
+// orderOf returns table's order, creating it if necessary. Only the writing goroutine may call it.
 func (l *Layer) orderOf(table byte) *order {
 	if l.orders[table].Load() == nil {
 		l.orders[table].Store(new(order))
@@ -88,7 +88,8 @@ func (l *Layer) merge(a, b []ref) []ref {
 	return append(append(all, a...), b...)
 }
 
-// Direction is that in which a Cursor moves: the sign of the comparison of a key with the one before.
+// Direction is the direction in which a Cursor moves. Its value is the sign of comparing each key with the
+// previous one.
 type Direction int
 
 // The directions.
@@ -97,14 +98,14 @@ const (
 	Backward Direction = -1
 )
 
-// Cursor moves over the keys about which a Stack may know something. It is owned by one goroutine.
+// Cursor iterates over the keys that a Stack may affect. It is owned by one goroutine.
 type Cursor struct {
 	stack, oldest Stack
 	lower, upper  []byte
 
 	direction Direction
 	table     int
-	rests     []rest // of the runs of that table
+	rests     []rest // the remainder of each run in the current table
 	key       []byte
 }
 
@@ -112,7 +113,7 @@ type Cursor struct {
 type rest struct {
 	l    *Layer
 	keys []ref
-	next []byte // nil: there is none
+	next []byte // nil if the run is exhausted
 }
 
 func (r *rest) look(d Direction) {
@@ -126,13 +127,13 @@ func (r *rest) look(d Direction) {
 	}
 }
 
-// Cursor returns a cursor over the keys in [lower, upper), where nil is no bound. For some of the layers, oldest has the oldest
-// version that anybody still reads or will read.
+// Cursor returns a cursor over the keys in [lower, upper), where nil means unbounded. For some of the layers,
+// oldest holds the oldest version that any current or future reader can see.
 func (s Stack) Cursor(lower, upper []byte, oldest Stack) Cursor {
 	return Cursor{stack: s, oldest: oldest, lower: lower, upper: upper}
 }
 
-// Key returns the present key, which is read-only; nil: the cursor has passed the last one.
+// Key returns the current key, or nil if the cursor is exhausted. The caller must not modify it.
 func (c *Cursor) Key() []byte { return c.key }
 
 // Seek moves forward to the first key at or after key, or backward to the last one before it. With nil, it begins at the bound.
@@ -150,7 +151,7 @@ func (c *Cursor) Seek(key []byte, d Direction) {
 	c.settle()
 }
 
-// Step moves to the next key in the direction of the last Seek. REQUIRES: there is a present key.
+// Step moves to the next key in the direction of the last Seek. REQUIRES: the cursor is at a key.
 func (c *Cursor) Step() {
 	for i := range c.rests {
 		r := &c.rests[i]
@@ -167,7 +168,7 @@ func (c *Cursor) Step() {
 	c.settle()
 }
 
-// enter finds the keys of the present table that follow from in the cursor's direction; nil: all of them.
+// enter positions the cursor's runs for the current table at from, or at the start if from is nil.
 func (c *Cursor) enter(from []byte) {
 	c.rests = c.rests[:0]
 	if c.upper != nil && bytes.Compare([]byte{byte(c.table)}, c.upper) >= 0 {
@@ -197,7 +198,8 @@ func (c *Cursor) enter(from []byte) {
 	}
 }
 
-// settle makes the first of the next keys the present one, and goes on to further tables if there is none.
+// settle makes the first of the runs' next keys current, moving on to further tables if this one is
+// exhausted.
 func (c *Cursor) settle() {
 	for c.key = nil; ; c.enter(nil) {
 		for i := range c.rests {
@@ -218,7 +220,7 @@ func (c *Cursor) settle() {
 	}
 }
 
-// tableOf returns the table of a key, or otherwise if the key is empty.
+// tableOf returns key's table. For an empty key, it returns the fallback value otherwise.
 func tableOf(key []byte, otherwise int) int {
 	if len(key) == 0 {
 		return otherwise
@@ -226,7 +228,7 @@ func tableOf(key []byte, otherwise int) int {
 	return int(key[0])
 }
 
-// Within reports whether a key is in [lower, upper), where nil is no bound.
+// Within reports whether key is in [lower, upper), where nil means unbounded.
 func Within(key, lower, upper []byte) bool {
 	return bytes.Compare(key, lower) >= 0 && (upper == nil || bytes.Compare(key, upper) < 0)
 }

@@ -9,7 +9,7 @@ import (
 // Range is the keys in [Lower, Upper). It is read-only.
 type Range struct{ Lower, Upper []byte }
 
-// ranges are ascending and do not touch each other. They never change.
+// ranges is an immutable, sorted list of ranges that neither overlap nor touch.
 type ranges []Range
 
 // with returns the union of all and r.
@@ -25,7 +25,7 @@ func (all ranges) with(r Range) ranges {
 	return slices.Concat(all[:from], ranges{r}, all[to:])
 }
 
-// covering returns the range that contains a key; nil: none does.
+// covering returns the range that contains key, or nil if none does.
 func (all ranges) covering(key []byte) *Range {
 	i := sort.Search(len(all), func(i int) bool { return bytes.Compare(all[i].Upper, key) > 0 })
 	if i < len(all) && bytes.Compare(all[i].Lower, key) <= 0 {

@@ -17,11 +17,11 @@ const (
 	DeleteRange
 	// Insert is Set for a key that does not exist. If the key is deleted in the same layer, neither write reaches the disk.
 	Insert
-	// void is a Delete that the disk need not learn of.
+	// void is a Delete that does not need to be written to disk.
 	void
 )
 
-// Write is one change of a key, or of the keys from Key up to Value.
+// Write is one change to a key or, for DeleteRange, to the keys in [Key, Value).
 type Write struct {
 	Op         Op
 	Key, Value []byte
@@ -32,7 +32,7 @@ type Write struct {
 //	| op u8 | key bytes uvarint | value bytes uvarint | key | value | …
 type Writes []byte
 
-// With returns w with a further write.
+// With returns w with one more write appended.
 func (w Writes) With(op Op, key, value []byte) Writes {
 	// append grows a large slice by a quarter, which would copy a batch of large values five times.
 	if need := 1 + 2*binary.MaxVarintLen64 + len(key) + len(value); cap(w)-len(w) < need {

@@ -6,15 +6,15 @@ import (
 	"sync/atomic"
 )
 
-// Account is the part that one cache of one store has in a Budget. It is also the lock of that cache, because other caches evict
-// its entries.
+// Account tracks the share of a Budget that one store's cache uses. It also serves as that cache's lock,
+// because other caches can evict its entries.
 type Account struct {
 	budget *Budget
 	kind   Kind
 	pool   *pool
 
 	mu    sync.Mutex
-	grown int64 // by how many bytes the entries have grown since Lock
+	grown int64 // bytes added since Lock
 }
 
 // Open returns a new account, which must be closed.
@@ -54,11 +54,11 @@ func (a *Account) Unlock() {
 	a.budget.reclaim(grown)
 }
 
-// Largest returns the size of the largest entry that is kept, in bytes.
+// Largest returns the maximum size of a cacheable entry, in bytes.
 func (a *Account) Largest() int64 { return a.pool.largest }
 
-// Share returns the budget divided by the number of stores that have this cache, in bytes. It is no limit: a cache sizes its own
-// bookkeeping by it. REQUIRES: a is open.
+// Share returns the budget in bytes divided by the number of stores that have this cache. It is not a limit,
+// but a hint for sizing the cache's own bookkeeping. REQUIRES: a is open.
 func (a *Account) Share() int64 { return a.budget.limit / a.budget.accounts[a.kind].Load() }
 
 // CountBuild records that the cache reads a whole collection.
@@ -68,10 +68,12 @@ func (a *Account) CountBuild() {
 	a.budget.usage[a.kind].Builds++
 }
 
-// Admits reports whether a further large entry of so many bytes would displace only idle entries. It is for readers that can do
-// without the entry: collections that are read in turns would otherwise displace each other all the time.
+// Admits reports whether a new large entry of the given size would evict only idle entries. It is an
+// admission policy for readers that can work without the entry, and prevents thrashing when several
+// collections are read alternately.
 //
-// An entry is idle if it was not used during a whole period, in which Admits has refused 256 entries.
+// An entry is idle if it went unused for a whole period. A period lasts until Admits has rejected 256
+// entries.
 func (a *Account) Admits(bytes int64) bool {
 	b, p := a.budget, a.pool
 	b.mu.Lock()
@@ -97,7 +99,7 @@ func (a *Account) Admits(bytes int64) bool {
 type Entry struct {
 	account *Account
 	remove  func()
-	lastUse atomic.Uint64 // by the clock of its pool
+	lastUse atomic.Uint64 // its pool's logical clock at the last use
 
 	bytes    int64 // written with both the Account and Budget.mu held
 	position int   // in pool.entries; guarded by Budget.mu
@@ -122,8 +124,8 @@ func (e *Entry) Touch() {
 	}
 }
 
-// Resize sets the size of the entry in bytes. An entry that is larger than Account.Largest is evicted at once, before it
-// displaces others in vain.
+// Resize sets the entry's size in bytes. An entry larger than Account.Largest is evicted immediately, before
+// it can needlessly evict others.
 func (e *Entry) Resize(bytes int64) {
 	a, growth := e.account, bytes-e.bytes
 	b, p := a.budget, a.pool
@@ -158,7 +160,7 @@ func (e *Entry) Drop() {
 	e.remove()
 }
 
-// Evict is Drop for lack of memory.
+// Evict is like Drop, but counts as an eviction for lack of memory.
 func (e *Entry) Evict() { e.evict(e.bytes) }
 
 func (e *Entry) evict(bytes int64) {

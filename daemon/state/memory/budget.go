@@ -1,18 +1,16 @@
-// Package memory bounds the sum of the caches of reads on a member, and decides what they evict.
+// Package memory limits the total size of a member's read caches, and chooses what they evict.
 //
-// A member has one Budget. Each cache of each store has an Account with it, and an Entry for each value that it keeps. The caches
-// only decide whether a value is valid for a view.
+// A member has one Budget. Each cache in each store has an Account with it, and an Entry for each cached
+// value. The caches themselves only determine whether a value is valid for a view.
 //
-// Large entries (signals, codes and samples) take seconds to make, and small ones (records, postings and blocks of columns) take
-// microseconds. So a small entry never displaces a large one. Large entries may take seven eighths of the budget. Small entries may take
-// what the large ones leave, up to half. Within each size, the entry that was used least recently is evicted first, in whichever
-// store it is.
+// Large entries (signals, codes and samples) take seconds to build, while small ones (records, postings and
+// column blocks) take microseconds, so a small entry never evicts a large one. Large entries may use seven
+// eighths of the budget. Small entries may use what is left, up to half. Within each size class, eviction is
+// approximate LRU across all stores.
 //
-// Lock order: the locks of a store, or the lock under which readers share a build -> Account -> Budget.mu. A goroutine holds at most
-// one Account at a time, so it evicts from other caches only after it has unlocked its own. Commits need the last two locks, so
-// neither is held while a store is read.
-//
-// Callers: member (the Budget), state (accounts); query/columns, query/codes, panel and postings (entries).
+// Lock order: a store's locks, or the lock under which readers share a build -> Account -> Budget.mu. A
+// goroutine holds at most one Account at a time, so it only evicts from other caches after unlocking its own.
+// Commits need the last two locks, so neither is held while reading a store.
 package memory
 
 import (
@@ -21,7 +19,7 @@ import (
 	"sync/atomic"
 )
 
-// Kind identifies a cache among those of a store.
+// Kind identifies one of a store's caches.
 type Kind uint8
 
 // The caches. Those before Records have large entries.
@@ -40,7 +38,7 @@ const (
 const (
 	// defaultBytes is also the default of the setting state.columns.
 	defaultBytes = 512 << 20
-	// periodRefusals is the length of a period of Account.Admits.
+	// periodRefusals is the number of rejections that make up one period in Account.Admits.
 	periodRefusals = 256
 	// stride is a large prime, so that steps of this length visit all entries of a pool, and spread evenly.
 	stride = 2654435761
@@ -48,7 +46,7 @@ const (
 
 // Usage describes one kind of cache, in all stores of a Budget.
 type Usage struct {
-	Bytes int64 // of memory, now
+	Bytes int64 // current memory usage
 	// Builds counts the calls of Account.CountBuild, and Evictions the entries that were dropped for lack of memory.
 	Builds, Evictions int64
 	// LostBytes is the memory of the entries that were evicted, or that Account.Admits has refused.
@@ -71,19 +69,19 @@ type Budget struct {
 	currentBegan, previousBegan uint64
 }
 
-// pool holds the entries of one size.
+// pool holds the entries of one size class.
 type pool struct {
-	limit, largest int64 // of all entries, and of one, in bytes
+	limit, largest int64 // maximum total size and maximum entry size, in bytes
 	candidates     int   // how many entries oldest compares
 	// clock advances with each new entry, and with each use of a large entry.
 	clock atomic.Uint64
 
-	entries []*Entry // those that have bytes, in no order
+	entries []*Entry // the non-empty entries, unordered
 	bytes   int64
 	hand    uint64 // the position that oldest has looked at last
 }
 
-// NewBudget returns a budget of limit bytes; 0: 512 MiB.
+// NewBudget returns a budget of limit bytes, or of 512 MiB if limit is 0.
 func NewBudget(limit int64) *Budget {
 	limit = cmp.Or(limit, defaultBytes)
 	large := limit - limit/8
@@ -104,8 +102,9 @@ func (b *Budget) Usage() [Kinds]Usage {
 	return b.usage
 }
 
-// reclaim evicts entries until the budget is kept, or until it has freed so many bytes. The second bound keeps a commit from paying
-// for a large entry that a reader has just added. REQUIRES: no Account held.
+// reclaim evicts entries until usage is within the budget, or until it has freed the given number of bytes.
+// That cap stops a commit from paying for a large entry that a reader has just added. REQUIRES: no Account
+// held.
 func (b *Budget) reclaim(bytes int64) {
 	for bytes > 0 {
 		e := b.victim()
@@ -121,7 +120,7 @@ func (b *Budget) reclaim(bytes int64) {
 	}
 }
 
-// victim returns the entry to evict next; nil: the budget is kept.
+// victim returns the next entry to evict, or nil if usage is within the budget.
 func (b *Budget) victim() *Entry {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -134,8 +133,8 @@ func (b *Budget) victim() *Entry {
 	return nil
 }
 
-// oldest returns the least recently used entry among p.candidates entries. An exact order of all entries would need a lock for each hit.
-// REQUIRES: Budget.mu held; p has entries.
+// oldest implements sampled LRU: it returns the least recently used of p.candidates entries. Exact LRU would
+// need a lock on every hit. REQUIRES: Budget.mu held; p has entries.
 func (p *pool) oldest() (oldest *Entry) {
 	for range min(p.candidates, len(p.entries)) {
 		p.hand = (p.hand + stride) % uint64(len(p.entries))

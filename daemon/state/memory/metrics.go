@@ -2,7 +2,7 @@ package memory
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// labels has the value of the label "cache" for each Kind.
+// labels holds the "cache" label value for each Kind.
 var labels = [Kinds]string{"signals", "codes", "samples", "records", "postings", "columns"}
 
 // Describe implements prometheus.Collector.

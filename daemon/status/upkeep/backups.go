@@ -19,7 +19,8 @@ const (
 	askPeersEvery      = 5 * time.Minute
 	askPeersFirstEvery = 2 * time.Second
 
-	// servedLogStep is how often serving the log changes the record. A follower that catches up asks many times a second.
+	// servedLogStep is the minimum interval between record updates for serving the log. A follower that is
+	// catching up makes many requests a second.
 	servedLogStep = 10 * time.Second
 )
 
@@ -36,7 +37,7 @@ type Backups struct {
 	log     *slog.Logger
 	changed chan struct{}
 
-	saved api.BackupRecord // as the disk has it; only Run uses it
+	saved api.BackupRecord // the version on disk; only Run uses it
 
 	mu     sync.Mutex
 	record api.BackupRecord
@@ -51,7 +52,7 @@ func NewBackups(disk BackupDisk, now func() time.Time, log *slog.Logger) *Backup
 	return &Backups{disk: disk, now: now, log: log, changed: make(chan struct{}, 1), saved: record, record: record}
 }
 
-// Record returns the present record.
+// Record returns the current record.
 func (b *Backups) Record() api.BackupRecord {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -66,7 +67,7 @@ func (b *Backups) Report(report api.BackupReport) {
 	beat.Wake(b.changed)
 }
 
-// ServedLog records that a client which sends no reports has fetched the log up to a moment.
+// ServedLog records that a client that sends no reports has fetched the log up to the time until.
 func (b *Backups) ServedLog(until time.Time) {
 	if until.Sub(b.Record().LogUntil).Abs() >= servedLogStep {
 		b.Report(api.BackupReport{LogUntil: until})

@@ -84,7 +84,7 @@ func (m *Monitor) RunLimits(ctx context.Context, measure func() ([]api.Limit, er
 	for pause := time.Duration(0); beat.Sleep(ctx, pause); {
 		pause = countEvery
 		limits, err := measure()
-		if err != nil { // The replica is closed or fails, and the status says why.
+		if err != nil { // The replica is closed or has failed, and the status shows why.
 			limits = nil
 			pause = time.Second
 		}
@@ -95,7 +95,7 @@ func (m *Monitor) RunLimits(ctx context.Context, measure func() ([]api.Limit, er
 	}
 }
 
-// ExportLimits registers the metric of the limits.
+// ExportLimits registers the limit usage metric.
 func (m *Monitor) ExportLimits(to prometheus.Registerer) {
 	for _, name := range []string{api.LimitKeys, api.LimitSources, api.LimitItemNumbers, api.LimitItemAliases, api.LimitCollections, api.LimitHubClusters} {
 		set := metric.Set{Registerer: to, Labels: prometheus.Labels{"limit": name}}

@@ -13,8 +13,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
-// lacksMemory reports whether caches with a budget of limit bytes have lost too much between two readings that are a minute apart.
-// Evictions of small entries are usual. Large entries take seconds to build, so a smaller loss of those counts.
+// lacksMemory reports whether caches with a budget of limit bytes were thrashing between two readings taken a
+// minute apart. Evicting small entries is normal. Large entries take seconds to build, so they have a lower
+// threshold.
 func lacksMemory(before, now [memory.Kinds]memory.Usage, limit int64) bool {
 	var all, large int64
 	for kind := range memory.Kinds {
@@ -30,7 +31,7 @@ func lacksMemory(before, now [memory.Kinds]memory.Usage, limit int64) bool {
 // RunMemory counts the recent minutes in which the caches of a budget lacked memory, until ctx ends.
 func (m *Monitor) RunMemory(ctx context.Context, budget *memory.Budget) {
 	const lastFive = 1<<5 - 1
-	var short uint // has a bit for each minute, with the newest as the lowest
+	var short uint // one bit per minute, with the newest in the lowest bit
 	before := budget.Usage()
 	for {
 		m.mu.Lock()
@@ -50,7 +51,7 @@ func (m *Monitor) RunMemory(ctx context.Context, budget *memory.Budget) {
 	}
 }
 
-// ExportMemory registers the metric of RunMemory.
+// ExportMemory registers the metric that RunMemory maintains.
 func (m *Monitor) ExportMemory(to prometheus.Registerer) {
 	const help = "Time in the last five minutes, counted in whole minutes, during which the read caches were thrashing because state.columns is too small."
 	set := metric.Set{Registerer: to}

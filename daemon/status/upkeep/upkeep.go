@@ -1,8 +1,8 @@
-// Package upkeep measures what the alerts see and a single status cannot: the trend of the disk, the share of failed
-// requests, the use of fixed limits, the turnover of the caches of reads, and whether Prometheus still scrapes the member. The measurements are kept in memory, and begin again
-// with every start. Only the record of backups is stored on the disk.
+// Package upkeep tracks the trends that alerts can see but a single status cannot: disk growth, the request
+// error rate, the usage of fixed limits, read cache churn, and whether Prometheus is still scraping the
+// member. They are reported in the member's status for `tidalctl doctor`.
 //
-// Callers: package daemon, which adds them to the member's status for `tidalctl doctor`.
+// The measurements are kept in memory, and reset on restart. Only the backup record is stored on disk.
 package upkeep
 
 import (
@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// The window and the least span are those of the alert TidalDiskFillsInADay. A shorter span would mistake a bulk load
-	// or a compaction for a trend.
+	// The window and the minimum span match the TidalDiskFillsInADay alert. A shorter span would mistake a
+	// bulk load or a compaction for a trend.
 	trendWindow = 6 * time.Hour
 	leastSpan   = time.Hour
 	sampleEvery = 5 * time.Minute
@@ -25,8 +25,8 @@ const (
 	// countEvery is how often the requests are counted. Counting them for each status would make `tidalctl top` expensive.
 	countEvery = 10 * time.Second
 
-	// scrapeHeader is sent by Prometheus with every scrape. It distinguishes a scrape from an operator's single request,
-	// after which no further one is due.
+	// scrapeHeader is sent by Prometheus with every scrape. It distinguishes periodic scrapes from an
+	// operator's one-off request.
 	scrapeHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 )
 
@@ -45,7 +45,7 @@ type sample struct {
 	free uint64
 }
 
-// Run measures until ctx ends. The function vitals returns the member's last seconds, or nil if it has none yet.
+// Run measures until ctx ends. vitals returns the member's recent samples, or nil if it has none yet.
 func (m *Monitor) Run(ctx context.Context, vitals func(seconds int) *api.Samples) {
 	ticker := time.NewTicker(countEvery)
 	defer ticker.Stop()
@@ -83,7 +83,8 @@ func countMinutes(v *api.Samples) []api.RequestCount {
 		if i >= int64(len(minutes)) {
 			continue
 		}
-		// The histograms have the requests that succeeded here. Sample.Writes would also count those sent to other members.
+		// The histograms count the requests that succeeded on this member. Sample.Writes would include those
+		// sent to other members.
 		var succeeded latency.Histogram
 		succeeded.AddPairs(s.ReadHistogram)
 		succeeded.AddPairs(s.WriteHistogram)
@@ -93,7 +94,7 @@ func countMinutes(v *api.Samples) []api.RequestCount {
 	return minutes
 }
 
-// Scrapes returns a handler that records the scrapes of Prometheus and passes every request to next.
+// Scrapes returns a handler that records Prometheus scrapes and passes every request to next.
 func (m *Monitor) Scrapes(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(scrapeHeader) != "" {

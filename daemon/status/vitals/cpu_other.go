@@ -4,5 +4,5 @@ package vitals
 
 import "time"
 
-// cpuTime returns 0: the processor time is unknown.
+// cpuTime returns 0, because CPU time is not available on this platform.
 func cpuTime() time.Duration { return 0 }

@@ -8,8 +8,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
-// Align moves samples onto the clock of the observer, which asked for them at sent and had them at received. It moves them by
-// whole seconds, and only if the clocks certainly differ by more than half a second. s may be nil.
+// Align shifts the samples in s onto the observer's clock, given the times at which the request was sent and
+// the response received. It shifts by whole seconds, and only if the clocks certainly differ by more than
+// half a second. s may be nil.
 func Align(s *api.Samples, sent, received time.Time) {
 	if s == nil {
 		return
@@ -29,10 +30,11 @@ func Align(s *api.Samples, sent, received time.Time) {
 // Source is a member with its aligned samples.
 type Source struct {
 	Name    string
-	Samples *api.Samples // nil: it reports none
+	Samples *api.Samples // nil if the member reports none
 }
 
-// Merge returns the last seconds of the members and of the cluster. The series end at now if no member has a sample.
+// Merge builds the time series for each member and for the cluster, covering the given number of seconds. The
+// series end at now if no member has a sample.
 func Merge(sources []Source, seconds int, now time.Time) api.VitalsSeries {
 	end := commonEnd(sources, now)
 	out := api.VitalsSeries{End: time.Unix(end, 0).UTC(), Cluster: make([]*api.Vitals, seconds), Members: make([]api.MemberVitals, len(sources))}

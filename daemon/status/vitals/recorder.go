@@ -1,10 +1,8 @@
-// Package vitals measures the load and the resource usage of a member once a second, keeps the last five minutes, and merges
-// the samples of several members into the series of a cluster.
+// Package vitals samples a member's load and resource usage once a second, keeps the last five minutes, and
+// merges several members' samples into cluster-wide time series.
 //
-// It also counts requests by route, collection, key and error code, in a table of bounded size. Members report latencies as
-// histograms, because percentiles cannot be merged.
-//
-// Callers: status owns the Recorder and merges; httpd records requests.
+// It also counts requests by route, collection, API key and error code, in a table of bounded size. Members
+// report latencies as histograms, because percentiles cannot be merged.
 package vitals
 
 import (
@@ -19,15 +17,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// kept has one second more than a series, which may end a second before the newest sample: see Merge.
+// kept is the number of samples retained. It is one more than a full series, which may end a second before
+// the newest sample; see Merge.
 const kept = api.VitalsSeconds + 1
 
 // Reading is the state of a member at one moment.
 type Reading struct {
-	Applied       uint64  // index; 0: the replica is closed
+	Applied       uint64  // applied index, or 0 if the replica is closed
 	AppliedWrites uint64  // since the replica was opened
-	Lag           *uint64 // in entries; nil: there is no contact with a leader
-	DiskFree      *uint64 // in bytes; nil: unknown
+	Lag           *uint64 // in entries; nil without contact with a leader
+	DiskFree      *uint64 // in bytes; nil if unknown
 }
 
 // Recorder collects the samples of one member. It is safe for concurrent use.
@@ -60,13 +59,13 @@ const (
 	Failed            // through no fault of the client
 )
 
-// Read records a read of a client.
+// Read records a client read's outcome and latency.
 func (r *Recorder) Read(o Outcome, took time.Duration) {
 	r.reads.Add(1)
 	r.record(&r.readLatency, o, took)
 }
 
-// Write records the outcome and the latency of a write of a client. The number of writes comes from the replica.
+// Write records a client write's outcome and latency. The write count comes from the replica.
 func (r *Recorder) Write(o Outcome, took time.Duration) { r.record(&r.writeLatency, o, took) }
 
 func (r *Recorder) record(h *latency.Live, o Outcome, took time.Duration) {
@@ -89,11 +88,11 @@ func (r *Recorder) Run(ctx context.Context, read func() Reading) {
 	}
 }
 
-// measurement has the values of which a sample takes differences.
+// measurement holds cumulative values. A sample is the difference between two measurements.
 type measurement struct {
 	Reading
 	at  time.Time
-	cpu time.Duration // 0: unknown
+	cpu time.Duration // 0 if unknown
 }
 
 // sample describes the time between two measurements, and resets the counts of requests.

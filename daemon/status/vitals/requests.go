@@ -13,11 +13,11 @@ import (
 
 // The bounds of a requestTable, which takes about 6 MB if every period is full.
 const (
-	period  = 10 // seconds that share their rows
+	period  = 10 // length of a period in seconds
 	periods = api.VitalsSeconds/period + 1
 
-	// A period with fewRows gives further rows only to collections that exist. One with mostRows counts further kinds of
-	// requests by their error code alone.
+	// Once a period has fewRows rows, only existing collections get new ones. Once it has mostRows, new kinds
+	// of request are grouped by error code alone.
 	fewRows  = 32
 	mostRows = 256
 
@@ -33,7 +33,7 @@ type requestTable struct {
 }
 
 type requestPeriod struct {
-	number int // of periods since the recorder was created
+	number int // sequence number of the period
 	rows   map[api.RequestKind]*requestRow
 }
 
@@ -65,8 +65,9 @@ func (p *requestPeriod) row(kind api.RequestKind) *requestRow {
 	return row
 }
 
-// Request counts q, which has just ended, and also keeps it singly if it is notable. It returns how many notable requests the row
-// of q has had in the present period of ten seconds. exists reports whether a collection exists; it is rarely called, and may block.
+// Request counts the finished request q, and also keeps it individually if it is notable. It returns the
+// number of notable requests of the same kind in the current ten-second period. exists reports whether a
+// collection exists; it is rarely called, and may block.
 func (r *Recorder) Request(q api.Request, notable bool, exists func(collection string) bool) int {
 	t, kind, number := &r.requests, q.RequestKind, int(time.Since(r.created)/time.Second/period)
 	p := &t.ring[number%periods]
@@ -104,7 +105,7 @@ func (r *Recorder) Requests(seconds int) api.Requests {
 	out := api.Requests{Seconds: age - float64(first*period)}
 	var sum requestPeriod
 	for number := first; number <= int(age)/period; number++ {
-		t.mu.Lock() // for one period at a time, because requests wait for it
+		t.mu.Lock() // Lock for one period at a time, because requests wait on this mutex.
 		if p := &t.ring[number%periods]; p.number == number {
 			for kind, from := range p.rows {
 				row := sum.row(kind)
