@@ -33,7 +33,7 @@ func (s State) String() string { return [...]string{"idle", "queued", "running",
 // Class is the priority of a scan, the highest first.
 type Class uint8
 
-// The classes of scans. The first two are those of readers at the end of the log.
+// The scan classes. The first two are for readers at the end of the log.
 const (
 	LowLatency Class = iota
 	Throughput
