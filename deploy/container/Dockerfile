@@ -1,4 +1,4 @@
-# An image with tidald and tidalctl, and no other program. Build it from the root of the repository:
+# An image with tidald and tidalctl, and no other program. Build it from the repository root:
 #   docker build -f deploy/container/Dockerfile -t tidal:dev .
 # A release builds it for amd64 and arm64, and publishes it as ghcr.io/tidaldb/tidal.
 # It runs as user 65532. A member writes only to /var/lib/tidal, and some other commands to /tmp.
@@ -24,7 +24,7 @@ USER 65532:65532
 ENV TIDAL_DATA_DIR=/var/lib/tidal TIDAL_DEFAULT_HTTP=:9501
 EXPOSE 9501
 VOLUME /var/lib/tidal
-# The check finds the address of the member in the flags and the environment of process 1.
+# The check finds the member's address in the flags and environment of PID 1.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=20m CMD ["/usr/bin/tidald", "ready", "1"]
 ENTRYPOINT ["/usr/bin/tidald"]
 CMD ["serve"]

@@ -1,4 +1,4 @@
-# Three members in containers on one machine, to try Tidal out: with one machine, all of them can be lost at once.
+# Three members in containers on one machine, for trying Tidal out. If that machine fails, all three are lost.
 #   docker compose -f deploy/container/compose.yaml up --build --detach
 #   docker compose -f deploy/container/compose.yaml run --rm tidalctl wait --for=healthy --timeout 2m
 #   docker compose -f deploy/container/compose.yaml run --rm tidalctl status
@@ -37,7 +37,7 @@ services:
     ports: ["127.0.0.1:9503:9500"]
     volumes: ["./tidal.yaml:/etc/tidal/tidal.yaml:ro", "keys:/run/tidal/keys:ro", "tidal-2:/var/lib/tidal"]
 
-  # Runs one command of tidalctl, outside the memory of the members. It reads and writes files in the directory HOST_DIR of the host,
+  # Runs a tidalctl command without using the members' memory. It reads and writes files in HOST_DIR on the host,
   # as the user HOST_UID and the group HOST_GID. The root file system is writable, so that the temporary member with which a
   # collection is restored keeps its data on disk.
   tidalctl:
@@ -56,7 +56,7 @@ services:
     working_dir: /files
     volumes: ["keys:/run/tidal/keys:ro", "${HOST_DIR:-./files}:/files"]
 
-  # Makes the keys at the first start. Show the one for clients:
+  # Generates the keys on first start. To print the API key for clients:
   #   docker compose -f deploy/container/compose.yaml run --rm keys cat /keys/operator.key
   keys:
     image: busybox:1.37

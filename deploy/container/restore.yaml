@@ -1,4 +1,4 @@
-# Makes the members of compose.yaml begin with a backup in HOST_DIR, if their volumes are empty. docs/operate/containers.md has the steps.
+# Restores the members in compose.yaml from a backup in HOST_DIR, if their volumes are empty. docs/operate/containers.md has the steps.
 #   RESTORE_FROM=backups@latest docker compose -f deploy/container/compose.yaml -f deploy/container/restore.yaml up --detach
 x-member: &member
   environment:

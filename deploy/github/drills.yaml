@@ -1,11 +1,11 @@
-# A workflow for GitHub Actions that runs Tidal's drills and one of your own, and keeps the reports of each. Copy it to
+# A GitHub Actions workflow that runs Tidal's drills and one of your own, and keeps the reports of each. Copy it to
 # .github/workflows/tidal-drills.yaml in your repository, and set TIDAL_VERSION to the version that you run. Copy
 # drills/leader-dies.yaml, which is beside it, to drills/ in your repository, and adapt that to your application.
 #
-# As it is, the drills start a cluster on the runner. To run them on a cluster of yours, whose members have
+# By default, the drills start a cluster on the runner. To run them on your own cluster, whose members have
 # drills.enabled: true, set the repository variable TIDAL_ENDPOINTS to the URLs of its members, separated by commas, and the
-# secret TIDAL_KEY to a key with the roles read, write and operate. If the cluster has an authority of its own, as one of
-# "tidalctl init" does, set the variable TIDAL_CA to the text of its ca.pem. The runner must be able to reach every member.
+# secret TIDAL_KEY to an API key with the read, write and operate roles. If the cluster has a private CA, such as the one that
+# "tidalctl init" creates, set the variable TIDAL_CA to the contents of its ca.pem. The runner must be able to reach every member.
 name: Tidal drills
 
 on:

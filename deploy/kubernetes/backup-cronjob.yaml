@@ -1,6 +1,6 @@
 # Rendered from deploy/helm/tidal. Edit your own copy as you like; in the repository of Tidal, change the chart.
-# Saves a backup to a bucket, verifies the bucket, and prunes it only if all backups are sound, so that the last sound one is
-# never removed. The credentials of the bucket are in a Secret, which can also have AWS_REGION and AWS_ENDPOINT_URL:
+# Saves a backup to a bucket, verifies the bucket, and prunes it only if all backups are intact, so that the last good one is
+# never removed. The bucket's credentials come from a Secret, which can also set AWS_REGION and AWS_ENDPOINT_URL:
 #   kubectl create secret generic tidal-backup --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 # To try a backup now:
 #   kubectl create job --from=cronjob/tidal-backup backup-now
@@ -14,9 +14,9 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 5
-      activeDeadlineSeconds: 72000   # 20 hours: a job that does not end would keep all later ones from starting
+      activeDeadlineSeconds: 72000   # 20 hours: a stuck job would block all later ones
       podFailurePolicy:
-        rules:   # Damage needs an operator, and another attempt would only read the bucket again.
+        rules:   # Corruption needs an operator, and a retry would only read the bucket again.
           - action: FailJob
             onExitCodes: {containerName: verify, operator: In, values: [12]}
       template:
@@ -25,7 +25,7 @@ spec:
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
-          enableServiceLinks: false   # or the Service called tidal sets variables that look like settings
+          enableServiceLinks: false   # otherwise a Service called tidal injects variables that look like settings
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532
@@ -95,6 +95,6 @@ spec:
                 capabilities: {drop: [ALL]}
               volumeMounts:
                 - {name: keys, mountPath: /run/tidal/keys}
-          volumes:   # A key with the role backup is enough.
+          volumes:   # A key with the backup role is enough.
             - name: keys
               secret: {secretName: "tidal-keys", defaultMode: 0440, items: [{key: "operator.key", path: job.key}]}

@@ -1,6 +1,6 @@
 # Rendered from deploy/helm/tidal. Edit your own copy as you like; in the repository of Tidal, change the chart.
-# Copies the log to a bucket all the time, so that any second can be restored. It shares the bucket and its credentials with
-# the CronJob, which prunes it. The Secret with the keys needs backup.key, a key with the role backup.
+# Copies the log to a bucket continuously, for point-in-time recovery. It shares the bucket and its credentials with
+# the CronJob, which prunes it. The Secret with the keys needs backup.key, a key with the backup role.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,7 +8,7 @@ metadata:
 spec:
   replicas: 1
   strategy: {type: Recreate}   # the new pod continues where the log in the bucket ends
-  minReadySeconds: 30   # a follower that ends soon after each start never counts as available
+  minReadySeconds: 30   # a crash-looping follower never counts as available
   selector:
     matchLabels: {app.kubernetes.io/name: tidal-backup-follow}
   template:
@@ -16,7 +16,7 @@ spec:
       labels: {app.kubernetes.io/name: tidal-backup-follow}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false   # or the Service called tidal sets variables that look like settings
+      enableServiceLinks: false   # otherwise a Service called tidal injects variables that look like settings
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -1,5 +1,5 @@
 # Rendered from deploy/helm/tidal. Edit your own copy as you like; in the repository of Tidal, change the chart.
-# Drains of nodes take one voter at a time, and none while another is down or cut off.
+# Node drains evict one voter at a time, and none while another is down or cut off.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -9,7 +9,7 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   # - backup-cronjob.yaml   # needs a bucket
-  # - backup-follow.yaml    # needs it too, and a key with the role backup
+  # - backup-follow.yaml    # needs it too, and a key with the backup role
 components:
   # - non-voters   # two more members that serve reads and do not vote
   # - monitoring   # needs the Prometheus Operator

@@ -1,6 +1,6 @@
 # Rendered from deploy/helm/tidal. Edit your own copy as you like; in the repository of Tidal, change the chart.
-# A patch for a new cluster that begins with a backup from a bucket: each member copies the backup before it starts. Name
-# the backup after the bucket and in TIDAL_RESTORE, and follow docs/reference/chart.md. The Secret is that of backup-cronjob.yaml.
+# A patch for a new cluster that is restored from a backup in a bucket: each member copies the backup before it starts. Name
+# the backup after the bucket and in TIDAL_RESTORE, and follow docs/reference/chart.md. It uses the same Secret as backup-cronjob.yaml.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -43,7 +43,7 @@ spec:
         - name: restore   # deleted with the pod
           ephemeral:
             volumeClaimTemplate:
-              spec:   # as large as the volume of a member
+              spec:   # the same size as a member's data volume
                 accessModes: [ReadWriteOnce]
                 resources:
                   requests: {storage: 20Gi}

@@ -1,5 +1,5 @@
-# A drill of one's own, for the workflow drills.yaml. Copy it to drills/leader-dies.yaml in your repository, and replace the load
-# by traffic of your application and the probe by its health check. "tidalctl drill show --help" explains the keys.
+# A custom drill (chaos test) for the drills.yaml workflow. Copy it to drills/leader-dies.yaml in your repository, and replace the load
+# with your application's traffic and the probe with its health check. "tidalctl drill show --help" explains the keys.
 name: leader-dies
 goal: Show that reads and writes go on when the leader dies and comes back without its disk, and when a follower dies
 load: while :; do curl -s -o /dev/null '{follower.url}/feed?limit=10'; sleep 0.1; done

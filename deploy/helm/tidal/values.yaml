@@ -1,97 +1,97 @@
-# The guide is docs/operate/kubernetes.md, and docs/reference/chart.md has the rare cases.
-# NAME stands for the name of the release, with "-tidal" appended unless it contains "tidal".
+# See docs/operate/kubernetes.md for a guide, and docs/reference/chart.md for less common setups.
+# NAME below is the release name, with "-tidal" appended unless it already contains "tidal".
 
-fullnameOverride: ""   # replaces NAME
+fullnameOverride: ""   # Overrides NAME.
 
 image:
   repository: ghcr.io/tidaldb/tidal
-  tag: ""              # default: the appVersion of the chart
-  digest: ""           # sha256:..., in addition to the tag
-  pullSecrets: []      # names of Secrets
+  tag: ""              # Defaults to the chart's appVersion.
+  digest: ""           # Pins the image to a digest (sha256:...) in addition to the tag.
+  pullSecrets: []      # Names of image pull Secrets.
 
-replicas: 3            # voters
-initialMembers: 3      # the voters of the first start, and the least number of replicas; never change it afterwards
+replicas: 3            # Number of voting members.
+initialMembers: 3      # Number of voters at bootstrap, and the minimum for replicas. Never change it after installing.
 
-# The Secret with peer.key, api.keys, operator.key and backup.key. The chart generates no keys, because they would change
-# with each render.
-keysSecret: ""         # default: NAME-keys
+# The Secret that contains peer.key, api.keys, operator.key and backup.key. The chart does not generate keys, because they
+# would change every time it is rendered.
+keysSecret: ""         # Defaults to NAME-keys.
 
-config: {}             # more settings of tidal.yaml (docs/configuration.md), such as cluster_id
-env: []                # more variables of the members, such as TIDAL_LOG_FORMAT
-extraVolumes: []       # for files that config names
+config: {}             # Extra tidal.yaml settings, such as cluster_id. See docs/configuration.md.
+env: []                # Extra environment variables for the members, such as TIDAL_LOG_FORMAT.
+extraVolumes: []       # Extra volumes, for files that config refers to.
 extraVolumeMounts: []
 
 storage:
-  size: 20Gi           # of each member; the guide says how to raise it later
-  className: ""        # default: that of the Kubernetes cluster
+  size: 20Gi           # Volume size per member. The guide explains how to expand volumes later.
+  className: ""        # Defaults to the Kubernetes cluster's default StorageClass.
 
 resources:
-  requests: {cpu: 500m}   # and as much memory as the limit, unless you set it: a member fills its caches
-  limits: {memory: 2Gi}   # in Mi or Gi; GOMEMLIMIT is nine tenths of it
+  requests: {cpu: 500m}   # The memory request defaults to the limit, because members fill their caches.
+  limits: {memory: 2Gi}   # Use Mi or Gi. GOMEMLIMIT is set to 90% of this limit.
 
-spread: required       # the voters need three nodes; "preferred" lets them share one
-nodeSelector: {}       # of the voters, the backups and the hooks
+spread: required       # "required" needs at least three nodes for the voters; "preferred" lets them share a node.
+nodeSelector: {}       # Applies to voter, backup and hook pods.
 tolerations: []
-affinity: {}           # of the voters
-runAsUser: 65532       # the user and the group of all pods; "auto" leaves both to the platform, as OpenShift needs
+affinity: {}           # Applies to voters only.
+runAsUser: 65532       # UID and GID for all pods. "auto" lets the platform assign them, which OpenShift requires.
 priorityClassName: ""
-serviceAccountName: "" # an account that exists, such as one with a role for the bucket
-podLabels: {}          # of the members
+serviceAccountName: "" # An existing ServiceAccount, for example one with a role that can access the backup bucket.
+podLabels: {}          # Extra labels for member pods.
 podAnnotations: {}
 
-service:               # the Service NAME
+service:               # The client-facing Service, called NAME.
   type: ClusterIP
   annotations: {}
 
 tls:
   enabled: false
-  secretName: ""       # has tls.crt, tls.key and ca.crt; default: NAME-tls
+  secretName: ""       # A Secret containing tls.crt, tls.key and ca.crt. Defaults to NAME-tls.
   certManager:
-    enabled: false     # cert-manager fills that Secret
-    issuerRef: {}      # name, kind and group; default: an authority for this cluster alone
-    dnsNames: []       # in addition to the names of the members and the Services
+    enabled: false     # Have cert-manager issue the certificate into that Secret.
+    issuerRef: {}      # The issuer's name, kind and group. Defaults to a dedicated CA for this cluster.
+    dnsNames: []       # Extra DNS names, in addition to the member and Service names.
     clusterDomain: cluster.local
-  # If set, every client must show a certificate. The Secret has the authority of the clients in ca.crt, and a certificate
+  # Set this to require client certificates (mTLS). The Secret must contain the client CA in ca.crt, and a client certificate
   # for tidalctl in tls.crt and tls.key.
   clientSecretName: ""
 
 nonVoters:
   enabled: false
   replicas: 2
-  nodeSelector: {}     # where the readers are
+  nodeSelector: {}     # Use this to place non-voters (read replicas) near their clients.
   tolerations: []
-  affinity: {}         # default: away from the voters
+  affinity: {}         # By default, non-voters avoid the voters' nodes.
 
 backup:
   store: ""            # s3://BUCKET/PREFIX
-  credentialsSecret: ""   # has AWS_ACCESS_KEY_ID and the like, also for a restore; default: NAME-backup
-  recipients: []       # public keys of age that encrypt the store
+  credentialsSecret: ""   # A Secret with AWS_ACCESS_KEY_ID and related variables, also used for restores. Defaults to NAME-backup.
+  recipients: []       # age public keys to encrypt the backup store with.
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 512Mi}
-  cron:                # saves a backup, verifies the store and prunes it
+  cron:                # A CronJob that saves a backup, then verifies and prunes the store.
     enabled: false
     schedule: "0 2 * * *"
-    every: ""          # the longest pause of the schedule, such as 24h; doctor then fails after a missed backup
+    every: ""          # The longest gap between scheduled runs, such as 24h. If set, doctor fails after a missed backup.
     keep: 14
-    key: backup.key    # in the Secret with the keys
-  follower:            # copies the log all the time
+    key: backup.key    # The entry in keysSecret that holds the API key to use.
+  follower:            # Copies the log continuously, for point-in-time recovery.
     enabled: false
 
 restore:
-  from: ""             # a new cluster begins with this backup: s3://BUCKET/PREFIX@TARGET
-  identitySecret: ""   # for an encrypted store: a Secret with the key "identity"
+  from: ""             # Bootstraps a new cluster from this backup: s3://BUCKET/PREFIX@TARGET
+  identitySecret: ""   # For an encrypted store, a Secret with the age private key under "identity".
 
-monitoring:            # needs the Prometheus Operator
+monitoring:            # Requires the Prometheus Operator.
   enabled: false
   alerts: true
-  labels: {}           # by which your Prometheus selects monitors and rules
+  labels: {}           # Labels that your Prometheus uses to select PodMonitors and rules.
 
 networkPolicy:
   enabled: false
-  monitoringNamespace: monitoring   # may reach the metrics port
+  monitoringNamespace: monitoring   # The namespace that is allowed to reach the metrics port.
 
-hooks:                 # check the health, and change the membership with the replicas
+hooks:                 # Helm hooks that check cluster health and update the membership when you scale.
   enabled: true
-  timeout: 4m          # keep it below the --timeout of Helm
-  startTimeout: 4m     # for the pod of a hook to get a node and its image
+  timeout: 4m          # Keep this below Helm's --timeout.
+  startTimeout: 4m     # How long a hook's pod may take to be scheduled and pull its image.

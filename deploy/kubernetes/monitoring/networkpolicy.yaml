@@ -10,14 +10,14 @@ spec:
     matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [tidal, tidal-non-voter]}]
   policyTypes: [Ingress]
   ingress:
-    # The API asks for keys, and is open to every client. If you add "from", include the members, which join through this
+    # The API requires a key, so it is open to every client. If you add "from", include the members, which join through this
     # port, and the pods of the backups and the hooks.
     - ports: [{port: http, protocol: TCP}]
     - ports: [{port: grpc, protocol: TCP}]
       from:
         - podSelector:
             matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [tidal, tidal-non-voter]}]
-    # The metrics and the profiler ask for no key.
+    # The metrics and profiler endpoints are unauthenticated.
     - ports: [{port: metrics, protocol: TCP}]
       from:
         - namespaceSelector:

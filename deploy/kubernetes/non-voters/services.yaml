@@ -10,7 +10,7 @@ spec:
   ports:
     - {name: http, port: 9500, targetPort: http}
 ---
-# For the members: a name for each, such as tidal-non-voter-0.tidal-non-voter-peers.
+# A headless Service that gives each member a DNS name, such as tidal-non-voter-0.tidal-non-voter-peers.
 apiVersion: v1
 kind: Service
 metadata:

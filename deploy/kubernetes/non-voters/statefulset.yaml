@@ -4,9 +4,9 @@ kind: StatefulSet
 metadata:
   name: tidal-non-voter
 spec:
-  replicas: 2   # docs/operate/kubernetes.md says how to lower it
+  replicas: 2   # docs/operate/kubernetes.md explains how to scale down
   serviceName: tidal-non-voter-peers
-  podManagementPolicy: Parallel   # a member becomes ready only together with others
+  podManagementPolicy: Parallel   # a member cannot become ready until its peers are running
   minReadySeconds: 5
   selector:
     matchLabels: {app.kubernetes.io/name: tidal-non-voter}
@@ -19,7 +19,7 @@ spec:
         prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false   # or the Service called tidal sets variables that look like settings
+      enableServiceLinks: false   # otherwise a Service called tidal injects variables that look like settings
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -56,16 +56,16 @@ spec:
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/tidal
             - --non-voter
-            # The rest is for a member with an empty volume. The second seed shows that a cluster exists while it has no majority.
+            # The remaining flags are for a member with an empty volume. The second seed finds an existing cluster even without a quorum.
             - --seed=http://tidal:9500
             - --seed=http://tidal-reads:9500
-            - --rejoin   # the replicas say which members are wanted, also if one of this name was removed
+            - --rejoin   # the replica count decides the membership, even if a member with this name was removed
             - --advertise-grpc=$(POD_NAME).tidal-non-voter-peers:9600
             - --advertise-http=$(POD_NAME).tidal-non-voter-peers:9500
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: GOMEMLIMIT, value: 1843MiB}   # nine tenths of the limit below
+            - {name: GOMEMLIMIT, value: 1843MiB}   # 90% of the memory limit below
             # For kubectl exec tidal-non-voter-0 -- tidalctl status
             - {name: TIDALCTL_ENDPOINTS, value: "http://127.0.0.1:9500"}
             - {name: TIDALCTL_TOKEN_FILE, value: /run/tidal/keys/operator.key}
@@ -73,17 +73,17 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
-          # The probes use the metrics port, which is plain HTTP whatever TLS the API has: the kubelet has no client certificate.
+          # The probes use the metrics port, which is plain HTTP even if the API uses TLS, because the kubelet has no client certificate.
           readinessProbe:   # a non-voter is there for reads, which need no majority
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             failureThreshold: 2   # the member itself waits out an election
-          startupProbe:    # a member that restores a backup, or verifies its data, responds only afterwards: up to three hours
+          startupProbe:    # a member that restores a backup, or verifies its data, does not respond until it has finished, so allow three hours
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 1080
-          livenessProbe:   # patient: a member that opens much data, or lacks CPU, is slow and not dead
+          livenessProbe:   # lenient, because a member that is opening a lot of data or is short of CPU is slow rather than dead
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5

@@ -17,10 +17,10 @@
 {{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
 {{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "4m" }}{{ end }}
 
-{{/* The seconds of a duration such as 1m30s. */}}
+{{/* Converts a duration such as 1m30s to seconds. */}}
 {{- define "tidal.seconds" }}{{ toDate "2006-01-02Z07" "1970-01-01Z" | mustDateModify . | unixEpoch }}{{ end }}
 
-{{/* A string in a command or a variable of a container, in which Kubernetes expands no $(VARIABLE). */}}
+{{/* Escapes a string for a container's command or environment, so that Kubernetes does not expand $(VARIABLE). */}}
 {{- define "tidal.literal" }}{{ replace "$" "$$" . | quote }}{{ end }}
 
 {{/* The value of a quantity, in bytes or cores, to twelve digits. The API server rewrites 1024Mi as 1Gi, and 1.1Gi in thousandths of a byte. */}}
@@ -50,7 +50,7 @@ matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [{{ $name
 {{/* What all pods have in common. They meet the Pod Security Standard "restricted". */}}
 {{- define "tidal.pod" -}}
 automountServiceAccountToken: false
-enableServiceLinks: false   # or the Service called tidal sets variables that look like settings
+enableServiceLinks: false   # otherwise a Service called tidal injects variables that look like settings
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -75,7 +75,7 @@ securityContext:
   seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
-{{/* The head of the Job of a hook. The argument has root, job, events, and weight, of which the lowest runs first. */}}
+{{/* The header of a hook Job. Takes a dict with root, job, events and weight; the lowest weight runs first. */}}
 {{- define "tidal.hook" -}}
 apiVersion: batch/v1
 kind: Job
@@ -88,7 +88,7 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 {{- end }}
 
-{{/* The nodes of a pod. The argument has nodeSelector and tolerations. */}}
+{{/* A pod's scheduling constraints. Takes a dict with nodeSelector and tolerations. */}}
 {{- define "tidal.nodes" -}}
 {{- with .nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}

@@ -1,10 +1,10 @@
-{{/* The resources of a set of members. The argument of each has root, and voters, which is true or false. */}}
+{{/* The resources of a set of members. Each takes a dict with root and the boolean voters. */}}
 
 {{- define "tidal.setName" }}{{ include "tidal.name" .root }}{{ if not .voters }}-non-voter{{ end }}{{ end }}
 
 {{- define "tidal.peersService" -}}
 {{- $set := include "tidal.setName" . -}}
-# For the members: a name for each, such as {{ $set }}-0.{{ $set }}-peers.
+# A headless Service that gives each member a DNS name, such as {{ $set }}-0.{{ $set }}-peers.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,9 +41,9 @@ kind: StatefulSet
 metadata:
   name: {{ $set }}
 spec:
-  replicas: {{ ternary $values.replicas $values.nonVoters.replicas .voters }}   # docs/operate/kubernetes.md says how to lower it
+  replicas: {{ ternary $values.replicas $values.nonVoters.replicas .voters }}   # docs/operate/kubernetes.md explains how to scale down
   serviceName: {{ $set }}-peers
-  podManagementPolicy: Parallel   # a member becomes ready only together with others
+  podManagementPolicy: Parallel   # a member cannot become ready until its peers are running
   minReadySeconds: 5
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $set }}}
@@ -60,7 +60,7 @@ spec:
       {{- with include "tidal.nodes" (ternary $values $values.nonVoters .voters) }}{{ trim . | nindent 6 }}{{ end }}
       terminationGracePeriodSeconds: {{ include "tidal.seconds" (include "tidal.drain" .root) | add 40 }}
       {{- if $values.tls.enabled }}
-      hostAliases:   # a name that the certificate has, for the time in which DNS has the former address of this pod
+      hostAliases:   # resolves a name in the certificate while DNS still returns this pod's previous address
         - {ip: 127.0.0.1, hostnames: [localhost.{{ $set }}-peers]}
       {{- end }}
       {{- $affinity := (ternary $values $values.nonVoters .voters).affinity }}
@@ -82,7 +82,7 @@ spec:
           {{- if and .voters (eq $values.spread "required") }}
           # To try it on a cluster with one node: ScheduleAnyway, without minDomains.
           whenUnsatisfiable: DoNotSchedule
-          minDomains: 3   # if one of three nodes is gone, its member waits for another, and does not join a second one
+          minDomains: 3   # if one of three nodes is gone, its member waits for a new node instead of sharing one
           {{- else }}
           whenUnsatisfiable: ScheduleAnyway
           {{- end }}
@@ -108,10 +108,10 @@ spec:
             {{- if not .voters }}
             - --non-voter
             {{- end }}
-            # The rest is for a member with an empty volume. The second seed shows that a cluster exists while it has no majority.
+            # The remaining flags are for a member with an empty volume. The second seed finds an existing cluster even without a quorum.
             - --seed={{ $scheme }}://{{ $name }}:9500
             - --seed={{ $scheme }}://{{ $name }}-reads:9500
-            - --rejoin   # the replicas say which members are wanted, also if one of this name was removed
+            - --rejoin   # the replica count decides the membership, even if a member with this name was removed
             - --advertise-grpc=$(POD_NAME).{{ $set }}-peers:9600
             - --advertise-http=$(POD_NAME).{{ $set }}-peers:9500
           env:
@@ -122,7 +122,7 @@ spec:
             {{- $names := list }}
             {{- range $values.env }}{{ $names = append $names .name }}{{ end }}
             {{- if not (has "GOMEMLIMIT" $names) }}
-            - {name: GOMEMLIMIT, value: {{ div (mul $mebibytes 9) 10 }}MiB}   # nine tenths of the limit below
+            - {name: GOMEMLIMIT, value: {{ div (mul $mebibytes 9) 10 }}MiB}   # 90% of the memory limit below
             {{- end }}
             # For kubectl exec {{ $set }}-0 -- tidalctl status
             {{- $secure := printf "https://$(POD_NAME).%s-peers:9500,https://localhost.%s-peers:9500" $set $set }}
@@ -134,7 +134,7 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
-          # The probes use the metrics port, which is plain HTTP whatever TLS the API has: the kubelet has no client certificate.
+          # The probes use the metrics port, which is plain HTTP even if the API uses TLS, because the kubelet has no client certificate.
           {{- if .voters }}
           readinessProbe:   # a voter that cannot serve writes leaves the Service, and uses up the disruption budget
             httpGet: {path: /readyz/writes, port: metrics}
@@ -144,12 +144,12 @@ spec:
           {{- end }}
             periodSeconds: 2
             failureThreshold: 2   # the member itself waits out an election
-          startupProbe:    # a member that restores a backup, or verifies its data, responds only afterwards: up to three hours
+          startupProbe:    # a member that restores a backup, or verifies its data, does not respond until it has finished, so allow three hours
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 1080
-          livenessProbe:   # patient: a member that opens much data, or lacks CPU, is slow and not dead
+          livenessProbe:   # lenient, because a member that is opening a lot of data or is short of CPU is slow rather than dead
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5

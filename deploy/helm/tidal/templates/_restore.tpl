@@ -27,7 +27,7 @@
 - name: restore   # deleted with the pod
   ephemeral:
     volumeClaimTemplate:
-      spec:   # as large as the volume of a member
+      spec:   # the same size as a member's data volume
         {{- include "tidal.claim" . | nindent 8 }}
 {{- with .Values.restore.identitySecret }}
 - name: identity

@@ -1,4 +1,4 @@
-{{/* The variables with which tidalctl connects. The argument has root, endpoints and key, the name of a file. */}}
+{{/* The variables with which tidalctl connects. Takes a dict with root, endpoints and key, the name of a file. */}}
 {{- define "tidal.ctlEnv" -}}
 - {name: TIDALCTL_ENDPOINTS, value: {{ quote .endpoints }}}
 - {name: TIDALCTL_TOKEN_FILE, value: /run/tidal/keys/{{ .key }}}
@@ -39,7 +39,7 @@ root, key, path, and optional for a pod that must start before the Secrets exist
 {{- end }}
 {{- end }}
 
-{{/* A container that runs "tidalctl backup VERB" on the store. The argument has root, verb, flags and key. */}}
+{{/* A container that runs "tidalctl backup VERB" on the store. Takes a dict with root, verb, flags and key. */}}
 {{- define "tidal.backupContainer" -}}
 {{- $name := include "tidal.name" .root }}
 {{- $scheme := include "tidal.scheme" .root }}

@@ -3,8 +3,8 @@
 {{- $cron := .Values.backup.cron -}}
 {{- $saveFlags := list -}}
 {{- with $cron.every }}{{ $saveFlags = list (printf "--every=%s" .) }}{{ end -}}
-# Saves a backup to a bucket, verifies the bucket, and prunes it only if all backups are sound, so that the last sound one is
-# never removed. The credentials of the bucket are in a Secret, which can also have AWS_REGION and AWS_ENDPOINT_URL:
+# Saves a backup to a bucket, verifies the bucket, and prunes it only if all backups are intact, so that the last good one is
+# never removed. The bucket's credentials come from a Secret, which can also set AWS_REGION and AWS_ENDPOINT_URL:
 #   kubectl create secret generic {{ include "tidal.backupSecret" . }} --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 # To try a backup now:
 #   kubectl create job --from=cronjob/{{ $name }}-backup backup-now
@@ -18,9 +18,9 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 5
-      activeDeadlineSeconds: 72000   # 20 hours: a job that does not end would keep all later ones from starting
+      activeDeadlineSeconds: 72000   # 20 hours: a stuck job would block all later ones
       podFailurePolicy:
-        rules:   # Damage needs an operator, and another attempt would only read the bucket again.
+        rules:   # Corruption needs an operator, and a retry would only read the bucket again.
           - action: FailJob
             onExitCodes: {containerName: verify, operator: In, values: [12]}
       template:
@@ -35,6 +35,6 @@ spec:
             {{- include "tidal.backupContainer" (dict "root" . "verb" "verify" "flags" list "key" "job.key") | nindent 12 }}
           containers:
             {{- include "tidal.backupContainer" (dict "root" . "verb" "prune" "flags" (list (printf "--keep=%d" (int $cron.keep)) "--yes") "key" "job.key") | nindent 12 }}
-          volumes:   # A key with the role backup is enough.
+          volumes:   # A key with the backup role is enough.
             {{- include "tidal.ctlVolumes" (dict "root" . "key" $cron.key "path" "job.key" "optional" false) | nindent 12 }}
 {{- end }}

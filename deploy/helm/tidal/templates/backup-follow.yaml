@@ -1,7 +1,7 @@
 {{- if .Values.backup.follower.enabled -}}
 {{- $name := include "tidal.name" . -}}
-# Copies the log to a bucket all the time, so that any second can be restored. It shares the bucket and its credentials with
-# the CronJob, which prunes it. The Secret with the keys needs backup.key, a key with the role backup.
+# Copies the log to a bucket continuously, for point-in-time recovery. It shares the bucket and its credentials with
+# the CronJob, which prunes it. The Secret with the keys needs backup.key, a key with the backup role.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,7 +9,7 @@ metadata:
 spec:
   replicas: 1
   strategy: {type: Recreate}   # the new pod continues where the log in the bucket ends
-  minReadySeconds: 30   # a follower that ends soon after each start never counts as available
+  minReadySeconds: 30   # a crash-looping follower never counts as available
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}-backup-follow}
   template:

@@ -1,7 +1,7 @@
 {{- if .Values.tls.certManager.enabled -}}
 {{- $name := include "tidal.name" . -}}
 {{- $manager := .Values.tls.certManager -}}
-# One certificate for all members. It names the non-voters too, so that adding members never waits for a new one.
+# One certificate for all members. It covers the non-voters too, so that adding members never waits for a new one.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -25,7 +25,7 @@ spec:
     {{- end }}
 {{- if not $manager.issuerRef }}
 ---
-# Any holder of a certificate of the members' authority can ask to join, so the cluster has an authority of its own.
+# Anyone with a certificate from the members' CA can ask to join, so the cluster gets a dedicated CA.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

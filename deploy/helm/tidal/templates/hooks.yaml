@@ -23,7 +23,7 @@ The hook before an upgrade connects as the running members demand, which need no
 ---
 {{ include "tidal.hook" (dict "root" $ "job" .job "events" .events) }}
 spec:
-  backoffLimit: 0   # the command itself tries again until its time runs out
+  backoffLimit: 0   # the command retries until its own timeout
   activeDeadlineSeconds: {{ add (include "tidal.seconds" $.Values.hooks.timeout) (include "tidal.seconds" (include "tidal.startTimeout" $)) }}
   template:
     metadata:

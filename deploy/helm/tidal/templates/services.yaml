@@ -13,8 +13,8 @@ spec:
   ports:
     - {name: http, port: 9500, targetPort: http}
 ---
-# The second address of clients, which serves reads while there is no majority. A pod has only one readiness, so this Service
-# has every voter, also one that is starting or cut off.
+# A fallback endpoint for clients, which serves reads while there is no quorum. A pod has only one readiness state, so this Service
+# includes every voter, even one that is starting or cut off.
 apiVersion: v1
 kind: Service
 metadata:
