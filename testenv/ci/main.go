@@ -1,10 +1,10 @@
-// Command ci reads the output of `go test -json` for a stage of .ci/run. It prints what `go test` prints without -json, and
-// appends the results to the file in CI_RECORD, from which .ci/run makes its summary.
+// Command ci processes `go test -json` output for a stage of .ci/run. It prints the usual plain-text output
+// and appends the results to the file named by CI_RECORD, which .ci/run uses for its summary.
 //
-// It covers two cases in which `go test` succeeds although it has checked nothing: it records each test that skipped itself,
-// with the reason, and it fails if no test ran, or if an alternative of -run selected none.
+// It catches two ways in which `go test` can pass without checking anything. It records every skipped test
+// with its reason, and it fails if no tests ran or if any alternative in the -run pattern matched nothing.
 //
-// Its arguments are those that `go test` got:
+// Pass it the same arguments as `go test`:
 //
 //	go test -run Soak ./testenv/cluster -json | go run ./testenv/ci -run Soak ./testenv/cluster
 package main
@@ -37,7 +37,7 @@ func run() error {
 	return errors.Join(report(os.Args[1:], os.Stdin, os.Stdout, record), record.Close())
 }
 
-// event is a line of `go test -json`. Test is empty in the events of a package and of a build.
+// event is a line of `go test -json` output. Test is empty for package and build events.
 type event struct{ Action, Package, Test, Output string }
 
 // test is a test or a subtest that has started.
@@ -68,8 +68,9 @@ type results struct {
 	failed      bool
 }
 
-// report copies the events from in to out as text, and writes the lines "passed N", "skipped TEST: REASON" and "failed TEST"
-// to record. It writes as the events arrive, so that both show how far a stage came that was killed.
+// report copies the events from in to out as text, and writes "passed N", "skipped TEST: REASON" and "failed
+// TEST" lines to record. It writes as events arrive, so the output shows how far a stage got even if it is
+// killed.
 func report(args []string, in io.Reader, out, record io.Writer) error {
 	r := &results{verbose: slices.Contains(args, "-v"), byName: map[[2]string]*test{}}
 	for lines, more := bufio.NewReader(in), true; more; {
@@ -195,7 +196,7 @@ func (r *results) checkSelection(pattern string) (err error) {
 	return err
 }
 
-// split divides a pattern at each separator outside of brackets, as `go test` does.
+// split splits pattern at each separator outside brackets, as `go test` does.
 func split(pattern string, separator byte) (parts []string) {
 	depth, from := 0, 0
 	for i := 0; i < len(pattern); i++ {

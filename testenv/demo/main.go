@@ -111,7 +111,7 @@ func drawStill(from, to string, p *painter) error {
 	return writePNG(to, p, screenOfText(string(text)))
 }
 
-// drawAll draws each NAME.ansi of a directory as NAME.png, on a light background if the name has the word.
+// drawAll renders each NAME.ansi in dir as NAME.png, using a light background if the name contains "light".
 func drawAll(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -25,11 +25,11 @@ const (
 	margin     = 16
 )
 
-// shades is the number of steps from the background to the colour of a text. Few steps keep the colours of all frames
-// within the one palette of a GIF, and compress well.
+// shades is the number of antialiasing levels between the background and text colours. Using only a few keeps
+// all frames within one GIF palette, and compresses well.
 const shades = 4
 
-// transparent is the index of the colour that keeps the pixel of the frame before.
+// transparent is the palette index that leaves the previous frame's pixel visible.
 const transparent = 0
 
 // painter draws screens with a palette that grows as colours appear.
@@ -67,7 +67,7 @@ func newPainter(light bool) (*painter, error) {
 	return p, nil
 }
 
-// index returns the place of c in the palette, or that of the nearest colour once the palette is full.
+// index returns c's palette index, or the nearest colour's index once the palette is full.
 func (p *painter) index(c color.RGBA) uint8 {
 	i, ok := p.indexes[c]
 	if ok {
@@ -145,7 +145,8 @@ func animate(p *painter, frames []frame) *gif.GIF {
 	return g
 }
 
-// changes returns the part of img, the picture of now, that differs from before. Its other cells are transparent.
+// changes crops img, the rendering of now, to the area that differs from before. Unchanged cells are
+// transparent.
 func changes(img *image.Paletted, before, now screen) *image.Paletted {
 	var changed image.Rectangle
 	for i, c := range now.cells {

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	frameTime = 100 * time.Millisecond // between two looks at the screen
-	patience  = 2 * time.Minute        // for a text that the script waits for
+	frameTime = 100 * time.Millisecond // the interval between screen captures
+	patience  = 2 * time.Minute        // the timeout for a wait step
 	members   = 3
 )
 
@@ -47,7 +47,7 @@ func record(ctx context.Context, o options, steps []step) ([]frame, error) {
 			return nil, fmt.Errorf("build the programs: %w\n%s", err, out)
 		}
 	}
-	// The programs get a home of their own, so that no context or key of the caller applies.
+	// Use a separate home directory, so that the user's own contexts and keys are not picked up.
 	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TMPDIR=" + home, "TERM=xterm-256color", "COLORTERM=truecolor", "LANG=C.UTF-8"}
 	endpoints, stop, err := startCluster(ctx, filepath.Join(o.bin, "tidald"), env)
 	if err != nil {
@@ -140,7 +140,7 @@ func startMember(ctx context.Context, tidald string, env []string, home, name, s
 	return member, member.Start()
 }
 
-// freePorts returns a number after which n ports are free.
+// freePorts returns a base port that is followed by n free ports.
 func freePorts(n int) (int, error) {
 	for base := 19500; base < 30000; base += n {
 		free := 0
@@ -198,7 +198,7 @@ func (t *terminal) close() {
 	t.copying.Wait()
 }
 
-// look returns the screen. A pty passes a frame on in pieces, so look waits for a pause in the output.
+// look captures the screen. A pty delivers a frame in pieces, so it waits for a pause in the output first.
 func (t *terminal) look() screen {
 	const pause = 15 * time.Millisecond
 	for tries := 0; ; tries++ {
@@ -260,7 +260,7 @@ func (r *recorder) play(ctx context.Context, s step) error {
 	return nil
 }
 
-// pass lets time pass, and records the screen meanwhile if keep is set.
+// pass waits for d, recording the screen in the meantime if keep is set.
 func (r *recorder) pass(ctx context.Context, d time.Duration, keep bool) error {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		began := time.Now()

@@ -16,7 +16,7 @@ type screen struct {
 
 // cell is one column of a row. The zero colour stands for the terminal's own.
 type cell struct {
-	char          rune // 0: the second half of a wide character
+	char          rune // 0 for the second half of a wide character
 	fg, bg        color.RGBA
 	bold, reverse bool
 }

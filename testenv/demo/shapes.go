@@ -15,7 +15,7 @@ type shape func(x, y float64) bool
 // The distances from the centre of a cell to its edges.
 const halfWidth, halfHeight = cellWidth / 2.0, cellHeight / 2.0
 
-// arms has the directions in which each character of a box leaves the centre.
+// arms maps each box-drawing character to the directions in which its lines leave the centre.
 var arms = map[rune]string{
 	'─': "lr", '│': "ud", '┌': "rd", '┐': "ld", '└': "ru", '┘': "lu", '├': "udr", '┤': "udl", '┬': "lrd", '┴': "lru", '┼': "lrud",
 	'━': "lr", '┃': "ud", '╸': "l", '╺': "r",

@@ -11,7 +11,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// requestRow is a load of clients that each wait for their write before they send the next one.
+// requestRow describes a closed-loop workload: each client waits for one write to finish before sending the
+// next.
 type requestRow struct {
 	name             string // for -rows
 	title            string
@@ -32,8 +33,8 @@ var requestRows = []requestRow{
 	{name: "arrays", title: "64 clients, 16 signals in a request", clients: 64, signals: 16},
 }
 
-// requests compares requests with signals to the puts of as many clients of etcd. A member of an earlier release keeps a panel up to date
-// only once it has served a personal feed, so the rows with feeds come last.
+// requests compares signal requests with etcd puts from the same number of clients. The rows with feeds run
+// last, because older releases only start maintaining a panel once they have served a personalized feed.
 func (d *writeDuel) requests(ctx context.Context, rows []requestRow) error {
 	ours, theirs, c := []*tidal{{}}, &etcd{}, catalogue{items: keys}
 	if d.before != "" {
@@ -95,7 +96,8 @@ func (d *writeDuel) requestRow(ctx context.Context, ours []*tidal, theirs *etcd,
 	return nil
 }
 
-// sender returns what a client of a row does. Its connections are closed when ctx ends.
+// sender returns the function that each of row's clients calls to write. Its connections are closed when ctx
+// is done.
 func (t *tidal) sender(ctx context.Context, c catalogue, row requestRow) (func(client int) error, error) {
 	if !row.goClient {
 		poster := newClient(row.clients)

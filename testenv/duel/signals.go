@@ -29,10 +29,11 @@ func skewed(n int) int {
 	return min(n-1, int(10*math.Pow(float64(n+10)/10, rand.Float64()))-10)
 }
 
-// itemID returns the id of the item with a rank of popularity. Popular items are scattered among the others.
+// itemID returns the id of the item with the given popularity rank. Popular items are scattered across the id
+// space.
 func itemID(rank int) string { return strconv.FormatUint(uint64(uint32(rank)*2654435761), 36) }
 
-// someUser returns the id of a user, more often that of an active one.
+// someUser returns a random user id, skewed towards active users.
 func someUser() string { return "user-" + strconv.Itoa(skewed(users)) }
 
 // appendSignal appends the fields of a random signal, and closes its object.
@@ -114,7 +115,7 @@ func (t *tidal) applied(ctx context.Context) error {
 	return nil
 }
 
-// newClient returns a client that keeps so many connections.
+// newClient returns an HTTP client that keeps the given number of connections alive.
 func newClient(connections int) *http.Client {
 	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: connections, DisableCompression: true}}
 }

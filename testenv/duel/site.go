@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// site is what an application does beside its signals.
+// site is the work that an application does in addition to sending signals.
 type site interface {
 	changeItem(context.Context) error
 	deleteUser(context.Context) error
@@ -22,7 +22,7 @@ type site interface {
 	consume(context.Context) error
 }
 
-// besides says what happens during a load.
+// besides selects the background activity that runs alongside a workload.
 type besides struct {
 	items    bool // 20 change each second
 	feeds    bool // 20 are read each second
@@ -30,7 +30,8 @@ type besides struct {
 	consumer bool
 }
 
-// around returns a load during which s does what b says. Only the writes of the load count, and all processor time does.
+// around wraps load so that s runs the background activity in b alongside it. The result counts only load's
+// writes, but all CPU time.
 func (b besides) around(ctx context.Context, s site, load func() (turn, error)) func() (turn, error) {
 	return func() (turn, error) {
 		loading, stop := context.WithCancel(ctx)
@@ -82,7 +83,7 @@ func (t *tidal) consume(ctx context.Context) error {
 	return call(ctx, http.DefaultClient, "GET", t.leader+"/feeds/default/events?follow=true&after="+feed.Newest, nil, io.Discard)
 }
 
-// etcdSite does the nearest thing in etcd: a put, a deletion, a read of 20 keys, and a watch.
+// etcdSite uses etcd's closest equivalents: a put, a delete, a 20-key read and a watch.
 type etcdSite struct{ c *clientv3.Client }
 
 func (e etcdSite) changeItem(ctx context.Context) error {

@@ -14,13 +14,13 @@ type product struct {
 	id, brand string
 	cents     int
 	added     time.Time
-	colours   []string // nil: NULL
+	colours   []string // nil means NULL
 }
 
 var (
 	brands  = []string{"Müller", "Salt & Stone", `The "Best", Ltd.`, "In/Out", "O'Neill"}
 	colours = []string{"red", "dark blue", `12" green`, "black, matt"}
-	// The clocks change on this day in America, so the offsets of an export differ.
+	// US daylight saving time starts on this day, so an export contains different UTC offsets.
 	firstDay = time.Date(2025, 3, 9, 0, 0, 0, 0, time.UTC)
 )
 

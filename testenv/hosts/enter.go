@@ -12,15 +12,16 @@ import (
 
 // These variables are set only inside the namespaces.
 const (
-	envLab    = "LAB" // a directory that ends with the test
+	envLab    = "LAB" // a directory that is removed after the test
 	envTree   = "LAB_TREE"
 	envCgroup = "LAB_CGROUP"
 )
 
-// Inside reports whether this is the second run of a test, in the namespaces. What needs the real machine belongs in the first one.
+// Inside reports whether the test has been re-executed inside the namespaces. Anything that needs the real
+// machine must happen in the outer run.
 func Inside() bool { return netns.Inside() }
 
-// Require skips the test with the reason if this machine cannot have a lab.
+// Require skips the test, giving the reason, if this machine cannot run a lab.
 func Require(t *testing.T) {
 	t.Helper()
 	if !testenv.Soak {
@@ -44,7 +45,7 @@ func Require(t *testing.T) {
 	systemTree(t)
 }
 
-// runInside runs the test again in new namespaces. The hosts end with them, however the test ends.
+// runInside re-executes the test in new namespaces, so that the hosts are torn down however the test exits.
 func runInside(t *testing.T, deb string) {
 	t.Helper()
 
@@ -65,7 +66,7 @@ func runInside(t *testing.T, deb string) {
 	})
 }
 
-// labDir is t.TempDir for a directory that the root of a host can enter.
+// labDir is like t.TempDir, but the directory is accessible to the hosts' root user.
 func labDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -73,7 +74,7 @@ func labDir(t *testing.T) string {
 	return dir
 }
 
-// newCgroup returns a cgroup below that of this process, and removes it after the test.
+// newCgroup creates a child of this process's cgroup, and removes it after the test.
 func newCgroup(t *testing.T) string {
 	t.Helper()
 	dir, err := ownCgroup()

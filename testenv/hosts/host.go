@@ -15,10 +15,11 @@ import (
 	"github.com/tidaldb/tidal/testenv/netns"
 )
 
-// firstID is the user and the group of this machine that are root on a host. So a host's root has no power over this machine.
+// firstID is the UID and GID that a host's root user maps to, which leaves it unprivileged on the real
+// machine.
 const firstID = 1_000_000_000
 
-// pollEvery is the pace of every wait.
+// pollEvery is the polling interval for all waits.
 const pollEvery = 50 * time.Millisecond
 
 //go:embed scripts/boot.sh
@@ -27,7 +28,7 @@ var bootScript string
 // host is a machine of the lab.
 type host struct {
 	name   string
-	number int    // ends its address
+	number int    // the last octet of its IP address
 	root   string // its file system, seen from the test
 	init   *exec.Cmd
 }
@@ -53,12 +54,12 @@ func (l *Lab) newDisk(h *host) {
 	layers := fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%[2]s/work", os.Getenv(envTree), dir)
 	run(l.t, "mount", "--no-mtab", "-t", "overlay", "-o", layers, "overlay", h.root)
 
-	// Debian's installer gives a host's own name an address of the loopback interface.
+	// Debian's installer maps a host's own name to a loopback address.
 	l.writeFile(h, "/etc/hostname", []byte(h.shortName()+"\n"))
 	l.writeFile(h, "/etc/hosts", []byte("127.0.1.1 "+h.shortName()+"\n"+l.names()))
 }
 
-// makeDirOfRoot makes a directory that belongs to the root of the hosts.
+// makeDirOfRoot creates a directory owned by the hosts' root user.
 func makeDirOfRoot(l *Lab, path string) {
 	l.t.Helper()
 	must(l.t, os.Mkdir(path, 0o755))
@@ -117,7 +118,8 @@ func (l *Lab) powerOff(h *host) {
 	_ = h.init.Wait() // It reports the signal.
 }
 
-// try runs a script on the console of a host up to its first failing command, and returns all its output.
+// try runs script on the host as user, stopping at the first failing command, and returns the combined
+// output.
 func (h *host) try(user, script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*testenv.Budget())
 	defer cancel()

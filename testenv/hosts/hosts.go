@@ -1,10 +1,12 @@
-// Package hosts gives a test several Debian machines on which the commands of the manual run as they are written.
+// Package hosts provides a lab of Debian machines on which tests can run the manual's commands verbatim.
 //
-// Each host boots a real systemd, in namespaces over a tree from debootstrap, and has sshd and sudo. The operator is an ordinary user
-// of one more machine, the workstation, with the programs in ~/go/bin. All machines mount the same /backups, as they would a share.
+// Each host boots a real systemd in its own namespaces, from a debootstrap tree with sshd and sudo. The
+// operator is an unprivileged user on a separate workstation, with the binaries in ~/go/bin. All machines
+// mount the same /backups directory, like a network share.
 //
-// The test runs again in new namespaces, so it cannot reach the real machine's network. It needs root and the build tag soak, and is
-// skipped with the reason where the machine lacks something. TIDAL_DEB names a package that saves each test from building its own.
+// The test is re-executed in new namespaces, so it cannot reach the real network. It needs root and the soak
+// build tag, and is skipped with an explanation if a prerequisite is missing. Set TIDAL_DEB to a prebuilt
+// package to avoid building one for each test.
 package hosts
 
 import (
@@ -31,8 +33,9 @@ type Lab struct {
 	hosts  []*host // the first one is the workstation
 }
 
-// Enter runs the test again in new namespaces, and returns nil when that has ended. In the second run it returns a lab with the
-// named hosts, which have Tidal's package. The test must be in a package two levels below the module, and runs in parallel with others.
+// Enter re-executes the test in new namespaces and returns nil once that run has finished. In the inner run,
+// it returns a lab of the named hosts with Tidal installed. The test runs in parallel with others, and its
+// package must be two levels below the module root.
 func Enter(t *testing.T, names ...string) *Lab {
 	t.Helper()
 	l := EnterBare(t, "", names...)
@@ -42,7 +45,8 @@ func Enter(t *testing.T, names ...string) *Lab {
 	return l
 }
 
-// EnterBare is Enter for hosts without Tidal. deb is the path of the package that the operator has; empty: as for Enter.
+// EnterBare is like Enter, but does not install Tidal. deb is the path of the operator's package, or empty
+// for the default.
 func EnterBare(t *testing.T, deb string, names ...string) *Lab {
 	t.Helper()
 	Require(t)
@@ -121,13 +125,15 @@ func (l *Lab) Install(names ...string) {
 	l.Run(start + await)
 }
 
-// Path returns where the test finds a file of the operator's home directory, which is the working directory of Run.
+// Path returns the test's path to the named file in the operator's home directory, which is Run's working
+// directory.
 func (l *Lab) Path(name string) string { return filepath.Join(l.hosts[0].root, "home", operator, name) }
 
-// Try runs a script of the operator on the workstation up to its first failing command, and returns all its output.
+// Try runs script as the operator on the workstation, stopping at the first failing command, and returns the
+// combined output.
 func (l *Lab) Try(script string) (string, error) { return l.hosts[0].try(operator, script) }
 
-// Run is Try for a script that must succeed.
+// Run is like Try, but fails the test if the script fails.
 func (l *Lab) Run(script string) string {
 	l.t.Helper()
 	out, err := l.Try(script)

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isolation returns the attributes of the first process of a host, which begins in an open cgroup.
+// isolation returns the attributes for a host's init process, which starts in cgroup.
 func isolation(cgroup *os.File) *syscall.SysProcAttr {
 	ids := []syscall.SysProcIDMap{{ContainerID: 0, HostID: firstID, Size: 1 << 16}}
 	return &syscall.SysProcAttr{
@@ -23,11 +23,11 @@ func isolation(cgroup *os.File) *syscall.SysProcAttr {
 	}
 }
 
-// shiftOwners gives each file in a tree to the user and the group that have its ids within a host.
+// shiftOwners remaps the owner and group of every file in tree into the hosts' id range.
 func shiftOwners(tree string) error {
 	return filepath.WalkDir(tree, func(path string, _ fs.DirEntry, err error) error {
 		var s unix.Stat_t
-		if err := errors.Join(err, unix.Lstat(path, &s)); err != nil || s.Uid >= firstID { // A file may have several names.
+		if err := errors.Join(err, unix.Lstat(path, &s)); err != nil || s.Uid >= firstID { // A hard link may have been remapped already.
 			return err
 		}
 		if err := os.Lchown(path, firstID+int(s.Uid), firstID+int(s.Gid)); err != nil || s.Mode&unix.S_IFMT == unix.S_IFLNK {
@@ -37,7 +37,7 @@ func shiftOwners(tree string) error {
 	})
 }
 
-// ownCgroup returns the directory of this process in the unified hierarchy of cgroups.
+// ownCgroup returns this process's directory in the unified cgroup hierarchy.
 func ownCgroup() (string, error) {
 	mounts := []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}
 	unified := slices.IndexFunc(mounts, func(dir string) bool {

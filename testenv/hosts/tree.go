@@ -23,8 +23,8 @@ const envPackage = "TIDAL_DEB"
 //go:embed scripts/prepare.sh
 var prepareScript string
 
-// systemTree returns the directory with the files of a new host. The first call on a machine downloads them, which takes minutes. They
-// stay in the user's cache, and nothing changes them.
+// systemTree returns the base root file system for new hosts. The first call on a machine downloads it, which
+// takes minutes. It is then kept unmodified in the user's cache.
 func systemTree(t *testing.T) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()

@@ -1,8 +1,9 @@
-// Package kubelet follows the guide to Kubernetes on a real node: the image from the Dockerfile, the chart with its hooks, a kubelet,
-// containerd, kube-proxy and CoreDNS. Clients write all the while, and each acknowledged write is read back.
+// Package kubelet runs the Kubernetes guide on a real node, with the Dockerfile's image, the chart and its
+// hooks, a kubelet, containerd, kube-proxy and CoreDNS. Clients write throughout, and every acknowledged
+// write is read back.
 //
-// The node lives in namespaces of its own, and has no route to the outside (node/node.sh). It needs root, Debian 12 on amd64, cgroup v1
-// and micromamba; elsewhere the tests skip.
+// The node runs in its own namespaces with no external network access (see node/node.sh). The tests need
+// root, Debian 12 on amd64, cgroup v1 and micromamba, and are skipped otherwise.
 //
 //	go test -tags soak -v -timeout 30m ./testenv/kubelet [-revision COMMIT]
 package kubelet

@@ -10,13 +10,14 @@ import (
 // TestNumber is the number of the test's own address on the bridge. Machines have the numbers from 2 to 254.
 const TestNumber = 1
 
-// Address returns the IP address that belongs to a number.
+// Address returns the IP address of the machine with the given number.
 func Address(number int) string { return "10.0.0." + strconv.Itoa(number) }
 
-// hardwareAddress depends only on the number, so that the caches of other machines stay valid if a machine is replaced.
+// hardwareAddress derives a MAC address from number, so that ARP caches stay valid when a machine is
+// replaced.
 func hardwareAddress(number int) string { return fmt.Sprintf("02:00:00:00:00:%02x", number) }
 
-// Launcher returns the beginning of a command line that runs a program on a machine of [Bridge.Add].
+// Launcher returns the command prefix that runs a program on a machine created by [Bridge.Add].
 func Launcher(name string) []string { return []string{"nsenter", "--net=" + namespaceFile(name)} }
 
 func namespaceFile(name string) string { return "/run/netns/" + name }
@@ -43,20 +44,21 @@ func NewBridge(t testing.TB) *Bridge {
 	return b
 }
 
-// Add creates a machine with the address of a number. Its name has at most 10 characters, because it is part of the name of a device.
+// Add creates a machine at Address(number). name is limited to 10 characters, because it becomes part of an
+// interface name.
 func (b *Bridge) Add(name string, number int) {
 	b.t.Helper()
 	b.run(`ip netns add "$1"`, name)
 	b.attach(name, namespaceFile(name), number)
 }
 
-// Attach connects a process that already has a network namespace of its own, and gives it the address of a number.
+// Attach connects a process that already has its own network namespace, and assigns it Address(number).
 func (b *Bridge) Attach(pid, number int) {
 	b.t.Helper()
 	b.attach(strconv.Itoa(pid), fmt.Sprintf("/proc/%d/ns/net", pid), number)
 }
 
-// attach connects the namespace in a file, which the command ip finds by id: a name or a process id.
+// attach connects the namespace at file. id is the name or PID that identifies it to the ip command.
 func (b *Bridge) attach(id, file string, number int) {
 	b.t.Helper()
 	const connect = `
@@ -65,7 +67,7 @@ func (b *Bridge) attach(id, file string, number int) {
 	b.run(connect, id, file, hardwareAddress(number), Address(number))
 }
 
-// Remove deletes a machine of Add. Its name can be used again at once.
+// Remove deletes a machine created by Add. Its name can be reused immediately.
 func (b *Bridge) Remove(name string) {
 	b.t.Helper()
 
@@ -73,7 +75,7 @@ func (b *Bridge) Remove(name string) {
 	b.run(`ip link delete "port-$1"; ip netns delete "$1"`, name)
 }
 
-// SetConnected cuts a machine of Add off from the bridge, or connects it again.
+// SetConnected disconnects or reconnects a machine created by Add.
 func (b *Bridge) SetConnected(name string, connected bool) {
 	b.t.Helper()
 	state := "down"

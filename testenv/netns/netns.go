@@ -28,17 +28,19 @@ import (
 // envInside is set only for the second run of a test.
 const envInside = "TIDAL_TEST_IN_NAMESPACES"
 
-// Inside reports whether this is the second run of a test, in the namespaces. What needs the real machine belongs in the first one.
+// Inside reports whether the test has been re-executed inside the namespaces. Anything that needs the real
+// machine must happen in the outer run.
 func Inside() bool { return os.Getenv(envInside) != "" }
 
-// Command returns a command that runs as process 1 of new namespaces for the network, mounts and processes.
+// Command returns a command that runs as PID 1 in new network, mount and PID namespaces.
 func Command(ctx context.Context, args ...string) *exec.Cmd {
 	flags := []string{"--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"}
 	return exec.CommandContext(ctx, "unshare", slices.Concat(flags, args)...)
 }
 
-// Require skips the test with the reason unless this machine can create namespaces with a bridge. probe is a shell script for further
-// needs of the test, and may be empty. It runs in an empty directory, in namespaces that have a device named port.
+// Require skips the test, giving the reason, unless this machine can create namespaces and a bridge. probe is
+// an optional shell script that checks further prerequisites. It runs in an empty directory, in namespaces
+// with an interface called port.
 func Require(t testing.TB, probe string) {
 	t.Helper()
 	const devices = "ip link add lab type bridge; ip link add port type veth peer name eth0\n"
@@ -50,8 +52,9 @@ func Require(t testing.TB, probe string) {
 	}
 }
 
-// Rerun runs the test or subtest t again in new namespaces, and fails it unless it passes there. A skip is a failure too, so check
-// all needs before. env is the whole environment of that run. It gets the timeout of this run, and the values of the named flags.
+// Rerun re-executes the test or subtest t in new namespaces, and fails t unless it passes there. A skip
+// counts as a failure, so check prerequisites first. env is the inner run's entire environment. It inherits
+// this run's timeout and the values of the named flags.
 func Rerun(t *testing.T, env []string, flags ...string) {
 	t.Helper()
 	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"

@@ -23,7 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// machine is what is true of a machine, whatever the verdict says.
+// machine is the ground truth about a machine, against which the verdict is checked.
 type machine struct {
 	Addresses
 	name     string
@@ -35,20 +35,20 @@ type machine struct {
 	gone            bool // it will never be back
 	wiped           bool // its disk was lost during the incident
 	removed         bool // it runs, and is no longer a member; it counts as gone
-	hangs           bool // its disk does
+	hangs           bool // its disk hangs
 	filled          bool
-	spent           bool // its disk has no room even for a deletion
+	spent           bool // its disk is too full even for a deletion
 	wrongKey        bool
 	brokenKey       bool
-	oldKey          bool      // a rotation of the peer key has missed it
+	oldKey          bool      // it missed a peer key rotation
 	deleted         bool      // its data directory was deleted, and its process still runs
-	sickness        Kind      // empty: none
-	sickSince       time.Time // or since when its disk hangs
+	sickness        Kind      // its grey failure, if any
+	sickSince       time.Time // when the grey failure or disk hang started
 	starts          []time.Time
 	skew            time.Duration
 	unseen          bool // the operator's own network does not reach it
 	rejoin          bool
-	clusterID       string // the setting
+	clusterID       string // its cluster_id setting
 }
 
 // cluster is the cluster of one incident.
@@ -62,7 +62,7 @@ type cluster struct {
 	machines    []*machine // in the order of Fault.Machine
 	file        string     // the members of the topology file
 	cuts        map[[2]*machine]bool
-	web         *http.Transport // of the operator
+	web         *http.Transport // the operator's transport
 	credentials credentials
 	traffic     traffic
 	ledger      ledger
@@ -144,15 +144,15 @@ func (c *cluster) fail(format string, args ...any) {
 	c.t.Fatalf("%s: %s", c.Incident, fmt.Sprintf(format, args...))
 }
 
-// until waits for something that needs no operator.
+// until waits for a condition that should become true without operator action.
 func (c *cluster) until(what string, holds func() bool) {
 	if !within(2*time.Minute, 500*time.Millisecond, holds) {
 		c.fail("waited in vain for %s", what)
 	}
 }
 
-// pass lets time pass. That is part of an incident, whose faults last and whose verdict has a time by which it must be true.
-// On a simulated site, the time is fake.
+// pass sleeps for d, on the fake clock if the site is simulated. Incidents need real waits, because faults
+// have a duration and the verdict has a deadline.
 func pass(d time.Duration) { beat.Sleep(context.Background(), d) }
 
 // within reports whether a condition, which is checked at intervals, holds within limit.
@@ -176,7 +176,7 @@ func (c *cluster) write(name, text string) string {
 	return path
 }
 
-// start starts the member of a machine. The error is its refusal.
+// start starts m's member, and returns an error if it refuses to start.
 func (c *cluster) start(m *machine) error {
 	settings := c.file + "replication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\ndrills: {enabled: true}\n"
 	settings += fmt.Sprintf("auth:\n  peer_key_file: %q\n", c.writeKey(m)) + c.credentials.settings
@@ -228,7 +228,7 @@ func (c *cluster) kill(m *machine) {
 	}
 }
 
-// settle lets the time pass after which the verdict has to be true.
+// settle waits until the verdict is required to be accurate.
 func (c *cluster) settle() {
 	c.crash()
 	pass(settleTime)
@@ -241,7 +241,7 @@ func (c *cluster) settle() {
 	}
 }
 
-// checkNotEnded fails if a member has ended without a kill, unless it has lost its directory.
+// checkNotEnded fails if m's member exited without being killed, unless its data directory was deleted.
 func (c *cluster) checkNotEnded(m *machine) {
 	if err := c.site.Ended(m.name); err != nil && !m.deleted {
 		c.fail("the process of %s has ended: %v", m.name, err)

@@ -41,7 +41,7 @@ func (c *cluster) checkRow(s kit.Judged, row viewmodel.Member) {
 		c.fail("the verdict is ok, and the console says of %s: %s", row.Name, row.Now)
 	}
 
-	// Both sides of a drill keep its fault up, and one of them is well.
+	// A drill's fault is enforced on both sides, one of which is healthy.
 	named := slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Member == row.Name && r.Code != api.ReasonFault })
 	if named && s.Leader != nil && row.Now == "" && !sharesName(s, row.Name) {
 		c.fail("the status names %s, and its row in the console says nothing", row.Name)

@@ -22,12 +22,13 @@ const (
 // apiKey is the key of all clients of a secure cluster.
 const apiKey = "5f0c1d9a7b3e48c2a6d1e9f04b7c83a25f0c1d9a7b3e48c2a6d1e9f04b7c83a2"
 
-// certificateLifetime is so long that doctor does not advise a renewal.
+// certificateLifetime is long enough that doctor does not recommend renewal.
 const certificateLifetime = 365 * 24 * time.Hour
 
-// credentials are what the members and the clients of a secure cluster need. The zero value is that of an open cluster.
+// credentials holds the keys and certificates for a secure cluster. The zero value is for an unsecured
+// cluster.
 type credentials struct {
-	settings  string // of the members, after the peer key in the section auth
+	settings  string // the member settings that follow the peer key in the auth section
 	tokenFile string
 	tls       *tls.Config
 }

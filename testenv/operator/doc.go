@@ -1,39 +1,46 @@
-// Package operator tests the verdict of tidalctl as a prediction, and its advice as a cure.
+// Package operator tests that tidalctl's health verdict predicts a cluster's behaviour, and that following
+// its advice resolves incidents.
 //
-// A seed draws a cluster and an incident of one to three faults. The obedient operator then repeats these steps:
+// Each seed generates a cluster and an incident with one to three faults. A simulated operator then repeats
+// these steps:
 //
-//  1. It runs `tidalctl status -o json`, with the endpoints in a random order.
-//  2. It checks the prediction: a write succeeds if and only if the verdict says so, and it still does after as many more
-//     members have stopped as the verdict allows. No read with max_lag is older than that.
-//  3. It writes and reads through every member, and checks that the probes predict the results, that the metrics which page
-//     agree with the verdict, and that no finding of doctor says ok about something that the incident has broken.
-//  4. It does what `next` says, and nothing else. For advice of the kind outside, it plays the person, and fails if the
-//     members that the advice names do not have that fault. It fails too if a wait does not help within its bound.
+//   - Run `tidalctl status -o json`, with the endpoints in random order.
+//   - Check the prediction. A write must succeed if and only if the verdict says so, and must still succeed
+//     after stopping as many more members as the verdict allows. No read may be staler than its max_lag.
+//   - Write and read through every member. The probes must predict the results, the paging metrics must agree
+//     with the verdict, and doctor must not report ok for anything that the incident broke.
+//   - Do exactly what `next` recommends. For advice of kind "outside", perform the manual repair, and fail if
+//     the named members do not have that fault. Also fail if waiting does not help within the stated time.
 //
-// The incident is cured if the cluster is healthy within mostSteps, and has every acknowledged write whose loss no command
-// has announced.
+// The incident is resolved if the cluster is healthy within mostSteps and still has every acknowledged write,
+// except those that a command warned would be lost.
 //
-// Some faults are sicknesses: the member runs and has its connections, but its disk is slow or hangs, its process is starved
-// or crashes again and again, its link is thin or lossy, its log output is blocked, or it has missed a rotation of the peer key.
-// Clients write through all members while one is sick, because an idle member shows no sickness. The tests of the goals check that
-// one sick member of three slows the others for 15 s at most and is named within 30 s, and that leadership otherwise stays.
+// Some faults are grey failures, called sicknesses in the code. The member is running and connected, but its
+// disk is slow or hung, its process is starved of CPU or crash-looping, its link is throttled or lossy, its
+// log output is blocked, or it missed a peer key rotation. An idle member shows no symptoms, so clients write
+// through all members during these faults. The goal tests check that one unhealthy member out of three slows
+// the others for at most 15 s and is identified within 30 s, and that leadership is otherwise stable.
 //
-// Half of the drawn clusters have TLS and API keys. In fake time, every fifth is minutes old at its first fault, and every fiftieth
-// is hours old.
+// Half of the generated clusters use TLS and API keys. With the fake clock, one in five has run for minutes
+// before its first fault, and one in fifty for hours.
 //
-// PlayLinks draws a World first: round trips of up to 300 ms, and names with a dead second address. Then it draws a state for each
-// direction of each link, a load, slow look-ups of names, and idle clients that hold all connections of a member. It checks whom the
-// verdict blames, and counts the alarms and the transfers of leadership if no link has a fault. Then it gives a command, and compares the
-// outcome with the forecast of its dry run: who leads, and which members take writes. A command that is refused must have changed nothing.
+// PlayLinks tests network faults. It generates a World with round-trip times of up to 300 ms and hostnames
+// with a dead second address. It then randomizes the state of each link direction, the load, slow DNS
+// lookups, and idle clients that exhaust a member's connections. It checks which members the verdict blames,
+// and counts false alarms and leadership transfers when no link is faulty. Finally it runs a command and
+// compares the outcome with the dry run's forecast of which member leads and which accept writes. A rejected
+// command must change nothing.
 //
-// The operator works on a Site. Simulated runs whole daemons in the fake time of testing/synctest, on testenv/simnet and
-// testenv/simfs. Unlike testenv/sim it includes HTTP, gRPC and tidalctl, so status requests suffer the faults like all
-// others. In exchange, the seed determines the incident and not the order of goroutines. Processes runs tidald itself, needs
-// root for its small disks, and strace for hanging reads. Only it can block a log output, stop the timers of a starved member, and
-// make reads hang in a cluster with shards. InNamespaces is Processes with the network of the kernel.
+// The operator works on a Site. Simulated runs complete daemons under testing/synctest, on testenv/simnet and
+// testenv/simfs. Unlike testenv/sim, it includes HTTP, gRPC and tidalctl, so faults affect status requests
+// too. The trade-off is that the seed determines the incident but not goroutine scheduling. Processes runs
+// real tidald processes, and needs root for its small disks and strace for hanging reads. Only Processes can
+// block log output, stop a starved member's timers, or hang reads in a sharded cluster. InNamespaces is
+// Processes with kernel networking.
 //
-// Only one machine of an incident gets a thin or lossy link. If a majority has one, all links of any leader are bad, and no
-// measurement tells on which machines the cause is.
+// At most one machine per incident gets a throttled or lossy link. If a majority did, every possible leader
+// would have only bad links, and no measurement could locate the cause.
 //
-// When a new kind of failure is reported, add it to the table in faults.go or links.go, so that all its combinations are drawn.
+// When a new kind of failure is reported, add it to the table in faults.go or links.go so that it is tested
+// in combination with the others.
 package operator

@@ -35,8 +35,8 @@ func (c *cluster) events(members ...string) (all []event) {
 	}
 }
 
-// checkEvents compares the events with an incident that has not been cured yet. They must name the member to which something has
-// happened, blame no other, and never say that a member has lost itself.
+// checkEvents checks the events recorded during an unresolved incident. They must identify the affected
+// member, blame no other, and never claim that a member lost contact with itself.
 func (c *cluster) checkEvents() {
 	all := c.events()
 	for _, e := range all {
@@ -64,7 +64,7 @@ func (c *cluster) checkEvents() {
 	}
 }
 
-// tells reports whether an event tells of a fault of a machine.
+// tells reports whether e describes the given fault on m.
 func tells(e event, fault Kind, m *machine) bool {
 	if e.about.Name != m.name {
 		return false

@@ -10,28 +10,28 @@ import (
 	table "github.com/tidaldb/tidal/runbooks/faults"
 )
 
-// Kind is a kind of fault. Those that drills can cause too come from their table.
+// Kind is a type of fault. The kinds that drills can also inject are defined in the drills' fault table.
 type Kind = table.Kind
 
 // The kinds.
 const (
 	Killed       Kind = table.Killed
-	Gone         Kind = "gone" // the machine, for good
+	Gone         Kind = "gone" // the machine is permanently lost
 	Paused       Kind = table.Paused
 	Isolated     Kind = table.Isolated
 	Deaf         Kind = table.Deaf     // the others cannot dial it
 	Mute         Kind = table.Mute     // it cannot dial the others
 	LinkCut      Kind = table.LinkCut  // between it and one other member
 	Marooned     Kind = "marooned"     // it is isolated together with the operator
-	DiskLost     Kind = table.DiskLost // and the member starts again at once
-	DiskFull     Kind = "disk-full"    // by another program
+	DiskLost     Kind = table.DiskLost // the member restarts immediately on an empty disk
+	DiskFull     Kind = "disk-full"    // another program fills the disk
 	DiskHalfFull Kind = "disk-half-full"
 	DiskHangs    Kind = table.DiskHangs
 	Forgotten    Kind = "forgotten" // all voters lose their disks while no member can call them
 	Removed      Kind = "removed"   // while it runs
 	LongAbsence  Kind = "long-absence"
 	WrongKey     Kind = "wrong-key"
-	BrokenKey    Kind = "broken-key" // its file, while the member runs
+	BrokenKey    Kind = "broken-key" // the key file is corrupted while the member runs
 	Moved        Kind = "moved"
 	Demoted      Kind = "demoted"
 	WrongClock   Kind = "wrong-clock"
@@ -39,7 +39,7 @@ const (
 	DirectoryDeleted Kind = "directory-deleted" // while the member runs
 )
 
-// The kinds that are sicknesses.
+// Grey failures, in which the member keeps running but is degraded.
 const (
 	SlowSyncs      Kind = table.SlowSyncs
 	ReadsHang      Kind = "reads-hang"
@@ -48,13 +48,13 @@ const (
 	ThinLink       Kind = table.ThinLink // to all other members
 	LossyLink      Kind = "lossy-link"
 	CrashLoop      Kind = table.CrashLoop
-	MissedRotation Kind = "missed-rotation" // the others show a new peer key, which it refuses on new requests
+	MissedRotation Kind = "missed-rotation" // the others present a new peer key, which it rejects on new requests
 )
 
-// reserveBytes is what a member reserves of its disk.
+// reserveBytes is the disk space that a member keeps in reserve.
 const reserveBytes = diskBytes / 8
 
-// fault is how a kind of fault happens.
+// fault describes how to inject one kind of fault.
 type fault struct {
 	kind   Kind
 	inject func(*cluster, *machine)
@@ -119,7 +119,7 @@ func faults() []fault {
 		{DiskHalfFull, func(c *cluster, m *machine) {
 			// The disk is not full, and a snapshot does not fit beside the state.
 			if c.ledger.load(20) {
-				if c.Seed%2 == 0 { // The log is short afterwards, so giving it back does not make room.
+				if c.Seed%2 == 0 { // The log is short afterwards, so truncating it frees no disk space.
 					pass(10 * time.Second)
 				}
 				c.absence(m, func() { c.fill(m, reserveBytes*11/8) })
@@ -155,7 +155,7 @@ func faults() []fault {
 	}
 }
 
-// inject lets a fault happen to a machine.
+// inject injects a fault of the given kind into m.
 func (c *cluster) inject(kind Kind, m *machine) {
 	c.note("%s: %s", m.name, kind)
 	all := faults()
@@ -221,7 +221,7 @@ func (c *cluster) forget(*machine) {
 	c.twoClusters, c.ledger.strayFrom = true, len(c.ledger.items)
 }
 
-// remove removes a member of a cluster that works, and checks that it sends its clients away.
+// remove removes m from a working cluster and checks that it turns its clients away.
 func (c *cluster) remove(m *machine) {
 	troubled := func(m *machine) bool {
 		return !m.running || m.paused || m.wiped || m.filled || m.hangs || m.wrongKey || m.sickness != ""
@@ -249,7 +249,7 @@ func (c *cluster) connected() bool {
 	return !slices.Contains(slices.Collect(maps.Values(c.cuts)), true) && !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.unseen })
 }
 
-// othersHaveData reports whether the cluster outlives the disk of m. Otherwise only a backup helps.
+// othersHaveData reports whether the cluster would survive losing m's disk without needing a backup.
 func (c *cluster) othersHaveData(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(other *machine) bool { return other != m && !other.gone && !other.wiped })
 }
@@ -278,7 +278,7 @@ func (c *cluster) fill(m *machine, free int64) {
 	m.filled = true
 }
 
-// restart kills a member, and starts it after meanwhile. It may refuse to start.
+// restart kills m's member, calls meanwhile, and starts the member again. It may refuse to start.
 func (c *cluster) restart(m *machine, meanwhile func()) {
 	c.kill(m)
 	meanwhile()

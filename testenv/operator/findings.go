@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// checkFindings fails if a finding of doctor keeps saying ok about something that the incident has broken. A reader rules a cause
-// out by such a line, even if another finding fails.
+// checkFindings fails if doctor keeps reporting ok for something that the incident broke. An operator would
+// wrongly rule out that cause, even if another check fails.
 func (c *cluster) checkFindings() {
 	var check, culprit string
 	truthful := func() bool {
@@ -34,7 +34,8 @@ func (c *cluster) checkFindings() {
 	}
 }
 
-// onlyDoctorCanKnow reports whether doctor fails only checks that status does not make, and the incident gives each of them a cause.
+// onlyDoctorCanKnow reports whether every failing doctor check is one that status does not run and that the
+// incident explains.
 func (c *cluster) onlyDoctorCanKnow() bool {
 	anyMachine := func(has func(*machine) bool) bool { return slices.ContainsFunc(c.machines, has) }
 	oldKey := anyMachine(func(m *machine) bool { return m.oldKey })
@@ -61,7 +62,7 @@ func (c *cluster) findings() []doctor.Finding {
 	return report.Checks
 }
 
-// contradiction returns the name of a member that has what a finding rules out; empty if there is none.
+// contradiction returns the name of a member whose actual state contradicts f, or "" if there is none.
 func (c *cluster) contradiction(f doctor.Finding, s kit.Judged) string {
 	if f.OK == nil || !*f.OK {
 		return ""

@@ -17,7 +17,7 @@ import (
 // handoverTime is how long a leader may keep the leadership although its links are bad. It covers the pause after two handovers.
 const handoverTime = 90 * time.Second
 
-// checkForecast gives the command of the incident, and compares the outcome with its dry run.
+// checkForecast runs the incident's command and compares the outcome with its dry run.
 func (p *linkPlay) checkForecast() {
 	before := p.settled()
 	if before.Leader == nil {
@@ -106,7 +106,8 @@ func (p *linkPlay) checkUnchanged(before kit.Judged, said string) {
 	}
 }
 
-// checkOutlook fails unless the cluster comes to be as an outlook of a forecast says within a time, and then stays so.
+// checkOutlook fails unless the cluster reaches the forecast state selected by choose within limit, and stays
+// in it.
 func (p *linkPlay) checkOutlook(f *api.Forecast, choose func(*api.Forecast) api.Outlook, limit time.Duration) {
 	if f == nil {
 		return

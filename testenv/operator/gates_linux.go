@@ -19,16 +19,16 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// gates carry the connections between real members, stall those that are cut, and delay those on a long or lossy link. The members
-// cannot tell them from a network.
+// gates are transparent TCP proxies between real members. They stall partitioned connections and delay those
+// on high-latency or lossy links.
 type gates struct {
 	t *testing.T
 
 	mu      sync.Mutex
 	changed *sync.Cond
-	cuts    map[[2]string]bool        // by the member that dials and the one that is dialled
+	cuts    map[[2]string]bool        // keyed by {dialler, listener}
 	closed  map[[2]string]bool        // likewise; only new connections stall
-	links   map[[2]string]simnet.Link // by the member that sends and the one that receives
+	links   map[[2]string]simnet.Link // keyed by {sender, receiver}
 	pids    map[string]int
 }
 
@@ -112,14 +112,14 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 	back.Wait()
 }
 
-// chunk is a part of a stream that is under way. One without data is the end of the stream.
+// chunk is a piece of a stream in transit. A chunk with no data marks the end of the stream.
 type chunk struct {
 	data    []byte
 	arrival time.Time
 }
 
-// carry copies one direction of a connection, and then closes both ends. way has the member that sends and the one that receives, and
-// dialled the member that has dialled and the other one.
+// carry copies one direction of a connection and then closes both ends. way is {sender, receiver}, and
+// dialled is {dialler, listener}.
 func (g *gates) carry(source, sink net.Conn, way, dialled [2]string) {
 	underWay := make(chan chunk, 1024)
 	go g.read(source, way, underWay)
@@ -147,7 +147,8 @@ func (g *gates) carry(source, sink net.Conn, way, dialled [2]string) {
 	}
 }
 
-// read puts a stream on its way. It does not wait for a chunk to arrive, so the distance does not limit the bandwidth.
+// read queues data from source on underWay. It does not wait for delivery, so latency does not limit
+// bandwidth.
 func (g *gates) read(source net.Conn, way [2]string, underWay chan<- chunk) {
 	defer close(underWay)
 

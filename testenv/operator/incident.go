@@ -9,7 +9,7 @@ import (
 
 // Incident is a cluster and what happens to it.
 type Incident struct {
-	Seed      uint64 // of the choices that are made on the way
+	Seed      uint64 // seeds the random choices made during the incident
 	Voters    int
 	NonVoters int
 	Shards    bool
@@ -22,11 +22,12 @@ type Incident struct {
 // Fault is one thing that happens to a machine.
 type Fault struct {
 	Kind Kind
-	// Machine counts from 0. The machine of the leader at the beginning is 0, the other voters follow, and then the non-voters.
+	// Machine is the machine's index. The initial leader is 0, followed by the other voters and then the
+	// non-voters.
 	Machine int
 }
 
-// Draw returns the incident of a seed.
+// Draw generates the incident for seed.
 func Draw(seed uint64) Incident {
 	r := rand.New(rand.NewPCG(seed, 1))
 	in := Incident{Seed: seed, Voters: []int{1, 3, 3, 3, 5, 5}[r.IntN(6)], NonVoters: []int{0, 0, 1, 2}[r.IntN(4)], Shards: r.IntN(2) == 0}
@@ -43,8 +44,9 @@ func Draw(seed uint64) Incident {
 	return in
 }
 
-// drawAge returns the age of the members. Much that a member reports refers to its start or to the last minutes, so a young
-// cluster hides mistakes. Even fake time costs a ticking cluster about half a minute per hour, so few clusters are hours old.
+// drawAge picks the members' uptime. Many reports cover the time since startup or the last few minutes, so a
+// young cluster hides bugs. Each simulated hour takes about half a minute to run, so only a few clusters are
+// hours old.
 func drawAge(seed uint64) time.Duration {
 	switch {
 	case seed%50 == 0:

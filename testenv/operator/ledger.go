@@ -21,7 +21,7 @@ const (
 	bulky      = "files"
 )
 
-// shardWrites is a number of items that most likely has one in each shard.
+// shardWrites is enough items to make it very likely that every shard gets one.
 const shardWrites = 12
 
 // item is a write that was acknowledged.
@@ -33,16 +33,16 @@ type item struct {
 
 func (it item) path() string { return "/items/" + it.id + "?collection=" + it.collection }
 
-// ledger has the acknowledged writes, and the losses that commands have announced.
+// ledger records acknowledged writes, and any data loss that commands have warned about.
 type ledger struct {
 	c           *cluster
-	only        *machine // the one member that gets writes; nil: any does
-	content     string   // of each item of write
+	only        *machine // if set, the only member to send writes to
+	content     string   // the content of each item sent by write
 	written     int
-	loadedBytes int // by load
+	loadedBytes int // the total sent by load
 	items       []item
 
-	safeUpTo    uint64 // index; a recovery has given up the entries after it
+	safeUpTo    uint64 // the log index after which a recovery discarded entries
 	shardsReset bool
 	strayFrom   int // position in items; a second cluster may have acknowledged those from here on
 }
@@ -98,7 +98,7 @@ func (l *ledger) write(collection string) bool {
 	return true
 }
 
-// writeThrough is write for a client of one member.
+// writeThrough is like write, but only uses m.
 func (l *ledger) writeThrough(m *machine, collection string) bool {
 	l.only = m
 	defer func() { l.only = nil }()
@@ -108,8 +108,8 @@ func (l *ledger) writeThrough(m *machine, collection string) bool {
 // deletes reports whether the deletion of an item that does not exist was acknowledged.
 func (l *ledger) deletes() bool { return l.send(http.MethodDelete, "/items/absent", nil) != nil }
 
-// load writes so many megabytes that do not compress, always to the same items. It reports whether all were acknowledged.
-// It writes nothing while the logs have to stay short.
+// load overwrites a fixed set of items with the given number of megabytes of incompressible data, and reports
+// whether every write was acknowledged. It writes nothing while the logs must stay short.
 func (l *ledger) load(megabytes int) bool {
 	if l.c.syncsWait() {
 		return false
@@ -143,7 +143,7 @@ func (l *ledger) find(it item) int {
 	return 0
 }
 
-// checkAge fails if a read with max_lag lacks the newest write that is older than that, at any member.
+// checkAge fails if a max_lag read on any member misses the newest write that is older than the bound.
 func (l *ledger) checkAge() {
 	const maxLag = 2 * time.Second
 	for _, it := range l.newest(replicated, maxLag, 1) {
@@ -155,7 +155,8 @@ func (l *ledger) checkAge() {
 	}
 }
 
-// newest returns up to count of the latest writes to a collection that have at least an age, and that no command has given up.
+// newest returns up to count of the latest writes to collection that are at least age old and have not been
+// declared lost.
 func (l *ledger) newest(collection string, age time.Duration, count int) (found []item) {
 	for _, it := range slices.Backward(l.items) {
 		if it.collection == collection && !l.givenUp(it) && time.Since(it.at) > age && len(found) < count {
@@ -170,7 +171,7 @@ func (l *ledger) givenUp(it item) bool {
 	return it.index > l.safeUpTo || it.collection == sharded && l.shardsReset
 }
 
-// lacksOldWrite reports whether a member serves a state without the latest write of at least an age.
+// lacksOldWrite reports whether reads from m miss the latest write that is at least age old.
 func (l *ledger) lacksOldWrite(m *machine, age time.Duration) bool {
 	return slices.ContainsFunc(l.newest(replicated, age, 1), func(it item) bool { return l.c.get(m, it.path()).status == http.StatusNotFound })
 }
@@ -195,7 +196,8 @@ func (l *ledger) readFailure(m *machine, s kit.Judged) string {
 	return ""
 }
 
-// writeToShards writes an item to each shard, most likely, so that a copy that has stopped lacks one. It ends at the first refusal.
+// writeToShards writes enough items to make it likely that any stalled shard replica misses one. It stops at
+// the first rejection.
 func (l *ledger) writeToShards() {
 	for range shardWrites {
 		if !l.write(sharded) {
@@ -224,7 +226,7 @@ func (l *ledger) recovered(last uint64) {
 	l.safeUpTo = math.MaxUint64 - 1
 }
 
-// audit fails if an acknowledged write is lost without an announcement.
+// audit fails if an acknowledged write was lost without warning.
 func (l *ledger) audit() {
 	for _, it := range l.items {
 		if status := l.find(it); status == 0 || status == http.StatusNotFound && !l.givenUp(it) {

@@ -10,23 +10,23 @@ import (
 // LinkState is what is wrong with one direction of a link.
 type LinkState string
 
-// The states of a link that is not well.
+// The ways in which a link can be faulty.
 const (
-	Slow     LinkState = "slow"     // by slowLinkDelay
+	Slow     LinkState = "slow"     // delayed by slowLinkDelay
 	Lossy    LinkState = "lossy"    // a fifth of the packets is sent twice
-	Cut      LinkState = "cut"      // for good
+	Cut      LinkState = "cut"      // permanently down
 	Flapping LinkState = "flapping" // it is cut for flapDown, and then works for flapUp
-	Closed   LinkState = "closed"   // to new connections
+	Closed   LinkState = "closed"   // blocks new connections
 	Narrow   LinkState = "narrow"   // it drops the packets above largestPacket
 )
 
-// LinkFault is a direction of a link that is not well. From and To count as Fault.Machine does.
+// LinkFault is a fault in one direction of a link. From and To are numbered like Fault.Machine.
 type LinkFault struct {
 	From, To int
 	State    LinkState
 }
 
-// LinkIncident is a cluster whose network has faults, and a command that an operator then gives.
+// LinkIncident describes a cluster with network faults, and the command that an operator then runs.
 type LinkIncident struct {
 	Incident // without faults
 	Links    []LinkFault
@@ -36,11 +36,12 @@ type LinkIncident struct {
 	Heavy  bool // the clients write 700 kB a second or more
 	Steady bool // otherwise, they write 60 kB a second or more
 	// These must do no harm.
-	SlowLookups bool // of the names of members
-	IdleClients bool // hold all connections of the first leader
-	ThinLinks   bool // all alike, and an import fills them
+	SlowLookups bool // DNS lookups of member names are slow
+	IdleClients bool // idle clients exhaust the first leader's connections
+	ThinLinks   bool // all links are equally throttled, and an import saturates them
 
-	// Command has {} for the member that it is about: the leader of that moment, or else Target.
+	// Command is the command line. {} is a placeholder for the member that it acts on: either the current
+	// leader or Target.
 	Command     string
 	AboutLeader bool
 	Target      int
@@ -56,7 +57,7 @@ var linkCommands = []string{
 	"partition --isolate {} --for 5m --keep-quorum --confirm={}",
 }
 
-// DrawLinks returns the incident of a seed.
+// DrawLinks generates the network incident for seed.
 func DrawLinks(seed uint64) LinkIncident {
 	r := rand.New(rand.NewPCG(seed, 3))
 	in := LinkIncident{Sick: -1, Heavy: r.IntN(4) == 0, SlowLookups: r.IntN(4) == 0, IdleClients: r.IntN(4) == 0}

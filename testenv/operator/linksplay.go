@@ -16,13 +16,13 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// The goals for one sick member, from the beginning of its sickness.
+// Time limits for handling one unhealthy member, measured from the start of its fault.
 const (
 	recoveryGoal = 15 * time.Second // writes through the others have their usual latency again
 	namingGoal   = 30 * time.Second // next names that member and no other
 
-	// flappingGoal is namingGoal for links that flap under a real TCP. That backs off, and may miss a time in which the link works,
-	// so it can take twice as long until the link has failed four times.
+	// flappingGoal replaces namingGoal for flapping links over real TCP. TCP's backoff can miss a period in
+	// which the link is up, so it may take twice as long to see four failures.
 	flappingGoal = time.Minute
 
 	// watchTime is how long the goals are checked. They have to keep holding after they were reached.
@@ -49,8 +49,8 @@ type linkPlay struct {
 	noise time.Duration
 }
 
-// PlayLinks fails t unless the verdict names the members whose links are bad, and a command does what its forecast has said.
-// It adds a run without a fault to quiet.
+// PlayLinks fails t unless the verdict identifies the members with bad links and the command behaves as
+// forecast. Fault-free runs are counted in quiet.
 func PlayLinks(t *testing.T, site Site, in LinkIncident, quiet *QuietRuns) {
 	t.Log(in)
 	if limited, ok := site.(interface{ LimitClients() }); ok && in.IdleClients {
@@ -104,7 +104,7 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident, quiet *QuietRuns) {
 	p.ledger.audit()
 }
 
-// repair ends the faults that may keep the members from a leader for good.
+// repair clears the faults that could leave the cluster permanently without a leader.
 func (p *linkPlay) repair() {
 	for _, f := range p.in.Links {
 		from, to := p.machines[f.From], p.machines[f.To]
@@ -190,7 +190,8 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		pass(2 * time.Second)
 	}
 
-	// A leader that only takes no new connections slows no write. It hands over as a precaution, which may be after the goal.
+	// A leader that merely blocks new connections does not slow writes. Its precautionary leadership transfer
+	// may come after the time limit.
 	var handover time.Duration
 	if p.in.has(Closed) && p.in.Sick == 0 {
 		handover = 3 * p.World.farthest() // A write is refused by it, and waits for the election.
@@ -207,13 +208,15 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 	}
 }
 
-// normalWriteTime returns how long a write may take under any leader that is well. It travels to the leader and from there to a majority,
-// and may wait for a part of a round trip until the leader has room for another entry.
+// normalWriteTime returns the maximum expected write latency under a healthy leader. A write travels to the
+// leader and on to a quorum, and may queue for part of a round trip before the leader can accept another
+// entry.
 func (p *linkPlay) normalWriteTime() time.Duration {
 	return 5*p.World.farthest()/2 + 50*time.Millisecond + p.noise
 }
 
-// names reports whether the advice is about one member. If nothing is heard of that, it may be restarting for the first minute.
+// names reports whether the advice is about m. An unreachable member may be reported as restarting for the
+// first minute.
 func (p *linkPlay) names(s kit.Judged, m *machine) bool {
 	if s.Next == nil || !slices.Equal(s.Next.Members, []string{m.name}) {
 		return false
@@ -236,7 +239,8 @@ func (p *linkPlay) checkDistrusted(sick *machine) {
 	}
 }
 
-// checkBlame checks that the advice names no member whose links are well, and that it names the right ones if the faults are plain.
+// checkBlame checks that the advice never blames a member with healthy links, and that it identifies the
+// right members when the faults are unambiguous.
 func (p *linkPlay) checkBlame() {
 	s := p.status()
 	var named []string
@@ -260,8 +264,9 @@ func (p *linkPlay) checkBlame() {
 	}
 }
 
-// repairsFlappingFirst reports whether next names those who are to blame for the links that flap, while the reasons of the status name
-// the other culprits. The advice is a single step, and a member that is cut off can wait until the majority is steady.
+// repairsFlappingFirst reports whether the advice names the members with flapping links while the status
+// reasons name the other culprits. Advice covers one step at a time, and a partitioned member can wait until
+// the quorum is stable.
 func (p *linkPlay) repairsFlappingFirst(s kit.Judged, named []string) bool {
 	flapping := slices.DeleteFunc(slices.Clone(p.in.Links), func(f LinkFault) bool { return f.State != Flapping })
 	if s.Next == nil || s.Next.Code != "keeps_failing" || !slices.Equal(named, p.culprits(flapping)) {

@@ -10,7 +10,7 @@ import (
 // fillerBytes is more than a pipe and its reader hold.
 const fillerBytes = 256 << 10
 
-// logPipe is the standard error of a member, with a collector that can stall.
+// logPipe connects a member's stderr to a log collector that can be stalled.
 type logPipe struct {
 	writer  *os.File
 	stalled sync.Mutex // held while the collector stalls

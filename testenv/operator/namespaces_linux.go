@@ -13,12 +13,13 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// peerPort is where every member in a namespace listens for its peers.
+// peerPort is the peer port of every member that runs in a namespace.
 const peerPort = "9601"
 
-// InNamespaces gives a test a site whose members each have a network namespace, so that the kernel causes the faults of their links and
-// TCP reacts to them. It runs the test again in a network of its own, and changes nothing of the machine. The kernel cannot delay
-// packets everywhere, so this site has neither slow links nor distances. Its clusters must be Secure.
+// InNamespaces runs test on a site where each member has its own network namespace, so that the kernel
+// injects link faults and real TCP reacts to them. The test is re-executed in an isolated network and leaves
+// the machine unchanged. Not every kernel can delay packets, so this site does not support latency. Its
+// clusters must be Secure.
 func InNamespaces(t *testing.T, test func(Site)) {
 	if !netns.Inside() {
 		netns.Require(t, `iptables -A INPUT -m statistic --mode random --probability 0.5 -j DROP
@@ -32,7 +33,7 @@ func InNamespaces(t *testing.T, test func(Site)) {
 	test(p)
 }
 
-// namespaces is a network of machines on a bridge, whose faults are rules of iptables and tc.
+// namespaces is a bridged network that injects faults with iptables and tc rules.
 type namespaces struct {
 	t      *testing.T
 	bridge *netns.Bridge
@@ -69,7 +70,7 @@ func (n *namespaces) launcher(name string) []string { return netns.Launcher(name
 
 func (n *namespaces) open(string, int, string, string) (func(), error) { return func() {}, nil }
 
-// drop lets a machine drop some of the packets of another one, or ends that.
+// drop adds or removes a rule that makes receiver drop matching packets from sender.
 func (n *namespaces) drop(receiver, sender, match string, set bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -96,7 +97,8 @@ func (n *namespaces) setClosed(from, to string, closed bool) {
 	n.drop(to, from, "-p tcp --syn --dport "+peerPort, closed)
 }
 
-// setLink loses packets, and limits the port of the sender, which all its links share.
+// setLink applies packet loss and a bandwidth limit. The limit is on the sender's port, so all of its links
+// share it.
 func (n *namespaces) setLink(from, to string, link simnet.Link) {
 	n.drop(to, from, fmt.Sprint("-m statistic --mode random --probability ", lossyShare), link.Loss > 0)
 	n.drop(to, from, fmt.Sprintf("-m length --length %d:65535", largestPacket+1), link.LargestPacket > 0)

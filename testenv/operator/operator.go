@@ -26,7 +26,8 @@ const (
 	settleTime = 15 * time.Second
 )
 
-// Play fails t unless the verdict is true throughout an incident, and its advice cures it. It returns the codes of the advice.
+// Play runs an incident, and fails t unless the verdict stays accurate and its advice resolves the incident.
+// It returns the advice codes.
 func Play(t *testing.T, site Site, in Incident) (codes []string) {
 	t.Log(in)
 	c := newCluster(t, site, in)
@@ -35,7 +36,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 		c.ledger.writeToShards()
 	}
 	c.settle()
-	spareChecks := 2 // They take long. The first is during the incident, if its verdict has members to spare.
+	spareChecks := 2 // These checks are slow. The first runs during the incident, if the verdict says that more members can fail.
 	for step := range mostSteps {
 		if !c.twoClusters {
 			c.checkMembers()
@@ -194,7 +195,7 @@ func (c *cluster) worksUnseen(s kit.Judged) bool {
 func (c *cluster) checkSpare(s kit.Judged) {
 	up := slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool { return r.Up == nil || !*r.Up })
 	c.random.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
-	// The worst losses are those of the leader and of the members to which nothing has happened.
+	// The worst members to lose are the leader and those that the incident has not affected.
 	harmless := func(r api.Region) int {
 		m := c.named(r.Name)
 		cut := slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
@@ -316,7 +317,8 @@ func (c *cluster) mustRun(args ...string) {
 	}
 }
 
-// requireDestroyed fails unless at least so many machines have lost their data. Without that, a loss is needless.
+// requireDestroyed fails if fewer than least machines have lost their data, in which case the data loss was
+// avoidable.
 func (c *cluster) requireDestroyed(loss string, least int) {
 	destroyed := slices.DeleteFunc(slices.Clone(c.machines), func(m *machine) bool { return !m.gone && !m.wiped })
 	if len(destroyed) < least {

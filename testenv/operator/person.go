@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 )
 
-// act plays the person for advice of the kind outside. It looks only at the machines that the advice names, and repairs only
-// what the advice names. It reports whether there was anything to do.
+// act performs the manual repair for advice of kind "outside". It only touches the machines and faults that
+// the advice mentions, and reports whether there was anything to do.
 func (c *cluster) act(next verdict.Advice) (acted bool) {
 	repair, known := map[string]func(*machine) bool{
 		"down":                 c.startAgain,
@@ -62,7 +62,8 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 	return acted
 }
 
-// startAgain starts a member that does not run, and does what its refusal says.
+// startAgain starts a stopped member. If the member refuses to start, it follows the instructions in the
+// error.
 func (c *cluster) startAgain(m *machine) bool {
 	if m.running || m.gone {
 		return false
@@ -99,7 +100,7 @@ func (c *cluster) speedUp(m *machine) bool {
 	return m.slowed() && (c.repairDisk(m) || c.cure(m))
 }
 
-// repairAnything is for advice that names a member and no cause. A restart is part of that advice.
+// repairAnything handles advice that identifies a member but not a cause. Such advice includes a restart.
 func (c *cluster) repairAnything(m *machine) bool {
 	if m.deleted {
 		c.restart(m, func() {})
@@ -229,7 +230,7 @@ func (c *cluster) startEmpty(m *machine) bool {
 	return true
 }
 
-// rejoin adds a member again that a recovery has given up.
+// rejoin adds back a member that a recovery removed.
 func (c *cluster) rejoin(m *machine) bool {
 	m.rejoin = true
 	return !m.gone && c.startEmpty(m)

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// staleLimit is how old a write may be that a member lacks while it passes /readyz/writes. It covers the time after which
-	// waiting work counts as stuck, and a report of that.
+	// staleLimit is how stale a member may be while still passing /readyz/writes. It allows time for stuck
+	// work to be detected and reported.
 	staleLimit = 10 * time.Second
 
 	// attempts is how many requests in a row must fail before a member counts as failing. One may meet a lost packet or a transfer.
@@ -96,8 +96,8 @@ func (c *cluster) checkMember(m *machine, s kit.Judged) (serves bool) {
 	return false
 }
 
-// checkLetsGo checks that a member closes the connection of a write that it cannot serve while another member can. A balancer of
-// TCP chooses a member only for a new connection.
+// checkLetsGo checks that m closes the connection after a write that it cannot serve but another member can.
+// A TCP load balancer only picks a different member for a new connection.
 func (c *cluster) checkLetsGo(m *machine) {
 	transport := c.transport(c.dial)
 	defer transport.CloseIdleConnections()

@@ -44,7 +44,7 @@ type Processes struct {
 type network interface {
 	// add makes a machine. listens is where its process has to listen for peers.
 	add(name string) (_ Addresses, listens string)
-	// launcher returns the command that runs a program on a machine; nothing if that needs none.
+	// launcher returns the command prefix, if any, that runs a program on the named machine.
 	launcher(name string) []string
 	// open makes the process of a member reachable at front. Call the function that it returns after that has ended.
 	open(name string, pid int, front, behind string) (func(), error)
@@ -59,10 +59,10 @@ type realMachine struct {
 	Addresses
 	behind    string // where the process listens for peers
 	log       tail
-	process   *process.Process // nil: none runs
+	process   *process.Process // nil if not running
 	closeGate func()
 	stderr    *logPipe
-	tracer    *exec.Cmd // delays its reads; nil: none does
+	tracer    *exec.Cmd // the strace process that delays its reads, if any
 	starver   table.Starver
 
 	throttle     api.Throttle
@@ -106,13 +106,14 @@ func (p *Processes) Dial(ctx context.Context, network, addr string) (net.Conn, e
 	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
-// LimitClients makes the members that start from now on accept only as many clients as those of a simulated site.
+// LimitClients gives members started from now on the same connection limit as on a simulated site.
 func (p *Processes) LimitClients() { p.fewClients = true }
 
 // Start implements Site. It returns when the member responds, or its process has ended.
 func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 	m := p.machines[flags.Name]
-	// A member gives half of its files to clients. The other half of so few is not enough for a snapshot of much data.
+	// A member reserves half of its file descriptors for clients. With a low limit, the rest are not enough
+	// for a large snapshot.
 	files := 4096
 	if p.fewClients {
 		files = 2 * mostClients

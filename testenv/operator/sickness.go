@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// The severity of the sicknesses.
+// The severity of each grey failure.
 const (
 	slowSyncTime = table.SlowSyncTime
 	lossyShare   = 0.2
@@ -18,8 +18,8 @@ const (
 	crashInterval = table.CrashInterval
 )
 
-// sicken returns the fault that gives a member a sickness: the member runs and has its connections, but does not work well.
-// A machine has one sickness at most.
+// sicken returns a grey failure of the given kind: the member stays running and connected, but is degraded. A
+// machine has at most one.
 func sicken(kind Kind) fault {
 	return fault{kind, func(c *cluster, m *machine) {
 		if !c.canSicken(m, kind) {
@@ -34,7 +34,8 @@ func sicken(kind Kind) fault {
 	}}
 }
 
-// canSicken reports whether the incident so far leaves room for a sickness.
+// canSicken reports whether a grey failure of the given kind on m is compatible with the faults injected so
+// far.
 func (c *cluster) canSicken(m *machine, kind Kind) bool {
 	if !m.running || m.paused || m.sickness != "" {
 		return false
@@ -67,7 +68,7 @@ func (c *cluster) syncsWait() bool {
 	return slices.ContainsFunc(c.machines, func(m *machine) bool { return m.hangs || m.sickness == SlowSyncs })
 }
 
-// applySickness makes the site begin or end the sickness of a machine.
+// applySickness starts or stops m's grey failure.
 func (c *cluster) applySickness(m *machine, sick bool) {
 	var disk DiskFault
 	var link simnet.Link
@@ -131,7 +132,7 @@ func (c *cluster) needsAdvice(m *machine) bool {
 	return true
 }
 
-// provoke causes the work without which a sickness would have no effect.
+// provoke triggers the work that exposes m's grey failure.
 func (c *cluster) provoke(m *machine) {
 	switch m.sickness {
 	case ReadsHang:
@@ -163,7 +164,7 @@ func (c *cluster) crash() {
 	}
 }
 
-// cure ends the sickness of a machine, and reports whether it had one.
+// cure clears m's grey failure and reports whether it had one.
 func (c *cluster) cure(m *machine) bool {
 	if m.sickness == "" {
 		return false
@@ -175,7 +176,7 @@ func (c *cluster) cure(m *machine) bool {
 	return true
 }
 
-// adjustTraffic lets clients write while a member is sick, because an idle member shows no sickness.
+// adjustTraffic keeps clients writing during a grey failure, because an idle member shows no symptoms.
 func (c *cluster) adjustTraffic() {
 	has := func(kind Kind) bool {
 		return slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness == kind && !m.gone })

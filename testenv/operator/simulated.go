@@ -24,7 +24,7 @@ import (
 
 const simulatedDir = "/data"
 
-// Simulated is a Site in memory. It must be made in a bubble of testing/synctest.
+// Simulated is an in-memory Site. It must be created inside a testing/synctest bubble.
 type Simulated struct {
 	t        *testing.T
 	network  *simnet.Network
@@ -41,8 +41,8 @@ type simulatedMachine struct {
 	disk    *disk
 	log     tail
 	process *simnet.Process
-	stop    func() // kills the daemon; nil: none runs
-	release func() // lets the calls to the disk continue; nil: the disk has no fault
+	stop    func() // kills the daemon; nil if it is not running
+	release func() // unblocks disk calls; nil if the disk has no fault
 	failed  <-chan error
 	ended   error
 	starver table.Starver

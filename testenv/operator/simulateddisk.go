@@ -17,7 +17,8 @@ type disk struct {
 	*simfs.FS
 	quota        atomic.Int64
 	waitingReads atomic.Int64
-	// inode lends its identity to the member's file, by which a member recognizes a directory that was moved.
+	// inode is a real file that supplies the inode number that the member uses to detect a moved data
+	// directory.
 	inode *os.File
 }
 
@@ -54,8 +55,9 @@ type identified struct {
 // Fd implements vfs.File.
 func (f identified) Fd() uintptr { return f.fd }
 
-// delay makes the calls wait that a fault concerns, until released is closed at the latest. Only the log has slow syncs, and only
-// tables have hanging reads: other files are used under locks, and fake time stands still while a goroutine waits for a lock.
+// delay blocks the calls affected by fault, at most until released is closed. It only slows log syncs and
+// hangs table reads, because other files are used under locks and the fake clock cannot advance while a
+// goroutine waits for a lock.
 func (d *disk) delay(fault DiskFault, released <-chan struct{}) {
 	d.SetFault(func(op simfs.Op) (f simfs.Fault) {
 		syncsLog := op.Kind == simfs.OpSync && path.Ext(op.Path) == ".wal"

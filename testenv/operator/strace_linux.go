@@ -15,7 +15,7 @@ import (
 // hangTime is longer than any incident.
 const hangTime = 30 * time.Minute
 
-// setReadsHang has strace delay the reads of a member, or ends that. The test is skipped without strace.
+// setReadsHang starts or stops delaying m's reads with strace. The test is skipped if strace is missing.
 func (p *Processes) setReadsHang(m *realMachine, hang bool) {
 	if m.tracer != nil {
 		_ = m.tracer.Process.Kill() // It ends with the member too.

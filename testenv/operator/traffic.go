@@ -16,8 +16,8 @@ import (
 // intensity is how much is written through each member.
 type intensity struct {
 	clients int
-	pause   time.Duration // of a client between its writes
-	bytes   int           // of an item
+	pause   time.Duration // the delay between one client's writes
+	bytes   int           // the item size
 	// paced counts the time of a write as part of the pause, so that slow writes do not lower the load.
 	paced bool
 }
@@ -45,7 +45,7 @@ type traffic struct {
 	c       *cluster
 	current intensity
 	heavy   bool               // it has made the logs long
-	cancel  context.CancelFunc // nil: no client runs
+	cancel  context.CancelFunc // nil if no clients are running
 	clients sync.WaitGroup
 
 	mu      sync.Mutex

@@ -9,19 +9,19 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// greatestRoundTrip is the greatest distance at which the default settings have to work.
+// greatestRoundTrip is the longest round-trip time that the default settings must support.
 const greatestRoundTrip = 300 * time.Millisecond
 
-// DeadAddress says where the name of each member has an address that never responds.
+// DeadAddress is the position of an unresponsive address in each member's DNS records.
 type DeadAddress string
 
-// The places of a dead address. The zero value is a name without one.
+// The possible positions. The zero value means that there is no dead address.
 const (
 	DeadFirst DeadAddress = "first"
 	DeadLast  DeadAddress = "last"
 )
 
-// World is the network of a cluster from before its first start. Nothing in it is a fault. The zero World is a single rack.
+// World describes a cluster's baseline network, before any faults. The zero World is a single rack.
 type World struct {
 	// RoundTrips has a row for each machine, in the order of their names, with its round trip to each earlier machine.
 	RoundTrips  [][]time.Duration
@@ -37,9 +37,9 @@ func Apart(machines int, roundTrip time.Duration) World {
 	return w
 }
 
-// drawWorld returns a world for so many machines.
+// drawWorld generates a random World with the given number of machines.
 func drawWorld(r *rand.Rand, machines int) World {
-	// The limit itself is drawn often, because fixed limits of time fail there first.
+	// Pick the maximum often, because that is where fixed timeouts fail first.
 	distance := func() time.Duration {
 		return min(time.Duration(r.IntN(350))*time.Millisecond, greatestRoundTrip)
 	}
@@ -63,7 +63,7 @@ func drawWorld(r *rand.Rand, machines int) World {
 	return w
 }
 
-// inRegions returns a world in which each machine is in the region of a number. It draws a distance for each pair of regions.
+// inRegions returns a World in which machine i is in regions[i]. It calls distance for each pair of regions.
 func inRegions(regions []int, distance func() time.Duration) World {
 	w := Apart(len(regions), 0)
 	drawn := map[[2]int]time.Duration{}

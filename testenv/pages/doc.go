@@ -1,5 +1,5 @@
-// Package pages follows the pages in runbooks/ as an operator does: it types their commands on a cluster with TLS and keys that
-// "tidalctl init" has made, while clients write.
+// Package pages tests the pages in runbooks/ by running their commands under write load, on a cluster that
+// "tidalctl init" created with TLS and API keys.
 //
 //	go test -tags soak ./testenv/pages
 package pages

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 )
 
-// Process is a process that was started. Its methods are safe for concurrent use, also after it has ended.
+// Process is a started process. Its methods are safe for concurrent use, even after it has exited.
 type Process struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
@@ -38,7 +38,8 @@ func (p *Process) Signal(signal os.Signal) error { return p.cmd.Process.Signal(s
 // Ended returns a channel that is closed when the process has ended and all its output has been written.
 func (p *Process) Ended() <-chan struct{} { return p.ended }
 
-// Exited reports whether the process has ended, and its exit code. The code is -1 if a signal has ended it.
+// Exited reports whether the process has exited, and with which code. The code is -1 if it was killed by a
+// signal.
 func (p *Process) Exited() (code int, ended bool) {
 	select {
 	case <-p.ended:

@@ -7,12 +7,12 @@ import (
 	"sync"
 )
 
-// Service is a program that is started again after each orderly exit, as a service manager does.
+// Service is a program that is restarted after each clean exit, as it would be under a service manager.
 type Service struct {
 	// Command prepares the next process, with exec.CommandContext and the given context.
 	Command func(context.Context) *exec.Cmd
-	// PIDFile has the id of each process, without a newline, before its program runs. A relative path begins at the directory
-	// of the command.
+	// PIDFile is where each process's PID is written, without a newline, before the program runs. A relative
+	// path is resolved against the command's directory.
 	PIDFile string
 	// Failed is called if a process does not start or exits with an error, which ends the service. It may be nil.
 	Failed func(error)

@@ -11,16 +11,18 @@ type baselines struct {
 	items   []string
 	numbers map[string]int
 
-	// itemKNN adds up the cosines between the given items and each item that has them among its 50 or 400 nearest ones.
+	// itemKNN is item-based collaborative filtering. It scores each item by summing its cosine similarity to
+	// the given items that are among its 50 or 400 nearest neighbours.
 	itemKNN []method
 	// popular ranks by signals with a half-life of 1/256, 1/64 or 1/16 of the time of all events.
 	popular []method
 }
 
-// method returns the first items for a trial.
+// method returns the top-ranked items for a trial.
 type method func(trial) ([]string, error)
 
-// best returns the outcome of the method that is best for these trials. That is more than tuning on earlier data could reach.
+// best returns the best outcome that any of methods achieves on trials. This is an upper bound on what tuning
+// with earlier data could achieve.
 func best(trials []trial, methods []method) (top outcome) {
 	for _, m := range methods {
 		if o, _ := judge(trials, m); o.gain > top.gain { // No baseline fails.
@@ -52,7 +54,8 @@ func newBaselines(events []event) *baselines {
 	return b
 }
 
-// cosines returns the similarity of each two items by their users. It is shrunk, so that rare items are not similar by chance.
+// cosines returns the cosine similarity of every pair of items, based on their users. Shrinkage keeps rare
+// items from looking similar by chance.
 func (b *baselines) cosines(events []event) [][]float32 {
 	both, users := make([][]float32, len(b.items)), make([]float64, len(b.items))
 	for i := range both {
@@ -101,7 +104,7 @@ func (b *baselines) nearest(cosines [][]float32, k int) method {
 	}
 }
 
-// first returns the items with the highest scores, but for the given ones. It changes scores.
+// first returns the highest-scoring items, excluding x.given. It modifies scores.
 func (b *baselines) first(scores []float32, x trial) (ids []string) {
 	for _, item := range x.given {
 		scores[b.numbers[item]] = 0
@@ -112,7 +115,7 @@ func (b *baselines) first(scores []float32, x trial) (ids []string) {
 	return ids
 }
 
-// highest returns the places of the n highest scores above 0, in order.
+// highest returns the indexes of the n highest positive scores, in order.
 func highest(scores []float32, n int) (places []int) {
 	for i, score := range scores {
 		if score <= 0 || len(places) == n && score <= scores[places[n-1]] {

@@ -137,7 +137,7 @@ func (t *table) shop() error {
 	return nil
 }
 
-// check is a search with what must hold for its first page, and for its number of matches.
+// check is a query with expectations for its first page and match count.
 type check struct {
 	text  string
 	holds func(page []string, matches int) bool

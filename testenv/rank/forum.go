@@ -18,7 +18,7 @@ type post struct {
 	Title   string `json:"title"`
 }
 
-// rule has posts, and searches that must match exactly some of them.
+// rule is a set of posts, with queries that must each match an exact subset of them.
 type rule struct {
 	what     string
 	language string
@@ -35,7 +35,7 @@ func (r *rule) add(title, body string) string {
 	return id
 }
 
-// expect adds a search whose matches are the posts with some ids.
+// expect adds a query for text that must match exactly the posts in ids.
 func (r *rule) expect(text string, ids ...string) {
 	r.checks = append(r.checks, check{text: text, holds: func(page []string, matches int) bool {
 		isFirst := func(id string) bool { return slices.Contains(page[:min(len(page), len(ids))], id) }
@@ -43,7 +43,7 @@ func (r *rule) expect(text string, ids ...string) {
 	}})
 }
 
-// forum measures the rules by which texts are read.
+// forum evaluates the text analysis rules.
 func (t *table) forum() error {
 	rules := []rule{proseAfterMarkup(), storedTimes(), finishedWords(), dividedNames(), groupedNumbers(), russianWords(), turkishWords()}
 	for _, r := range rules {

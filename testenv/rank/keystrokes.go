@@ -10,7 +10,8 @@ import (
 // longWord matches the words that a user has often not finished when the results appear.
 var longWord = regexp.MustCompile(`[a-z]{7,}`)
 
-// keystrokes measures how often an unfinished word with a typo has an item with the intended word on its first page.
+// keystrokes measures typo-tolerant autocomplete: how often a misspelled prefix finds the intended word on
+// the first page.
 func (t *table) keystrokes(what string, floor float64, documents []document) error {
 	e, err := openTidal()
 	if err != nil {
@@ -21,7 +22,8 @@ func (t *table) keystrokes(what string, floor float64, documents []document) err
 		return err
 	}
 
-	// Among the many words that some beginnings have, the intended one is not on the first page even without a typo.
+	// Some prefixes have too many completions for the intended word to reach the first page, even without a
+	// typo.
 	var checks []check
 	for _, k := range unfinished(documents) {
 		found, err := e.passing([]check{{k.intended, k.holds}})
@@ -40,13 +42,13 @@ func (t *table) keystrokes(what string, floor float64, documents []document) err
 	return err
 }
 
-// keystroke is a check of a beginning with a typo.
+// keystroke is a check for a misspelled prefix.
 type keystroke struct {
 	check
-	intended string // the beginning without it
+	intended string // the correctly spelled prefix
 }
 
-// unfinished returns the keystrokes of words of titles, from the fifth letter on and once the typo is made.
+// unfinished returns prefixes of title words that are at least five letters long and contain a typo.
 func unfinished(documents []document) (all []keystroke) {
 	const words, leastLetters = 1500, 5
 	titles := map[string]string{}

@@ -13,7 +13,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
-// This file measures the personal search. Each person searches for each of the next films that they have rated, in several ways.
+// This file evaluates personalized search. Each person searches, in several ways, for the films that they
+// went on to rate.
 
 const (
 	wantedFilms = 5

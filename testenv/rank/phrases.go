@@ -10,9 +10,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// This file measures searches of several words: their order in the items, a rare word among them, and a word that is typed as two.
+// This file evaluates multi-word queries: phrase proximity, rare words, and single words typed as two.
 
-// phrases consist of words that the abstracts of SciFact mostly have apart.
+// phrases are made of words that usually appear separately in the SciFact abstracts.
 var phrases = []string{
 	"blood pressure", "side effects", "cell death", "risk factor", "long term", "heart rate", "weight loss", "primary care", "control group",
 	"growth rate", "public health", "early life", "high dose", "time course", "case report", "gene therapy", "white blood", "health system",
@@ -54,8 +54,8 @@ func (t *table) severalWords(documents []document) error {
 	return err
 }
 
-// placesWithPhrase returns how many of the first five results for each phrase have it, and how many could. Its last word may go on, as
-// in a plural.
+// placesWithPhrase returns how many of the top five results for each phrase contain it, and the maximum
+// possible. The last word may have a suffix, such as a plural ending.
 func (t *tidal) placesWithPhrase(documents []document, phrases []string) (filled, places int, _ error) {
 	const firstPlaces = 5
 	texts := make([]string, len(documents))
@@ -106,7 +106,7 @@ func (t *tidal) withRareWords(phrases []string) (all []check, _ error) {
 	return all, nil
 }
 
-// meetsAny reports whether an item has a word together with any of some others.
+// meetsAny reports whether any item contains both word and one of others.
 func (t *tidal) meetsAny(word string, others []string) (bool, error) {
 	for _, other := range others {
 		_, matches, err := t.ask(query.SearchRequest{Text: word + " " + other, AllWords: true})

@@ -17,7 +17,7 @@ import (
 const (
 	// visitors is the number of users with one view each that are added to the traffic.
 	visitors = 100_000
-	// listed is the length of the lists whose items count as covered.
+	// listed is the list length used to measure catalogue coverage.
 	listed = 20
 )
 
@@ -27,7 +27,7 @@ type event struct {
 	at         int64 // Unix time in seconds
 }
 
-// traffic is what the users of a site have done, in the order of time.
+// traffic is a site's user activity in chronological order.
 type traffic struct {
 	name   string
 	events []event
@@ -62,15 +62,16 @@ func histories(events []event) map[string][]string {
 	return all
 }
 
-// trial is one request, and the items that its user went on to.
+// trial is one request, with the items that its user interacted with afterwards.
 type trial struct {
-	user   string // empty: it asks for what goes with the given item
+	user   string // empty for a similar-items request
 	given  []string
 	wanted map[string]bool
 }
 
-// split divides events at 80 % of them, and adds visitors to the earlier part. A feed is tried for each user with at least five earlier
-// items, who wants all their later new ones. like is tried with one later item of each user, who wants the next ten.
+// split makes a chronological 80/20 train/test split, and adds visitors to the training part. Each user with
+// at least five earlier items gets a feed trial, in which all their later new items are relevant. Each user
+// also gets a similar-items trial for one later item, in which the next ten are relevant.
 func split(events []event) (earlier []event, feeds, likes []trial) {
 	cut, _ := slices.BinarySearchFunc(events, events[len(events)*8/10].at, func(e event, at int64) int { return cmp.Compare(e.at, at) })
 	earlier, rng, known := slices.Clone(events[:cut]), rand.New(rand.NewPCG(1, 2)), map[string]bool{}
@@ -111,7 +112,7 @@ type outcome struct {
 	covered int     // items that are in any list
 }
 
-// judge tries a method, which returns the first items for a trial.
+// judge evaluates method on trials.
 func judge(trials []trial, method func(trial) ([]string, error)) (o outcome, err error) {
 	covered := map[string]bool{}
 	for _, x := range trials {

@@ -16,7 +16,7 @@ const (
 	genres, brands  = 20, 1000
 )
 
-// item is the same in all servers. The peers get its number of signals as a score besides.
+// item is the record loaded into every server. The other engines also get its signal count as a score.
 type item struct {
 	ID     string  `json:"id"`
 	Title  string  `json:"title"`
@@ -28,7 +28,7 @@ type item struct {
 	Geo    place   `json:"_geo"`
 }
 
-// place is in the form that both Tidal and Meilisearch recognize.
+// place is a location in a format that both Tidal and Meilisearch recognize.
 type place struct {
 	Lat float64 `json:"lat"`
 	Lng float64 `json:"lng"`
@@ -45,7 +45,7 @@ func drawPlace(r *rand.Rand) place {
 	return place{Lat: around(47.5, 7), Lng: around(6, 9)}
 }
 
-// view is a signal: the numbers of a user and of an item.
+// view is a signal, identified by user and item number.
 type view struct{ user, item int }
 
 // catalogue is the data of a run. It depends on its size alone.

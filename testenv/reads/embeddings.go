@@ -20,10 +20,11 @@ const (
 	neighbours    = 10
 	vectorQueries = 100
 	leastRecall   = 0.97
-	// itemsPerWarming is the number of items for each search that fills Tidal's caches. Building its index has filled PostgreSQL's.
+	// itemsPerWarming sets the number of cache warm-up searches for Tidal: one per this many items.
+	// PostgreSQL's caches are already warm from building its index.
 	itemsPerWarming = 10
 
-	// centresWithin is the time within which Tidal begins to compute the centres that are due.
+	// centresWithin is the longest that Tidal waits before starting to train centroids that are due.
 	centresWithin = 25 * time.Second
 )
 
@@ -74,8 +75,8 @@ func recall(ctx context.Context, s side, truth [][]neighbour) (float64, error) {
 	return float64(found) / float64(neighbours*len(truth)), nil
 }
 
-// vectorSides gives every item an embedding, and returns the sides of the row with their recall. pgvector gets the first
-// of several sizes of its list of candidates that reaches leastRecall.
+// vectorSides gives every item an embedding, and returns the servers to compare with a note on their recall.
+// pgvector uses the first candidate list size that reaches leastRecall.
 func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err error) {
 	s := vectortest.NewSpace(dimension)
 	var queries [][]float32

@@ -47,7 +47,7 @@ func (e endpoint) send(ctx context.Context, r request) error {
 	return err
 }
 
-// get decodes the answer to a request into v.
+// get sends r and decodes the response into v.
 func (e endpoint) get(ctx context.Context, r request, v any) error {
 	answer, err := e.call(ctx, r)
 	if err != nil {
@@ -56,7 +56,7 @@ func (e endpoint) get(ctx context.Context, r request, v any) error {
 	return json.Unmarshal(answer, v)
 }
 
-// ids reads the answers of both Tidal, which has results, and Meilisearch, which has hits.
+// ids returns the item ids from either Tidal's "results" or Meilisearch's "hits".
 func (e endpoint) ids(ctx context.Context, r request) (ids []string, err error) {
 	var answer struct{ Results, Hits []struct{ ID string } }
 	err = e.get(ctx, r, &answer)

@@ -11,12 +11,12 @@ import (
 	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
-// keptShop returns the catalogue of a data directory that the large run of testenv/site has kept.
+// keptShop returns the catalogue for a data directory saved by testenv/site's large run.
 func keptShop(dir string, items int) *catalogue {
 	return &catalogue{kept: dir, shop: shop.Shop{Items: items}}
 }
 
-// shopRows returns the kinds of reads of a kept shop that have these names; without names, all of them.
+// shopRows returns the shop query types named in list, or all of them if list is empty.
 func shopRows(list string) ([]row, error) {
 	var all []row
 	var names []string

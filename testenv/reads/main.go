@@ -1,6 +1,6 @@
-// Command reads compares the processor time of searches and feeds in one member of Tidal with that in Meilisearch and in
-// PostgreSQL with pgvector. The servers run on this machine, listen on loopback, and are measured in turns with the same
-// requests. Only ratios from one run count.
+// Command reads compares the CPU time of searches and feeds on a single Tidal member with Meilisearch and
+// with PostgreSQL and pgvector. The servers run locally on loopback and take turns serving the same requests.
+// Only ratios within a run are meaningful.
 //
 //	go run ./testenv/reads -peers DIRECTORY
 //	go run ./testenv/reads -items 1000000 -smaller 100000
@@ -8,11 +8,11 @@
 //	go run ./testenv/reads -smaller 100000 -before EARLIER_TIDALD
 //	go run ./testenv/reads -items 3000000 -data DIRECTORY -smaller 300000 -smaller-data DIRECTORY -memory 2048
 //
-// The last form loads nothing. It measures every kind of read of the large site, on copies of the data directories that
-// testenv/site has kept.
+// The last form loads no data. It measures each of the large site's query types on copies of data directories
+// saved by testenv/site.
 //
-// It needs Linux, where a process can read the processor clock of another. Rows whose peer is not installed have Tidal's
-// time alone.
+// It needs Linux, where one process can read another's CPU clock. If the engine to compare with (the peer) is
+// not installed, its rows show only Tidal's time.
 package main
 
 import (

@@ -19,15 +19,15 @@ const warmRequests = 100
 
 // server is Tidal or a peer.
 type server interface {
-	// send reads the answer to a request, and fails if that is an error.
+	// send sends a request and reads the response, failing if it is an error.
 	send(context.Context, request) error
-	// ids returns the items in the answer to a request.
+	// ids sends a request and returns the item ids in the response.
 	ids(context.Context, request) ([]string, error)
-	// used returns the processor time of the server so far.
+	// used returns the server's total CPU time so far.
 	used() (time.Duration, error)
 }
 
-// side is a server with its form of the requests of a row.
+// side is one side of a comparison: a server and its version of a row's requests.
 type side struct {
 	server   server
 	requests []request
@@ -35,7 +35,7 @@ type side struct {
 	fresh func() request
 }
 
-// request returns the request with a number.
+// request returns the nth request.
 func (s side) request(n int) request {
 	if s.fresh != nil {
 		return s.fresh()
@@ -144,7 +144,8 @@ type usage struct {
 	requests, signals int
 }
 
-// perRequest returns the microseconds of a request, without the time that the signals would have taken alone.
+// perRequest returns the CPU microseconds per request, after subtracting perSignal for each background
+// signal.
 func (u usage) perRequest(perSignal time.Duration) float64 {
 	return (u.used - time.Duration(u.signals)*perSignal).Seconds() * 1e6 / float64(u.requests)
 }
@@ -173,7 +174,7 @@ func (b *bench) during(ctx context.Context, s server, work func() (requests int,
 	return u, err
 }
 
-// read sends requests, one at a time from the first on, for a duration.
+// read sends requests sequentially for d, starting at index first.
 func (b *bench) read(ctx context.Context, s side, first int, d time.Duration) (usage, error) {
 	return b.during(ctx, s.server, func() (n int, err error) {
 		for end := time.Now().Add(d); err == nil && (n == 0 || time.Now().Before(end)); n++ {
@@ -183,7 +184,8 @@ func (b *bench) read(ctx context.Context, s side, first int, d time.Duration) (u
 	})
 }
 
-// signalCost returns the processor time of a signal while nothing is read; 0 for a server that gets none.
+// signalCost returns the CPU time per signal with no reads running, or 0 for a server that receives no
+// signals.
 func (b *bench) signalCost(ctx context.Context, s server) (time.Duration, error) {
 	if _, ok := s.(*tidal); !ok || b.rate == 0 {
 		return 0, nil
@@ -195,8 +197,8 @@ func (b *bench) signalCost(ctx context.Context, s server) (time.Duration, error)
 	return u.used / time.Duration(u.signals), nil
 }
 
-// settle waits until a server has finished its work in the background, such as the compactions after a load: until it has
-// been nearly idle for the time window.
+// settle waits until s has been nearly idle for window, meaning that background work such as compaction has
+// finished.
 func settle(ctx context.Context, s server, window time.Duration) error {
 	return until(ctx, 10*time.Minute, func() error {
 		before, err := s.used()
@@ -211,7 +213,7 @@ func settle(ctx context.Context, s server, window time.Duration) error {
 	})
 }
 
-// profile writes a processor profile of Tidal under the requests of a row, outside of the measured turns.
+// profile writes a CPU profile of Tidal serving s's requests, separately from the timed runs.
 func (b *bench) profile(ctx context.Context, name string, s side) error {
 	const seconds = 3
 	var reader errgroup.Group

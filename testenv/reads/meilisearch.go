@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// meiliBatch is the number of items in a request of a load, which may have 100 MB.
+// meiliBatch is the number of items per bulk request. Requests are limited to 100 MB.
 const meiliBatch = 100_000
 
 type meilisearch struct {
@@ -27,7 +27,7 @@ func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) er
 	if err := m.start(ctx, ready, program, "--no-analytics", "--http-addr", addrs[0], "--db-path", "db", "--log-level", "ERROR"); err != nil || loaded {
 		return err
 	}
-	// Tidal does not rank by the proximity of words, so the peer does not pay for that either.
+	// Meilisearch's proximity ranking rule is left out, so it does not pay for phrase proximity.
 	if err := m.task(ctx, http.MethodPatch, "/indexes/items/settings", "application/json", encode(object{
 		"searchableAttributes": []string{"title", "about"},
 		"filterableAttributes": []string{"genre", "brand", "rating", "_geo"},

@@ -67,8 +67,8 @@ func (p *postgres) load(ctx context.Context, program string, c *catalogue) error
 }
 
 func (p *postgres) loadVectors(ctx context.Context, c *catalogue, s vectortest.Space) error {
-	// The vectors have the length 1, so the inner product orders them as the cosine does, and is cheaper. A small table
-	// would be read without its index.
+	// The vectors are normalized, so the inner product gives the same order as cosine similarity at lower
+	// cost. By default, the planner would skip the index on a small table.
 	return p.fill(ctx, fmt.Sprintf(`create extension vector; create table embeddings (id text, attributes text, v vector(%d));
 		alter table embeddings alter v set storage plain, alter attributes set storage plain`, dimension), "embeddings", len(c.items),
 		func(i int) string {

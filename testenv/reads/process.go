@@ -20,20 +20,21 @@ import (
 type process struct {
 	dir    string
 	stays  bool                // dir was given, and is not removed
-	user   *syscall.Credential // nil: that of this program
-	env    []string            // further variables
+	user   *syscall.Credential // nil to run as the current user
+	env    []string            // extra environment variables
 	cmd    *exec.Cmd
 	exited chan struct{}
 }
 
-// keepIn makes the server use a directory that stays, so that a later run need not load it again.
+// keepIn makes the server use a persistent directory, so that later runs can skip loading.
 func (p *process) keepIn(dir string) { p.dir, p.stays = dir, true }
 
-// loadedFile is written into a directory that stays once the server has all data. It has the addresses of the server, because Tidal
-// stores them.
+// loadedFile marks a persistent directory as fully loaded. It records the server's addresses, because Tidal
+// stores them with its data.
 const loadedFile = "loaded"
 
-// prepare makes the directory, and returns so many addresses for the server. loaded reports that an earlier run has left all data.
+// prepare creates the directory and returns n addresses for the server. loaded reports whether an earlier run
+// already loaded the data.
 func (p *process) prepare(n int) (addrs []string, loaded bool, err error) {
 	if p.stays {
 		former, err := os.ReadFile(filepath.Join(p.dir, loadedFile))
@@ -104,7 +105,8 @@ func (p *process) start(ctx context.Context, ready func() error, program string,
 	})
 }
 
-// stop ends the server and removes a temporary directory. All three servers take an interrupt as the order to end now.
+// stop stops the server and removes its directory if it is temporary. All three servers shut down promptly on
+// SIGINT.
 func (p *process) stop() {
 	if p.cmd != nil {
 		_ = p.cmd.Process.Signal(os.Interrupt)
@@ -119,7 +121,7 @@ func (p *process) stop() {
 
 func (p *process) used() (time.Duration, error) { return processorTime(p.cmd.Process.Pid) }
 
-// resident returns the bytes of memory that the server has now.
+// resident returns the server's resident set size in bytes.
 func (p *process) resident() (int, error) {
 	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
 	if err != nil {
@@ -156,7 +158,7 @@ func freeAddrs(n int) (addrs []string, err error) {
 // fatal is an error after which until does not try again.
 type fatal struct{ error }
 
-// until calls try until it succeeds, at most for a duration.
+// until calls try until it succeeds or the duration most has elapsed.
 func until(ctx context.Context, most time.Duration, try func() error) error {
 	for end := time.Now().Add(most); ; {
 		err := try()

@@ -112,7 +112,7 @@ func rareBoosts(r *rand.Rand) url.Values {
 	return url.Values{"boost": {"rating<3^0.1", fmt.Sprintf("brand:b%d^100", brands/2+r.IntN(brands/2))}}
 }
 
-// steered returns a request with further parameters, and the request without them.
+// steered returns plain with and without the extra parameters in steering.
 func steered(plain request, steering url.Values) (with, without request) {
 	return request{path: plain.path + "&" + steering.Encode()}, plain
 }

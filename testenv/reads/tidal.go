@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
-// ingestBytes is the size of a request of a load.
+// ingestBytes is the size of each bulk load request.
 const ingestBytes = 4 << 20
 
 // tidal is a cluster of one member with the default settings.
@@ -24,7 +24,7 @@ type tidal struct {
 	process
 	endpoint
 	metrics endpoint
-	data    *catalogue // that it has loaded
+	data    *catalogue // the catalogue that was loaded
 }
 
 func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
@@ -35,7 +35,7 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	t.endpoint, t.metrics, t.data = endpoint(addrs[0]), endpoint(addrs[2]), c
 	config := filepath.Join(t.dir, "tidal.yaml")
 	settings := fmt.Appendf(nil, "members:\n  - {name: %s, http_addr: %q, grpc_addr: %q}\n", shop.Member, addrs[0], addrs[1])
-	// The daily scrub would begin among the measurements, and its processor time would count as that of one row.
+	// Disable the daily scrub, whose CPU time would be charged to whichever row was being measured.
 	settings = append(settings, "replication: {scrub_every: 0s}\n"...)
 	if err := os.WriteFile(config, settings, 0o600); err != nil {
 		return err

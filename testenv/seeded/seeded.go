@@ -1,5 +1,5 @@
-// Package seeded makes the property tests of a package draw the same cases in every run, so that a result depends on the
-// code alone. Only tests may import it.
+// Package seeded makes a package's property tests deterministic by generating the same cases on every run.
+// Only tests may import it.
 package seeded
 
 import (

@@ -1,13 +1,14 @@
-// Package shapes checks that the work of a member follows the bytes of the items concerned, whatever their shape.
+// Package shapes checks that the cost of an operation is proportional to the size of the items involved,
+// whatever their structure.
 //
-// A run gives one tidald process items of one shape (shapes.go), and then goes through all operations on them (run.go). It compares
-// each response with a plain scan (scan.go), and records what each operation has cost the process (member.go). A run uses only the
-// public interface, so it also works with the programs of a release.
+// A run loads items of one shape (shapes.go) into a tidald process and performs every operation on them
+// (run.go). It compares each response with a brute-force scan (scan.go) and records each operation's cost
+// (member.go). It only uses the public API, so it also works with released binaries.
 //
-// The tests compare counted work, which a busy machine does not change. The benchmark compares processor time:
+// The tests compare work counters, which are unaffected by machine load. The benchmark compares CPU time:
 //
 //	go test -tags soak -v ./testenv/shapes
 //	go test -tags soak -timeout 0 -run none -bench Shapes -benchtime 1x ./testenv/shapes
 //
-// A shape that has caused a fault becomes one more row of [All].
+// When a new shape exposes a bug, add it to [All].
 package shapes

@@ -25,7 +25,7 @@ const (
 	pollEvery = 20 * time.Millisecond
 )
 
-// settings keep timeouts and background work that a run is not about out of its way.
+// settings keeps unrelated timeouts and background work from interfering with a run.
 const settings = `
 members:
   - {name: a, http_addr: %q, grpc_addr: %q}
@@ -33,13 +33,13 @@ replication: {scrub_every: 0s, quorum_timeout: 50s}
 forward: {request: 60s}
 `
 
-// Build is the programs of one version.
+// Build identifies one version's binaries.
 type Build struct {
 	Name, Daemon, Ctl string
 	IsRelease         bool
 }
 
-// descending returns the order of a descending sort by an attribute that is no title.
+// descending returns this build's descending sort order for attributes other than titles.
 func (b Build) descending() order {
 	if b.IsRelease {
 		return reversed
@@ -54,10 +54,10 @@ type member struct {
 	client *http.Client
 
 	addr, metricsAddr string
-	env               []string         // further variables of its processes
-	key               string           // that its requests have; empty: none
-	process           *process.Process // nil: it does not run
-	running           Build            // of the last process
+	env               []string         // extra environment variables
+	key               string           // the API key to send, if any
+	process           *process.Process // nil if not running
+	running           Build            // the most recently started build
 }
 
 func newMember(t testing.TB) *member {

@@ -26,9 +26,9 @@ type read struct {
 	query url.Values
 
 	rows   []row          // all that match, in the order of the response
-	facet  map[string]int // nil: none is asked for
+	facet  map[string]int // nil if no facet is requested
 	bounds span
-	limit  int // 0: pageSize
+	limit  int // 0 means pageSize
 }
 
 // readsOf returns one read of each kind for the items in a table, with the results that a build must give.

@@ -21,13 +21,13 @@ const (
 	repeats = 5
 )
 
-// Plan says which items a run has.
+// Plan describes the items to use in a run.
 type Plan struct {
 	Shape       Shape
 	Items, Size int
 }
 
-// Report has the results of a run.
+// Report holds the results of a run.
 type Report struct {
 	// Bytes is the size of all items as JSON.
 	Bytes int
@@ -73,7 +73,7 @@ func Run(t testing.TB, b Build, p Plan) Report {
 	return r.report
 }
 
-// Upgrade gives the items of a release to a build, and returns the work of that until it is quiet.
+// Upgrade starts b on data written by release, and returns the work that b does before it becomes idle.
 func Upgrade(t testing.TB, release, b Build, p Plan) Work {
 	t.Helper()
 	r := newRun(t, release, p)
@@ -91,7 +91,7 @@ func Upgrade(t testing.TB, release, b Build, p Plan) Work {
 	return work
 }
 
-// perform adds the work of do, and what it leaves to the background, to an operation.
+// perform calls do and charges its work, including any background work that it triggers, to operation.
 func (r *run) perform(operation string, do func()) {
 	r.t.Helper()
 	r.awaitQuiet()
@@ -103,7 +103,7 @@ func (r *run) perform(operation string, do func()) {
 	r.record(operation, before, r.awaitMerges(after))
 }
 
-// add adds the work of do to an operation.
+// add calls do and charges its work to operation.
 func (r *run) add(operation string, do func()) {
 	r.t.Helper()
 	before, after := r.measure(do)
@@ -286,7 +286,7 @@ func (r *run) delete(request map[string]any) (result api.Deletion) {
 	return result
 }
 
-// forget removes rows from the table, of which the member says that it has deleted so many.
+// forget removes doomed from the table. deleted is the number of deletions that the member reported.
 func (r *run) forget(doomed []row, deleted int) {
 	r.t.Helper()
 	if deleted != len(doomed) {

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// The functions in this file follow the manual, and share no code with the daemon. They know the values that the shapes have: whole
-// numbers, booleans, and texts without escapes that are no times.
+// This file is a reference implementation, based on the manual and sharing no code with the daemon. It only
+// supports the values that the shapes use: integers, booleans, and strings that contain no escapes and are
+// not timestamps.
 
 // value is a scalar of an item.
 type value struct {
@@ -88,7 +89,7 @@ func (t table) where(holds func(row) bool) (rows []row) {
 
 func anyRow(row) bool { return true }
 
-// middle returns a number or a text of which about half of the items have a lower one.
+// middle returns a number or string close to the median value.
 func (t table) middle() value {
 	var lowest []value
 	for _, r := range t {

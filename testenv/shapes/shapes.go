@@ -8,7 +8,7 @@ import (
 
 type object = map[string]any
 
-// Shape is a kind of items.
+// Shape describes an item structure to test.
 type Shape struct {
 	Name string
 	// Largest is the size at which an item is near the limit of 64 KiB, or the largest of which the shape is typical. Depending on
@@ -20,13 +20,13 @@ type Shape struct {
 	attributes func(d draw) object
 }
 
-// draw is what a shape makes the attributes of an item from.
+// draw holds the inputs from which a shape generates an item's attributes.
 type draw struct {
 	*rand.Rand
 	item, size int
 }
 
-// All has the shapes.
+// All lists every shape.
 var All = []Shape{
 	{"user_maps", 4000, "ratings.ann", userMap},
 	{"small_user_maps", 40, "ratings.ann", userMap},
@@ -45,7 +45,8 @@ var All = []Shape{
 	{"changing_types", 3000, "value", changingType},
 }
 
-// Item returns the attributes of an item. Another revision has other values, and keys too if the shape draws them.
+// Item generates an item's attributes. Each revision has different values, and different keys if the shape
+// randomizes them.
 func (s Shape) Item(item, size, revision int) map[string]any {
 	d := draw{rand.New(rand.NewPCG(uint64(item), uint64(revision))), item, size}
 	attributes := s.attributes(d)
@@ -116,7 +117,7 @@ func listOfObjects(d draw) object {
 	return object{"variants": variants}
 }
 
-// prose returns words of a large vocabulary, with so many bytes in all.
+// prose returns the given number of bytes of words from a large vocabulary.
 func prose(d draw, bytes int) string {
 	var text strings.Builder
 	for text.Len() < bytes {
@@ -132,7 +133,8 @@ func prose(d draw, bytes int) string {
 
 func longText(d draw) object { return object{"body": prose(d, d.size)} }
 
-// hashes has a text whose words are in no other item: a third are hexadecimal hashes, and the others codes of twelve letters.
+// hashes generates text whose words are unique to the item: one third hexadecimal hashes, and the rest
+// twelve-letter codes.
 func hashes(d draw) object {
 	var text strings.Builder
 	for text.Len() < d.size {
@@ -147,7 +149,7 @@ func hashes(d draw) object {
 	return object{"codes": text.String()[:d.size], "serial": fmt.Sprint("s", d.item)}
 }
 
-// codeLetters is how many letters, from "a" on, the codes of hashes have.
+// codeLetters is the size of the alphabet, starting at "a", for the codes that hashes generates.
 const codeLetters = 16
 
 // similarText differs from item to item only at its end.
@@ -156,7 +158,8 @@ func similarText(d draw) object {
 	return object{"link": strings.Repeat("lorem ", d.size)[:d.size-ending] + fmt.Sprintf("%08d", d.IntN(100_000_000))}
 }
 
-// similarTextInList has a text that only its item decides about, among values that a reader has to pass over.
+// similarTextInList generates a string that can only be told apart by reading its item, in a list of values
+// that must be skipped.
 func similarTextInList(d draw) object {
 	text := strings.Repeat("lorem ", 50) + fmt.Sprintf("%08d", d.IntN(100_000_000))
 	mixed := []any{text}
@@ -182,7 +185,7 @@ func longName(d draw) object {
 	return object{strings.Repeat("n", 15*d.size): ratings(d), "ann": d.IntN(5)}
 }
 
-// changingType has another type at one path in each item, and in each revision.
+// changingType varies the type of one attribute between items and between revisions.
 func changingType(d draw) object {
 	var value any
 	switch d.IntN(8) {

@@ -16,9 +16,9 @@ import (
 type Work struct {
 	// Allocated and Committed count the bytes of heap allocations, and of the batches of the store.
 	Allocated, Committed float64
-	// Processor is the time of all threads. It depends on the machine, so only the benchmark uses it.
+	// Processor is the CPU time across all threads. It is machine-dependent, so only the benchmark uses it.
 	Processor time.Duration
-	// Peak is the most resident memory that the process has had since its start, in bytes.
+	// Peak is the process's peak resident set size in bytes.
 	Peak float64
 }
 
@@ -115,12 +115,12 @@ func (m *member) awaitMerges(latest Work) Work {
 	}
 }
 
-// awaitQuiet waits until the process no longer works in the background, so that the next operation is not charged for that.
+// awaitQuiet waits for background work to finish, so that it is not charged to the next operation.
 func (m *member) awaitQuiet() {
 	m.t.Helper()
 	const (
 		quietPolls = 3
-		idle       = time.Millisecond // of processor time between two polls
+		idle       = time.Millisecond // the CPU time between polls that counts as idle
 	)
 	last, quiet := m.processorTime(), -1
 	m.poll(func() error {

@@ -8,14 +8,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// guarantee is the oracle for the promise that a shard survives the loss of any copies-1 disks: every committed entry is on
-// that many disks more than one, in a log or as its effects in a copy. Members that are away count as disks.
+// guarantee is the oracle for shard durability. A shard must survive the loss of any copies-1 disks, so every
+// committed entry must be on at least copies disks, either in a log or applied to a shard replica. The disks
+// of offline members count.
 //
-// The faults spend this allowance without looking at the disks. A lost disk or copy counts until its member reports that it is
-// ready, as it does for a scheduler, or until the cluster has replaced it elsewhere.
+// Fault injection spends this budget without inspecting the disks. A lost disk or replica counts against it
+// until its member reports ready, as it would for a scheduler, or until the cluster has replaced it
+// elsewhere.
 type guarantee struct {
-	// level is the number of copies that the cluster has achieved. It falls at once when the cluster shrinks, and rises when
-	// enough copies have stored the entry grownAt.
+	// level is the replication factor that the cluster has achieved. It drops as soon as the cluster shrinks,
+	// and rises once enough replicas have stored the entry at grownAt.
 	level   int
 	grownAt uint64
 	// lost has the machines whose loss is not repaired yet.
@@ -59,7 +61,7 @@ func (s *shards) lose(m *member) {
 	}
 }
 
-// repairs ends the loss of a member that reports that it is ready.
+// repairs clears m's loss once it reports ready.
 func (s *shards) repairs(m *member) {
 	if _, lost := s.lost[m.id]; lost && !m.damaged && m.process.Status().Ready {
 		delete(s.lost, m.id)
@@ -130,7 +132,7 @@ func (s *shards) leaves(m *member) bool {
 	return !majority(stored, c.oracle.newest().conf.GetVoters())
 }
 
-// adjustLevel follows the number of copies that the cluster should have.
+// adjustLevel tracks the cluster's target replication factor.
 func (s *shards) adjustLevel(sound []*sharded) {
 	now := s.c.oracle.newest()
 	wanted := shard.Wanted(0, len(now.conf.GetVoters()))

@@ -15,13 +15,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/reconfig"
 )
 
-// nonVoters is the operator of members that do not vote, if Options.NonVoters is set: it starts machines that join in that
-// role, and demotes and promotes members. The faults of the run hit them like any other member.
+// nonVoters simulates an operator who manages non-voters, if Options.NonVoters is set. It adds machines in
+// that role, and demotes and promotes members. Non-voters are subject to the same faults as any other member.
 type nonVoters struct {
 	c   *cluster
-	rng *rand.Rand // its own, so that runs without non-voters stay what they were
+	rng *rand.Rand // separate, so that runs without non-voters are unaffected
 
-	first uint64 // the first machine that joins as a non-voter; 0: none does
+	first uint64 // the first machine that joins as a non-voter, or 0 if none does
 	// mayVote are the members that have had another role, or whose promotion was requested; promotions are the names for
 	// which that was requested since they last became non-voters.
 	mayVote    map[ident.MemberID]bool
@@ -51,7 +51,7 @@ func (n *nonVoters) flags(m *member) (nonVoter, holdShards bool) {
 	return true, m.id%3 == 0
 }
 
-// think does one thing that an operator does.
+// think performs one operator action.
 func (n *nonVoters) think() {
 	c := n.c
 	if c.healed {
@@ -99,8 +99,8 @@ func (n *nonVoters) promoting(name string) {
 	}
 }
 
-// checkChange checks the entry now, which changes the roster was: a non-voter is in no set of voters, never expires, passes its
-// role on to its next disk, and gets a vote only by request.
+// checkChange validates the entry now against the previous roster, was. A non-voter must not be in any voter
+// set or expire, must keep its role after a disk replacement, and may only be promoted on request.
 func (n *nonVoters) checkChange(was *membership.Roster, now *choice) error {
 	for _, x := range was.Members {
 		if x.Role != membership.RoleNonVoter {
@@ -143,8 +143,8 @@ func (n *nonVoters) neverVoted(m *member) bool {
 	return n.first != 0 && len(n.c.oracle.chosen) > 0 && n.c.oracle.newest().roster.IsNonVoter(m.as) && !n.mayVote[m.as] && !n.promotions[m.name]
 }
 
-// checkMessage: a member that never had a vote takes no part in elections. A demoted one still answers a candidate whose
-// configuration is older.
+// checkMessage checks that a member that was never a voter takes no part in elections. A demoted member may
+// still respond to a candidate with an older configuration.
 func (n *nonVoters) checkMessage(m *member, msg *pb.Message) {
 	switch t := msg.GetType(); {
 	case !n.neverVoted(m):
@@ -153,7 +153,8 @@ func (n *nonVoters) checkMessage(m *member, msg *pb.Message) {
 	}
 }
 
-// checkRole: a non-voter does not campaign or lead. A demoted one may, until its replica has the configuration without its vote.
+// checkRole checks that a non-voter never campaigns or leads. A demoted member may do so until its replica
+// has the new configuration.
 func (n *nonVoters) checkRole(m *member, role consensus.Role) {
 	if n.first == 0 || len(n.c.oracle.chosen) == 0 || !n.c.oracle.newest().roster.IsNonVoter(m.as) {
 		return

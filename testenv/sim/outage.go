@@ -15,8 +15,8 @@ import (
 // each be half as long again as usual.
 const reopenLimit = (lifecycle.MaxReopenRounds + 2) * keepEvery * 3 / 2
 
-// diskOutage fails the disks of any members at once for a while, as shared storage does: all changes, or only syncs, which lose their
-// pages.
+// diskOutage simulates a shared storage outage by failing several members' disks at once. Either all writes
+// fail, or only syncs do, losing their dirty pages.
 func (c *cluster) diskOutage(victim *member, span time.Duration) bool {
 	if c.divergence() {
 		return false
@@ -65,7 +65,7 @@ func (m *member) logFailed() bool {
 	return err != nil
 }
 
-// noteHealing is called after a round of the maintainer, before which the replica had failed or not, with the generation gen.
+// noteHealing is called after each maintainer round. failed and gen describe the replica before the round.
 func (m *member) noteHealing(failed bool, gen datadir.Generation) {
 	if !failed || !m.serving() || m.bereft != nil || m.gen != gen {
 		return

@@ -21,10 +21,10 @@ type conn struct {
 	wake     *sync.Cond
 	received bytes.Buffer
 	closed   bool
-	deadline time.Time   // of reads
+	deadline time.Time   // the read deadline
 	timer    *time.Timer // wakes the reader at the deadline
 
-	underWay  []packet  // to this end, in the order of the stream
+	underWay  []packet  // packets in flight to this end, in stream order
 	sentUntil time.Time // when the link will have sent everything that this end has written
 }
 
@@ -58,7 +58,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 }
 
-// receive makes the packets readable that have arrived. As in TCP, a late packet holds back those behind it.
+// receive makes newly arrived packets readable. As in TCP, a late packet causes head-of-line blocking.
 func (c *conn) receive() {
 	for len(c.underWay) > 0 && !time.Now().Before(c.underWay[0].arrival) {
 		c.received.Write(c.underWay[0].data)

@@ -6,24 +6,24 @@ import (
 )
 
 const (
-	// PacketBytes is the most that one packet carries.
+	// PacketBytes is the maximum payload size of a packet.
 	PacketBytes = 1448
 
 	// retransmitTime is what Linux adds to the round trip for its retransmission timeout, which doubles with each further loss of the
 	// same packet.
 	retransmitTime = 200 * time.Millisecond
 
-	// never is the time of travel of a packet that is too large for its link.
+	// never is the latency given to a packet that is too large for its link.
 	never = 1000 * time.Hour
 )
 
 // Link is the quality of the path from one machine to another. The zero Link delivers everything at once.
 type Link struct {
-	// Delay is the time of travel in this direction.
+	// Delay is the one-way latency.
 	Delay time.Duration
 	// BytesPerSecond limits each connection separately, so a small request does not queue behind a stream. 0 is no limit.
 	BytesPerSecond int
-	// Loss is the share of the packets that have to be sent again. It must be less than 1.
+	// Loss is the fraction of packets that must be retransmitted. It must be less than 1.
 	Loss float64
 	// LosesOnce makes every retransmission arrive, so that the delay of a packet is bounded.
 	LosesOnce bool
@@ -32,7 +32,7 @@ type Link struct {
 	LargestPacket int
 }
 
-// Drops reports whether a packet of a size never arrives.
+// Drops reports whether the link always drops packets of the given size.
 func (l Link) Drops(bytes int) bool { return l.LargestPacket > 0 && bytes > l.LargestPacket }
 
 // SendTime returns how long a packet occupies its connection.
@@ -43,7 +43,7 @@ func (l Link) SendTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / time.Duration(l.BytesPerSecond)
 }
 
-// TravelTime draws how long a packet takes after it was sent, including its retransmissions.
+// TravelTime returns a random delivery time for a packet, including retransmissions.
 func (l Link) TravelTime(random *rand.Rand) time.Duration {
 	travel := l.Delay
 	for timeout := retransmitTime + 2*l.Delay; random.Float64() < l.Loss; timeout *= 2 {
@@ -72,7 +72,7 @@ func (n *Network) SetLink(from, to string, link Link) {
 	})
 }
 
-// packet is a part of a stream that is under way.
+// packet is a piece of a stream in transit.
 type packet struct {
 	data    []byte
 	arrival time.Time

@@ -1,10 +1,10 @@
-// Package simnet is TCP in memory, for whole members in the fake time of testing/synctest.
+// Package simnet is an in-memory TCP network for running complete members under testing/synctest's fake
+// clock.
 //
-// A connection belongs to the direction in which it was dialled, as it does for a firewall. While that direction is cut, dials
-// get no response and nothing arrives at either end. What was sent meanwhile arrives after the cut, as TCP sends it again.
-// A Link makes the path between two machines long, thin or lossy, or lets it drop large packets.
-//
-// Callers: testenv/operator. No binary links this package.
+// As with a stateful firewall, a connection belongs to the direction in which it was dialled. While that
+// direction is cut, dials hang and no data arrives at either end. Data sent in the meantime is delivered
+// after the cut heals, as if retransmitted. A [Link] adds latency, a bandwidth limit, packet loss or an MTU
+// black hole between two machines.
 package simnet
 
 import (
@@ -29,9 +29,9 @@ type Network struct {
 	mu        sync.Mutex // guards everything in this package
 	listeners map[string]*listener
 	conns     map[*conn]bool
-	cuts      map[[2]string]bool // by the machine that dials and the one that is dialled
+	cuts      map[[2]string]bool // keyed by {dialler, listener}
 	closed    map[[2]string]bool // likewise; only new connections get no response
-	links     map[[2]string]Link // by the machine that sends and the one that receives
+	links     map[[2]string]Link // keyed by {sender, receiver}
 	random    *rand.Rand         // draws the losses
 	machines  map[string]string  // by address
 	changed   chan struct{}      // closed and replaced when a cut or a process has changed
@@ -50,8 +50,8 @@ func (n *Network) SetCut(from, to string, cut bool) {
 	n.change(func() { n.cuts[[2]string{from, to}] = cut })
 }
 
-// SetClosed leaves the dials of the machine from to the machine to without a response, or ends that. The connections that are open
-// go on, as they do behind a new rule of a firewall.
+// SetClosed starts or stops blackholing new connections from one machine to another. Established connections
+// keep working, as they do when a firewall rule is added.
 func (n *Network) SetClosed(from, to string, closed bool) {
 	n.change(func() { n.closed[[2]string{from, to}] = closed })
 }
@@ -122,7 +122,7 @@ func (p *Process) Listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial connects to an address. Its errors are those of net.Dialer.
+// Dial connects to addr. It returns the same errors as net.Dialer.
 func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	n := p.net
 	fail := func(err error) (net.Conn, error) { return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} }
@@ -157,7 +157,7 @@ func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	}
 }
 
-// travel waits for the round trip of the handshake of TCP. It reports false if ctx ends first.
+// travel waits one round trip for the TCP handshake. It returns false if ctx is done first.
 func (p *Process) travel(ctx context.Context, addr string) bool {
 	n := p.net
 	n.mu.Lock()

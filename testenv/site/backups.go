@@ -27,14 +27,15 @@ func (s *site) saveAndPrune() {
 	s.ctl("backup", "prune", "--keep", "7", "--yes")
 }
 
-// checkRestore restores the last backup and the log after it as a new cluster, which must have all that the ledger has.
+// checkRestore restores the latest backup and the log after it into a new cluster, and compares the result
+// with the ledger.
 func (s *site) checkRestore() {
 	written, err := s.collection(reviews).AddSignals(s.t.Context(), []client.Signal{{Item: itemID(0), Type: "view"}})
 	s.must(err)
 	s.ledger.count(reviews, itemID(0), "view")
 
 	target := fmt.Sprintf("%s@index=%d", s.path(store), written.Index)
-	s.pass(10 * time.Second) // The follower may be so far behind.
+	s.pass(10 * time.Second) // The backup follower may lag by this much.
 	s.until("the store to have the last write", func(ctx context.Context) error {
 		_, err := s.tryCtl(ctx, "backup", "restore", target, "--no-read")
 		return err

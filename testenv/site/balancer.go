@@ -20,8 +20,8 @@ const probeEvery = 100 * time.Millisecond
 // errNoMember means that a request was not served because no member was ready.
 var errNoMember = errors.New("no member is ready")
 
-// balancer stands for the Service of the chart: it sends requests to the members whose readiness probe succeeds. It also records
-// how long each process took to become ready, and its peak of memory.
+// balancer simulates the chart's Service, routing requests to members that pass their readiness probe. It
+// also records each process's time to readiness and peak memory.
 type balancer struct {
 	site    *site
 	phase   func() string  // returns the current phase of the run
@@ -36,10 +36,10 @@ type balancer struct {
 type life struct {
 	member *member
 	pid    int
-	phase  string // of the run, when the process started
+	phase  string // the phase in which the process started
 
 	ready      bool
-	untilReady time.Duration // 0: the process has never been ready
+	untilReady time.Duration // 0 if the process has never been ready
 	peakMiB    int
 }
 
@@ -81,7 +81,7 @@ func (b *balancer) probe(ctx context.Context, m *member, path string) (ready boo
 	return err == nil && status == http.StatusOK
 }
 
-// readyMembers returns the members that get traffic. Each call begins with another one.
+// readyMembers returns the members that receive traffic, rotating the order on each call.
 func (b *balancer) readyMembers() (ready []*member) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -100,7 +100,7 @@ func (b *balancer) readyMembers() (ready []*member) {
 	return slices.Concat(ready[first:], ready[:first])
 }
 
-// readySince reports whether a later process of a member than the one with the id pid gets traffic.
+// readySince reports whether m has restarted since it ran as pid, and is receiving traffic again.
 func (b *balancer) readySince(m *member, pid int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -135,7 +135,7 @@ func (s *site) process(m *member) (pid int, started time.Time, err error) {
 	return pid, info.ModTime(), err
 }
 
-// peakMiB returns the most memory that a process has had resident; 0: it has ended.
+// peakMiB returns a process's peak resident set size in MiB, or 0 if it has exited.
 func peakMiB(pid int) int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

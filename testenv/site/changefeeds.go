@@ -78,7 +78,7 @@ func (s *site) checkMembers() {
 	s.compareSnapshot(m.name, s.connect(s.operatorKey, m.url))
 }
 
-// checkDigests compares all members, and the copies of shards, with each other.
+// checkDigests verifies that all members and shard replicas agree.
 func (s *site) checkDigests() { s.ctl("verify") }
 
 // compareSnapshot reads all data through a change feed, and compares it with the ledger.

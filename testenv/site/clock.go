@@ -11,14 +11,15 @@ import (
 	"unsafe"
 )
 
-// clock is the time of the site's programs. The zero clock is that of the machine.
+// clock controls the time seen by the site's programs. The zero value uses the system clock.
 //
-// A wrong wall clock would not age a cluster: timers and the time of the log run with the monotonic clock. The fake time of
-// testing/synctest would play each of a year's heartbeats. So the programs are linked with testdata/clock, which adds a shared
-// counter to both clocks of the Go runtime, as libfaketime does for C. When the counter grows, all timers that are due fire once.
+// Changing the wall clock would not age a cluster, because timers and log time use the monotonic clock, and
+// testing/synctest would have to run a year's worth of heartbeats. Instead, the programs are linked with
+// testdata/clock, which adds a shared offset to both of the Go runtime's clocks, much as libfaketime does for
+// C. When the offset grows, every overdue timer fires once.
 //
-// The test process and the kernel keep the real time. Files therefore look older than they are, so that a prune does not spare
-// unused files for a day.
+// The test process and the kernel stay on real time. Files therefore look older than they are, so pruning
+// does not give unused files the usual one-day grace period.
 type clock struct {
 	seconds *atomic.Int64 // in memory that the programs share
 }

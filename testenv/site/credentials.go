@@ -18,13 +18,13 @@ import (
 const (
 	keyFile = clusterName + "/api.keys"
 
-	// The first certificates expire before the first rotation of the authority would replace them, so that an ageing site has to
-	// renew them.
+	// The initial certificates expire before the first CA rotation would replace them, which forces an ageing
+	// site to renew them.
 	firstCertificateDays = 7
 	certificateDays      = 90
 
-	// Doctor must name a certificate that expires within leastNotice, or a short-lived one in the last fifth of its life. It must
-	// name none that lasts beyond mostNotice.
+	// Doctor must warn about a certificate that expires within leastNotice, or a short-lived one in the last
+	// fifth of its lifetime. It must not warn about one that is valid beyond mostNotice.
 	leastNotice = 7 * oneDay
 	mostNotice  = 31 * oneDay
 )
@@ -56,7 +56,8 @@ func (s *site) createCredentials() {
 	s.t.Cleanup(s.transport.CloseIdleConnections)
 }
 
-// trustingTransport is the transport of all applications, whose authorities can be replaced while they send requests.
+// trustingTransport is the applications' shared transport. Its trusted CAs can be replaced while requests are
+// in flight.
 type trustingTransport struct {
 	current atomic.Pointer[http.Transport]
 }
@@ -98,7 +99,7 @@ func parseKey(line string) apiKey {
 	return apiKey{name: fields[0], secret: fields[2]}
 }
 
-// rotate follows docs/operate/rotate.md, and expects the command to end in a state.
+// rotate follows docs/operate/rotate.md and expects the command to finish in the state want.
 func (s *site) rotate(want string, args ...string) {
 	s.t.Helper()
 	install := "tidalctl bundle install {bundle} --dir " + (&member{name: "{name}"}).hostDir()
@@ -121,7 +122,8 @@ func (s *site) revokeKey() { s.rotate("finished", "api-key", s.backendKey.name, 
 
 func (s *site) rotatePeerKey() { s.rotate("finished", "peer-key") }
 
-// rotateAuthority leaves the follower of the log running, so the next check of a restore shows that it has gone on.
+// rotateAuthority rotates the CA with the backup follower running, so that the next restore check proves that
+// it kept working.
 func (s *site) rotateAuthority() {
 	s.rotate("awaiting_clients", "authority", "--valid-days", fmt.Sprint(certificateDays))
 	s.trustAuthorities()
@@ -133,7 +135,7 @@ func (s *site) rotateAuthority() {
 
 func (s *site) checkKeyRevoked() { s.awaitKey(s.formerBackendKey, http.StatusUnauthorized) }
 
-// awaitKey waits until a read with the key gets a status from every member.
+// awaitKey waits until every member responds to a read that uses key with the HTTP status want.
 func (s *site) awaitKey(key apiKey, want int) {
 	for _, m := range s.members {
 		s.until(m.name+" to read the key file", func(ctx context.Context) error {
@@ -183,7 +185,7 @@ func (s *site) renewCertificate() {
 	s.rotate("finished", "certificates", "--valid-days", fmt.Sprint(certificateDays))
 }
 
-// noteCertificates remembers that the members get certificates which last for so many days from now.
+// noteCertificates records that the members' new certificates expire in the given number of days.
 func (s *site) noteCertificates(days int) {
 	s.certificateLifetime = time.Duration(days) * oneDay
 	s.certificateExpiry = s.clock.now().Add(s.certificateLifetime)

@@ -15,9 +15,9 @@ const mebibyte = 1 << 20
 type resource struct {
 	name    string
 	measure func(s *site, m *member, metrics series) float64
-	// noise is the growth that says nothing, in the unit of the resource.
+	// noise is the amount of growth to ignore, in the resource's unit.
 	noise float64
-	// limit must never be exceeded; 0: there is none.
+	// limit is a hard maximum, or 0 for none.
 	limit float64
 	// retained is set if the resource holds a week of writes, so that it only stops growing in a site that is weeks old.
 	retained bool
@@ -32,7 +32,7 @@ var resources = []resource{
 	{name: "KiB of backups", measure: func(s *site, _ *member, _ series) float64 { return s.kibibytesIn(store) }, retained: true},
 }
 
-// series has the values of a member's metrics, by their names with labels.
+// series holds a member's metric values, keyed by name and labels.
 type series map[string]float64
 
 // usage has a value for each of the resources: the highest among the members.
@@ -113,8 +113,9 @@ func (s *site) checkGrowth() {
 	}
 }
 
-// keepsGrowing reports whether the whole last quarter of the values is more than a fifth, plus noise, above the peak of the first
-// half. Steady growth from zero puts it a half above. Compactions, restarts and garbage collections, which come and go, do not.
+// keepsGrowing reports whether every value in the last quarter exceeds the first half's peak by more than 20%
+// plus noise. Linear growth from zero exceeds it by 50%, whereas spikes from compactions, restarts and
+// garbage collection do not last.
 func keepsGrowing(values []float64, noise float64) bool {
 	if len(values) < 4 {
 		return false

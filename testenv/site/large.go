@@ -25,9 +25,9 @@ type LargePlan struct {
 	// Source is the root of the source tree from which the programs are built.
 	Source string
 
-	Items   int // and as many users; at least 2,000
+	Items   int // the number of items, and of users; at least 2,000
 	Members int // 1 or 3
-	Memory  int // the limit of each member's container in MiB; 0: that of the chart
+	Memory  int // each member's memory limit in MiB, or 0 for the chart's default
 
 	// Data is the data directory of a stopped cluster of one member, shop.Member, which has the items of package shop. The run works on a
 	// copy. If the directory does not exist, the run generates it first. If Data is empty, the generated data is not kept.
@@ -139,7 +139,7 @@ func (l *large) setUp(kept string) {
 	l.awaitRest()
 }
 
-// checkSize fails early if the kept data has another number of items than the plan.
+// checkSize fails early if the saved data's item count differs from the plan's.
 func (l *large) checkSize() {
 	for n, want := range map[int]int{l.shop.Items - 1: http.StatusOK, l.shop.Items: http.StatusNotFound} {
 		read := request{method: http.MethodGet, path: shop.Path("/items/" + shop.ID(n)), token: l.operatorKey.secret}
@@ -222,7 +222,7 @@ func (l *large) restartAlone() {
 
 const catalogueFile = "catalogue.ndjson"
 
-// repriced reports whether the import changes the price of the item with a number.
+// repriced reports whether the import changes item n's price.
 func repriced(n int) bool { return n%20 == 0 }
 
 // writeCatalogue writes the file of the nightly import, in which 5 % of the prices have changed and 1 % of the items are replaced.

@@ -17,7 +17,7 @@ type outcome struct {
 	err         error
 
 	degraded   bool
-	impersonal bool // the feed of a user had another order; a few users have viewed too few different items for a personal one
+	impersonal bool // the feed was not personalized; a few users have viewed too few distinct items for that
 	missed     bool // a search did not find the item that it was for
 }
 
@@ -97,7 +97,7 @@ func (t *tally) add(o outcome) {
 	t.outcomes = append(t.outcomes, o)
 }
 
-// table is a table in Markdown, as the page on performance has them.
+// table builds a Markdown table for the performance documentation.
 type table struct{ strings.Builder }
 
 func newTable(columns ...any) *table {

@@ -16,7 +16,7 @@ import (
 
 const (
 	readEvery = time.Second / 20
-	// shopperPatience is longer than the timeouts of the members, whose errors say more.
+	// shopperPatience is longer than the members' own timeouts, which give more informative errors.
 	shopperPatience = time.Minute
 )
 
@@ -65,7 +65,8 @@ func largeSignals() []kind {
 	}
 }
 
-// arrive starts the kinds in turn, one in each interval, until ctx ends. Like real shoppers, it does not wait for responses.
+// arrive generates open-loop load until ctx is done. It starts one request per interval, cycling through
+// kinds, without waiting for responses.
 func (l *large) arrive(ctx context.Context, requests *sync.WaitGroup, interval time.Duration, kinds []kind) {
 	began := time.Now()
 	for n := 0; ctx.Err() == nil; n++ {
@@ -117,7 +118,7 @@ func (s *shopper) read(path, token string) (p page, err error) {
 	return p, nil
 }
 
-// namesUser reports whether a path is that of a personal feed.
+// namesUser reports whether path requests a personalized feed.
 func namesUser(path string) bool {
 	u, err := url.Parse(path)
 	return err == nil && u.Query().Has("user")
@@ -183,7 +184,8 @@ func (s *shopper) findFromPage(changes bool) error {
 }
 
 func (s *shopper) signalFromBackend() error {
-	// The Go client would wait for the only member, and then send all signals of its absence at once.
+	// The Go client would wait for the only member to return, and then send the whole backlog of signals at
+	// once.
 	if len(s.balancer.readyMembers()) == 0 {
 		return errNoMember
 	}

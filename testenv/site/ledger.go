@@ -9,8 +9,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A ledger has the items of all collections, with the counts of their signals. The clients keep one of their acknowledged
-// writes, and others are built from change feeds. Its size does not depend on the number of signals. It is safe for concurrent use.
+// A ledger holds every collection's items and their signal counts. The clients record their acknowledged
+// writes in one ledger, and others are built from change feeds. Its size does not depend on the number of
+// signals. It is safe for concurrent use.
 type ledger struct {
 	mu   sync.Mutex
 	rows map[rowKey]*row

@@ -16,8 +16,8 @@ import (
 const clusterName = "prod"
 
 type member struct {
-	name    string // also of its data directory
-	host    string // as init takes it
+	name    string // also the name of its data directory
+	host    string // as passed to tidalctl init
 	url     string
 	metrics string // host and port
 	kill    func()
@@ -78,7 +78,7 @@ func (s *site) startMember(m *member) {
 	m.kill = s.startService(m.name, "tidalctl", "start", m.bundle(), "--dir", m.hostDir(), "--data-dir", s.path(m.name))
 }
 
-// distribute takes the changes in the directory of init to all hosts.
+// distribute deploys changes in the cluster directory to all hosts.
 func (s *site) distribute() {
 	s.ctl("bundle", "write")
 	for _, m := range s.members {
@@ -117,7 +117,8 @@ func (s *site) restartMembers() {
 	})
 }
 
-// replaceDisk takes another member each month, so that a long run ends without any of its first disks.
+// replaceDisk replaces a different member's disk each month, so that a long run ends with none of its
+// original disks.
 func (s *site) replaceDisk() {
 	m := s.members[s.day/30%len(s.members)]
 	s.ctl("wait", "--for=healthy")

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/testenv/process"
 )
 
-// chartMemory is the limit of a member in the chart, in MiB. The chart sets GOMEMLIMIT to nine tenths of the limit.
+// chartMemory is the chart's memory limit per member, in MiB. The chart sets GOMEMLIMIT to 90% of it.
 const chartMemory = 2048
 
 // buildPrograms ignores TIDALD and TIDALCTL, because the plan names the source tree and may need programs with another clock.
@@ -61,7 +61,7 @@ func (s *site) tryCtl(ctx context.Context, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// ctl runs a command of tidalctl that must succeed. Like send, it repeats the command only if the cluster was unavailable.
+// ctl runs a tidalctl command that must succeed. Like send, it only retries if the cluster was unavailable.
 func (s *site) ctl(args ...string) (out string) {
 	s.t.Helper()
 	args = append(args, "--timeout", (2 * s.patience()).String())

@@ -113,7 +113,8 @@ func searchWhenIndexed[T any](s *site, m *member, name string, query api.SearchR
 	return page
 }
 
-// checkScrolling follows the cursors of feeds and sends an impression for each item. The pages must be those of a user who sends none.
+// checkScrolling pages through feeds while sending an impression for each item. The impressions must not
+// change the pages.
 func (s *site) checkScrolling() {
 	const pages, pageSize = 3, 10
 	for i, query := range []client.RankQuery{{Order: api.OrderScore}, {Order: api.OrderNew}, {Sort: "price:asc"}} {
@@ -136,7 +137,8 @@ func (s *site) checkScrolling() {
 	}
 }
 
-// checkRareVisitor requires personal feeds for a user who clicks once in 200 days, which is nearly 30 half-lives.
+// checkRareVisitor checks that a user who clicks once every 200 days (nearly 30 half-lives) still gets a
+// personalized feed.
 func (s *site) checkRareVisitor() {
 	const user, absence = "rare-visitor", 200
 	for _, name := range []string{archive, plainCollection(0)} {

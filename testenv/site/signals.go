@@ -66,7 +66,7 @@ func (s *site) postEvents(signals ...api.Signal) request {
 	return request{method: http.MethodPost, path: "/signals", token: s.eventsKey.secret, body: signals}
 }
 
-// pageFilter is the filter of the tokens of pages. Every product satisfies it.
+// pageFilter is the filter in the web pages' scoped tokens. It matches every product.
 const pageFilter = "price:1.."
 
 func (s *site) pageToken(scope api.Scope) (string, error) {

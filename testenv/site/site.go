@@ -18,7 +18,7 @@ const MinDays = 10
 
 const (
 	oneDay = 24 * time.Hour
-	// untilEvening leaves an hour of the time for which idempotency keys are guaranteed.
+	// untilEvening is an hour less than the guaranteed lifetime of an idempotency key.
 	untilEvening = 11 * time.Hour
 
 	pollEvery = 50 * time.Millisecond
@@ -34,17 +34,17 @@ type Plan struct {
 	// Ages advances the clocks by 24 hours in each round. Without it, all rounds fall on one day of the calendar.
 	Ages bool
 
-	Items        int // in the catalogue; at least 100
-	Users        int // who are active on a day
-	DeletedUsers int // each day; as many new users arrive
+	Items        int // the catalogue size; at least 100
+	Users        int // daily active users
+	DeletedUsers int // users deleted, and replaced by new ones, per day
 
-	Signals int // each day
-	Batch   int // signals in a request of a backend
-	Clients int // that send requests at the same time
+	Signals int // signals per day
+	Batch   int // signals per backend request
+	Clients int // concurrent clients
 
-	// Memory is the limit of each member's container in MiB; 0: that of the chart.
+	// Memory is each member's memory limit in MiB, or 0 for the chart's default.
 	Memory int
-	// Patience bounds each wait; 0: it follows from the amount of data.
+	// Patience is the timeout for each wait. If it is 0, the timeout is derived from the amount of data.
 	Patience time.Duration
 }
 
@@ -67,9 +67,9 @@ type site struct {
 	ledger   *ledger
 	consumer consumer
 	reviews  []byte  // the growing file of events
-	usage    []usage // of each day
+	usage    []usage // one entry per day
 
-	clicked       sync.Map // has each user and item with a click from a page
+	clicked       sync.Map // the set of user and item pairs clicked from a web page
 	readableUsers bool     // a search of the members' files has found the id of a user
 }
 
@@ -182,7 +182,7 @@ func (s *site) until(what string, condition func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
 	defer cancel()
 
-	// An attempt that the end of the context has interrupted says less than the attempt before it.
+	// If the context interrupted the last attempt, the previous attempt's error is more informative.
 	var cause error
 	err := testenv.Poll(s.patience(), pollEvery, func() error {
 		err := condition(ctx)

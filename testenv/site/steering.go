@@ -42,7 +42,7 @@ func (s *site) createStores() {
 	s.must(err)
 }
 
-// readSteered sends a personal search, a boosted feed, or a search for the nearest stores.
+// readSteered requests a personalized search, a boosted feed or a geo search for the nearest stores.
 func (v *visitor) readSteered() (err error) {
 	boosts := []string{client.Boost("price:..30", 2), client.Boost("brand:b3", 0.5)}
 	collection := v.collection(pick(v, products, archive))
@@ -71,7 +71,8 @@ func (s *site) checkBoost() {
 	}
 }
 
-// checkCircle requires the stores around one of them from each member, the closest one first.
+// checkCircle checks that a radius filter around one store returns the nearby stores, closest first, on every
+// member.
 func (s *site) checkCircle() {
 	const centre = 5
 	query := api.SearchRequest{Near: client.Near(firstLatitude+storeStep*(centre+0.25), storeLongitude), Within: "2km", Order: api.OrderNear}

@@ -25,9 +25,9 @@ const (
 
 // traffic has the counters that visitors share.
 type traffic struct {
-	signals  atomic.Int64 // that were acknowledged
-	requests atomic.Int64 // by plain HTTP, and commands of tidalctl
-	retried  atomic.Int64 // those requests that had to be repeated without a fault
+	signals  atomic.Int64 // acknowledged signals
+	requests atomic.Int64 // raw HTTP requests and tidalctl commands
+	retried  atomic.Int64 // requests that needed a retry although no fault was active
 	faults   atomic.Int64 // grows when a fault begins or ends, so it is odd during a fault
 
 	doingChores atomic.Bool
@@ -36,7 +36,7 @@ type traffic struct {
 // A visitor is one of the concurrent clients.
 type visitor struct {
 	*site
-	ctx    context.Context // of the current visit
+	ctx    context.Context // the current visit's context
 	random *rand.Rand
 }
 
@@ -107,7 +107,7 @@ func (v *visitor) visit(ctx context.Context, visit visit) error {
 	return visit.do(v)
 }
 
-// duringFault runs a chore that takes members away, so that requests may have to be repeated.
+// duringFault runs a chore that takes members offline, during which retries are expected.
 func (s *site) duringFault(chore func()) {
 	s.faults.Add(1)
 	chore()
@@ -115,13 +115,13 @@ func (s *site) duringFault(chore func()) {
 	s.faults.Add(1)
 }
 
-// request is a request by plain HTTP.
+// request is a raw HTTP request, sent without the Go client.
 type request struct {
 	method, path string
 	token        string
-	body         any    // sent as JSON; nil: none
-	result       any    // receives the JSON of a successful response; nil: it is discarded
-	repeated     func() // is called before each repetition; nil: the request is idempotent
+	body         any    // sent as JSON, if not nil
+	result       any    // if not nil, a successful response is decoded into it
+	repeated     func() // called before each retry; nil if the request is idempotent
 }
 
 // send sends a request to the members in turn, as a load balancer would. It repeats the request only if a member was unavailable.
@@ -204,8 +204,8 @@ func (s *site) countRetry(cause error) {
 	s.t.Logf("day %d: a request is repeated without a fault: %v", s.day, cause)
 }
 
-// checkRetries bounds the requests that failed at first although the site had caused no fault. It cannot demand none: a
-// machine that stalls is a fault too, and the default timeouts then cause an election.
+// checkRetries limits how many requests needed a retry while no fault was injected. It must allow a few,
+// because a stall on the test machine can trigger an election with the default timeouts.
 func (s *site) checkRetries() {
 	retried := s.retried.Load()
 	requests := s.requests.Load()

@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 )
 
-// These checks of doctor fail at times in a site that is well run.
+// These doctor checks occasionally fail even on a well-run site.
 const (
 	certificateExpires = "certificate_expires"
 	feedBehind         = "feed_behind"
@@ -34,7 +34,8 @@ func (s *site) askDoctor(ctx context.Context) (r report, _ error) {
 	return r, nil
 }
 
-// checkVerdict requires that doctor names a consumer that has been away for a day, and nothing that is in order.
+// checkVerdict checks that doctor reports a consumer that has been offline for a day, and raises no false
+// alarms.
 func (s *site) checkVerdict() {
 	excused := map[string]bool{
 		feedBehind:         s.consumer.away(),

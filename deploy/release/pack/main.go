@@ -1,8 +1,9 @@
-// Pack builds the packages for Debian and RPM systems from a copy of the repository, with nothing but Go:
+// Pack builds the Debian and RPM packages from a checkout, using only Go:
 //
 //	go -C deploy/release run ./pack
 //
-// It writes dist/tidal.deb and dist/tidal.rpm. They have what goreleaser.yaml describes, like those of a release.
+// It writes dist/tidal.deb and dist/tidal.rpm. As in a release, their contents are defined by
+// goreleaser.yaml.
 package main
 
 import (
@@ -24,7 +25,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// repository is its root, seen from this module.
+// repository is the repository root, relative to this module.
 const repository = "../.."
 
 // release is the part of goreleaser.yaml that describes the packages.
@@ -132,7 +133,7 @@ func (o options) build(ctx context.Context, p program, work string) error {
 		return err
 	}
 
-	// A program writes its own manual, so it must also run on this machine.
+	// Each program generates its own man pages, so a native build is needed too.
 	if runtime.GOOS != "linux" || runtime.GOARCH != o.arch {
 		built += ".native"
 		if err := compile(runtime.GOOS, runtime.GOARCH, built); err != nil {
@@ -183,7 +184,7 @@ func (o options) describe(r release, work string) *nfpm.Info {
 			c.Source = filepath.Join(work, c.Source)
 		}
 
-		// The modes in a copy of the repository depend on the umask of whoever made it.
+		// File modes in a checkout depend on the user's umask.
 		c.FileInfo = &files.ContentFileInfo{Mode: 0o644}
 		if c.Type == files.TypeDir {
 			c.FileInfo.Mode = 0o755

@@ -1,5 +1,6 @@
-// Command statements reports each header of an if or a switch that assigns to an outer variable, in the Go files that its arguments
-// name. A reader takes a header for a test, and overlooks its effect. It exits with 1 if there is one.
+// Command statements reports if and switch headers that assign to an outer variable in the given Go files,
+// and exits with status 1 if it finds any. Readers expect a header to be just a condition, and easily miss
+// the side effect.
 package main
 
 import (

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// Read is a kind of read.
+// Read is a query type.
 type Read struct {
 	Name string
-	// Path draws the path and the query of a GET.
+	// Path generates a random path and query string for a GET request.
 	Path func(s Shop, r *rand.Rand) string
 }
 
-// Reads has every kind of read of the shop.
+// Reads lists all of the shop's query types.
 var Reads = []Read{
 	{"item", func(s Shop, r *rand.Rand) string { return Path("/items/"+ID(s.Any(r)), "consistency", "local") }},
 

@@ -31,10 +31,11 @@ const (
 	historyAge   = 7 * 24 * time.Hour
 )
 
-// Shop has the items and the users with the numbers below Items.
+// Shop describes a shop whose items and users are numbered from 0 to Items-1.
 type Shop struct {
 	Items int
-	// Leaving is the number of items, from number 0 on, that reads and signals do not name, because they may have been deleted.
+	// Leaving is the number of items, starting from item 0, that reads and signals avoid because they may
+	// have been deleted.
 	Leaving int
 }
 
@@ -72,10 +73,10 @@ func (i Item) Fields() string {
 		i.ID, i.Title, i.About, i.Brand, i.Category, i.Price, i.Stocked, i.Added)
 }
 
-// Any draws the number of an item that stays.
+// Any returns the number of a random item that is never deleted.
 func (s Shop) Any(r *rand.Rand) int { return s.Leaving + r.IntN(s.Items-s.Leaving) }
 
-// Popular draws the id of an item that stays, by Zipf's law.
+// Popular returns the id of a random item that is never deleted, following a Zipf distribution.
 func (s Shop) Popular(r *rand.Rand) string {
 	for {
 		n := int(int64(zipf(r, s.Items)) * scatter % int64(s.Items))
@@ -85,13 +86,13 @@ func (s Shop) Popular(r *rand.Rand) string {
 	}
 }
 
-// User draws the id of a user.
+// User returns a random user id.
 func (s Shop) User(r *rand.Rand) string { return user(r.IntN(s.Items)) }
 
 // Views returns the number of signals with which the shop begins.
 func (s Shop) Views() int { return viewsPerUser * s.Items }
 
-// View returns the members of the JSON object of the nth of those signals, which falls into the week before now.
+// View returns the JSON fields of the nth initial signal, with a timestamp in the week before now.
 func (s Shop) View(n int, now time.Time) string {
 	r := source(s.Items + n)
 	age := time.Duration(r.Float64() * float64(historyAge))
