@@ -42,6 +42,9 @@ const (
 	// earlier.
 	hedgeAfter = time.Second
 
+	// maxAbandonedWait is how long cancelled reads may wait for a silent endpoint, in total, before the client fails over.
+	maxAbandonedWait = 250 * time.Millisecond
+
 	// maxJitter spreads the requests of many clients that lost the same endpoint.
 	maxJitter = 50 * time.Millisecond
 
@@ -105,6 +108,10 @@ type Client struct {
 		sync.Mutex
 		// preferred is the index in endpoints of the one that answered last.
 		preferred int
+		// abandonedWait is how long cancelled reads have waited for that endpoint since its last response, counted up
+		// to countedUntil.
+		abandonedWait time.Duration
+		countedUntil  time.Time
 	}
 }
 

@@ -66,19 +66,27 @@ func raceWithin[T any](ctx context.Context, c *Client, limit time.Duration, ask 
 		})
 	}
 
+	// The hedged requests need time to finish, so a short deadline starts them sooner.
+	began := time.Now()
+	deadline, _ := ctx.Deadline()
+	available := deadline.Sub(began)
+	hedgeDelay := min(hedgeAfter, c.timeout/4, available/2)
+	jitter := max(min(maxJitter, available/10), time.Nanosecond)
+
 	waiting := c.order()
-	launch(waiting[0], 0)
+	first := waiting[0]
+	launch(first, 0)
 	waiting = waiting[1:]
 	pending := 1
 	launchRest := func() {
 		for _, endpoint := range waiting {
-			launch(endpoint, rand.N(maxJitter))
+			launch(endpoint, rand.N(jitter))
 		}
 		pending += len(waiting)
 		waiting = nil
 	}
 
-	hedge := time.NewTimer(min(hedgeAfter, c.timeout/4)) // with little time, sooner
+	hedge := time.NewTimer(hedgeDelay)
 	defer hedge.Stop()
 	failed := make([]failure, len(c.endpoints))
 	for pending > 0 {
@@ -103,6 +111,7 @@ func raceWithin[T any](ctx context.Context, c *Client, limit time.Duration, ask 
 	}
 	var none T
 	if caller.Err() != nil && !errors.Is(caller.Err(), context.DeadlineExceeded) {
+		c.abandoned(first, began)
 		return none, Source{}, context.Cause(caller)
 	}
 	return none, Source{}, verdict(failed)
@@ -135,4 +144,26 @@ func (c *Client) prefer(endpoint int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.preferred = endpoint
+	c.mu.abandonedWait = 0
+	c.mu.countedUntil = time.Now()
+}
+
+// abandoned records that the caller cancelled a read that had been waiting for endpoint since began.
+//
+// If callers always give up before a read is hedged, cancellations are the only sign of a hanging member. A single
+// quick one, as in autocomplete, means nothing, and overlapping waits count once.
+func (c *Client) abandoned(endpoint int, began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if endpoint != c.mu.preferred {
+		return
+	}
+
+	now := time.Now()
+	c.mu.abandonedWait += min(now.Sub(began), now.Sub(c.mu.countedUntil))
+	c.mu.countedUntil = now
+	if c.mu.abandonedWait >= maxAbandonedWait {
+		c.mu.preferred = (endpoint + 1) % len(c.endpoints)
+		c.mu.abandonedWait = 0
+	}
 }
