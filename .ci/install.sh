@@ -69,8 +69,9 @@ python_tools() {
     echo "installing $requirements in $dir"
     rm -rf "$dir"
     if command -v micromamba > /dev/null; then
+      # conda-forge's package "fastapi" also installs all of its optional dependencies.
       # shellcheck disable=SC2046 # Each requirement is a single word.
-      micromamba create -y -q -p "$dir" --override-channels -c conda-forge python=3.10 $(grep -v '^#' "$requirements")
+      micromamba create -y -q -p "$dir" --override-channels -c conda-forge python=3.10 $(sed '/^#/d; s/^fastapi=/fastapi-core=/' "$requirements")
     else
       python3 -c 'import ensurepip' 2> /dev/null || debian python3 python3-venv
       python3 -m venv "$dir"

@@ -432,7 +432,7 @@ stage_libraries() {
   nodejs
   python_tools
   release_programs
-  soak ./testenv/clients
+  soak -skip "$(by_form Soak_Libraries/NextJS '^$')" ./testenv/clients
 }
 
 stage_release() {

@@ -44,6 +44,7 @@ func write(t testing.TB, file, text string) {
 // installation is the project of a user, outside the checkout, that has both packages.
 type installation struct {
 	sources string // the copy in which the packages were built, with the tools of the TypeScript package
+	tarball string // the TypeScript package
 	project string
 	python  string // the interpreter of the project's virtual environment
 }
@@ -51,7 +52,7 @@ type installation struct {
 // install builds the packages, installs them, and compiles the TypeScript of the tests and the documents against the tarball.
 func install(t testing.TB) installation {
 	t.Helper()
-	if err := exec.Command("python3", "-c", "import hatchling, httpx, mypy, numpy").Run(); err != nil {
+	if err := exec.Command("python3", "-c", "import gunicorn, hatchling, httpx, mypy, numpy").Run(); err != nil {
 		t.Fatalf("python3 lacks the packages of ctl/client/python/requirements-dev.txt (%v); `.ci/run libraries` installs them", err)
 	}
 
@@ -61,9 +62,11 @@ func install(t testing.TB) installation {
 
 	in.python = virtualEnvironment(t, filepath.Join(packages, "tidaldb-"+version+"-py3-none-any.whl"))
 	write(t, filepath.Join(in.project, "package.json"), `{"private": true, "type": "module"}`)
-	run(t, in.project, nil, "npm", "install", "--offline", "--no-audit", filepath.Join(packages, "tidaldb-"+version+".tgz"))
+	in.tarball = filepath.Join(packages, "tidaldb-"+version+".tgz")
+	run(t, in.project, nil, "npm", "install", "--offline", "--no-audit", in.tarball)
 
 	must(t, os.CopyFS(in.project, os.DirFS("drivers")))
+	must(t, os.CopyFS(in.project, os.DirFS("apps/python")))
 	in.extractExamples(t)
 	tests, err := filepath.Glob(filepath.Join(in.sources, "typescript", "test", "*.ts"))
 	must(t, err)

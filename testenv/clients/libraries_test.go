@@ -42,20 +42,25 @@ func TestSoak_Libraries(t *testing.T) {
 	t.Run("TooManyRequests", b.tooManyRequests)
 	t.Run("TLS", b.privateAuthority)
 	t.Run("Token", b.token)
+	t.Run("CommonJS", b.commonJS)
 	t.Run("KilledLeader", b.killedLeader)
 
 	b.cluster.Stop()
+	t.Run("PythonServers", b.pythonServers)
+	t.Run("NextJS", b.nextJS)
 	t.Run("FullDisk", b.fullDisk)
 }
 
 // mypy also checks the programs of the documents, as a user's own run of it would.
 func (b bed) pythonLinters(t *testing.T) {
 	dir := filepath.Join(b.sources, "python")
-	run(t, dir, nil, "ruff", "check")
-	run(t, dir, nil, "ruff", "format", "--diff")
+	here, err := filepath.Abs(".")
+	must(t, err)
+	run(t, dir, nil, "ruff", "check", "--config", "pyproject.toml", ".", here)
+	run(t, dir, nil, "ruff", "format", "--config", "pyproject.toml", "--diff", ".", here)
 
 	mypy := []string{"mypy", "src"}
-	for _, name := range []string{"driver.py", "films.py", "shop.py"} {
+	for _, name := range []string{"asgi.py", "wsgi.py", "burst.py", "driver.py", "films.py", "shop.py"} {
 		mypy = append(mypy, filepath.Join(b.project, name))
 	}
 	run(t, dir, nil, mypy...)
