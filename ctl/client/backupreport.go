@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNoBackupRecord reports that no member that responds keeps a record of backups, as those of 0.5.0 and earlier do not.
-var ErrNoBackupRecord = errors.New("no member that responds keeps a record of backups")
+var ErrNoBackupRecord = errors.New("no reachable member keeps a record of backups")
 
 type reportsBackupsKey struct{}
 

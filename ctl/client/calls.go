@@ -27,7 +27,7 @@ func (c *Client) Members(ctx context.Context) (api.Members, Source, error) {
 	other, otherSource, err := race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Members, Source, error) {
 		roster, source, err := getAt[api.Members](ctx, c, endpoint, path, nil)
 		if err == nil && len(roster.Members) == 0 {
-			err = foreignErrorf("the member belongs to no cluster")
+			err = foreignErrorf("the member does not belong to a cluster")
 		}
 		return roster, source, err
 	})
@@ -98,7 +98,7 @@ func (c *Client) Why(ctx context.Context, name string) (api.Why, Source, error) 
 			return why, Source{}, err
 		}
 		if err := json.Unmarshal(r.body, &why); err != nil {
-			return api.Why{}, Source{}, foreignErrorf("the response is not a valid response of %s: %v", path, err)
+			return api.Why{}, Source{}, foreignErrorf("invalid response from %s: %v", path, err)
 		}
 		return why, sourceOf(endpoint, r.header), nil
 	})

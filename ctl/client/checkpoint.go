@@ -19,7 +19,7 @@ const (
 
 var (
 	errRewound      = errors.New("the feed was rewound")
-	errBeforeRewind = errors.New("the member has not applied the last rewind of the feed yet")
+	errBeforeRewind = errors.New("the member has not applied the feed's latest rewind yet")
 )
 
 // isRewound reports whether err says that the position of a consumer is from before a rewind.

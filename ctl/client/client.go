@@ -187,7 +187,7 @@ func parseEndpoint(s string) (*url.URL, error) {
 		}
 		return nil, &EndpointError{s, "expected a URL like " + like, like}
 	case u.User != nil:
-		return nil, &EndpointError{u.Redacted(), "credentials do not belong in a URL; name a file in TIDALCTL_TOKEN_FILE", u.Scheme + "://" + u.Host}
+		return nil, &EndpointError{u.Redacted(), "credentials do not belong in a URL; put the API key in a file and set TIDALCTL_TOKEN_FILE", u.Scheme + "://" + u.Host}
 	case u.RawQuery != "" || u.Fragment != "":
 		return nil, &EndpointError{s, "a URL with a query or fragment is not allowed", u.Scheme + "://" + u.Host}
 	}
@@ -226,7 +226,7 @@ func getAt[T any](ctx context.Context, c *Client, endpoint *url.URL, path string
 		return value, Source{}, err
 	}
 	if err := json.Unmarshal(body, &value); err != nil {
-		return value, Source{}, foreignErrorf("the response is not a valid response of %s: %v", path, err)
+		return value, Source{}, foreignErrorf("invalid response from %s: %v", path, err)
 	}
 	return value, sourceOf(endpoint, header), nil
 }

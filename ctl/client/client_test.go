@@ -134,17 +134,17 @@ func TestClient_AsksUntilOneAnswers(t *testing.T) {
 		{name: "words before silence", net: network{"a": hung, "b": problem(api.CodeNotReady)}, hosts: []string{"a", "b"}, err: "m: not_ready: because 3 is more than 2", most: 2 * time.Second},
 		{name: "a wrong key is wrong everywhere", net: network{"a": problem(api.CodeUnauthorized), "b": up("b", 7)}, hosts: []string{"a", "b"}, err: "m: unauthorized: because 3 is more than 2"},
 		{name: "something else listens", net: network{"a": func(*http.Request) (*http.Response, error) { return answer(200, http.Header{}, "<html>"), nil }}, hosts: []string{"a"},
-			err: "no endpoint responded: http://a foreign: the response is not from tidald: it names no member"},
+			err: "no endpoint responded: http://a foreign: the response is not from tidald: it does not identify a member"},
 		{name: "the port for peers", net: network{"a": func(*http.Request) (*http.Response, error) {
 			return nil, errors.New(`net/http: HTTP/1.x transport connection broken: malformed HTTP response "\x00\x00\x12\x04"`)
-		}}, hosts: []string{"a"}, err: "no endpoint responded: http://a foreign: the response is not HTTP/1.1: this may be the address for other members, and not the one for clients"},
+		}}, hosts: []string{"a"}, err: "no endpoint responded: http://a foreign: the response is not HTTP/1.1: this may be the peer address rather than the client address"},
 		{name: "a proxy apologises", net: network{"a": func(*http.Request) (*http.Response, error) { return answer(502, http.Header{}, "<html>"), nil }}, hosts: []string{"a"},
 			err: "no endpoint responded: http://a foreign: the response is not from tidald: HTTP 502 Bad Gateway"},
 		{name: "half an answer", net: network{"a": func(r *http.Request) (*http.Response, error) {
 			resp, err := up("a", 7)(r)
 			resp.Body = io.NopCloser(strings.NewReader(`{"term":`))
 			return resp, err
-		}}, hosts: []string{"a"}, err: "no endpoint responded: http://a foreign: the response is not a valid response of /cluster/status: unexpected end of JSON input"},
+		}}, hosts: []string{"a"}, err: "no endpoint responded: http://a foreign: invalid response from /cluster/status: unexpected end of JSON input"},
 		{name: "an endless answer", net: network{"a": func(r *http.Request) (*http.Response, error) {
 			resp, err := up("a", 7)(r)
 			resp.Body = io.NopCloser(io.LimitReader(zeros{}, 1<<40))

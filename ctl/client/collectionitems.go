@@ -94,7 +94,7 @@ func (c *Collection[T]) DeleteItems(ctx context.Context, req api.DeletionRequest
 		return done, err
 	}
 	if err := json.Unmarshal(body, &done); err != nil {
-		return done, fmt.Errorf("decode the response of %s: %w", r.path, err)
+		return done, fmt.Errorf("decode the response from %s: %w", r.path, err)
 	}
 	return done, nil
 }

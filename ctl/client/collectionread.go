@@ -118,7 +118,7 @@ func (c *Collection[T]) read(ctx context.Context, req request, into any) error {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("decode the response of %s: %w", req.path, err)
+		return fmt.Errorf("decode the response from %s: %w", req.path, err)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (q RankQuery) encode() (url.Values, error) {
 	}
 	for _, id := range q.Exclude {
 		if strings.Contains(id, ",") || strings.TrimSpace(id) != id {
-			return nil, api.BadField("exclude", "the id %q has a comma, or a space at an end; use the filter -id:%s", id, Quote(id))
+			return nil, api.BadField("exclude", "the id %q has a comma or a leading or trailing space; use the filter -id:%s", id, Quote(id))
 		}
 	}
 	query := values("user", q.User, "like", strings.Join(q.Like, ","), "filter", q.Filter, "order", q.Order, "sort", q.Sort,

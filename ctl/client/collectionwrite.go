@@ -109,7 +109,7 @@ func (c *Collection[T]) PutItems(ctx context.Context, items []Item[T], opts ...W
 			return Written{}, fmt.Errorf("item %q: %w", item.ID, err)
 		}
 		if json.Unmarshal(raw, &attrs[i]) != nil {
-			return Written{}, api.BadField(fmt.Sprintf("[%d].attrs", i), "%T is not written as a JSON object", item.Attrs)
+			return Written{}, api.BadField(fmt.Sprintf("[%d].attrs", i), "%T does not encode as a JSON object", item.Attrs)
 		}
 		nested = nested || attrs[i]["id"] != nil || attrs[i]["collection"] != nil
 	}
@@ -235,7 +235,7 @@ func (c *Collection[T]) send(ctx context.Context, req request) (Written, error) 
 		return Written{}, api.TooLarge("body", api.MaxBodyBytes)
 	}
 	if strings.ContainsFunc(req.key, unicode.IsControl) || strings.Trim(req.key, " ") != req.key {
-		return Written{}, api.BadField("Idempotency-Key", "%q has a control character, or a space at an end", req.key)
+		return Written{}, api.BadField("Idempotency-Key", "%q has a control character or a leading or trailing space", req.key)
 	}
 	// If the cluster's default were ack=leader, the response would not list the refused records.
 	if req.query == nil {

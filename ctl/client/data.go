@@ -21,7 +21,7 @@ func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, rec
 	}
 	target, err := below(endpoint, path)
 	if err != nil {
-		return 0, fmt.Errorf("make the URL of a write: %w", err)
+		return 0, fmt.Errorf("build the write URL: %w", err)
 	}
 	r, err := c.roundTrip(ctx, method, target, raw, nil)
 	if err == nil {

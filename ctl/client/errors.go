@@ -193,7 +193,7 @@ func classify(endpoint string, err error, took time.Duration) Attempt {
 		code, words = reach.Timeout, "no response in "+roughly(took)
 	}
 	if strings.Contains(words, "malformed HTTP response") { // that error has no type
-		return attempt("foreign", "the response is not HTTP/1.1: this may be the address for other members, and not the one for clients")
+		return attempt("foreign", "the response is not HTTP/1.1: this may be the peer address rather than the client address")
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		words = "its certificate is signed by an unknown authority; set TIDALCTL_CA_FILE, or ca_file of the context, to the file of the cluster's authority"

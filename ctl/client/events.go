@@ -177,7 +177,7 @@ func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string,
 	for dec := json.NewDecoder(bytes.NewReader(body)); dec.More(); {
 		var e api.Event
 		if err := dec.Decode(&e); err != nil {
-			return nil, foreignErrorf("the response is not a valid response of /cluster/events: %v", err)
+			return nil, foreignErrorf("invalid response from /cluster/events: %v", err)
 		}
 		events = append(events, e)
 	}

@@ -103,7 +103,7 @@ func checkAnswer(resp *http.Response, target *url.URL) error {
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
 		if member == "" {
-			return foreignErrorf("the response is not from tidald: it names no member")
+			return foreignErrorf("the response is not from tidald: it does not identify a member")
 		}
 		return nil
 	}

@@ -78,7 +78,7 @@ const rosterEvery = time.Minute
 const afterRewind = 100 * time.Millisecond
 
 // errFeedIdle: a member sent nothing for too long.
-var errFeedIdle = fmt.Errorf("no line for %s", feedIdle)
+var errFeedIdle = fmt.Errorf("no data received for %s", feedIdle)
 
 // Follow calls handle with the changes of a feed, one batch after the other, until ctx ends or handle returns an error.
 // If a connection is lost, Follow continues on another member after the last batch that handle has accepted: no change

@@ -23,7 +23,7 @@ var (
 	// ErrLogGone reports that a member does not have the log after an index, and no other member has sent it.
 	ErrLogGone = errors.New("the members do not have that part of the log")
 	// ErrLogUnsupported reports that every member is too old to offer its log.
-	ErrLogUnsupported = errors.New("the members are too old to offer their log; upgrade them, and use tidalctl backup save until then")
+	ErrLogUnsupported = errors.New("the members are too old to serve their log; upgrade them, and use tidalctl backup save until then")
 )
 
 // LogReader reads the committed log for a backup. It stays with one member, at first a follower, until that fails. It is not

@@ -87,7 +87,7 @@ func (c *Client) SendLines(ctx context.Context, query url.Values, lines []byte) 
 		sum = api.Ack{Acked: line.Acked, Index: line.Index, Refused: append(sum.Refused, refused...)}
 	}
 	c.avoid(endpoint)
-	return sum, &LostError{Endpoint: address, Err: errors.New("the acknowledgements have no last line")}
+	return sum, &LostError{Endpoint: address, Err: errors.New("the acknowledgement stream ended early")}
 }
 
 // attemptLines sends one request to the preferred endpoint, and returns the body of the response.

@@ -19,11 +19,11 @@ import (
 func ScopedToken(name, key string, scope api.Scope, expires time.Time) (string, error) {
 	switch {
 	case name == "":
-		return "", errors.New("the name of the key is missing")
+		return "", errors.New("the key name is missing")
 	case len(key) < api.MinSigningKeyBytes:
-		return "", fmt.Errorf("the key has %d bytes; one that signs tokens needs at least %d", len(key), api.MinSigningKeyBytes)
+		return "", fmt.Errorf("the key has %d bytes; a signing key needs at least %d", len(key), api.MinSigningKeyBytes)
 	case expires.IsZero():
-		return "", errors.New("the time at which the token expires is missing")
+		return "", errors.New("the token's expiry time is missing")
 	}
 	if err := scope.Check(); err != nil {
 		return "", err

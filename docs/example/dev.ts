@@ -47,7 +47,7 @@ export async function start(port: number): Promise<Example> {
   const said = text(dev.stderr);
   const ended = once(dev, "exit");
   process.once("exit", () => dev.kill());
-  const failed = ended.then(async () => Promise.reject(new Error(`tidald dev has ended: ${await said}`)));
+  const failed = ended.then(async () => Promise.reject(new Error(`tidald dev exited: ${await said}`)));
   const [ready] = await Promise.race([once(createInterface(dev.stdout), "line"), failed]);
 
   const tidal = { url: JSON.parse(ready).members[0].http, backendKey, pageKey };

@@ -2,6 +2,6 @@ import { start } from "./dev.js";
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit()); // The example cleans up at the exit.
 
-console.log("Starting Tidal with its sample films. The first time, this builds it, which takes a few minutes.");
+console.log("Starting Tidal with its sample films. The first run builds Tidal, which takes a few minutes.");
 const example = await start(Number(process.env.PORT ?? 5173));
 console.log(`Open ${example.url}. Ctrl-C stops everything, and deletes the data.`);

@@ -24,7 +24,7 @@ func main() {
 func run() error {
 	document, err := httpd.OpenAPI()
 	if err != nil {
-		return fmt.Errorf("make the OpenAPI document: %w", err)
+		return fmt.Errorf("generate the OpenAPI document: %w", err)
 	}
 
 	files, err := generate(document)

@@ -16,12 +16,12 @@ type route struct {
 }
 
 var routes = []route{
-	{"Search", "The parameters of a search.", "post", "/search", []string{"collection", "q"}},
-	{"Feed", "The parameters of a ranked feed.", "get", "/feed", []string{"collection"}},
-	{"List", "The parameters of a list of items.", "get", "/items", []string{"collection"}},
-	{"User", "The parameters of the history of a user.", "get", "/users/{id}", []string{"collection"}},
-	{"Read", "The parameters of every read.", "get", "/collections", nil},
-	{"Follow", "The parameters of a change feed.", "get", "/feeds/{name}/events", []string{"follow", "limit"}},
+	{"Search", "Search parameters.", "post", "/search", []string{"collection", "q"}},
+	{"Feed", "Ranked feed parameters.", "get", "/feed", []string{"collection"}},
+	{"List", "Parameters for listing items.", "get", "/items", []string{"collection"}},
+	{"User", "Parameters for reading a user's history.", "get", "/users/{id}", []string{"collection"}},
+	{"Read", "Parameters common to all reads.", "get", "/collections", nil},
+	{"Follow", "Change feed parameters.", "get", "/feeds/{name}/events", []string{"follow", "limit"}},
 }
 
 // table has the encoding of each parameter of a route.

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-const pythonPreamble = `"""The types of requests and responses. At run time, all of them are plain dictionaries."""
+const pythonPreamble = `"""Request and response types. At run time, they are all plain dictionaries."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
@@ -18,13 +18,13 @@ from uuid import UUID
 from typing_extensions import NotRequired, TypedDict
 
 Id: TypeAlias = str | SupportsIndex | UUID
-"""The id of an item or a user. 7 and "7" are the same id, and responses have the string."""
+"""An item or user id. 7 and "7" are the same id; responses always use the string form."""
 
 Time: TypeAlias = date | str | float
-"""A datetime, a date, a text such as RFC 3339, or Unix time. A time without a zone is in UTC."""
+"""A datetime, a date, a string (such as RFC 3339) or a Unix timestamp. UTC is assumed if there is no time zone."""
 
 Vector: TypeAlias = Iterable[SupportsFloat]
-"""A list of numbers, or an array of numpy with one dimension."""`
+"""A list of numbers or a one-dimensional NumPy array."""`
 
 // pythonKeywords cannot be the names of fields in a class.
 var pythonKeywords = strings.Fields(`and as assert async await break class continue def del elif else except finally for from global if import
@@ -110,7 +110,7 @@ func pythonTerm(t term, input bool) string {
 }
 
 func pythonTables(m model) string {
-	lines := []string{"# " + notice, `"""The encoding of each parameter, and the lists of a response that are never None."""`, ""}
+	lines := []string{"# " + notice, `"""How each parameter is encoded, and which response lists are never None."""`, ""}
 	for _, t := range m.tables {
 		lines = append(lines, strings.ToUpper(t.name)+" = {")
 		for _, name := range slices.Sorted(maps.Keys(t.encodings)) {

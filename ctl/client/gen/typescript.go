@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-const typeScriptPreamble = `/** The id of an item or a user. 7 and "7" are the same id, and responses have the string. */
+const typeScriptPreamble = `/** An item or user id. 7 and "7" are the same id; responses always use the string form. */
 export type Id = string | number | bigint;
 
-/** A Date, a text such as RFC 3339, or Unix time. A time without a zone is in UTC. */
+/** A Date, a string (such as RFC 3339) or a Unix timestamp. UTC is assumed if there is no time zone. */
 export type Time = Date | string | number;
 
 export type Vector = readonly number[] | Float32Array | Float64Array;
 
-/** The attributes of an item whose type is not declared. */
+/** The default type of an item's attributes. */
 export type Attrs = Record<string, unknown>;`
 
 func typeScriptTypes(m model) string {
@@ -88,7 +88,7 @@ func typeScriptTerm(t term, input bool) string {
 }
 
 func typeScriptTables(m model) string {
-	lines := []string{"// " + notice, "// The encoding of each parameter, and the lists of a response that are never null.", ""}
+	lines := []string{"// " + notice, "// How each parameter is encoded, and which response lists are never null.", ""}
 	for _, t := range m.tables {
 		lines = append(lines, "export const "+strings.ToLower(t.name)+" = {")
 		for _, name := range slices.Sorted(maps.Keys(t.encodings)) {

@@ -95,7 +95,7 @@ func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if len(document) > maxDocumentBytes {
-		return nil, fmt.Errorf("the response has more than %d bytes", maxDocumentBytes)
+		return nil, fmt.Errorf("the response is larger than %d bytes", maxDocumentBytes)
 	}
 	if resp.StatusCode < http.StatusMultipleChoices {
 		w.op.stalls.Store(0)
@@ -132,7 +132,7 @@ func (w *watchdog) fail(err error) error {
 	err = explain(w.ctx, err)
 	w.cancel(nil)
 	if errors.Is(err, ErrStalled) && w.op.stalls.Add(1) >= maxStalls {
-		w.op.end(fmt.Errorf("%w, in the last of %d attempts", err, maxStalls))
+		w.op.end(fmt.Errorf("%w, giving up after %d attempts", err, maxStalls))
 	}
 	return err
 }

@@ -63,7 +63,7 @@ class RetriesTest(unittest.TestCase):
         self.assertEqual(self.requests, [])
 
     def test_a_refusal_that_names_no_record_gives_the_records_of_its_request(self):
-        with self.assertRaisesRegex(ProblemError, "the records 4096 to 4999"):
+        with self.assertRaisesRegex(ProblemError, "contained records 4096 to 4999"):
             self.client(ok(), problem(413, "too_large")).collection().add_signals([VIEW] * 5000)
 
     def test_an_argument_that_would_be_misread_is_refused(self):

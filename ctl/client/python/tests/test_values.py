@@ -43,8 +43,8 @@ class ValuesTest(unittest.TestCase):
             ({"a": np.array([1, np.inf])}, r"v\.a\[1\]: inf"),
             ({"a": Decimal("NaN")}, r"v\.a: NaN"),
             ({"a": np.datetime64("NaT", "s")}, r"v\.a: NaT"),
-            ({"a": b"x"}, r"v\.a: a value of the type bytes"),
-            ({"a": "\ud800"}, r"v\.a: .* half a surrogate pair"),
+            ({"a": b"x"}, r"v\.a: a value of type bytes"),
+            ({"a": "\ud800"}, r"v\.a: .* an unpaired surrogate"),
             (cycle, "contains itself"),
         ]:
             with self.subTest(want), self.assertRaisesRegex(InvalidError, want):

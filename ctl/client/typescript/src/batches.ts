@@ -45,7 +45,7 @@ function checkedObject(record: unknown): Fields {
 export function inCollection(record: unknown, collection: string): Fields {
   const fields = fieldsOf(record);
   if ((fields.collection ?? collection) !== collection) {
-    throw new InvalidError(`names the collection ${toJSON(fields.collection, "collection")}, but is written to "${collection}"`);
+    throw new InvalidError(`specifies the collection ${toJSON(fields.collection, "collection")}, but is being written to "${collection}"`);
   }
 
   // A member cannot see that a number was rounded.
@@ -66,7 +66,7 @@ export function inCollection(record: unknown, collection: string): Fields {
  */
 export async function writeAll(connection: Connection, kind: Kind, records: Records<unknown>, key: string | undefined, signal: AbortSignal | undefined): Promise<Written> {
   const isStream = typeof records === "object" && records !== null && Symbol.asyncIterator in records;
-  if (!isStream && !isIterable(records)) throw new InvalidError(`${kind.name}: expected an array or another iterable, got one ${typeof records}`);
+  if (!isStream && !isIterable(records)) throw new InvalidError(`${kind.name}: expected an array or another iterable, got a single ${typeof records}`);
 
   const write = new BatchedWrite(connection, kind, key, signal);
   try {
@@ -139,7 +139,7 @@ class BatchedWrite {
     try {
       const json = toJSON(this.kind.shape(record), "record");
       const size = byteLength(json);
-      if (size > this.room) throw new InvalidError(`has ${size} bytes as JSON, and a whole request at most ${maxBodyBytes}`);
+      if (size > this.room) throw new InvalidError(`has ${size} bytes as JSON, but the request size limit is ${maxBodyBytes}`);
       return { json, size };
     } catch (error) {
       throw error instanceof InvalidError ? new InvalidError(`${this.kind.name}[${position}]: ${error.message}`) : error;
@@ -181,7 +181,7 @@ function renumbered(error: ProblemError, batch: Entry[]): ProblemError {
     const blamesRecord = [400, 413].includes(status) && batch.length > 1;
     if (!blamesRecord) return error;
 
-    const range = `the request had the records ${batch[0]!.position} to ${batch.at(-1)!.position}`;
+    const range = `the request contained records ${batch[0]!.position} to ${batch.at(-1)!.position}`;
     return new ProblemError({ ...error.problem, detail: `${detail}; ${range}` });
   }
 

@@ -46,7 +46,7 @@ function keyOf({ idempotencyKey: key }: WriteOptions): string {
 
   const isValid = typeof key === "string" && /^[ -~]+$/.test(key) && key === key.trim() && key.length <= maxKeyBytes;
   if (!isValid) {
-    throw new InvalidError(`idempotencyKey: ${toJSON(key, "idempotencyKey")} is not 1 to ${maxKeyBytes} printable characters of ASCII without a space at an end`);
+    throw new InvalidError(`idempotencyKey: ${toJSON(key, "idempotencyKey")} must be 1 to ${maxKeyBytes} printable ASCII characters with no surrounding spaces`);
   }
   return key;
 }

@@ -69,11 +69,11 @@ export class Connection {
   constructor(options: ConnectionOptions, credentials: Credentials, keepalive: boolean) {
     const texts = typeof options.endpoints === "string" ? options.endpoints.split(",") : (options.endpoints ?? []);
     this.endpoints = texts.map((text) => checkedEndpoint(text.trim()));
-    if (this.endpoints.length === 0) throw new InvalidError("endpoints: is empty; name at least one, such as http://127.0.0.1:9501");
+    if (this.endpoints.length === 0) throw new InvalidError("endpoints: is empty; specify at least one, such as http://127.0.0.1:9501");
 
     this.timeoutMs = options.timeoutMs ?? 30_000;
     if (!(this.timeoutMs > 0 && this.timeoutMs <= keyLifetimeMs)) {
-      throw new InvalidError(`timeoutMs: ${this.timeoutMs} is not above 0 and at most ${keyLifetimeMs}`);
+      throw new InvalidError(`timeoutMs: ${this.timeoutMs} must be greater than 0 and at most ${keyLifetimeMs}`);
     }
 
     this.preference = new Preference(this.endpoints.length);

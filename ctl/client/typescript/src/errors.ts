@@ -80,7 +80,7 @@ export function withProgress(error: unknown, written: Written, refused: readonly
   const isOurs = error instanceof TidalError && error.idempotencyKey === undefined && error.written.index === 0;
   if (!isOurs && written.accepted === 0) return error;
 
-  const result = isOurs ? error : new TidalError(`the write has stopped after ${written.accepted} records: ${messageOf(error)}`, { cause: error });
+  const result = isOurs ? error : new TidalError(`the write stopped after ${written.accepted} records: ${messageOf(error)}`, { cause: error });
   result.written = written;
   result.refused = refused;
   result.idempotencyKey = key;

@@ -29,7 +29,7 @@ function broken(reason: string): Failure {
 /** Once a batch has arrived, the configuration is known to be right, and only the final refusal of a member ends the loop. */
 export async function* follow<T>(connection: Connection, feed: string, parameters: FollowParams, signal: AbortSignal | undefined): AsyncGenerator<ChangeBatch<T>, void> {
   // An empty file of positions would silently skip all earlier changes.
-  if (parameters.after === "") throw new InvalidError('after: is empty; pass a saved position, or "snapshot" to begin with all data');
+  if (parameters.after === "") throw new InvalidError('after: is empty; pass a saved position, or "snapshot" to start with the existing data');
 
   const { endpoints } = connection;
   const path = `/feeds/${segment(feed, "feed")}/events`;
@@ -88,7 +88,7 @@ async function* readStream<T>(
     let changes: Change<T>[] = [];
     for await (const text of linesOf(response.body, watchdog)) {
       const line = parseObject(text) as Change<T> | undefined;
-      if (!line) return broken("the stream has a line that is not a JSON object");
+      if (!line) return broken("the stream contains a line that is not a JSON object");
       if (line.kind === "end" && line.problem) return failureOfProblem(line.problem);
       if (line.kind !== "resolved") {
         changes.push(line);
@@ -96,7 +96,7 @@ async function* readStream<T>(
       }
 
       const continues = [undefined, "snapshot", line.after].includes(progress.position);
-      if (!continues || line.events !== changes.length) return broken("lines of the stream are missing");
+      if (!continues || line.events !== changes.length) return broken("the stream is missing lines");
 
       progress.position = line.id;
       progress.hasBegun = true;

@@ -14,7 +14,7 @@ export function plain<T extends object>(argument: T, field: string): T {
 /** Returns the parameters of a read with its collection, or throws an InvalidError if they name another one. */
 export function forCollection(parameters: object, collection: string): object {
   const named = (plain(parameters, "parameters") as { collection?: unknown }).collection;
-  if ((named ?? collection) !== collection) throw new InvalidError(`collection: differs from "${collection}", whose method was called`);
+  if ((named ?? collection) !== collection) throw new InvalidError(`collection: differs from "${collection}", the collection that this method was called on`);
   return { ...parameters, collection };
 }
 

@@ -33,7 +33,7 @@ export function checkedKey(key: string): string {
   if (inBrowser()) throw new InvalidError("key: every visitor can read a key in a web page; use a scoped token with tidaldb/page");
 
   if (typeof key !== "string" || !/^[!-~]+$/.test(key.trim())) {
-    throw new InvalidError("key: expected one word of ASCII, which is the third word of a line in the key file");
+    throw new InvalidError("key: expected an ASCII secret without spaces (the third field of a line in the key file)");
   }
   return key.trim();
 }
@@ -45,7 +45,7 @@ export function checkedKey(key: string): string {
  */
 export async function scopedToken(keyName: string, key: string, scope: Scope): Promise<string> {
   const secret = utf8(checkedKey(key));
-  if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a key that signs tokens needs at least ${minKeyBytes}`);
+  if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a signing key needs at least ${minKeyBytes}`);
 
   const header = { alg: "HS256", typ: "JWT", kid: toId(keyName, "keyName") };
   const signed = [header, claimsOf(scope)].map((part) => base64(utf8(toJSON(part, "token")))).join(".");
@@ -62,9 +62,9 @@ export async function scopedToken(keyName: string, key: string, scope: Scope): P
 function claimsOf(scope: Scope): Record<string, unknown> {
   const { collections, expiresInSeconds, user, filter, attributes, signals, ...others } = scope;
   const [misspelled] = Object.keys(others);
-  if (misspelled !== undefined) throw new InvalidError(`${misspelled}: is not a part of a scope`);
+  if (misspelled !== undefined) throw new InvalidError(`${misspelled}: is not a scope field`);
   if (!Number.isFinite(expiresInSeconds) || expiresInSeconds <= 0) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is not a positive number`);
-  if (expiresInSeconds >= leastUnixTime) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is a point in time; pass a duration, such as 3600`);
+  if (expiresInSeconds >= leastUnixTime) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} looks like a timestamp; pass a duration, such as 3600`);
 
   const permitted = namesOf(collections, "collections");
   if (permitted.length === 0) throw new InvalidError("collections: is empty; list the collections that the token may use");

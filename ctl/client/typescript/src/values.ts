@@ -125,7 +125,7 @@ export function toText(value: unknown, field: string): string {
     if (Number.isNaN(value.getTime())) throw new InvalidError(`${field}: is an invalid Date`);
     return value.toISOString();
   }
-  throw new InvalidError(`${field}: expected a text, a number or a Date, got ${value === null ? "null" : typeof value}`);
+  throw new InvalidError(`${field}: expected a string, a number or a Date, got ${value === null ? "null" : typeof value}`);
 }
 
 /** Reports whether a value is a MongoDB ObjectId. */
@@ -148,7 +148,7 @@ export function toId(value: unknown, field: string): string {
   const text = String(value);
   const size = byteLength(text);
   if (size === 0 || size > maxIdBytes) {
-    throw new InvalidError(`${field}: ${JSON.stringify(text.slice(0, 40))} has ${size} bytes; an id has 1 to ${maxIdBytes}`);
+    throw new InvalidError(`${field}: ${JSON.stringify(text.slice(0, 40))} has ${size} bytes; an id's length must be 1 to ${maxIdBytes}`);
   }
   return text;
 }
@@ -160,7 +160,7 @@ const inQuotes = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 /** Returns a filter, or throws an InvalidError if a Date was put into it without quote. */
 export function checkedFilter(filter: unknown, field: string): string {
   const text = toText(filter, field);
-  if (unquotedDate.test(text.replace(inQuotes, '""'))) throw new InvalidError(`${field}: has a Date as a template writes it; use quote(date)`);
+  if (unquotedDate.test(text.replace(inQuotes, '""'))) throw new InvalidError(`${field}: contains an unquoted Date; use quote(date)`);
   return text;
 }
 
@@ -170,5 +170,5 @@ export function checkedFilter(filter: unknown, field: string): string {
  * For example: `studio:${quote(studio)}, year>=1990`
  */
 export function quote(value: string | number | bigint | boolean | Date): string {
-  return `"${toText(value, "the value of a filter").replace(/["\\]/g, "\\$&")}"`;
+  return `"${toText(value, "filter value").replace(/["\\]/g, "\\$&")}"`;
 }

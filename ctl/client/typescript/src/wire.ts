@@ -48,7 +48,7 @@ function escape(text: string, name: string): string {
   try {
     return encodeURIComponent(text);
   } catch {
-    throw new InvalidError(`${name}: ${JSON.stringify(text.slice(0, 80))} has half a surrogate pair`);
+    throw new InvalidError(`${name}: ${JSON.stringify(text.slice(0, 80))} contains an unpaired surrogate`);
   }
 }
 
@@ -61,7 +61,7 @@ export function targetOf({ path, query }: Request): string {
 /** Returns an id as one segment of a path. */
 export function segment(value: unknown, name: string): string {
   const text = toId(value, name);
-  if (text === "." || text === "..") throw new InvalidError(`${name}: fetch cannot request the id "${text}", because it resolves it in a path`);
+  if (text === "." || text === "..") throw new InvalidError(`${name}: fetch cannot request the id "${text}", because it treats it as a relative path`);
   return escape(text, name);
 }
 
@@ -96,7 +96,7 @@ export function encodeParameters(table: Table, parameters: object, otherwise = "
 }
 
 function textOf(name: string, value: unknown): string {
-  if (name === "near" && typeof value !== "string") throw new InvalidError('near: expected a text such as "52.52,13.40", with the latitude first');
+  if (name === "near" && typeof value !== "string") throw new InvalidError('near: expected a string such as "52.52,13.40", with the latitude first');
   if (name === "filter" || name === "boost") return checkedFilter(value, name);
   return idParameters.includes(name) ? toId(value, name) : toText(value, name);
 }
@@ -105,7 +105,7 @@ function textOf(name: string, value: unknown): string {
 function textsOf(name: string, value: unknown): string[] {
   // As one id, such a text would silently exclude nothing.
   if (name === "exclude" && typeof value === "string" && value.includes(",")) {
-    throw new InvalidError(`exclude: ${JSON.stringify(value.slice(0, 40))} has a comma; pass a list of ids, also for one id with a comma`);
+    throw new InvalidError(`exclude: ${JSON.stringify(value.slice(0, 40))} has a comma; pass a list of ids, even for a single id that contains a comma`);
   }
   return Array.from(isIterable(value) ? value : [value], (element) => textOf(name, element));
 }
@@ -119,7 +119,7 @@ function joined(table: Table, name: string, texts: string[]): Query {
   if (`${name}_ids` in table) return [[`${name}_ids`, JSON.stringify(texts)]];
 
   const hint = name === "exclude" ? '; use a filter such as -id:"a,b"' : "";
-  throw new InvalidError(`${name}: ${JSON.stringify(unsafe)} has a comma, or a space at an end${hint}`);
+  throw new InvalidError(`${name}: ${JSON.stringify(unsafe)} has a comma or a leading or trailing space${hint}`);
 }
 
 /** Returns undefined unless the text is a JSON object. */
@@ -165,7 +165,7 @@ export function outcomeOf(response: Response, text: string, settledBy: string[] 
     return { reason: "this port expects TLS; use https://", transient: false, uncertain: false };
   }
   // A proxy may have passed the request on before it failed. Its page stays out of the message, because it may repeat headers.
-  const reason = `the response is not from a member of Tidal: HTTP ${status}`;
+  const reason = `the response is not from a member of the cluster: HTTP ${status}`;
   return { reason, transient: isBusy(status) || status === 408, uncertain: true, retryAfterMs };
 }
 
@@ -201,7 +201,7 @@ export function failureOfError(error: unknown): Failure {
   const cause = (error as { cause?: Cause } | null)?.cause ?? {};
   const code = typeof cause.code === "string" ? cause.code : "";
   if (/CERT|UNABLE_TO_VERIFY/.test(code) && !code.includes("ALERT")) {
-    const reason = `its certificate is not trusted (${code}); set NODE_EXTRA_CA_CERTS to the file of the cluster's authority`;
+    const reason = `its certificate is not trusted (${code}); set NODE_EXTRA_CA_CERTS to the cluster's CA certificate file`;
     return { reason, transient: false, uncertain: false };
   }
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG") {

@@ -1,4 +1,4 @@
-"""The client of Tidal, a replicated store for search and ranked feeds.
+"""TypeScript client for Tidal, a replicated database for search and recommendations.
 
 Use Client, or AsyncClient with asyncio. The module tidaldb.types has the types of requests and responses.
 """

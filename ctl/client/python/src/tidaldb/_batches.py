@@ -52,7 +52,7 @@ def _shape_item(item: Any, collection: str) -> object:
 def _shape_record(record: Any, collection: str) -> dict[str, Any]:
     fields = _fields(record)
     if fields.setdefault("collection", collection) != collection:
-        raise InvalidError(f"names the collection {fields['collection']!r}, but is written to {collection!r}")
+        raise InvalidError(f"specifies the collection {fields['collection']!r}, but is being written to {collection!r}")
     return fields
 
 
@@ -83,7 +83,7 @@ class BatchedWrite:
     def __init__(self, calls: Calls, kind: Kind, records: object, key: str | None) -> None:
         # A loop over either would succeed, and take its letters or its keys for records.
         if isinstance(records, str | bytes | Mapping) or not _is_iterable(records):
-            raise InvalidError(f"{kind.name}: expected a list or another iterable, got one {type(records).__name__}")
+            raise InvalidError(f"{kind.name}: expected a list or another iterable, got a single {type(records).__name__}")
         if hasattr(records, "columns"):  # A loop over a table of pandas would take the names of its columns.
             raise InvalidError(f'{kind.name}: got a {type(records).__name__}; pass its to_dict("records"), or one column of ids')
 
@@ -143,7 +143,7 @@ class BatchedWrite:
             shaped = self._kind.shape(record, self._calls.collection)
             encoded = to_json(shaped, "record", missing_as_null=self._kind is ITEMS)
             if len(encoded) > self._room:
-                raise InvalidError(f"has {len(encoded)} bytes as JSON, and a whole request at most {MAX_BODY_BYTES}")
+                raise InvalidError(f"has {len(encoded)} bytes as JSON, but the request size limit is {MAX_BODY_BYTES}")
         except InvalidError as error:
             raise InvalidError(f"{self._kind.name}[{self._first + len(self._records)}]: {error}") from None
         return encoded
@@ -181,5 +181,5 @@ def _renumbered(error: ProblemError, first: int, count: int) -> ProblemError:
         problem["field"] = renumbered
         problem["detail"] = problem["detail"].replace(field, renumbered, 1)
     elif blames_record and not field.startswith("["):
-        problem["detail"] += f"; the request had the records {first} to {first + count - 1}"
+        problem["detail"] += f"; the request contained records {first} to {first + count - 1}"
     return ProblemError(problem)

@@ -32,7 +32,7 @@ def idempotency_key_or_new(key: str | None) -> str:
         return uuid.uuid4().hex
     is_valid = isinstance(key, str) and re.fullmatch(r"[ -~]+", key) and key == key.strip() and len(key) <= _MAX_KEY_BYTES
     if not is_valid:
-        raise InvalidError(f"idempotency_key: {key!r} is not 1 to {_MAX_KEY_BYTES} printable characters of ASCII without a space at an end")
+        raise InvalidError(f"idempotency_key: {key!r} must be 1 to {_MAX_KEY_BYTES} printable ASCII characters with no surrounding spaces")
     return key
 
 
@@ -87,7 +87,7 @@ class Calls:
 
     def _for_collection(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
         if parameters.get("collection") not in (None, self.collection):
-            raise InvalidError(f"collection: differs from {self.collection!r}, whose method was called")
+            raise InvalidError(f"collection: differs from {self.collection!r}, the collection that this method was called on")
         return {**parameters, "collection": self.collection}
 
     @property
@@ -153,7 +153,7 @@ class Calls:
         query = [*query, QUORUM, ("collection", self.collection)]
         if version is not None:
             if not str(version).isdecimal():
-                raise InvalidError(f"if_version: {version!r} is not the version of an item, which is a whole number")
+                raise InvalidError(f"if_version: {version!r} is not a valid item version; expected an integer")
             headers["If-Match"] = f'"{int(version)}"'
             query.append(("conditional", "true"))  # A member that cannot evaluate the condition refuses this parameter.
 

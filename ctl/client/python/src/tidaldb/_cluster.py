@@ -27,7 +27,7 @@ class Cluster:
         texts = endpoints.split(",") if isinstance(endpoints, str) else endpoints
         self.endpoints = [_checked_endpoint(text) for text in texts]
         if not self.endpoints:
-            raise InvalidError("endpoints: is empty; name at least one, such as http://127.0.0.1:9501")
+            raise InvalidError("endpoints: is empty; specify at least one, such as http://127.0.0.1:9501")
 
         self.preferred = 0  # the position of the endpoint at which the next request begins
         self.last_write = 0  # the index that reads must include
@@ -87,11 +87,11 @@ def _checked_endpoint(text: str) -> str:
 def checked_key(key: str) -> str:
     """Returns a key without the newline of its file. The error of httpx for an invalid header would show the key."""
     if not isinstance(key, str) or not re.fullmatch(r"[!-~]+", key.strip()):
-        raise InvalidError("key: expected one word of ASCII, which is the third word of a line in the key file")
+        raise InvalidError("key: expected an ASCII secret without spaces (the third field of a line in the key file)")
     return key.strip()
 
 
 def checked_timeout(seconds: float) -> float:
     if not 0 < seconds <= _KEY_LIFETIME:
-        raise InvalidError(f"timeout: {seconds} is not above 0 and at most {_KEY_LIFETIME} seconds")
+        raise InvalidError(f"timeout: {seconds} must be greater than 0 and at most {_KEY_LIFETIME} seconds")
     return seconds

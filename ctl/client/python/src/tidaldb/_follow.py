@@ -32,7 +32,7 @@ class Follower:
 
     def __init__(self, cluster: Cluster, feed: str, parameters: Mapping[str, Any], timeout: float) -> None:
         if parameters.get("after") == "":  # An empty file of positions would silently skip all earlier changes.
-            raise InvalidError('after: is empty; pass a saved position, or "snapshot" to begin with all data')
+            raise InvalidError('after: is empty; pass a saved position, or "snapshot" to start with the existing data')
 
         self._endpoints = cluster.endpoints
         self.current = cluster.preferred
@@ -64,7 +64,7 @@ class Follower:
         for line in lines:
             change = parse_object(line)
             if change is None:
-                raise BrokenStream(Failure("the stream has a line that is not a JSON object", transient=True, uncertain=False))
+                raise BrokenStream(Failure("the stream contains a line that is not a JSON object", transient=True, uncertain=False))
 
             match change.get("kind"):
                 case "end":
@@ -77,7 +77,7 @@ class Follower:
     def _resolve(self, line: dict[str, Any]) -> ChangeBatch:
         continues = self._position in (None, "snapshot", line.get("after"))
         if not continues or line.get("events") != len(self._changes):
-            raise BrokenStream(Failure("lines of the stream are missing", transient=True, uncertain=False))
+            raise BrokenStream(Failure("the stream is missing lines", transient=True, uncertain=False))
 
         batch = ChangeBatch(self._changes, line["id"])
         self._changes, self._position = [], batch.position

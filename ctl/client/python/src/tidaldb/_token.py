@@ -38,13 +38,13 @@ def scoped_token(
     """
     secret = checked_key(key).encode()
     if len(secret) < _MIN_KEY_BYTES:
-        raise InvalidError(f"key: has {len(secret)} bytes; a key that signs tokens needs at least {_MIN_KEY_BYTES}")
+        raise InvalidError(f"key: has {len(secret)} bytes; a signing key needs at least {_MIN_KEY_BYTES}")
 
     seconds = expires_in.total_seconds() if isinstance(expires_in, timedelta) else expires_in
     if not 0 < seconds < float("inf"):
         raise InvalidError(f"expires_in: {expires_in} is not a positive duration")
     if seconds >= _LEAST_UNIX_TIME:
-        raise InvalidError(f"expires_in: {expires_in} is a point in time; pass a duration, such as 3600")
+        raise InvalidError(f"expires_in: {expires_in} looks like a timestamp; pass a duration, such as 3600")
 
     claims: dict[str, object] = {"exp": int(time.time() + seconds), "collections": _names(collections, "collections")}
     if not claims["collections"]:

@@ -65,7 +65,7 @@ def _plain(value: Any) -> Any:
         return str(value)  # A URL becomes its text, and a secret stays masked.
     if type(value).__name__ == "NAType":
         raise ValueError("NA is not a value; use None for a missing value")
-    raise TypeError(f"a value of the type {type(value).__name__} cannot be written as JSON")
+    raise TypeError(f"a value of type {type(value).__name__} cannot be written as JSON")
 
 
 def _plain_array(value: Any) -> Any:
@@ -155,7 +155,7 @@ def to_utf8(text: str, field: str) -> bytes:
     try:
         return text.encode()
     except UnicodeEncodeError:
-        raise InvalidError(f"{field}: {text[:80]!a} has half a surrogate pair") from None
+        raise InvalidError(f"{field}: {text[:80]!a} contains an unpaired surrogate") from None
 
 
 def to_text(value: object, field: str) -> str:
@@ -174,7 +174,7 @@ def to_text(value: object, field: str) -> str:
 
     is_single = value is not None and not isinstance(value, list | tuple | Mapping | Set)
     if not is_single:
-        raise InvalidError(f"{field}: expected a text, a number or a time, got {type(value).__name__}")
+        raise InvalidError(f"{field}: expected a string, a number or a timestamp, got {type(value).__name__}")
     return to_text(_converted(value, field), field)
 
 
@@ -198,7 +198,7 @@ def to_id(value: object, field: str) -> str:
     text = to_text(value, field)
     size = len(to_utf8(text, field))
     if not 1 <= size <= MAX_ID_BYTES:
-        raise InvalidError(f"{field}: {text[:40]!r} has {size} bytes; an id has 1 to {MAX_ID_BYTES}")
+        raise InvalidError(f"{field}: {text[:40]!r} has {size} bytes; an id's length must be 1 to {MAX_ID_BYTES}")
     return text
 
 
@@ -207,6 +207,6 @@ def quote(value: object) -> str:
 
     For example: f"studio:{quote(studio)}, released>={quote(date(1990, 1, 1))}"
     """
-    field = "the value of a filter"
+    field = "filter value"
     text = to_text(_without_fraction(value, field), field)
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'

@@ -97,14 +97,14 @@ def encode_parameters(table: Mapping[str, str], parameters: Mapping[str, object]
 
 def _text(name: str, value: object) -> str:
     if name == "near" and not isinstance(value, str):
-        raise InvalidError(f'near: expected a text such as "52.52,13.40", with the latitude first, got {type(value).__name__}')
+        raise InvalidError(f'near: expected a string such as "52.52,13.40", with the latitude first, got {type(value).__name__}')
     return to_id(value, name) if name in _ID_PARAMETERS else to_text(value, name)
 
 
 def _texts(name: str, value: object) -> list[str]:
     """Returns the elements of a list as texts. A single value counts as a list of one, so that a string is not taken apart."""
     if name == "exclude" and isinstance(value, str) and "," in value:  # As one id it would silently exclude nothing.
-        raise InvalidError(f"{name}: {value[:40]!r} has a comma; pass a list of ids, also for one id with a comma")
+        raise InvalidError(f"{name}: {value[:40]!r} has a comma; pass a list of ids, even for a single id that contains a comma")
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
         return [_text(name, value)]
     return [_text(name, element) for element in value]
@@ -121,7 +121,7 @@ def _joined(table: Mapping[str, str], name: str, texts: list[str]) -> Query:
     if name + "_ids" in table:
         return [(name + "_ids", json.dumps(texts, ensure_ascii=False))]
     hint = '; use a filter such as -id:"a,b"' if name == "exclude" else ""
-    raise InvalidError(f"{name}: {unsafe[0]!r} has a comma, or a space at an end{hint}")
+    raise InvalidError(f"{name}: {unsafe[0]!r} has a comma or a leading or trailing space{hint}")
 
 
 def parse_object(data: bytes) -> dict[str, Any] | None:
@@ -150,7 +150,7 @@ def outcome_of(response: httpx.Response, data: bytes, settled_by: tuple[str, ...
         return failure_of_problem(cast(Problem, {**body, "status": status}), retry_after)
 
     # A proxy may have passed the request on before it failed. Its page stays out of the message, because it may repeat headers.
-    reason = f"the response is not from a member of Tidal: HTTP {status}"
+    reason = f"the response is not from a member of the cluster: HTTP {status}"
     if status == 400 and b"HTTPS" in data and response.url.scheme == "http":
         return Failure("this port expects TLS; use https://", transient=False, uncertain=False)
     return Failure(reason, transient=_is_busy(status) or status == 408, uncertain=True, retry_after=retry_after)
@@ -187,7 +187,7 @@ def failure_of_error(error: BaseException) -> Failure:
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, ssl.SSLCertVerificationError):
-            reason = f"its certificate is not trusted ({cause.verify_message}); pass the file of the cluster's authority as ca_file"
+            reason = f"its certificate is not trusted ({cause.verify_message}); pass the cluster's CA certificate file as ca_file"
             return Failure(reason, transient=False, uncertain=False)
         if (
             isinstance(cause, ssl.SSLError)
