@@ -12,21 +12,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ErrNoBackupRecord reports that no member that responds keeps a record of backups, as those of 0.5.0 and earlier do not.
+// ErrNoBackupRecord reports that no reachable member keeps track of backups. Releases up to 0.5.0 do not.
 var ErrNoBackupRecord = errors.New("no reachable member keeps a record of backups")
 
 type reportsBackupsKey struct{}
 
-// WithBackupReports returns a context for a caller that calls ReportBackup once its store has the data. Members then do not record
-// the snapshots and the log that are read with this context as backed up.
+// WithBackupReports returns a context that stops members from marking snapshots and log entries as backed up
+// when they are read. The caller must call ReportBackup instead, once the data is in the backup store.
 func WithBackupReports(ctx context.Context) context.Context {
 	return context.WithValue(ctx, reportsBackupsKey{}, true)
 }
 
 func reportsBackups(ctx context.Context) bool { return ctx.Value(reportsBackupsKey{}) != nil }
 
-// ReportBackup sends a report to all members that respond, so that it outlives any of them. It returns nil if at least one has accepted
-// the report; the others fetch it from there. Errors: ErrNoBackupRecord, and those of a read.
+// ReportBackup sends report to every reachable member, so that it survives the loss of any of them. It
+// succeeds if at least one accepts the report, because the others fetch it from that member. It returns
+// ErrNoBackupRecord if they are all too old.
 func (c *Client) ReportBackup(ctx context.Context, report api.BackupReport) error {
 	body, err := json.Marshal(report)
 	if err != nil {
@@ -50,7 +51,8 @@ func (c *Client) ReportBackup(ctx context.Context, report api.BackupReport) erro
 	return failures[0]
 }
 
-// membersWithBackupRecords returns at least one member. It leaves out those of earlier versions, which would count a failed request.
+// membersWithBackupRecords returns the members that keep track of backups, or an error if there are none. It
+// skips older members, which would count the report as a failed request.
 func (c *Client) membersWithBackupRecords(ctx context.Context) ([]Place, error) {
 	s, _, err := c.Status(ctx)
 	if err != nil {

@@ -34,8 +34,9 @@ func (c *Client) Ranking(ctx context.Context, query url.Values) (api.FeedAnswer,
 	return get[api.FeedAnswer](ctx, c, "/feed", query)
 }
 
-// Changes reads one page of a change feed, with the parameters of GET /feeds/{name}/events but follow. Unlike Follow it
-// opens no stream, so members do not take the caller for a consumer of the feed.
+// Changes reads one page of a change feed. query accepts the parameters of GET /feeds/{name}/events, except
+// follow. Unlike Follow, it does not open a stream, so the caller is not counted as one of the feed's
+// consumers.
 func (c *Client) Changes(ctx context.Context, feed string, query url.Values) (Batch, Source, error) {
 	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (b Batch, _ Source, _ error) {
 		header, body, err := c.fetch(ctx, resolve(endpoint, feedPath(feed)+"/events", query))

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// checkpointEvery is the least time between two checkpoints, and between two reports of an error.
+	// checkpointEvery is the minimum interval between checkpoints, and between error reports.
 	checkpointEvery = time.Second
-	// newErrorEvery is the least time before a report replaces the text of another. Each new text is an entry of the log.
+	// newErrorEvery limits how often the reported error message can change, because each change costs a log
+	// entry.
 	newErrorEvery = 10 * time.Second
 )
 
@@ -22,7 +23,7 @@ var (
 	errBeforeRewind = errors.New("the member has not applied the feed's latest rewind yet")
 )
 
-// isRewound reports whether err says that the position of a consumer is from before a rewind.
+// isRewound reports whether err means that a rewind has invalidated the consumer's position.
 func isRewound(err error) bool {
 	return HasCode(err, api.CodeRewound) || errors.Is(err, errRewound)
 }
@@ -36,7 +37,7 @@ type checkpoint struct {
 	at, stored string // the position that was reached, and the one that was stored
 	last       time.Time
 
-	epoch   uint64 // of at; 0: not known
+	epoch   uint64 // the epoch that at belongs to, or 0 if unknown
 	ended   uint64 // the last epoch that a rewind has ended
 	rewound bool   // no batch was accepted since a rewind
 
@@ -44,7 +45,8 @@ type checkpoint struct {
 	failed, triedLast time.Time
 }
 
-// opened takes the epoch of a new stream, or returns why the stream must not be read.
+// opened records a new stream's epoch. It returns an error if the stream and the checkpoint are on different
+// sides of a rewind.
 func (p *checkpoint) opened(epoch uint64) error {
 	switch {
 	case epoch == 0 || p.ownPosition:
@@ -63,7 +65,7 @@ func (p *checkpoint) rewind() {
 	*p = checkpoint{client: p.client, query: p.query, ended: max(p.ended, p.epoch), rewound: true}
 }
 
-// reach notes a position, and stores it if it is time. Only an error that no repetition can solve is returned.
+// reach advances to position and saves a checkpoint if one is due. It only returns non-retryable errors.
 func (p *checkpoint) reach(ctx context.Context, position string) error {
 	p.at = position
 	if !p.query.Checkpoint || p.at == p.stored && p.failure == "" || time.Since(p.last) < checkpointEvery {
@@ -81,7 +83,7 @@ func (p *checkpoint) reach(ctx context.Context, position string) error {
 	if p.query.Lost != nil {
 		p.query.Lost(err)
 	}
-	return nil // the next one contains this one
+	return nil // The next checkpoint supersedes this one.
 }
 
 // pass implements Batch.Accepted for the first changes of a batch. Rows of a snapshot may have no position.
@@ -102,7 +104,7 @@ func (p *checkpoint) failing(ctx context.Context, cause error) error {
 	text := strings.ToValidUTF8(cause.Error(), "?")
 	text = strings.ToValidUTF8(text[:min(len(text), api.MaxNoteBytes)], "")
 	if p.failure != "" && time.Since(p.failed) < newErrorEvery {
-		text = p.failure // which writes nothing, but finds out about a rewind
+		text = p.failure // Resending the same message writes nothing, but still detects a rewind.
 	}
 	c := api.Checkpoint{Error: text}
 	if p.at != p.stored {
@@ -121,7 +123,8 @@ func (p *checkpoint) failing(ctx context.Context, cause error) error {
 	return nil // the next attempt reports again
 }
 
-// store sends c with the epoch. A leader of an earlier release knows neither that nor errors, and gets the error as a note.
+// store saves c with the current epoch. Older leaders support neither epochs nor errors, so it sends them the
+// error as a note.
 func (p *checkpoint) store(ctx context.Context, c api.Checkpoint) error {
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
@@ -141,7 +144,8 @@ func (p *checkpoint) store(ctx context.Context, c api.Checkpoint) error {
 	return err
 }
 
-// finish stores what was reached last, also after ctx has ended. An error that the feed shows remains.
+// finish saves the final position, even if ctx is cancelled. If that position is already saved, the feed
+// keeps any reported error.
 func (p *checkpoint) finish(ctx context.Context) {
 	if p.at == p.stored {
 		return

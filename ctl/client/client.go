@@ -1,18 +1,15 @@
-// Package client asks the members of a cluster over HTTP.
+// Package client is the Go client for Tidal's HTTP API.
 //
-// It knows several endpoints and needs one. A read goes to the endpoint that answered last; when
-// that one fails, or is silent for a second, all the others are asked at once and the first answer
-// wins. Every endpoint has two seconds and the whole read has five, so a read ends in bounded time
-// however the cluster died: with an answer, with a *ProblemError when a member answered that it
-// could not, or with an *UnreachableError that says of every endpoint why it was of no use.
+// Applications work with a [Collection], which provides typed items, signals, embeddings, ranked feeds and search, with automatic
+// retries that never apply a write twice.
 //
-// One reachable member is enough. A request that must run on a certain member goes to that member's advertised address or, if
-// the member does not respond there, through an endpoint, which relays it.
+// A [Client] accepts several endpoints and fails over between them. Reads are hedged: a read goes to the endpoint that responded last,
+// and if that fails or takes more than a second, the client tries all the others in parallel and uses the first response. By default,
+// each endpoint gets two seconds and the whole read gets five. A failed read returns a [*ProblemError] if a member responded with an
+// error, or an [*UnreachableError] that lists why each endpoint failed.
 //
-// Applications use a [Collection]: typed items, signals, embeddings, ranked feeds and searches, with retries that never apply a
-// write twice.
-//
-// Callers: applications, and the commands of ctl. Of ours it imports daemon/api and daemon/reach alone.
+// One reachable member is enough. A request that must run on a specific member goes to that member's advertised address or, if the
+// member does not respond there, is relayed through one of the endpoints.
 package client
 
 import (

@@ -10,22 +10,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
-// Collection reads and writes one collection, whose items have attributes of type T: a struct or a map that encoding/json
-// writes as an object. It is safe for concurrent use.
+// Collection reads and writes one collection whose items have attributes of type T, a struct or map that
+// encoding/json encodes as an object. It is safe for concurrent use.
 //
-// Its methods go on to another endpoint, and try again, after every failure that is [Retryable]. They
-// stop when their context ends, or after RetryTimeout if it has no deadline. A write waits for a quorum and carries an
-// idempotency key, so it is applied once however often it is sent. Concurrent calls with one signal or hide each may share a request.
+// Its methods fail over to another endpoint and retry after any [Retryable] error. They give up when their
+// context is done, or after RetryTimeout if it has no deadline. Writes wait for a quorum and carry an
+// idempotency key, so they are applied only once however often they are retried. Concurrent calls that each
+// write a single signal or hide may be batched into one request.
 //
-// Errors: a *RefusedError if a write was applied without some of its records; a *LostError if a write may have been applied.
-// After any other error nothing was written: a *ProblemError if a member refused the request, an *UnreachableError if no member
-// responded, an *api.Problem if the request is invalid and was not sent.
+// A write returns a *RefusedError if it was applied but some records were rejected, and a *LostError if its
+// outcome is unknown. Any other error means that nothing was written: a *ProblemError if a member rejected
+// the request, an *UnreachableError if no member responded, or an *api.Problem if the request was invalid and
+// never sent.
 type Collection[T any] struct {
 	client       *Client
 	name         string
 	minIndex     uint64
 	linearizable bool
-	maxLag       string // a duration; empty: there is no bound
+	maxLag       string // the staleness bound as a duration, or empty for none
 }
 
 // NewCollection returns the collection called name, or the default one if name is empty. It sends no request.
@@ -33,15 +35,16 @@ func NewCollection[T any](c *Client, name string) *Collection[T] {
 	return &Collection[T]{client: c, name: cmp.Or(name, api.DefaultCollection)}
 }
 
-// After returns the collection for reads that include the write with this Written.Index and all earlier ones, whichever member
-// responds. The index is valid for every client of the cluster, so it can be kept in a user's session.
+// After returns a copy of c whose reads see every write up to index, whichever member responds. Pass a
+// Written.Index for read-your-writes consistency. An index is valid for all of the cluster's clients, so you
+// can keep it in a user's session.
 func (c *Collection[T]) After(index uint64) *Collection[T] {
 	after := *c
 	after.minIndex = max(c.minIndex, index)
 	return &after
 }
 
-// Linearizable returns the collection for reads that include every write that was acknowledged before they began. Such reads
+// Linearizable returns a copy of c whose reads see every write acknowledged before they started. These reads
 // need a quorum.
 func (c *Collection[T]) Linearizable() *Collection[T] {
 	linearizable := *c
@@ -49,16 +52,16 @@ func (c *Collection[T]) Linearizable() *Collection[T] {
 	return &linearizable
 }
 
-// MaxLag returns the collection for reads that include every write that was acknowledged more than lag before they began. lag must
-// not be negative. A member that is up to date usually responds from its own state; one that is behind or cut off refuses with
-// api.CodeTooStale, and the read goes to another endpoint.
+// MaxLag returns a copy of c whose reads have bounded staleness: they see every write acknowledged more than
+// lag before they started. lag must not be negative. An up-to-date member usually responds from its local
+// state. A lagging or partitioned one returns api.CodeTooStale, and the read fails over to another endpoint.
 func (c *Collection[T]) MaxLag(lag time.Duration) *Collection[T] {
 	bounded := *c
 	bounded.maxLag = lag.String()
 	return &bounded
 }
 
-// encode is json.Marshal without the escapes for HTML, which would count towards the size of an item.
+// encode is like json.Marshal but without HTML escaping, which would count towards an item's size limit.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	if err := verbatim.Encode(&b, v); err != nil {
@@ -67,8 +70,8 @@ func encode(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// checkID refuses an invalid id in a field of a record. The member cannot do that: encoding/json would have replaced the bytes
-// that are not UTF-8, and so have made different ids equal.
+// checkID validates the id in a record's field. This cannot be left to the server, because encoding/json
+// replaces invalid UTF-8, which could make distinct ids collide.
 func checkID(record int, field, id string) error {
 	if api.CheckID(field, id) == nil {
 		return nil

@@ -11,15 +11,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ListQuery selects a page of the items of a collection. The zero value asks for the first 100.
+// ListQuery selects a page of a collection's items. The zero value selects the first 100.
 type ListQuery struct {
 	Filter string   // conditions such as genre:Drama,year>=1990; see Quote
-	Fields []string // the attributes to return; nil: all
+	Fields []string // the attributes to return, or nil for all
 	Limit  int      // 1 to 1,000; 0 means 100
-	Next   string   // the Next of the previous page
+	Next   string   // the previous page's Next cursor
 }
 
-// ItemPage is a page of the items of a collection.
+// ItemPage is a page of a collection's items.
 type ItemPage[T any] struct {
 	api.ItemList
 	Items []ListedItem[T] `json:"items"`
@@ -31,7 +31,8 @@ type ListedItem[T any] struct {
 	Attrs T `json:"attrs"`
 }
 
-// List reads a page of items in the order of their ids. The list continues as long as a page has Next, even if it is empty.
+// List returns a page of items, ordered by id. Keep paging until Next is empty, even if a page contains no
+// items.
 func (c *Collection[T]) List(ctx context.Context, q ListQuery) (page ItemPage[T], err error) {
 	query := values("filter", q.Filter, "limit", numberOr(q.Limit), "next", q.Next)
 	if q.Fields != nil {
@@ -41,8 +42,8 @@ func (c *Collection[T]) List(ctx context.Context, q ListQuery) (page ItemPage[T]
 	return page, err
 }
 
-// User reads a page of the history of a user, with at most limit interactions and limit hidden items; 0 means 100. next is empty,
-// or the Next of the previous page.
+// User returns a page of a user's history, with up to limit interactions and limit hidden items (100 if limit
+// is 0). next is the previous page's Next cursor, or empty for the first page.
 func (c *Collection[T]) User(ctx context.Context, id string, limit int, next string) (history api.UserHistory, err error) {
 	if err := api.CheckID("id", id); err != nil {
 		return history, err
@@ -65,8 +66,9 @@ func (c *Collection[T]) PatchItem(ctx context.Context, id string, patch any, opt
 	return c.send(ctx, keyed(request{method: http.MethodPatch, path: "/items/" + segment(id), query: query, body: body}, opts))
 }
 
-// DeleteItems deletes or counts the items with some ids, or a part of those that match a filter: repeat it with the Next of the
-// result until that is empty. It ignores req.Collection. After a lost response, the counts lack the items that were deleted then.
+// DeleteItems deletes items by id or by filter, or just counts them in a dry run. A filter is processed one
+// page at a time, so call it again with the result's Next cursor until that is empty. It ignores
+// req.Collection. If a response is lost, the counts omit the items that the lost attempt deleted.
 func (c *Collection[T]) DeleteItems(ctx context.Context, req api.DeletionRequest) (done api.Deletion, err error) {
 	for i, id := range req.IDs {
 		if err := api.CheckID(fmt.Sprintf("ids[%d]", i), id); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// StoredItem is an item with the totals of its signals.
+// StoredItem is an item with its signal totals.
 type StoredItem[T any] struct {
 	api.ItemAnswer
 	Attrs T `json:"attrs"`
@@ -21,26 +21,26 @@ type StoredItem[T any] struct {
 
 // RankQuery selects a page of a ranked feed. The zero value asks for the 20 items with the highest scores.
 type RankQuery struct {
-	User        string   // makes the feed personal, and leaves out the items that the user has hidden or seen
+	User        string   // personalizes the feed and omits items that the user has hidden or seen
 	IncludeSeen bool     // keeps the items that User has seen
 	Like        []string // ranks by the similarity to these items: at most 64 ids without commas
 	Filter      string   // conditions such as genre:Drama,year>=1990; see Quote
-	Order       string   // api.OrderScore, api.OrderTrending, api.OrderNew or api.OrderNear; empty: personal if possible
+	Order       string   // api.OrderScore, api.OrderTrending, api.OrderNew or api.OrderNear; if empty, personalized where possible
 	Sort        string   // orders by attributes instead: price:asc,year:desc
 	Diversity   string   // ATTRIBUTE:N allows at most N results with the same value
-	Exclude     []string // items to leave out: at most 1,000 ids without commas or spaces at an end
-	Fields      []string // the attributes to return; nil: all
-	Explain     bool     // adds the parts of each score
+	Exclude     []string // items to omit: at most 1,000 ids, without commas or surrounding spaces
+	Fields      []string // the attributes to return, or nil for all
+	Explain     bool     // adds a breakdown of each score
 	Complete    bool     // fails rather than return a degraded page
 
 	Limit  int    // 1 to 1,000; 0 means 20
 	Offset int    // the number of results before the page: at most 10,000
-	Next   string // the Next of the previous page
+	Next   string // the previous page's Next cursor
 
 	Boost  []string // multiplies the scores of some items: at most 8, see Boost
 	Near   string   // gives each result its distance from a point, see Near
-	Within string   // keeps the items at most so far from Near: 500m, 25km or 10mi
-	Place  string   // PATH or LATPATH,LONPATH says where items have their places; empty: in the usual attributes
+	Within string   // keeps only items within this radius of Near, such as 500m, 25km or 10mi
+	Place  string   // the location attribute, as PATH or LATPATH,LONPATH; if empty, the usual attribute names are used
 }
 
 // RankedPage is a page of a ranked feed.
@@ -55,13 +55,13 @@ type RankedItem[T any] struct {
 	Attrs T `json:"attrs"`
 }
 
-// SearchPage is a page of the results of a search.
+// SearchPage is a page of search results.
 type SearchPage[T any] struct {
 	api.SearchAnswer
 	Results []FoundItem[T] `json:"results"`
 }
 
-// FoundItem is a result of a search.
+// FoundItem is a search result.
 type FoundItem[T any] struct {
 	api.SearchItem
 	Attrs T `json:"attrs"`
@@ -86,7 +86,8 @@ func (c *Collection[T]) Feed(ctx context.Context, q RankQuery) (page RankedPage[
 	return page, err
 }
 
-// Search finds items by their words, attributes and embeddings. It ignores q.Collection.
+// Search runs a full-text, vector or hybrid search, optionally filtered by attributes. It ignores
+// q.Collection.
 func (c *Collection[T]) Search(ctx context.Context, q api.SearchRequest) (page SearchPage[T], err error) {
 	q.Collection, q.MinIndex = c.name, max(q.MinIndex, c.minIndex)
 	body, err := encode(q)
@@ -124,7 +125,7 @@ func (c *Collection[T]) read(ctx context.Context, req request, into any) error {
 }
 
 func (q RankQuery) encode() (url.Values, error) {
-	// The route divides these lists at commas, and trims the ids of exclude.
+	// The server splits these lists on commas and trims the ids in exclude.
 	for _, id := range q.Like {
 		if strings.Contains(id, ",") {
 			return nil, api.BadField("like", "the id %q has a comma", id)
@@ -156,11 +157,13 @@ func (q RankQuery) encode() (url.Values, error) {
 	return query, nil
 }
 
-// Quote returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator:
+// Quote quotes a value or attribute name for use in a filter, so that none of its characters is parsed as an
+// operator:
 //
 //	filter := "studio:" + client.Quote(studio) + ",year>=1990"
 //
-// strconv.Quote is no substitute, because a filter has only the escapes of JSON, and earlier releases have fewer.
+// Do not use strconv.Quote instead. Filters only support JSON's escape sequences, and older releases support
+// even fewer.
 func Quote(value string) string {
 	return `"` + strings.ReplaceAll(strings.ReplaceAll(value, `\`, `\\`), `"`, `\"`) + `"`
 }

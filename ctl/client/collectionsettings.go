@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Settings reads the schema of the collection. Use Linearizable before a Declare that starts from the result.
+// Settings returns the collection's schema. Read it through Linearizable if you plan to modify it and pass it
+// to Declare.
 func (c *Collection[T]) Settings(ctx context.Context) (settings api.CollectionAnswer, err error) {
 	err = c.read(ctx, request{method: http.MethodGet, path: "/collections/" + segment(c.name), query: url.Values{}}, &settings)
 	return settings, err

@@ -20,29 +20,29 @@ type Item[T any] struct {
 	Attrs T      // at most 64 KiB as JSON
 }
 
-// Signal records that something happened to an item.
+// Signal is an interaction with an item, such as a view or a purchase.
 type Signal struct {
 	Item   string
-	Type   string    // a signal type of the collection, such as "view"
-	User   string    // empty: none
+	Type   string    // one of the collection's signal types, such as "view"
+	User   string    // optional
 	Weight float64   // 0.001 to 1e6; 0 means 1
 	Time   time.Time // the zero time means the time of arrival
-	Key    string    // the idempotency key of this signal alone, such as the id of an event; empty: none
+	Key    string    // an optional idempotency key for this signal, such as an event id
 }
 
 // Embedding is the vector of an item.
 type Embedding struct {
 	Item   string
-	Vector []float32 // 1 to 4,096 finite numbers, as many as the other embeddings of the collection have
+	Vector []float32 // 1 to 4,096 finite numbers; all embeddings in a collection must have the same dimension
 }
 
 // Written is an acknowledged write.
 type Written struct {
-	Index uint64 // of its log entry, for Collection.After; 0: there was nothing to write
+	Index uint64 // the log index to pass to Collection.After, or 0 if there was nothing to write
 }
 
-// RefusedError reports that a write was applied without some of its records. The Written that comes with it is valid. Do not
-// send the other records again: they were accepted.
+// RefusedError reports a partial write: some records were rejected and the rest were applied. The
+// accompanying Written is valid. Do not resend the accepted records.
 type RefusedError struct {
 	Accepted int
 	Refused  []api.Refusal // at least one; Record is the position in the slice, from 0
@@ -56,9 +56,9 @@ func (e *RefusedError) Error() string {
 // WriteOption changes how a write is retried, or gives it a condition.
 type WriteOption func(*request)
 
-// WithKey gives a write its idempotency key, of at most 256 bytes, instead of a random one. For at least 12 hours, the same
-// write with this key is applied once, whichever process sends it with the same API key. An empty key changes nothing.
-// The write is not joined with others.
+// WithKey sets a write's idempotency key (at most 256 bytes) instead of using a random one. For at least 12
+// hours, the write is applied only once, even if another process sends it with the same API key. It is never
+// batched with other writes. An empty key is ignored.
 func WithKey(key string) WriteOption {
 	return func(r *request) {
 		if key != "" {
@@ -67,14 +67,15 @@ func WithKey(key string) WriteOption {
 	}
 }
 
-// WithoutKey sends a write without an idempotency key, which saves the cluster its receipt. The write is then retried only
-// as long as it certainly had no effect; otherwise the error is a *LostError.
+// WithoutKey sends a write without an idempotency key, so the cluster does not have to store a receipt. The
+// write is then only retried if the failed attempt definitely had no effect. Otherwise it fails with a
+// *LostError.
 func WithoutKey() WriteOption {
 	return func(r *request) { r.key, r.repeatable = "", false }
 }
 
-// Declare creates the collection, or replaces its settings. A schema without a half-life and signals gets those of the default
-// collection.
+// Declare creates the collection or replaces its settings. If schema sets neither a half-life nor signal
+// types, both get their defaults.
 func (c *Collection[T]) Declare(ctx context.Context, schema api.Schema) (Written, error) {
 	return c.declare(ctx, schema, nil)
 }
@@ -88,7 +89,7 @@ func (c *Collection[T]) declare(ctx context.Context, schema api.Schema, conditio
 	if err != nil {
 		return Written{}, err
 	}
-	// The route takes no key, because a repetition changes nothing.
+	// This route is idempotent, so it does not accept a key.
 	req := request{method: http.MethodPut, path: "/collections/" + segment(c.name), body: body, repeatable: true}
 	if condition != nil {
 		condition(&req)
@@ -113,7 +114,8 @@ func (c *Collection[T]) PutItems(ctx context.Context, items []Item[T], opts ...W
 		}
 		nested = nested || attrs[i]["id"] != nil || attrs[i]["collection"] != nil
 	}
-	// Members of earlier versions take only the flat form, so the nested one is used only where the names collide.
+	// Older members only accept the flat form, so nest the attributes only if their names collide with the
+	// record's own fields.
 	query := url.Values{}
 	if nested {
 		query.Set("attrs", "nested")
@@ -133,7 +135,7 @@ func (c *Collection[T]) PutItems(ctx context.Context, items []Item[T], opts ...W
 	return c.post(ctx, "/items", query, records, opts)
 }
 
-// AddSignals counts signals, in one write of at most 4,096 signals and 1 MiB.
+// AddSignals records signals in a single write of at most 4,096 signals and 1 MiB.
 func (c *Collection[T]) AddSignals(ctx context.Context, signals []Signal, opts ...WriteOption) (Written, error) {
 	records := make([]any, len(signals))
 	for i, s := range signals {
@@ -164,7 +166,7 @@ func (c *Collection[T]) PutEmbeddings(ctx context.Context, embeddings []Embeddin
 	return c.post(ctx, "/embeddings", nil, records, opts)
 }
 
-// Hide leaves an item out of the feeds and searches of a user.
+// Hide hides item from user's feeds and search results.
 func (c *Collection[T]) Hide(ctx context.Context, user, item string, opts ...WriteOption) (Written, error) {
 	return c.hardNegative(ctx, api.OpHide, user, item, opts)
 }
@@ -181,12 +183,13 @@ func (c *Collection[T]) hardNegative(ctx context.Context, op, user, item string,
 	return c.post(ctx, "/hardnegs", nil, []any{api.HardNeg{Collection: c.name, User: user, Item: item, Op: op}}, opts)
 }
 
-// DeleteItem removes an item with the totals of its signals and its embedding. It succeeds if there is no such item.
+// DeleteItem deletes an item along with its signal totals and embedding. It succeeds even if the item does
+// not exist.
 func (c *Collection[T]) DeleteItem(ctx context.Context, id string, opts ...WriteOption) (Written, error) {
 	return c.delete(ctx, "/items/", id, opts)
 }
 
-// DeleteUser removes the interactions and the hidden items of a user from the collection.
+// DeleteUser deletes a user's interactions and list of hidden items from the collection.
 func (c *Collection[T]) DeleteUser(ctx context.Context, id string, opts ...WriteOption) (Written, error) {
 	return c.delete(ctx, "/users/", id, opts)
 }
@@ -198,7 +201,8 @@ func (c *Collection[T]) delete(ctx context.Context, prefix, id string, opts []Wr
 	return c.send(ctx, keyed(request{method: http.MethodDelete, path: prefix + segment(id), query: url.Values{"collection": {c.name}}}, opts))
 }
 
-// post writes records as an array, also a single one, so that a refusal always has the same form.
+// post sends records as an array, even if there is only one, so that rejections are always reported in the
+// same form.
 func (c *Collection[T]) post(ctx context.Context, path string, query url.Values, records []any, opts []WriteOption) (Written, error) {
 	if len(records) == 0 {
 		return Written{}, nil

@@ -9,11 +9,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// IfMatch makes a write depend on the version of its item. tag is the ETag of an item that was read, or "*" for any item that
-// exists. If the condition does not hold, nothing is written, and the error has the code api.CodePreconditionFailed.
+// IfMatch makes a write conditional on the item's version, for optimistic concurrency control. tag is the
+// ETag from an earlier read, or "*" to match any existing item. If the condition fails, nothing is written
+// and the error has the code api.CodePreconditionFailed.
 //
-// PatchItem, DeleteItem, DeclareIf, and PutItems with one item take a condition. Other writes are refused with it, and so is every
-// write through a member that is too old to evaluate it.
+// PatchItem, DeleteItem, DeclareIf and single-item PutItems calls accept conditions. Any other conditional
+// write is rejected, as is one sent through a member that is too old to evaluate the condition.
 func IfMatch(tag string) WriteOption { return withCondition("If-Match", tag) }
 
 // IfNoneMatch is the opposite of IfMatch. With "*", the write creates an item, and never replaces one.
@@ -39,9 +40,9 @@ func checkCondition(condition http.Header) error {
 	return nil
 }
 
-// DeclareIf is Declare with a condition: IfMatch with the ETag of Settings, or IfNoneMatch("*") to create the collection only. The
-// route takes no idempotency key, so a retry after a lost response can fail because the first attempt has succeeded. The error is
-// a *LostError then.
+// DeclareIf is a conditional Declare. Pass IfMatch with the ETag from Settings, or IfNoneMatch("*") to create
+// the collection only if it does not exist. The route does not accept an idempotency key, so a retry after a
+// lost response can fail because the first attempt succeeded. In that case DeclareIf returns a *LostError.
 func (c *Collection[T]) DeclareIf(ctx context.Context, schema api.Schema, condition WriteOption) (Written, error) {
 	return c.declare(ctx, schema, condition)
 }

@@ -12,8 +12,9 @@ type Credentials struct {
 	// Token is sent as a bearer key. Empty means none.
 	Token string
 
-	// TLS is for https endpoints; nil means the system's authorities and no certificate. It must not be modified: a client
-	// recognizes a change by a different pointer, and then opens new connections.
+	// TLS configures https endpoints. If it is nil, the client uses the system's CAs and no client
+	// certificate. Do not modify it in place: the client detects a change by comparing pointers, and then
+	// opens new connections.
 	TLS *tls.Config
 }
 
@@ -21,17 +22,18 @@ type Credentials struct {
 // streams that have begun keep their connections.
 type renewingTransport struct {
 	credentials   func() Credentials
-	headerTimeout time.Duration // 0: none
+	headerTimeout time.Duration // 0 means no timeout
 
 	mu      sync.Mutex
-	config  *tls.Config // from which current was made
+	config  *tls.Config // the configuration that current was built with
 	current *http.Transport
 }
 
 const (
-	// idleConnections is how many concurrent callers keep their connections to a member.
+	// idleConnections is the maximum number of idle connections kept per member.
 	idleConnections = 1024
-	// idleTimeout is below the default of the members, so that a request seldom meets a connection that is being closed.
+	// idleTimeout is shorter than the server's default, so that a request rarely races with the server
+	// closing its connection.
 	idleTimeout = 90 * time.Second
 )
 

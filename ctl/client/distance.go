@@ -15,8 +15,8 @@ import (
 // about one more for an IP address that drops packets.
 const openingRoundTrips = 4
 
-// opening measures the connections that some requests open. The time for that is not the member's, and does not count against it. A
-// member that is gone accepts no connection, and one nearby accepts at once, so neither is waited for any longer.
+// opening measures connection setup time, so that it does not count against a member's timeout. Only distant
+// members get extra time: a dead member never accepts the connection, and a nearby one accepts immediately.
 type opening struct {
 	mu        sync.Mutex
 	began     map[string]time.Time // by address
@@ -46,7 +46,7 @@ func (o *opening) done(_, address string, err error) {
 	}
 }
 
-// beyond returns a function for the sum of limit and the time that the new connections need.
+// beyond returns a function that computes limit plus the current allowance for connection setup.
 func (o *opening) beyond(limit time.Duration) func() time.Duration {
 	return func() time.Duration {
 		o.mu.Lock()
@@ -55,15 +55,15 @@ func (o *opening) beyond(limit time.Duration) func() time.Duration {
 	}
 }
 
-// after calls expire once limit has passed, apart from the time that the new connections need.
+// after calls expire once limit has elapsed, not counting connection setup.
 func (o *opening) after(limit time.Duration, expire func()) (stop func()) {
 	return reach.AfterLimit(limit, o.beyond(limit), expire)
 }
 
-// memberDeadlineKey is the key of the time by which a member has to respond, in the context of a request.
+// memberDeadlineKey is the context key for a member's response deadline.
 type memberDeadlineKey struct{}
 
-// forMember returns a context that gives members limit to respond, apart from the time that new connections need.
+// forMember returns a context that times out after limit, not counting connection setup.
 func forMember(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	until := time.Now().Add(limit)
 	if earlier, ends := memberDeadline(ctx); !ends || until.Before(earlier) {
@@ -93,8 +93,8 @@ func memberDeadline(ctx context.Context) (time.Time, bool) {
 	return until, ends
 }
 
-// dialer connects to the first IP address of a name that accepts. net.Dialer races only IPv6 against IPv4, and would spend all its time
-// on the first address of one family.
+// dialer races all of a host's IP addresses and uses the first that connects. net.Dialer only races IPv6
+// against IPv4, and could spend the whole timeout on the first address in a family.
 type dialer struct {
 	lookup  func(ctx context.Context, host string) ([]string, error)
 	connect func(ctx context.Context, network, address string) (net.Conn, error)
@@ -120,7 +120,7 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
 	if len(ips) == 0 {
-		return d.connect(ctx, network, address) // It has the error for that.
+		return d.connect(ctx, network, address) // Let the standard dialer report the error.
 	}
 
 	conn, _, errs := reach.Race(ctx, ips, func(ctx context.Context, ip string) (net.Conn, error) {

@@ -12,8 +12,9 @@ import (
 
 var errCutOff = errors.New("the member is cut off from the leader")
 
-// getCurrent is get for the event hub. If a member says that it is cut off, or is behind the request, the other endpoints are
-// asked, and then the members that are not among the endpoints. If none is current, the result is the least stale response.
+// getCurrent is like get, but looks for an up-to-date event hub response. If a member reports that it is
+// partitioned or behind the requested index, getCurrent tries the other endpoints and then the remaining
+// members. If none is current, it returns the least stale response.
 func getCurrent[T any](ctx context.Context, c *Client, path string, query url.Values, staleOf func(T) *api.FleetStale) (T, Source, error) {
 	var mu sync.Mutex
 	var best *outcome[T]
@@ -51,11 +52,11 @@ func later(a, b *api.FleetStale) bool {
 	return a.Since != nil && (b.Since == nil || a.Since.After(*b.Since))
 }
 
-// ofMembers returns a client whose endpoints are the members that can be reached; nil: there are none.
+// ofMembers returns a client whose endpoints are the reachable members, or nil if there are none.
 func (c *Client) ofMembers(ctx context.Context) *Client {
 	ctx, cancel := c.forEndpoint(ctx)
 	defer cancel()
-	places, _ := c.Places(ctx) // without them, the caller uses what it has
+	places, _ := c.Places(ctx) // On failure, the caller falls back to the response that it already has.
 	routes := make([]*url.URL, len(places))
 	var finding sync.WaitGroup
 	for i, p := range places {

@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// CurrentItemAt reads an item with all changes that were acknowledged before the call. Like WriteAt it asks one member and no
-// other, and waits for it as long as ctx allows. Errors: *ProblemError, or why the member did not respond.
+// CurrentItemAt performs a linearizable read of an item. Like WriteAt, it only contacts the given member, and
+// waits for as long as ctx allows. It returns a *ProblemError if the member rejects the request.
 func (c *Client) CurrentItemAt(ctx context.Context, at Place, collection, id string) (api.ItemAnswer, error) {
 	endpoint, err := c.lastRoute(ctx, at)
 	if err != nil {

@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// maxInFlight is the number of requests of a lane at which further calls wait, to be sent as one array.
+	// maxInFlight is how many requests a lane can have in flight before further calls are queued and batched.
 	maxInFlight = 2
 
-	// maxJoined is the number of waiting calls that are sent at once. So many of the largest signals fit into api.MaxBodyBytes.
+	// maxJoined is the maximum number of calls in a batch. Even with the largest signals, a full batch fits
+	// in api.MaxBodyBytes.
 	maxJoined = 128
 
 	// slowRequest is how long a request counts as in flight, so that a dead connection does not hold up other calls.
@@ -26,18 +27,19 @@ type lane struct {
 	keyed            bool
 }
 
-// joiner sends concurrent writes of one record each as arrays.
+// joiner coalesces concurrent single-record writes into batches.
 type joiner struct {
 	mu     sync.Mutex
-	queues map[lane]*queue // of the lanes that have a request in flight
+	queues map[lane]*queue // one for each lane with a request in flight
 }
 
 type queue struct {
 	inFlight int
-	next     *array // collects the waiting calls; nil: there are none
+	next     *array // the batch being collected, or nil if no calls are waiting
 }
 
-// array is a request that calls share. It has one idempotency key, because a key costs a member more than a signal does.
+// array is a batch of calls sent as one request. They share an idempotency key, because a key is more
+// expensive for the server than a signal.
 type array struct {
 	calls   []*call
 	waiting int // the number of calls that were sent and have not given up
@@ -52,10 +54,10 @@ type array struct {
 type call struct {
 	ctx      context.Context
 	write    *write
-	position int // in the array, from 1; 0: it was not sent
+	position int // the 1-based position in the batch, or 0 if not sent
 }
 
-// round is the first round of w. If the lane is busy, w waits and is sent in an array.
+// round runs w's first round of attempts. If the lane is busy, w is queued and sent as part of a batch.
 func (j *joiner) round(ctx context.Context, w *write) error {
 	l := w.req.lane
 	l.keyed = w.req.repeatable
@@ -153,7 +155,8 @@ func (j *joiner) dispatch(l lane, q *queue) {
 	}()
 }
 
-// round sends the array. It is repeated only if it may have been applied, since only the same array gets the first response again.
+// round sends the batch. The batch is only retried as a whole if it may have been applied, because only an
+// identical request gets the original response back.
 func (a *array) round(ctx context.Context) error {
 	err := a.write.round(ctx)
 	if err != nil && a.write.lostAt == "" {
@@ -162,7 +165,7 @@ func (a *array) round(ctx context.Context) error {
 	return err
 }
 
-// finish ends the round of a call with the result of its array.
+// finish completes c's round using the batch's result.
 func (a *array) finish(c *call) error {
 	w := c.write
 	switch {
@@ -179,11 +182,13 @@ func (a *array) finish(c *call) error {
 			return Permanent(a.err)
 		}
 	}
-	// The record of another call may have caused the failure, even one that is retryable, such as that of a full shard.
+	// Retry alone, because another call's record may have caused the failure, even a retryable one such as a
+	// full shard.
 	return w.alone(c.ctx)
 }
 
-// refusalsOf returns the refusal of one record of an array, if there is one, as a write of that record alone would.
+// refusalsOf extracts one record's refusal, if any, from a batch's refusals, renumbered as if the record had
+// been sent alone.
 func refusalsOf(record int, all []api.Refusal) []api.Refusal {
 	for _, r := range all {
 		if r.Record == record {

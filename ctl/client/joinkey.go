@@ -10,25 +10,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// bind gives a call that its array may have applied the key with which it can be repeated: that of the array, its position and a
-// suffix. Callers store such keys, so their form and the body of the fence must not change. A signal with a key of its own
-// needs none.
+// bind gives c an idempotency key that makes it safe to retry after its batch may have been applied. The key
+// consists of the batch's key, c's position and a suffix. Callers persist these keys, so neither their format
+// nor the fence's body may change. A signal that has its own key does not need one.
 func (a *array) bind(c *call) {
 	if a.key != "" && !c.write.req.recordKey {
 		c.write.req.key = fmt.Sprintf("%s.%d%s", a.key, c.position, joinedSuffix(c.write.req.body))
 	}
 }
 
-// joinedSuffix depends on the body, so that another write with such a key is not taken for a repetition.
+// joinedSuffix returns a key suffix derived from body, so that a different write with the same key is not
+// mistaken for a retry.
 func joinedSuffix(body []byte) string {
 	return fmt.Sprintf(".joined-%08x", crc32.ChecksumIEEE(body))
 }
 
-// alone is a round of a write in a request of its own.
+// alone runs one round of attempts without batching.
 //
-// If its key is from bind, the array may have been applied, or may still be. A fence decides that first: a write with the key of the
-// array that changes nothing, because its collection does not exist. If the key is taken, the array was applied. Otherwise the
-// array never will be, and all its calls find that, because they send the same fence.
+// If w's key came from bind, its batch may have been applied or may still be in flight. To settle that, alone
+// first sends a fence: a no-op write to a nonexistent collection, using the batch's key. If the key is
+// already taken, the batch was applied. Otherwise it never will be, and every call in the batch reaches the
+// same conclusion because they all send the same fence.
 func (w *write) alone(ctx context.Context) error {
 	own := w.req
 	if w.fenced || !strings.HasSuffix(own.key, joinedSuffix(own.body)) {
@@ -51,8 +53,9 @@ func (w *write) alone(ctx context.Context) error {
 	return w.round(ctx)
 }
 
-// recall returns the result of a write whose array was applied earlier, before the entry written. Members have that result only
-// for the whole array, but only the schema can have refused the record.
+// recall reconstructs the result of a write whose batch was applied before written.Index. Members only store
+// the result for the whole batch, but the schema is the only thing that could have rejected the record, so
+// recall checks it against the schema.
 func (c *Collection[T]) recall(ctx context.Context, req request, written Written) (Written, error) {
 	var records [1]api.Signal
 	_ = json.Unmarshal(req.body, &records) // post has encoded it; a hide has no signal type

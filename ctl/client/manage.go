@@ -10,20 +10,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// CurrentCollections is Collections with all writes that were acknowledged before the call. It needs a leader.
+// CurrentCollections is a linearizable version of Collections. It needs a leader.
 func (c *Client) CurrentCollections(ctx context.Context) (api.Collections, Source, error) {
 	return get[api.Collections](ctx, c, "/collections", url.Values{"consistency": {"linearizable"}})
 }
 
-// CurrentCollection is Collection with all changes that were acknowledged before the call. It needs a leader.
+// CurrentCollection is a linearizable version of Collection. It needs a leader.
 func (c *Client) CurrentCollection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
 	return get[api.CollectionAnswer](ctx, c, "/collections/"+segment(name), url.Values{"consistency": {"linearizable"}})
 }
 
-// CurrentFeed is Feed with all settings that were acknowledged before the call, for callers that write them back. It needs a leader.
+// CurrentFeed is a linearizable version of Feed, for read-modify-write updates to a feed's settings. It needs
+// a leader.
 func (c *Client) CurrentFeed(ctx context.Context, name string) (api.Feed, Source, error) {
 	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Feed, Source, error) {
-		// The route of a feed has no consistency, but a member that has answered a linearizable read has caught up.
+		// The feed route has no consistency parameter, but a member that has just served a linearizable read
+		// has caught up.
 		_, source, err := getAt[api.CollectionAnswer](ctx, c, endpoint, "/collections/"+api.DefaultCollection, url.Values{"consistency": {"linearizable"}})
 		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Status != http.StatusNotFound) {
 			return api.Feed{}, source, err
@@ -32,19 +34,20 @@ func (c *Client) CurrentFeed(ctx context.Context, name string) (api.Feed, Source
 	})
 }
 
-// PutCollection creates a collection, or replaces all its settings. It is safe to repeat. Errors as of Promote.
+// PutCollection creates a collection or replaces all its settings. It is safe to retry. See [Client.Promote]
+// for its errors.
 func (c *Client) PutCollection(ctx context.Context, name string, settings api.Schema) (api.Declared, Source, error) {
 	return changeBy[api.Declared](ctx, c, http.MethodPut, "/collections/"+segment(name), settings, "")
 }
 
-// PatchCollection changes the settings of a collection that a JSON Merge Patch names, and returns all of them. It is safe to repeat.
-// Errors as of Promote.
+// PatchCollection applies a JSON Merge Patch to a collection's settings and returns the result. It is safe to
+// retry. See [Client.Promote] for its errors.
 func (c *Client) PatchCollection(ctx context.Context, name string, patch json.RawMessage) (api.CollectionAnswer, Source, error) {
 	return changeBy[api.CollectionAnswer](ctx, c, http.MethodPatch, "/collections/"+segment(name), patch, "")
 }
 
-// DeleteCollection deletes a collection with all its data, and returns the settings that it had. The key needs the role operate.
-// Errors as of Promote.
+// DeleteCollection deletes a collection and all its data, and returns its last settings. It requires the
+// operate role. See [Client.Promote] for its errors.
 func (c *Client) DeleteCollection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
 	return changeBy[api.CollectionAnswer](ctx, c, http.MethodDelete, "/collections/"+segment(name), nil, "")
 }

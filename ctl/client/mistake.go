@@ -7,14 +7,15 @@ import (
 	"net/url"
 )
 
-// errExpectsTLS is the cause of a request in plain text that a port with TLS has refused.
+// errExpectsTLS reports that a plaintext request was sent to a TLS port.
 var errExpectsTLS = errors.New("the port expects TLS")
 
-// Corrected returns the endpoint to try next, if a response has shown that the scheme or the port of an endpoint is wrong. The words
-// HOST and PORT stand for the parts that the response does not reveal. It is empty if no response has shown such a mistake.
+// Corrected suggests an endpoint to try if a response revealed a wrong scheme or port, and returns ""
+// otherwise. Parts that cannot be inferred are given as the placeholders HOST and PORT.
 func (e *UnreachableError) Corrected() string { return e.corrected }
 
-// Corrected is UnreachableError.Corrected for a change whose response was not HTTP, as at the port for members.
+// Corrected is like [UnreachableError.Corrected], for a write that got a non-HTTP response, as happens on the
+// peer port.
 func (e *LostError) Corrected() string {
 	if _, isHTTP := errors.AsType[*foreignError](e.Err); isHTTP || e.Err == nil {
 		return ""
@@ -22,7 +23,7 @@ func (e *LostError) Corrected() string {
 	return correct(classify(e.Endpoint, e.Err, 0), e.Err)
 }
 
-// correct returns an endpoint without the mistake that the failure of an attempt shows; empty: it shows none.
+// correct returns a's endpoint with the mistake that err reveals corrected, or "" if err reveals none.
 func correct(a Attempt, err error) string {
 	u, parseErr := url.Parse(a.Endpoint)
 	if parseErr != nil || u.Host == "" {
@@ -45,7 +46,7 @@ func correct(a Attempt, err error) string {
 	case errors.Is(err, errExpectsTLS):
 		u.Scheme = "https"
 		return u.String()
-	case neitherTLSNorHTTP: // The port for members responds like that.
+	case neitherTLSNorHTTP: // This is how the peer port responds.
 		return "http://HOST:PORT"
 	case a.Code == "foreign" && !passing && !otherCluster:
 		return u.Scheme + "://HOST:PORT"

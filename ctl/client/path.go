@@ -20,8 +20,8 @@ func resolve(endpoint *url.URL, path string, query url.Values) *url.URL {
 	return target
 }
 
-// below returns the URL of a caller's path, which may have a query, at an endpoint. No path leads to another host or out of
-// the endpoint's own path.
+// below resolves a caller-supplied path, which may include a query string, against endpoint. The result can
+// never point to another host or escape the endpoint's path prefix.
 func below(endpoint *url.URL, path string) (*url.URL, error) {
 	path, rawQuery, _ := strings.Cut(path, "?")
 	query, err := url.ParseQuery(rawQuery)

@@ -15,12 +15,14 @@ import (
 
 // This file is the retry policy: Retryable says which failures are retried, and backoff says after how long.
 
-// Retryable reports whether a request that failed with err may succeed if it is repeated. That is the case for:
+// Retryable reports whether a request that failed with err may succeed if it is retried. This is true for:
 //
-//   - a problem that says so, or whose status is 421, 429 or 5xx. This includes 507, because a full disk gets room again.
-//   - a *LostError. The caller has to make sure that its request is safe to repeat, for example with an idempotency key.
-//   - an *UnreachableError, unless every endpoint has a TLS error or belongs to another program. Those are mistakes in the
-//     configuration.
+//   - a problem that is marked retryable or has status 421, 429 or 5xx. That includes 507, because disk space
+//     can be freed.
+//   - a *LostError. The caller must make sure that the request is safe to retry, for example with an
+//     idempotency key.
+//   - an *UnreachableError, unless every endpoint failed with a TLS error or is not a Tidal server. Those are
+//     configuration errors.
 func Retryable(err error) bool {
 	if _, lost := errors.AsType[*LostError](err); lost {
 		return true
@@ -37,8 +39,8 @@ func busy(status int) bool {
 	return status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
 }
 
-// finalRefusal reports whether a member has refused a request that it is useless to repeat. Only such an error ends a stream, which
-// may run for months and has to outlast the renewal of a certificate.
+// finalRefusal reports whether err is a non-retryable rejection from a member. No other error stops a stream,
+// which may run for months and must survive certificate renewals.
 func finalRefusal(err error) bool {
 	_, refused := errors.AsType[*ProblemError](err)
 	return refused && !Retryable(err)
@@ -52,10 +54,12 @@ const (
 	streamBackoffFactor = 4
 )
 
-// backoff is the upper bound of the last pause. It is 0 before the first one.
+// backoff implements exponential backoff with jitter. Its value is the upper bound of the last delay, or 0
+// before the first.
 type backoff time.Duration
 
-// next returns the pause before the next attempt: between half of the bound and all of it, which doubles up to maxBackoff.
+// next doubles the bound, up to maxBackoff, and returns a random delay between half the bound and the full
+// bound.
 func (b *backoff) next() time.Duration {
 	bound := min(max(2*time.Duration(*b), minBackoff), maxBackoff)
 	*b = backoff(bound)
@@ -67,7 +71,7 @@ func (b *backoff) beforeReconnect(ctx context.Context) error {
 	return Sleep(ctx, streamBackoffFactor*b.next())
 }
 
-// Sleep returns nil after d, or the cause of ctx as soon as that ends.
+// Sleep waits for d. If ctx is done first, it returns context.Cause(ctx).
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -87,19 +91,20 @@ type Retrier struct {
 	Patience time.Duration
 	// Also selects errors that are retried although they are not Retryable. It may be nil.
 	Also func(error) bool
-	// Failing is called with the first error after progress that is retried. It may be nil.
+	// Failing is called with the first retried error since the job last made progress. It may be nil.
 	Failing func(error)
 
 	succeeded    bool
-	failingSince time.Time // zero: no request has failed since the last progress
+	failingSince time.Time // zero if no request has failed since the job last made progress
 	backoff      backoff
 }
 
 // Progressed records that the job has advanced, which resets the patience and the backoff.
 func (r *Retrier) Progressed() { r.succeeded, r.failingSince, r.backoff = true, time.Time{}, 0 }
 
-// Check records the result of a request, and returns the error that ends the job, if there is one. It does not wait, so it suits
-// callers that poll at an interval of their own. A success is no progress by itself.
+// Check records a request's result and returns an error if the job should give up. It does not wait, so it
+// suits callers that poll at their own interval. A successful request does not count as progress; call
+// Progressed for that.
 func (r *Retrier) Check(result error) error {
 	if result == nil {
 		r.succeeded = true
@@ -125,8 +130,9 @@ func (r *Retrier) Check(result error) error {
 	return nil
 }
 
-// Pause is Check for a failure, and then waits before the request is repeated: up to a second, plus the Retry-After of a problem.
-// If that is beyond the patience or the deadline of ctx, it returns the failure at once. After ctx has ended, it returns its cause.
+// Pause calls Check with failure, and then waits before the retry: up to a second, plus any Retry-After
+// delay. If Retry-After exceeds r.Patience or ctx's deadline, it returns failure immediately. If ctx is done,
+// it returns context.Cause(ctx).
 func (r *Retrier) Pause(ctx context.Context, failure error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -10,9 +10,9 @@ import (
 
 const pathReconcile = "/cluster/reconcile"
 
-// Reconcile has the first member that responds exchange outboxes with the one that req names. That member cannot exchange
-// with itself, so it is skipped. The failure of any other member is final, because the next one would exchange different
-// writes. Errors as of Promote.
+// Reconcile asks the first reachable member to exchange outboxes with req.Region. That member is skipped,
+// since it cannot exchange with itself. An error from any other member is final, because the next one would
+// exchange different writes. See [Client.Promote] for its errors.
 func (c *Client) Reconcile(ctx context.Context, req api.ReconcileRequest) (api.Reconciled, Source, error) {
 	byNamed := func(p *ProblemError) bool { return p.Member == req.Region && p.Problem.Code == api.CodeBadRequest }
 	final := func(p *ProblemError) bool { return !byNamed(p) && (p.Member != "" || p.isFinal()) }
@@ -31,7 +31,7 @@ func (c *Client) Reconcile(ctx context.Context, req api.ReconcileRequest) (api.R
 	return change[api.Reconciled](ctx, other, pathReconcile, req, req.OperationID)
 }
 
-// ReconcileAt has the member of p exchange outboxes with the one that req names. Errors as of Promote.
+// ReconcileAt asks the member at p to exchange outboxes with req.Region. See [Client.Promote] for its errors.
 func (c *Client) ReconcileAt(ctx context.Context, p Place, req api.ReconcileRequest) (api.Reconciled, Source, error) {
 	routes, err := c.routes(ctx, p)
 	if err != nil {

@@ -12,31 +12,32 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ErrNotKept is the error of a member whose release keeps neither its requests nor its log.
+// ErrNotKept reports that a member's release is too old to keep recent requests or log lines.
 var ErrNotKept = errors.New("it runs an earlier release, which keeps no requests or log lines; upgrade it")
 
 // MemberRequests are the requests that clients sent to one member.
 type MemberRequests struct {
 	Member string
 	api.Requests
-	Err error // why they are unknown: ErrNotKept, a *ProblemError or an *UnreachableError
+	Err error // on failure, ErrNotKept, a *ProblemError or an *UnreachableError
 }
 
 // MemberLogs are the last lines of one member's log.
 type MemberLogs struct {
 	Member string
 	api.Logs
-	Err error // as of MemberRequests
+	Err error // on failure, ErrNotKept, a *ProblemError or an *UnreachableError
 }
 
-// Requests reads from every member the requests of the last seconds: at most api.VitalsSeconds, which 0 also means. The members
-// are ordered by name. The error is that of Places; a member that does not respond has its own.
+// Requests returns every member's recent requests, ordered by member name. seconds is the length of the
+// window, up to api.VitalsSeconds; 0 selects the maximum. It only fails if the members cannot be listed.
+// Per-member errors are in each result's Err.
 func (c *Client) Requests(ctx context.Context, seconds int) ([]MemberRequests, error) {
 	places, err := c.Places(ctx)
 	return c.RequestsAt(ctx, places, seconds), err
 }
 
-// RequestsAt is Requests for some members.
+// RequestsAt is like Requests, but only queries the members in places.
 func (c *Client) RequestsAt(ctx context.Context, places []Place, seconds int) []MemberRequests {
 	all := make([]MemberRequests, len(places))
 	var asking sync.WaitGroup
@@ -50,13 +51,15 @@ func (c *Client) RequestsAt(ctx context.Context, places []Place, seconds int) []
 	return all
 }
 
-// Logs reads from every member the lines of its log that it keeps. It needs the role operate. Order and errors are as of Requests.
+// Logs returns every member's recent log lines, ordered by member name. It requires the operate role.
+// Per-member errors are in each result's Err.
 func (c *Client) Logs(ctx context.Context) ([]MemberLogs, error) {
 	places, err := c.Places(ctx)
 	return c.LogsAt(ctx, places, nil), err
 }
 
-// LogsAt is Logs for some members. It returns the lines whose numbers are greater than the member's entry in after.
+// LogsAt is like Logs, but only queries the members in places, and only returns lines numbered higher than
+// after[member].
 func (c *Client) LogsAt(ctx context.Context, places []Place, after map[string]uint64) []MemberLogs {
 	all := make([]MemberLogs, len(places))
 	var asking sync.WaitGroup
@@ -70,7 +73,8 @@ func (c *Client) LogsAt(ctx context.Context, places []Place, after map[string]ui
 	return all
 }
 
-// readKept reads path from the member of p into value. Errors: those of MemberRequests.Err.
+// readKept fetches path from the member at p and decodes it into value. It returns ErrNotKept if the member
+// lacks the route.
 func (c *Client) readKept(ctx context.Context, p Place, path string, query url.Values, value any) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()

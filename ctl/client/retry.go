@@ -18,25 +18,26 @@ import (
 const RetryTimeout = 30 * time.Second
 
 const (
-	// keyLifetime is how long a cluster stores an idempotency key at least. A later retry might be applied again.
+	// keyLifetime is how long a cluster is guaranteed to keep an idempotency key. A later retry could be
+	// applied twice.
 	keyLifetime = 12 * time.Hour
 
-	// firstWriteTimeout is how long a member may take for a write before the next one gets it. It doubles whenever it
-	// expires, so that a write to a slow cluster succeeds in the end.
+	// firstWriteTimeout is how long a write waits for a member before failing over to the next. The timeout
+	// doubles each time it expires, so that writes to a slow cluster eventually succeed.
 	firstWriteTimeout = 5 * time.Second
 )
 
-// request is a request of a Collection.
+// request describes an HTTP request made by a Collection.
 type request struct {
 	method, path string // the path is escaped
 	query        url.Values
 	body         []byte
-	key          string      // the idempotency key; empty: none
-	repeatable   bool        // a write may be sent again although its outcome is unknown
-	lane         lane        // of a write that may be joined with others; zero: it may not
-	condition    http.Header // If-Match and If-None-Match; nil: none
+	key          string      // the idempotency key, if any
+	repeatable   bool        // whether the write is safe to retry when its outcome is unknown
+	lane         lane        // the batching lane, or zero if the write must be sent alone
+	condition    http.Header // the If-Match and If-None-Match headers, if any
 	recordKey    bool        // its record has an idempotency key of its own
-	token        string      // the API key; empty: the present key of the client
+	token        string      // the API key, or empty to use the client's current key
 }
 
 // attempt sends req to one endpoint.
@@ -74,7 +75,7 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 	var last error
 	err := new(Retrier).Do(ctx, func(ctx context.Context) error {
 		err := request(ctx)
-		// An attempt that the end of ctx has cut short says less than the one before.
+		// If ctx interrupted this attempt, the previous attempt's error is more informative.
 		if ctx.Err() == nil || last == nil && !errors.Is(err, context.Cause(ctx)) {
 			last = err
 		}
@@ -86,7 +87,7 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 	return fmt.Errorf("%w (gave up: %w)", last, context.Cause(ctx))
 }
 
-// retryRead returns the body of the first response to a request that changes nothing.
+// retryRead sends a read-only request with hedging and retries, and returns the response body.
 func (c *Client) retryRead(ctx context.Context, req request) (body []byte, err error) {
 	err = Retry(ctx, func(ctx context.Context) (err error) {
 		body, _, err = race(ctx, c, func(ctx context.Context, endpoint *url.URL) ([]byte, Source, error) {
@@ -98,8 +99,9 @@ func (c *Client) retryRead(ctx context.Context, req request) (body []byte, err e
 	return body, err
 }
 
-// retryWrite sends a write to one endpoint after the other until a member acknowledges it. Once the outcome of an attempt is
-// unknown, every failure is a *LostError: that a later attempt was refused says nothing about the earlier one.
+// retryWrite tries each endpoint in turn until a member acknowledges req. Once any attempt has an unknown
+// outcome, every failure is reported as a *LostError, because that attempt may have been applied even if
+// later ones were rejected.
 func (c *Client) retryWrite(ctx context.Context, req request) (response, error) {
 	w := write{client: c, req: req, timeout: firstWriteTimeout}
 	err := w.run(ctx)
@@ -110,15 +112,16 @@ func (c *Client) retryWrite(ctx context.Context, req request) (response, error) 
 type write struct {
 	client        *Client
 	req           request
-	timeout       time.Duration // of the next attempt
-	lostAt        string        // the endpoint of the last attempt whose outcome is unknown; empty: there was none
-	response      response      // of the last attempt
-	position      int           // of the record in the joined request that response belongs to, from 1; 0: the request was its own
-	fenced        bool          // the joined request that the key names can no longer be applied
-	appliedBefore bool          // that request was applied; response has only a later index
+	timeout       time.Duration // the next attempt's timeout
+	lostAt        string        // the last endpoint at which an attempt had an unknown outcome, if any
+	response      response      // the last attempt's response
+	position      int           // the record's 1-based position in the batch that response belongs to, or 0 if it was sent alone
+	fenced        bool          // the batch that the key refers to can no longer be applied
+	appliedBefore bool          // the batch was already applied, and response only provides a later index
 }
 
-// run is retryWrite. Only the first round is joined, so that a call that fails is retried by its own deadline.
+// run sends the write with retries. Only the first round is batched, so that each failed call retries under
+// its own deadline.
 func (w *write) run(ctx context.Context) error {
 	join := w.client.joiner != nil && w.req.lane != lane{}
 	err := Retry(ctx, func(ctx context.Context) error {
@@ -148,14 +151,15 @@ func (w *write) round(ctx context.Context) error {
 		}
 		p, refused := errors.AsType[*ProblemError](err)
 		lost := refused && p.Problem.Effect == api.EffectUnknown || !refused && r.sent
-		// net/http repeats a request with a key if a used connection breaks, so a refusal may follow a success.
+		// net/http resends a request with an idempotency key if a reused connection breaks, so a rejection
+		// may follow a success.
 		if lost || r.resent && w.req.key != "" {
 			w.lostAt = addressOf(c.endpoints[i])
 		}
 		if refused && !lost && p.Problem.Status != http.StatusServiceUnavailable && p.Problem.Status != http.StatusMisdirectedRequest {
 			return err // all members send a write to the same leader
 		}
-		c.prefer((i + 1) % len(c.endpoints)) // also for the next write, if this one ends here
+		c.prefer((i + 1) % len(c.endpoints)) // This carries over to the next write, even if this one gives up.
 		if lost && !w.req.repeatable {
 			return Permanent(err)
 		}
@@ -168,13 +172,14 @@ func (w *write) round(ctx context.Context) error {
 }
 
 func (w *write) attempt(ctx context.Context, endpoint *url.URL) (response, error) {
-	// Without the capability secrets, a cluster does not recognize a repetition with another secret of the API key. So once an
-	// attempt may have been applied, the write keeps the secret of that attempt, even if the client has got the next one meanwhile.
+	// Without the "secrets" capability, a cluster does not recognize a retry that uses a different secret for
+	// the same API key. Once an attempt may have been applied, keep using its secret even if the client's key
+	// has since been rotated.
 	if w.lostAt == "" {
 		w.req.token = w.client.credentials().Token
 	}
 
-	if !w.req.repeatable { // to stop waiting would only make its outcome unknown
+	if !w.req.repeatable { // Timing out would only leave the outcome unknown.
 		return w.client.attempt(ctx, endpoint, w.req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)

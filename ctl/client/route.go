@@ -17,7 +17,8 @@ const (
 	// routeStagger is how long one route to a member is tried alone before the next one is tried, too.
 	routeStagger = 150 * time.Millisecond
 
-	// unpinnedAfter is how long a route that may lead to another member next time waits for a better one.
+	// unpinnedAfter is how long to wait for a better route before settling for one that might reach a
+	// different member next time.
 	unpinnedAfter = 500 * time.Millisecond
 )
 
@@ -35,7 +36,7 @@ func isRelayed(u *url.URL) bool { return u.Fragment == relayMarker }
 
 func isProbe(u *url.URL) bool { return strings.HasSuffix(u.Path, "/healthz") }
 
-// addressOf returns a route as it is shown: the address that the client connects to.
+// addressOf returns route's display form: the address that the client connects to.
 func addressOf(route *url.URL) string {
 	text := route.String()
 	if i := strings.LastIndex(text, api.PathRelay); isRelayed(route) && i >= 0 {
@@ -47,7 +48,7 @@ func addressOf(route *url.URL) string {
 // router is what a Place needs to find a route to its member. Copies of the Place share it.
 type router struct {
 	relays []*url.URL              // the endpoints at which other members of the cluster have responded
-	last   atomic.Pointer[url.URL] // the route that was found last; nil: none, or it has failed since
+	last   atomic.Pointer[url.URL] // the cached route, or nil if there is none or it has failed
 }
 
 // routes returns the base URLs for requests that must run on the member of p, to be tried in turn. Every such request gets
@@ -68,7 +69,8 @@ func (c *Client) routes(ctx context.Context, p Place) ([]*url.URL, error) {
 	return []*url.URL{route}, nil
 }
 
-// lastRoute is routes for frequent requests: it does not try the route again that was found last.
+// lastRoute returns the cached route to p without probing it again, or finds one if none is cached. It suits
+// frequent requests.
 func (c *Client) lastRoute(ctx context.Context, p Place) (*url.URL, error) {
 	if p.router != nil {
 		if route := p.router.last.Load(); route != nil {
@@ -82,7 +84,7 @@ func (c *Client) lastRoute(ctx context.Context, p Place) (*url.URL, error) {
 	return routes[0], nil
 }
 
-// besides returns a client of the first member that can be reached and is not called name; nil: there is none.
+// besides returns a client for the first reachable member other than name, or nil if there is none.
 func (c *Client) besides(ctx context.Context, name string) *Client {
 	places, _ := c.Places(ctx)
 	for _, p := range places {
@@ -96,8 +98,9 @@ func (c *Client) besides(ctx context.Context, name string) *Client {
 	return nil
 }
 
-// findRoute tries the addresses of p, then the relays, each routeStagger after the one before or as soon as that has failed,
-// so that an address that hangs costs little. When it returns, none of its requests is still running.
+// findRoute probes p's addresses and then the relays. As in Happy Eyeballs, each probe starts routeStagger
+// after the previous one, or as soon as that one fails, so an unresponsive address adds little delay. All
+// probes have finished when it returns.
 func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 	caller := ctx
 	ctx, cancel := c.forEndpoint(ctx)
@@ -165,8 +168,8 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 	return nil, unreachable(p.Member, tried...)
 }
 
-// probe returns the URL under which member responds at an address. It prefers the relay prefix also at the member's own
-// address, because that keeps requests on the member if the address is that of a load balancer.
+// probe returns the URL that reaches member through address. It prefers the relay prefix even at the member's
+// own address, because that pins requests to the member if the address turns out to be a load balancer.
 func (c *Client) probe(ctx context.Context, address *url.URL, member string, own bool) (*url.URL, error) {
 	route := relayTo(address, member)
 	err := c.ping(ctx, member, route)

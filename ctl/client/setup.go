@@ -9,24 +9,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ErrNoSetup is the error of a member whose release does not report its settings and credentials.
+// ErrNoSetup reports that a member's release is too old to report its settings and credentials.
 var ErrNoSetup = errors.New("it runs an earlier release, which does not report its settings and keys")
 
-// MemberSetup is what one member runs with.
+// MemberSetup describes the settings and credentials that one member is using.
 type MemberSetup struct {
 	Member string
 	api.SetupReport
-	Err error // why it is unknown: ErrNoSetup, a *ProblemError or an *UnreachableError
+	Err error // on failure, ErrNoSetup, a *ProblemError or an *UnreachableError
 }
 
-// Setups reads from every member the settings and the credentials that it uses now. The members are ordered by name. The error
-// is that of Places; a member that does not respond has its own.
+// Setups returns every member's current settings and credentials, ordered by member name. It only fails if
+// the members cannot be listed. Per-member errors are in each result's Err.
 func (c *Client) Setups(ctx context.Context) ([]MemberSetup, error) {
 	places, err := c.Places(ctx)
 	return c.setupsAt(ctx, places, nil), err
 }
 
-// CheckRestartAt is Setups for some members, each of which also reads its files and connects to the others again.
+// CheckRestartAt is like Setups for the members in places, but also has each one reread its files and open
+// new connections to its peers.
 func (c *Client) CheckRestartAt(ctx context.Context, places []Place) []MemberSetup {
 	return c.setupsAt(ctx, places, values("check", "true"))
 }

@@ -30,23 +30,24 @@ var (
 // safe for concurrent use.
 type LogReader struct {
 	c       *Client
-	places  []Place         // as last known, in the order in which they are asked
-	from    *SnapshotReader // the member that responded last; nil: none did
+	places  []Place         // the last known members, in the order to try them
+	from    *SnapshotReader // the member that responded last, if any
 	silence time.Duration
 }
 
 // LogReader returns a reader of the cluster's log.
 func (c *Client) LogReader() *LogReader { return &LogReader{c: c, silence: logSilence} }
 
-// End returns the end of the log as a snapshot without entries. Errors: those of Read.
+// End returns an empty snapshot that marks the end of the log. It returns the same errors as Read.
 func (l *LogReader) End(ctx context.Context) (api.Snapshot, error) {
 	s, _, err := l.read(ctx, url.Values{"of": {backup.PartLog}})
 	return s, err
 }
 
-// Read returns the log after an index, as a snapshot and its one file, whose checksum is right. It has everything that was
-// acknowledged before the call, unless it ends early with the entry that brings it to maxBytes. Errors: ErrLogGone,
-// ErrLogUnsupported, *ProblemError, *UnreachableError.
+// Read returns the log entries that follow the index after, as a snapshot and the checksum-verified contents
+// of its single file. The result includes every write acknowledged before the call, unless it stops early at
+// the entry that reaches maxBytes. It can fail with ErrLogGone, ErrLogUnsupported, a *ProblemError or an
+// *UnreachableError.
 func (l *LogReader) Read(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
 	return l.read(ctx, url.Values{"of": {backup.Numbered(backup.PartLog, after)}, "max_bytes": {strconv.FormatInt(maxBytes, 10)}})
 }
@@ -97,7 +98,7 @@ func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot,
 	return api.Snapshot{}, nil, logVerdict(failed)
 }
 
-// logRoute returns the address of a member that is most likely to lead to it each time.
+// logRoute returns the route that is most likely to reach the member at p consistently.
 func (c *Client) logRoute(ctx context.Context, p Place) (*url.URL, error) {
 	routes, err := c.routes(ctx, p)
 	if err != nil {
@@ -118,7 +119,7 @@ func (l *LogReader) findMembers(ctx context.Context) error {
 	return nil
 }
 
-// logVerdict returns the error of a request that every member has failed.
+// logVerdict chooses the error to report when a log request has failed on every member.
 func logVerdict(failed []failure) error {
 	var others []failure
 	for _, f := range failed {
@@ -132,7 +133,7 @@ func logVerdict(failed []failure) error {
 	if len(others) == 0 && len(failed) > 0 {
 		return ErrLogUnsupported
 	}
-	// While keys are replaced, one member may refuse a key that the others accept.
+	// During a key rotation, one member may reject a key that the others accept.
 	for _, f := range others {
 		if p, refused := errors.AsType[*ProblemError](f.err); refused && !refusesCaller(p.Problem) {
 			return p
@@ -143,7 +144,7 @@ func logVerdict(failed []failure) error {
 
 var errLogSilent = fmt.Errorf("no response in time: %w", context.DeadlineExceeded)
 
-// readLog asks the member for a snapshot of its log, and reads the file if the query has a size for it.
+// readLog requests a snapshot of the member's log, and downloads its file if query sets max_bytes.
 func (r *SnapshotReader) readLog(ctx context.Context, query url.Values, silence time.Duration) (s api.Snapshot, file []byte, err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)

@@ -25,7 +25,8 @@ func (c *Client) StoredSource(ctx context.Context, collection, name string) (api
 	return s, err
 }
 
-// StoredSources returns a page of the sources of a collection, with all acknowledged writes. after is empty, or the Next of the page before.
+// StoredSources returns a page of a collection's sources, using a linearizable read. after is the previous
+// page's Next cursor, or empty for the first page.
 func (c *Client) StoredSources(ctx context.Context, collection, after string) (api.Sources, error) {
 	query := url.Values{"collection": {collection}, "consistency": {api.ConsistencyLinearizable}}
 	if after != "" {
@@ -35,16 +36,19 @@ func (c *Client) StoredSources(ctx context.Context, collection, after string) (a
 	return page, err
 }
 
-// ForgetSource deletes the position of s, unless it has advanced since it was read. It makes one attempt. Errors: those of SendPart.
+// ForgetSource deletes s's stored position, unless it has advanced since s was read. It makes a single
+// attempt and returns the same errors as SendPart.
 func (c *Client) ForgetSource(ctx context.Context, s api.Source) error {
 	query := url.Values{"collection": {s.Collection}, "index": {strconv.FormatUint(s.Index, 10)}}
 	_, err := c.attemptLines(ctx, http.MethodDelete, sourcePath(s.Name), query, nil)
 	return err
 }
 
-// SendPart sends the next lines of a source; query has the parameters of POST /sources/{name}. It makes one attempt, and after a
-// failure the next one goes to another endpoint. Package load does the rest. Errors: a *ProblemError if a member refused the
-// request; a *LostError if it may have been carried out, or may succeed later; any other if a repetition would fail too.
+// SendPart sends a source's next lines. query holds the parameters for POST /sources/{name}. It makes a
+// single attempt, and after a failure the next call uses another endpoint; package load adds retries.
+//
+// It returns a *ProblemError if a member rejected the request, and a *LostError if the request may have been
+// applied or may succeed later. Any other error is permanent.
 func (c *Client) SendPart(ctx context.Context, name string, query url.Values, lines []byte) (api.Ack, error) {
 	var ack api.Ack
 	body, err := c.attemptLines(ctx, http.MethodPost, sourcePath(name), query, lines)
@@ -54,8 +58,8 @@ func (c *Client) SendPart(ctx context.Context, name string, query url.Values, li
 	return ack, err
 }
 
-// SendLines sends lines to POST /ingest in one request, and returns the sum of the acknowledgements, also with an error. Attempts
-// and errors are those of SendPart.
+// SendLines sends lines to POST /ingest in one request and returns the combined acknowledgements, even on
+// error. It makes a single attempt and returns the same errors as SendPart.
 func (c *Client) SendLines(ctx context.Context, query url.Values, lines []byte) (sum api.Ack, _ error) {
 	endpoint := c.order()[0]
 	body, err := c.attemptLines(ctx, http.MethodPost, "/ingest", query, lines)

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// opinionGrace is how long other members are waited for once a status with a majority is known. A member that is cut off
-	// needs 500 ms for its response.
+	// opinionGrace is how long to wait for other members once one has reported a quorum. A partitioned member
+	// takes 500 ms to respond.
 	opinionGrace = 800 * time.Millisecond
 
 	// mostOpinions bounds the advertised addresses that are asked, because a cluster may have hundreds of non-voters.
@@ -26,12 +26,13 @@ const (
 type opinion struct {
 	api.Status
 	source   Source
-	endpoint int // index in Client.endpoints; beyond them for an advertised address
+	endpoint int // the index in Client.endpoints, or past the end for an advertised address
 }
 
-// Status reads the status of the cluster. A member that does not reach all others may be the one that is cut off. Status then also
-// asks the other endpoints and the members that were not reached, and returns the status with the highest term that has a
-// majority. Members that respond only to the client are in it as partitioned, and as a side in Views.
+// Status returns the cluster's status. If the responding member cannot reach all the others, it may itself be
+// partitioned, so Status also queries the other endpoints and the unreachable members, and returns the
+// highest-term status that has a quorum. Members that only the client can reach are marked as partitioned and
+// listed as a separate side in Views.
 func (c *Client) Status(ctx context.Context) (api.Status, Source, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
@@ -47,13 +48,13 @@ func (c *Client) Status(ctx context.Context) (api.Status, Source, error) {
 	return best.Status, best.source, nil
 }
 
-// complete reports whether no other member can know more.
+// complete reports whether s is complete, so that querying other members would add nothing.
 func complete(s api.Status) bool {
 	return hasRoster(s) && !slices.ContainsFunc(s.Regions, unreported) && !missesLeader(s)
 }
 
-// missesLeader reports whether the observer has no contact with the leader that the others have, or a broken link with it. It could
-// forward no change.
+// missesLeader reports whether the observer has lost contact with the leader or has a broken link to it, and
+// so cannot forward writes.
 func missesLeader(s api.Status) bool {
 	if s.Leader == nil || *s.Leader == s.Observer {
 		return false
@@ -64,7 +65,8 @@ func missesLeader(s api.Status) bool {
 	return slices.ContainsFunc(s.Regions, isCutOff) || slices.ContainsFunc(s.BadLinks, isBetween)
 }
 
-// unreported reports whether the row of a member says nothing about its connections: it does not respond, or has no open replica.
+// unreported reports whether r lacks connection information, because the member is unreachable or has no open
+// replica.
 func unreported(r api.Region) bool { return !r.Reachable || r.AppliedIndex == nil }
 
 // reached returns the number of members that respond to the observer.
@@ -89,7 +91,8 @@ func hasMajority(s api.Status) bool { return s.Leader != nil && s.Quorum.Up >= s
 func (c *Client) opinions(ctx context.Context, first opinion) []opinion {
 	addresses := slices.Clone(c.endpoints)
 	for _, r := range first.Regions {
-		// Without the id of a cluster, nothing shows whether an advertised address belongs to it on this network.
+		// Without a cluster id, there is no way to verify that an advertised address reaches the same cluster
+		// from this network.
 		wanted := first.ClusterID != "" && r.HTTPAddr != "" && r.Name != first.Observer && (unreported(r) || r.IsLeader || !hasRoster(first.Status))
 		if wanted && len(addresses) < len(c.endpoints)+mostOpinions {
 			addresses = with(addresses, c.advertisedURL(c.endpoints[first.endpoint].Scheme, r.HTTPAddr, first.ClusterID))
@@ -131,7 +134,7 @@ func (c *Client) opinions(ctx context.Context, first opinion) []opinion {
 	return all
 }
 
-// decide returns the best of the opinions, completed by the others. Of equal ones it takes the first.
+// decide picks the best opinion, preferring the first in a tie, and fills its gaps from the others.
 func decide(all []opinion) opinion {
 	rank := func(b bool) int {
 		if b {
@@ -179,7 +182,7 @@ func addLinks(s *api.Status, other api.Status) {
 	}
 }
 
-// addSide adds to s the members that its observer has not reached, and the observer of other has.
+// addSide adds to s the members that other's observer reached but s's observer did not.
 func addSide(s *api.Status, other api.Status) {
 	side := api.View{Leader: other.Leader, Term: other.Term}
 	near := api.View{Leader: s.Leader, Term: s.Term}
@@ -227,8 +230,9 @@ func addSide(s *api.Status, other api.Status) {
 	s.Views = append(s.Views, side)
 }
 
-// holdsOnEverySide reports whether a reason follows from the report of its member alone. The others compare it with a leader or
-// with its peers, which a minority cannot do.
+// holdsOnEverySide reports whether reason depends only on the member's own report, and so is valid on either
+// side of a partition. Other reasons compare the member with the leader or its peers, which a minority cannot
+// do.
 func holdsOnEverySide(reason api.Reason) bool {
 	switch reason.Code {
 	case api.ReasonNotReady, api.ReasonQuarantined, api.ReasonDiskFull, api.ReasonDiskHangs,

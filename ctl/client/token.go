@@ -10,12 +10,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ScopedToken returns a token that a web page can show instead of a key, until expires, which is rounded down to a second. It makes
-// no request. name and key are those of a line in the members' key file. The token has the roles search and signal, if that key has
-// them, and ends earlier if the key is removed.
+// ScopedToken returns a JWT that a web page can use instead of an API key. It is signed locally, using the
+// name and key from a line in the members' key file. The token inherits that key's search and signal roles,
+// if it has them. It is valid until expires (rounded down to a second) or until the key is removed.
 //
-// It fails if the key has fewer than api.MinSigningKeyBytes, if the token would exceed api.MaxTokenBytes, or with the error of
-// api.Scope.Check. A filter that members do not understand makes them refuse the token. Quote users' text in a filter.
+// ScopedToken fails if key is shorter than api.MinSigningKeyBytes, if the token would exceed
+// api.MaxTokenBytes, or if scope.Check fails. Members reject a token whose filter they cannot parse. Always
+// pass user input through [Quote] before putting it in a filter.
 func ScopedToken(name, key string, scope api.Scope, expires time.Time) (string, error) {
 	switch {
 	case name == "":

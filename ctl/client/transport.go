@@ -14,9 +14,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A member of an earlier version refuses to relay, which has no effect. During an upgrade a load balancer may send the same
-// request to a newer member next time, so it is repeated: a few times to find out whether an address relays at all, and
-// more often after it did.
+// Older members reject relay requests without acting on them. During an upgrade, a load balancer may pick a
+// newer member next time, so the request is retried: a few times when probing whether an address relays at
+// all, and more often once it is known to.
 const (
 	relayProbeAttempts = 3
 	relayAttempts      = 20
@@ -43,8 +43,8 @@ type otherClusterError struct{ detail string }
 
 func (e *otherClusterError) Error() string { return "another cluster responds there: " + e.detail }
 
-// advertised holds the addresses that a client has from a roster and not from its user. On the client's network they may
-// belong to anything, such as a local cluster with the same names of members.
+// advertised tracks the addresses that came from a roster rather than from the user. On the client's network
+// they could belong to anything, such as a local cluster with the same member names.
 type advertised struct {
 	given []*url.URL // the user's endpoints, which are trusted even if a roster has them, too
 
@@ -53,7 +53,7 @@ type advertised struct {
 	verified map[string]bool   // a member of that cluster has responded, and no request has failed since
 }
 
-// add notes that the roster of cluster has host. A cluster that is not initialized has no id, and cannot be recognized.
+// add records that cluster advertises host. It ignores uninitialized clusters, which have no id to verify.
 func (a *advertised) add(host, cluster string) {
 	if cluster == "" || slices.ContainsFunc(a.given, func(u *url.URL) bool { return u.Host == host }) {
 		return
@@ -65,7 +65,7 @@ func (a *advertised) add(host, cluster string) {
 	}
 }
 
-// at returns the cluster that advertises host; empty: none does.
+// at returns the id of the cluster that advertises host, or "" if none does.
 func (a *advertised) at(host string) (cluster string, verified bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -115,8 +115,8 @@ func (t memberTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// toCluster sends a request. To an advertised address it sends the id of the cluster along, and the key only after a
-// request without the key has shown that the cluster is there.
+// toCluster sends req. For an advertised address, it includes the cluster id, and withholds the API key until
+// an unauthenticated probe has confirmed that the address belongs to that cluster.
 func (t memberTransport) toCluster(req *http.Request) (*http.Response, error) {
 	host := req.URL.Host
 	cluster, verified := t.advertised.at(host)
@@ -136,7 +136,7 @@ func (t memberTransport) toCluster(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// verify returns an error unless a member of cluster listens where req is to go.
+// verify returns an error unless req's host is a member of cluster.
 func (t memberTransport) verify(req *http.Request, cluster string) error {
 	target := &url.URL{Scheme: req.URL.Scheme, Host: req.URL.Host, Path: "/healthz"}
 	probe, err := http.NewRequestWithContext(req.Context(), http.MethodGet, target.String(), nil)
@@ -158,7 +158,7 @@ func (t memberTransport) verify(req *http.Request, cluster string) error {
 	return err
 }
 
-// send sends req, which it changes, to a member of cluster.
+// send sets req's cluster header in place, and sends it.
 func (t memberTransport) send(req *http.Request, cluster string) (*http.Response, error) {
 	req.Header.Set(api.HeaderCluster, cluster)
 	resp, err := t.next.RoundTrip(req)
@@ -195,7 +195,7 @@ func refusesCaller(p *api.Problem) bool {
 	return p.Code == api.CodeUnauthorized || p.Code == api.CodeNotAllowed
 }
 
-// misrouted reports whether err says that a request ran nowhere, although a connection was made.
+// misrouted reports whether err means that a request reached a server but was never executed.
 func misrouted(err error) bool {
 	_, notRelayed := errors.AsType[*relayError](err)
 	_, otherCluster := errors.AsType[*otherClusterError](err)

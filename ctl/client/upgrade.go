@@ -7,10 +7,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// UpgradeStatus returns the local status of the member that knows most about an upgrade: its Upgrade and its Roster say which
-// capabilities are in use, and which each member has. It asks every member, because during an upgrade only those of the new version
-// know the new capabilities. If no member that responded reports an Upgrade, as those of 0.2.0 and earlier do not, the status is
-// zero. The error is an *UnreachableError if none responded, or the *ProblemError of a request that no member takes.
+// UpgradeStatus returns the local status of the member with the most up-to-date view of an upgrade. Its
+// Upgrade and Roster fields show which capabilities are active and which each member supports. All members
+// are queried, because only upgraded ones report the new capabilities. The status is zero if every responding
+// member runs 0.2.0 or earlier.
+//
+// It returns an *UnreachableError if no member responded, or a *ProblemError if none accepted the request.
 func (c *Client) UpgradeStatus(ctx context.Context) (api.LocalStatus, error) {
 	answers := getAll[api.LocalStatus](ctx, c, "/cluster/status/local")
 	var best api.LocalStatus
@@ -25,7 +27,8 @@ func (c *Client) UpgradeStatus(ctx context.Context) (api.LocalStatus, error) {
 	return best, nil
 }
 
-// progress orders members by how far they have applied the log of an upgrade, and by how new their version is.
+// progress returns a sort key that ranks a member by how much of an upgrade it has applied and by how new its
+// version is.
 func progress(s api.LocalStatus) []uint64 {
 	if s.Upgrade == nil || s.Roster == nil {
 		return nil
@@ -33,8 +36,8 @@ func progress(s api.LocalStatus) []uint64 {
 	return []uint64{uint64(len(s.Upgrade.Active)), uint64(len(s.Upgrade.Waiting)), s.Roster.Version}
 }
 
-// FinalizeUpgrade activates the capabilities that an upgrade holds back, after which no member can return to the version before.
-// It is safe to repeat. Errors as of Promote.
+// FinalizeUpgrade activates the capabilities that an upgrade held back, after which members can no longer be
+// downgraded. It is safe to retry. See [Client.Promote] for its errors.
 func (c *Client) FinalizeUpgrade(ctx context.Context) (api.Upgrade, Source, error) {
 	return change[api.Upgrade](ctx, c, "/cluster/upgrade/finalize", api.FinalizeRequest{}, "")
 }

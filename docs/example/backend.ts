@@ -1,4 +1,4 @@
-// The backend serves the page, signs its tokens, and moves the history of a visitor to their account.
+// The backend serves the page, signs its tokens, and merges a visitor's history into their account when they log in.
 
 import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -10,8 +10,8 @@ import type { Session } from "./tidal.js";
 /** How the backend reaches Tidal. Neither key is ever sent to a browser. */
 export interface Access {
   url: string;
-  backendKey: string; // has the roles read and write
-  pageKey: string; // has the name page, and the roles search and signal
+  backendKey: string; // has the read and write roles
+  pageKey: string; // is named "page", and has the search and signal roles
 }
 
 const files: Record<string, [path: string, type: string]> = {
@@ -20,11 +20,11 @@ const files: Record<string, [path: string, type: string]> = {
   "/tidal.js": ["tidal.js", "text/javascript"],
 };
 
-// These stand for your bundler: the browser loads the modules of the client one by one.
+// A stand-in for your bundler: the browser loads the client's modules one by one.
 const clientModule = /^\/tidaldb\/(\w+\.js)$/;
 const clientEntry = new URL("../node_modules/tidaldb/dist/page.js", import.meta.url);
 
-/** Returns the content and the type of a file of the page, or undefined if there is no such file. */
+/** Returns a static file's contents and content type, or undefined if there is no such file. */
 async function fileAt(url: string): Promise<[content: string, type: string] | undefined> {
   const module = clientModule.exec(url)?.[1];
   const [path, type] = module ? [new URL(module, clientEntry), "text/javascript"] : (files[url] ?? []);
@@ -34,7 +34,7 @@ async function fileAt(url: string): Promise<[content: string, type: string] | un
   return [content.replace('from "tidaldb/page"', 'from "/tidaldb/page.js"'), type];
 }
 
-/** Sends a plain request with the key of the backend, for the setup and the test, and returns the body of the response. */
+/** Sends a raw HTTP request with the backend's API key and returns the response body. Used for setup and testing. */
 export async function call<T>(tidal: Access, method: string, path: string, body?: unknown): Promise<T> {
   const response = await fetch(tidal.url + path, { method, headers: { Authorization: `Bearer ${tidal.backendKey}` }, body: JSON.stringify(body) });
   if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`);
@@ -46,7 +46,7 @@ function tokenFor(tidal: Access, user: string): Promise<string> {
   return scopedToken("page", tidal.pageKey, { collections: ["default"], user, signals: ["shown", "view"], expiresInSeconds: 3600 });
 }
 
-/** Gives an account the history of a visitor. The signals have the least weight, because they have counted for popularity already. */
+/** Moves a visitor's history to an account. The signals get the minimum weight, because they already counted towards popularity. */
 async function moveHistory(films: Collection, visitor: string, account: string): Promise<void> {
   for await (const history of films.userPages(visitor, { consistency: "linearizable", limit: 1000 })) {
     const signals = history.interactions.map(({ item, ts, means }) => {
@@ -58,11 +58,11 @@ async function moveHistory(films: Collection, visitor: string, account: string):
   await films.deleteUser(visitor); // Otherwise one person would count as two similar users.
 }
 
-/** Returns the handler of all requests of the page that do not go to Tidal. */
+/** Returns the handler for the requests that the page does not send directly to Tidal. */
 export function backend(tidal: Access): RequestListener {
   const films = new Client({ endpoints: tidal.url, key: tidal.backendKey }).collection();
 
-  // This stands for the sessions of your site. It asks for no password.
+  // A stand-in for your site's session handling. It does not ask for a password.
   const sessions = new Map<string, Pick<Session, "user" | "name">>();
 
   function begin(response: ServerResponse, name: string | null): Pick<Session, "user" | "name"> {

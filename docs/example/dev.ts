@@ -1,4 +1,4 @@
-// Starts `tidald dev` with keys, and the backend in front of it. A site has a cluster of its own instead.
+// Starts `tidald dev` with API keys, and then the backend. A real site would use its own cluster instead.
 
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
@@ -17,11 +17,11 @@ export interface Example {
   url: string;
   tidal: Access;
   programs: string; // the directory with tidald and tidalctl
-  tokenFile: string; // has the key of the backend, for tidalctl
+  tokenFile: string; // contains the backend's API key, for tidalctl
   stop(): Promise<void>;
 }
 
-/** Starts the example on a port; 0: any. The programs are those in TIDAL_BIN, or are built from this repository. */
+/** Starts the example on port, or on any free port if it is 0. Uses the binaries in TIDAL_BIN, or builds them from this repository. */
 export async function start(port: number): Promise<Example> {
   const server = createServer().listen(port, "127.0.0.1");
   await once(server, "listening");

@@ -1,11 +1,11 @@
-// A personal feed and a search, with facets and endless scrolling.
+// A personalized feed and search, with facets and infinite scrolling.
 
 import { type Film, type Page, genreFilter, hide, read, report, session } from "./tidal.js";
 
 const pageSize = 12;
-const newPlace = 3; // on each page of the feed
-const mostCorrections = 3; // of one word
-const mostSignals = 100; // in one request
+const newPlace = 3; // the position of the new film on each feed page
+const mostCorrections = 3; // per word
+const mostSignals = 100; // per request
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const search = element("search") as HTMLInputElement;
@@ -25,7 +25,7 @@ function showError(error: Error): void {
   end.replaceChildren(`${error.message} `, make("button", "Try again", () => list.more()));
 }
 
-// A film counts as shown once half of it was on the screen, not when it was loaded. Tidal then leaves it out of later feeds.
+// A film counts as shown once half of its card is visible, not when it loads. Tidal then leaves it out of later feeds.
 const impressions = new IntersectionObserver(
   (entries) => {
     const visible = entries.filter((entry) => entry.intersectionRatio >= 0.5).map((entry) => entry.target as HTMLElement);
@@ -37,7 +37,7 @@ const impressions = new IntersectionObserver(
   { threshold: 0.5 },
 );
 
-/** Returns the title of a film, with marks on the words that a search has matched. */
+/** Returns a film's title with the matching words highlighted. */
 function markedTitle(film: Film): HTMLElement {
   const title = String(film.attrs.title ?? film.id);
   const marked = make("strong", "");
@@ -72,7 +72,7 @@ function card(film: Film): HTMLElement {
 }
 
 function showGenres(page: Page): void {
-  const counts = new Map<string, number>([...genres].map((genre) => [genre, 0])); // A choice stays visible without matches.
+  const counts = new Map<string, number>([...genres].map((genre) => [genre, 0])); // Keep selected genres visible even with no matches.
   for (const [genre, count] of Object.entries(page.facets?.genre ?? {})) counts.set(genre, count);
 
   const buttons = [...counts].sort(([a], [b]) => a.localeCompare(b)).map(([genre, count]) => {
@@ -86,10 +86,10 @@ function showGenres(page: Page): void {
   element("genres").replaceChildren(...buttons);
 }
 
-/** The feed, or the results for one text, with one choice of genres. */
+/** The feed or the results of one query, filtered by the selected genres. */
 class List {
   readonly #text = search.value.trim();
-  readonly #order = personal.checked ? "personal" : ""; // of a search; a feed is always personal
+  readonly #order = personal.checked ? "personal" : ""; // only affects search; the feed is always personalized
   readonly #filter = genreFilter(genres);
   readonly #requests = new AbortController();
   readonly #listed = new Set<string>();
@@ -98,7 +98,7 @@ class List {
   #nextNew: string | undefined = "";
   #loading = false;
 
-  /** Ends the requests, so that a slow response for an earlier keystroke never replaces a later one. */
+  /** Cancels pending requests, so that a slow response to an earlier keystroke never replaces newer results. */
   stop(): void {
     this.#requests.abort();
   }
@@ -128,13 +128,13 @@ class List {
       : this.#read("/feed", { limit: String(pageSize - 1), next });
   }
 
-  // New films have no signals, so no feed would ever show them. One place on each page is enough to change that.
+  // New films have no signals, so no feed would ever show them (the cold-start problem). Reserving one slot per page fixes that.
   async #readNewest(): Promise<Page | undefined> {
     if (this.#text || this.#nextNew === undefined) return undefined;
     return this.#read("/feed", { order: "new", limit: "1", next: this.#nextNew });
   }
 
-  // With selectable, each count says what choosing that genre too would add.
+  // With selectable, each count is the number of results that selecting that genre as well would add.
   #readFacets(): Promise<Page> {
     return this.#read("/search", { q: this.#text, limit: "0", facets: "genre", selectable: "true" });
   }
@@ -155,18 +155,18 @@ class List {
     if (fresh) films.splice(newPlace, 0, fresh);
 
     for (const film of films) {
-      if (this.#listed.has(film.id)) continue; // A cursor repeats nothing, but the two lists can have the same film.
+      if (this.#listed.has(film.id)) continue; // Pagination never repeats a film, but it can appear in both lists.
       this.#listed.add(film.id);
       const item = card(film);
       item.classList.toggle("new", film === fresh);
       element("films").append(item);
-      if (!this.#text) impressions.observe(item); // The results of a search pass by while the user types.
+      if (!this.#text) impressions.observe(item); // Search results flash past as the user types, so they are not impressions.
     }
 
     this.#next = page.next;
     this.#nextNew = newest?.next;
     end.textContent = this.#next === undefined ? "That is all." : "";
-    // Observing it anew loads a further page if the end is still near.
+    // Observing the end marker again loads another page if it is still near the viewport.
     scrolling.unobserve(end);
     scrolling.observe(end);
   }

@@ -1,4 +1,4 @@
-// The requests of the page, which go straight to Tidal with the token of the visitor.
+// The page's requests, which go straight to Tidal with the visitor's scoped token.
 
 import { PageClient, quote } from "tidaldb/page";
 
@@ -13,9 +13,9 @@ export interface Session {
 export interface Film {
   id: string;
   attrs: { title?: string; genre?: string; released?: string; rating?: number };
-  /** In a search: the film lacks a word of the text. */
+  /** Search only: the film does not match every word in the query. */
   partial?: boolean;
-  /** In a search: where the title has words of the text. */
+  /** Search only: the positions of the matching words in the title. */
   highlights?: { title?: { start: number; end: number }[] };
 }
 
@@ -25,7 +25,7 @@ export interface Page {
   next?: string;
   order?: string;
   matches?: number | null;
-  /** For each word that no film has, the words that were found instead. */
+  /** Typo corrections: maps each query word that matched nothing to the words used instead. */
   corrections?: Record<string, string[]>;
   facets?: Record<string, Record<string, number>>;
 }
@@ -46,7 +46,7 @@ async function token(): Promise<string> {
 
 const films = new PageClient<Film["attrs"]>({ endpoints: session.tidal, token });
 
-/** Reads a page. The parameters are texts, as the controls of the page have them, and empty ones are left out. */
+/** Fetches a page of results. The parameters are strings taken from the form controls; empty ones are omitted. */
 export function read(path: "/feed" | "/search", parameters: Record<string, string>, signal: AbortSignal): Promise<Page> {
   const { q, limit, selectable, ...others } = Object.fromEntries(Object.entries(parameters).filter(([, value]) => value !== ""));
   const common = { limit: Number(limit), ...others, user: session.user };
@@ -54,7 +54,7 @@ export function read(path: "/feed" | "/search", parameters: Record<string, strin
   return films.search(q, { ...common, selectable: selectable === "true" }, { signal });
 }
 
-/** Sends a signal for each film. A repetition does no harm, because the signal of a token counts once a day. */
+/** Sends a signal for each film. Duplicates are harmless, because a signal sent with a scoped token counts only once a day. */
 export async function report(signal: "shown" | "view", items: string[]): Promise<void> {
   await films.addSignals(items.map((item) => ({ item, signal })));
 }
@@ -63,7 +63,7 @@ export async function hide(item: string): Promise<void> {
   await films.hide(item);
 }
 
-/** Returns a filter for any of the genres. The quotes keep a value text, whatever characters it has. */
+/** Returns a filter that matches any of the genres. Quoting keeps special characters from being parsed as operators. */
 export function genreFilter(genres: Set<string>): string {
   return genres.size === 0 ? "" : "genre:" + [...genres].map(quote).join("|");
 }

@@ -22,7 +22,7 @@ type operation struct {
 
 type parameter struct {
 	Name, In, Description string
-	Explode               *bool // nil: true, which repeats the parameter for each element of an array
+	Explode               *bool // defaults to true, which repeats the parameter for each array element
 	Schema                *schema
 }
 
@@ -52,7 +52,7 @@ func (s *schema) is(typeName string) bool { return slices.Contains(s.Type, typeN
 // target returns the name of the component that s refers to.
 func (s *schema) target() string { return path.Base(s.Ref) }
 
-// typeNames is the keyword "type", which has a name or a list of names.
+// typeNames is the value of the "type" keyword: either one name or a list of names.
 type typeNames []string
 
 func (t *typeNames) UnmarshalJSON(raw []byte) error {

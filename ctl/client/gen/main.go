@@ -1,5 +1,5 @@
-// Command gen writes the types of the clients for Python and TypeScript, and the tables that say how they encode each parameter,
-// from the OpenAPI document.
+// Command gen generates the Python and TypeScript clients' types and parameter encoding tables from the
+// OpenAPI document.
 package main
 
 import (
@@ -39,7 +39,7 @@ func run() error {
 	return nil
 }
 
-// The generated files, seen from this directory.
+// Paths of the generated files, relative to this directory.
 const (
 	pythonTypesFile      = "../python/src/tidaldb/types.py"
 	pythonTablesFile     = "../python/src/tidaldb/_tables.py"

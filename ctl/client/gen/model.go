@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// model is what both languages declare.
+// model is a language-independent description of the declarations to generate.
 type model struct {
-	objects []object // each one after those that it refers to
+	objects []object // in dependency order
 	tables  []table
 }
 
@@ -32,9 +32,9 @@ type union []term
 
 type term struct {
 	kind    kind
-	name    string // of kindObject; for kindWord, the word
-	generic bool   // of kindObject
-	element union  // of kindList and kindMap
+	name    string // the type name for kindObject, or the enum value for kindWord
+	generic bool   // whether a kindObject has a type parameter
+	element union  // the element type for kindList and kindMap
 }
 
 type kind int
@@ -52,7 +52,7 @@ const (
 	kindObject
 	kindAttrs // the attributes of an item
 
-	// The clients convert native values of these kinds, such as a UUID, a datetime and an array of numpy.
+	// For these kinds, the clients convert native values such as UUIDs, datetimes and NumPy arrays.
 	kindID
 	kindTime
 	kindVector
@@ -126,7 +126,7 @@ func (b *builder) objectOf(name string, s *schema, input bool) object {
 		switch {
 		case key == "attrs":
 			f.types = union{{kind: kindAttrs}}
-		case name == "Problem" && key == "code": // A later member may have further codes.
+		case name == "Problem" && key == "code": // Newer servers may add error codes.
 			f.types = union{{kind: kindString}}
 		case slices.Contains(outputs, name) && slices.Contains(pageLists, key):
 			f.types = f.types.withoutNull()

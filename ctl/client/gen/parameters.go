@@ -24,7 +24,7 @@ var routes = []route{
 	{"Follow", "Change feed parameters.", "get", "/feeds/{name}/events", []string{"follow", "limit"}},
 }
 
-// table has the encoding of each parameter of a route.
+// table maps each of a route's parameters to its encoding.
 type table struct {
 	name      string
 	encodings map[string]encoding
@@ -42,10 +42,11 @@ const (
 	bodyJSON      encoding = "json"     // any other value in the body
 )
 
-// idParameters take the ids of items or users. The document calls them strings, and the clients also take numbers there.
+// idParameters are the parameters that contain item or user ids. The document declares them as strings, but
+// the clients also accept numbers.
 var idParameters = []string{"exclude", "item", "like", "user"}
 
-// parameters adds the type of the parameters of r, and their table.
+// parameters adds r's parameter type and encoding table to the model.
 func (b *builder) parameters(r route) {
 	op, ok := b.doc.Paths[r.path][r.method]
 	if !ok {
@@ -87,8 +88,9 @@ func (b *builder) parameters(r route) {
 	b.model.tables = append(b.model.tables, table{r.name, encodings})
 }
 
-// queryEncoding returns the encoding of a parameter in a query. The document gives some lists the type string, and says in their
-// descriptions that commas separate them. It says so of a filter too, but that is also a string in the body of a search.
+// queryEncoding returns how p is encoded in a query string. The document declares some lists as strings, so
+// they are recognized by the phrase "separated by commas" in their description. The filter's description
+// contains that phrase too, but it stays a string because it is also one in the search body.
 func (b *builder) queryEncoding(p parameter) encoding {
 	if p.Schema.is("array") {
 		if p.Explode != nil && !*p.Explode {

@@ -56,7 +56,7 @@ func pythonClass(o object) string {
 	return strings.Join(lines, "\n")
 }
 
-// pythonCall declares o in the functional syntax, which permits any name of a field.
+// pythonCall declares o with TypedDict's functional syntax, which allows any field name.
 func pythonCall(o object) string {
 	lines := []string{fmt.Sprintf("%s = TypedDict(%[1]q, {", o.name)}
 	for _, f := range o.fields {

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A download ends with its maxFailures-th failure without a new byte. The pause after a failure doubles from firstPause.
+// A download gives up after maxFailures consecutive failures with no new data. The delay between attempts
+// starts at firstPause and doubles each time.
 const (
 	maxFailures = 6
 	firstPause  = 100 * time.Millisecond
@@ -20,12 +21,14 @@ type Download struct {
 	// Request asks for the file from a byte offset on. It returns the offset at which the body begins, which is 0 if the server
 	// ignores ranges.
 	Request func(ctx context.Context, offset int64) (body io.ReadCloser, start int64, err error)
-	// Transient reports whether a Request that has failed is worth repeating; nil: Request has repeated it already.
+	// Transient reports whether a failed Request is worth retrying. Leave it nil if Request does its own
+	// retries.
 	Transient func(error) bool
 }
 
-// Open returns a reader of the file that continues after a stall or a broken connection for as long as new bytes arrive. Its
-// errors are those of the last attempt, ErrStalled, or the cause of ctx.
+// Open returns a reader for the file. The reader resumes after stalls and broken connections for as long as
+// it keeps making progress. When it gives up, it returns the last attempt's error, ErrStalled or
+// context.Cause(ctx).
 func (d Download) Open(ctx context.Context) (io.ReadCloser, error) {
 	ctx, op := begin(ctx)
 	r := &reader{Download: d, ctx: ctx, op: op}
@@ -41,7 +44,7 @@ type reader struct {
 	ctx context.Context
 	op  *operation
 
-	body     io.ReadCloser // nil: there is no response to read
+	body     io.ReadCloser // nil if no response is open
 	offset   int64         // how many bytes Read has returned
 	skip     int64         // how many bytes of body precede offset
 	failures int           // since offset last grew
@@ -64,7 +67,7 @@ func (r *reader) request() error {
 	}
 }
 
-// pause waits before the attempt that follows a failure. It returns an error if there is to be none.
+// pause waits before retrying after failure, or returns an error if the download should give up.
 func (r *reader) pause(failure error) error {
 	r.failures++
 	if r.failures >= maxFailures {

@@ -1,9 +1,8 @@
-// Package resume gives up HTTP transfers that stall, and continues those that have stalled or broken.
+// Package resume detects stalled HTTP transfers and resumes interrupted downloads.
 //
-// It limits the time between two bytes and never the time of a whole transfer, so a slow link is no failure. Transport detects
-// the stalls. Call ends an operation whose requests keep stalling, and Download continues a file where it was interrupted.
-//
-// Callers: the client, for the files of a snapshot, and the backup stores in buckets.
+// It applies an idle timeout rather than limiting a transfer's total time, so slow links still work.
+// [Transport] detects stalls, [Call] aborts an operation whose requests keep stalling, and [Download] resumes
+// a file where it left off.
 package resume
 
 import (
@@ -17,25 +16,25 @@ import (
 	"time"
 )
 
-// silences has how long a request may make no progress, by the number of stalls in a row before it. The last attempt is patient,
-// because the server may be slow and not dead.
+// silences lists the idle timeouts, indexed by the number of consecutive stalls so far. The last attempt
+// waits longer, in case the server is slow rather than dead.
 var silences = [maxStalls]time.Duration{10 * time.Second, 10 * time.Second, time.Minute}
 
 const (
 	// maxStalls is how many stalls in a row end an operation.
 	maxStalls = 3
-	// The progress of an upload is invisible while its bytes are in the buffers of the network, so a request with more than
-	// smallBodyBytes may be silent uploadFactor times as long.
+	// An upload's progress is invisible while its data sits in network buffers, so the idle timeout is
+	// multiplied by uploadFactor for bodies larger than smallBodyBytes.
 	smallBodyBytes = 64 << 10
 	uploadFactor   = 3
-	// maxDocumentBytes bounds a response that is not a file. A page of a listing has less than 2 MiB.
+	// maxDocumentBytes limits the size of responses other than files. A listing page is under 2 MiB.
 	maxDocumentBytes = 64 << 20
 )
 
-// ErrStalled reports that a transfer was given up because it made no progress.
+// ErrStalled reports that a transfer was aborted because it made no progress.
 var ErrStalled = errors.New("the transfer stalled")
 
-// operation counts the stalls of the requests that are made for one purpose, one after the other.
+// operation counts stalls across the sequential requests of one Call or Download.
 type operation struct {
 	stalls atomic.Int32 // since the last progress
 	end    context.CancelCauseFunc
@@ -49,15 +48,15 @@ func begin(ctx context.Context) (context.Context, *operation) {
 	return context.WithValue(ctx, operationKey{}, op), op
 }
 
-// Call runs do, which makes requests through a Transport and repeats those that fail. After three stalls in a row, Call cancels
-// the context of do and returns ErrStalled.
+// Call runs do, which should send its requests through a Transport and retry any that fail. After three
+// consecutive stalls, Call cancels do's context and returns ErrStalled.
 func Call(ctx context.Context, do func(context.Context) error) error {
 	ctx, op := begin(ctx)
 	defer op.end(nil)
 	return explain(ctx, do(ctx))
 }
 
-// explain returns the stall that has ended ctx, or else err.
+// explain returns the stall error if a stall cancelled ctx, and err otherwise.
 func explain(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return cause
@@ -65,11 +64,11 @@ func explain(ctx context.Context, err error) error {
 	return err
 }
 
-// Transport fails a request with ErrStalled if no byte of it is sent or received for 10 seconds, or for a minute after two
-// stalls in a row in the same Call or Download. A large upload gets three times as long.
+// Transport fails a request with ErrStalled if no data is sent or received for 10 seconds, or for a minute
+// after two consecutive stalls in the same Call or Download. Large uploads get three times as long.
 //
-// Only files, which are the successful responses to a GET without a query, are streamed. Any other response is read before
-// RoundTrip returns, so that a caller that repeats failed requests also repeats one whose response was cut off.
+// Only files, meaning successful responses to a GET with no query string, are streamed. Other responses are
+// buffered before RoundTrip returns, so that the caller's retry logic also covers truncated responses.
 type Transport struct{ Next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -1,4 +1,4 @@
-// Divides any number of records among requests, and adds up their results.
+// Splits records into batches and combines the results.
 
 import { type Connection, maxBodyBytes } from "./connection.js";
 import { InvalidError, ProblemError, type Refusal, RefusedError, type Written, withProgress } from "./errors.js";
@@ -7,19 +7,19 @@ import type { Fields, Query } from "./wire.js";
 
 export type Records<T> = Iterable<T> | AsyncIterable<T>;
 
-/** A kind of record, and the route that takes it. */
+/** A record type and the route that accepts it. */
 export interface Kind {
   /** The name of the argument, for errors. */
   name: string;
   path: string;
   query: Query;
-  /** The most records in a request. */
+  /** The maximum number of records per request. */
   most: number;
-  /** Returns a record as the route takes it. */
+  /** Converts a record to the wire format. */
   shape(record: unknown): unknown;
-  /** Returns the body of a request for a JSON array. By default, the array is the body. */
+  /** Wraps a JSON array in a request body. By default, the array itself is the body. */
   wrap?(array: string): string;
-  /** Equal records count once, and a request must not have them twice. */
+  /** Whether to drop duplicate records, which count only once and are not allowed within a request. */
   distinct?: boolean;
 }
 
@@ -61,8 +61,8 @@ export function inCollection(record: unknown, collection: string): Fields {
 /**
  * Writes records, and holds only one batch at a time.
  *
- * The same records always give the same batches, and each batch has a key that is derived from the key of the call. So a repetition of
- * the whole call skips the batches that were applied.
+ * Batching is deterministic, and each batch's idempotency key is derived from the call's key. Retrying the whole call therefore skips the
+ * batches that were already applied.
  */
 export async function writeAll(connection: Connection, kind: Kind, records: Records<unknown>, key: string | undefined, signal: AbortSignal | undefined): Promise<Written> {
   const isStream = typeof records === "object" && records !== null && Symbol.asyncIterator in records;
@@ -112,7 +112,7 @@ class BatchedWrite {
     this.room = maxBodyBytes - byteLength(this.bodyOf([]));
   }
 
-  /** Adds a record. If it begins a new batch, the previous one is sent, and the caller must await the result. */
+  /** Adds a record. If the batch was full, starts sending it and returns a promise that the caller must await. */
   add(record: unknown): Promise<void> | undefined {
     const position = this.records++;
     const { json, size } = this.encode(record, position);
@@ -151,7 +151,7 @@ class BatchedWrite {
     return this.kind.wrap?.(array) ?? array;
   }
 
-  /** Ends the batch before it returns, and sends it. */
+  /** Sends the current batch. A new batch is started synchronously, before the first await. */
   private async send(): Promise<void> {
     const batch = this.batch;
     const suffix = this.batches === 0 ? "" : `#batch-${this.batches}`;
@@ -174,7 +174,7 @@ class BatchedWrite {
   }
 }
 
-/** Returns the error with the position of the invalid record in the whole call. A member counts from the start of the batch. */
+/** Rewrites the invalid record's position in error to be relative to the whole call rather than to its batch. */
 function renumbered(error: ProblemError, batch: Entry[]): ProblemError {
   const { field, detail, status } = error.problem;
   if (field === undefined || !/^\[\d+\]/.test(field)) {

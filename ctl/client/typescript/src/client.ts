@@ -9,11 +9,11 @@ import type { Attrs, CollectionSize, Collections, FollowParams, Id, ReadParams }
 import { toId } from "./values.js";
 
 export interface ClientOptions extends ConnectionOptions {
-  /** The secret of an API key, if the cluster has keys. */
+  /** An API key's secret, if the cluster requires authentication. */
   key?: string | undefined;
 }
 
-/** A client of one cluster, for a server. Create one for the whole program. */
+/** A server-side client for one cluster. Create one per application. */
 export class Client {
   readonly #connection: Connection;
 
@@ -24,9 +24,9 @@ export class Client {
   }
 
   /**
-   * Returns a collection whose items have attributes of the type T, without sending a request.
+   * Returns a handle to a collection whose items have attributes of type T, without sending a request.
    *
-   * Without an argument it is the collection "default". undefined is refused, so that an unset variable does not choose that one.
+   * With no argument, it returns the "default" collection. undefined is rejected, so that an unset variable cannot select it by accident.
    */
   collection<T = Attrs>(...name: [name: string] | []): Collection<T> {
     return new Collection<T>(this.#connection, toId(name.length === 0 ? "default" : name[0], "collection"));
@@ -38,15 +38,15 @@ export class Client {
     return response.collections;
   }
 
-  /** Deletes the history and the hidden items of a user in every collection. */
+  /** Deletes a user's history and list of hidden items from every collection. */
   deleteUser(user: Id, options: WriteOptions = {}): Promise<Written> {
     return this.collection("*").deleteUser(user, options);
   }
 
   /**
-   * Yields the changes after the position `after` in batches, at least one a second, until the loop is left.
+   * Streams a change feed from the position `after`, yielding at least one batch a second until you exit the loop.
    *
-   * After a failure it continues on another member, and neither skips nor repeats a change.
+   * If the stream fails, it resumes on another member without skipping or duplicating any changes.
    */
   follow<T = Attrs>(feed = "default", parameters: FollowParams = {}, options: CallOptions = {}): AsyncGenerator<ChangeBatch<T>, void> {
     return follow<T>(this.#connection, feed, plain(parameters, "parameters"), signalOf(options));

@@ -8,7 +8,7 @@ import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, List
 import { checkedFilter, toId, toJSON, toText } from "./values.js";
 import { type Fields, type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
 
-/** An item to be written: its id beside its attributes. */
+/** An item to write: its attributes plus an id. */
 export type Item<T = Attrs> = T & { id: Id };
 
 /** An object that serializes itself, such as a Sequelize row or a Mongoose document. The result of toJSON is what gets written. */
@@ -17,12 +17,12 @@ export interface Model {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Lets another call or process repeat the write within 12 hours. By default, the key is random. */
+  /** Lets another call or process safely retry the write within 12 hours. Defaults to a random key. */
   idempotencyKey?: string | undefined;
 }
 
 export interface ConditionalOptions extends WriteOptions {
-  /** The version that the item must still have. Otherwise the error has the code precondition_failed. */
+  /** Only write if the item is still at this version. Otherwise the call fails with precondition_failed. */
   ifVersion?: number | undefined;
 }
 
@@ -32,10 +32,10 @@ const defaultSettings = { half_life: "168h", signals: { view: { weight: 1 } } };
 const mostRecords = 4096;
 const mostDeletions = 1000;
 
-// Members accept 256 bytes, and the number of a batch needs the rest.
+// Members accept 256 bytes. The remainder is reserved for the batch number.
 const maxKeyBytes = 240;
 
-/** Reports whether the fields beside an id are those of a result, or of an item in the form of HTTP, and no attributes. */
+/** Reports whether fields looks like a query result or an item in the wire format, rather than plain attributes. */
 function isResult(fields: Fields): boolean {
   if (typeof fields.attrs !== "object" || fields.attrs === null || Array.isArray(fields.attrs)) return false;
   return "score" in fields || "version" in fields || Object.keys(fields).every((name) => name === "attrs" || name === "collection");
@@ -52,10 +52,10 @@ function keyOf({ idempotencyKey: key }: WriteOptions): string {
 }
 
 /**
- * A collection whose items have attributes of the type T, from Client.collection.
+ * A handle to a collection whose items have attributes of type T, returned by Client.collection.
  *
- * A write waits for a majority, and is applied once however often it is retried. A read includes the earlier writes of the same client,
- * unless it has min_index: 0.
+ * Writes wait for a quorum and are applied only once, however often the client retries them. Reads see this client's earlier writes
+ * (read-your-writes) unless you pass min_index: 0.
  */
 export class Collection<T = Attrs> extends Ranking<T> {
   readonly #connection: Connection;
@@ -65,7 +65,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     this.#connection = connection;
   }
 
-  /** Creates the collection, by default with the signal type view and a half-life of a week. An existing one keeps its settings. */
+  /** Creates the collection unless it already exists. By default, it has one signal type, "view", and a one-week half-life. */
   async create(settings: Schema = {}, options: CallOptions = {}): Promise<void> {
     const query: Query = [quorum, ["conditional", "true"]];
     const { half_life = defaultSettings.half_life, signals = defaultSettings.signals } = settings;
@@ -74,25 +74,25 @@ export class Collection<T = Attrs> extends Ranking<T> {
     await this.#connection.write({ method: "PUT", path: this.#settingsPath(), query, body, headers, settledBy: ["precondition_failed"] }, signalOf(options));
   }
 
-  /** Reads the settings. */
+  /** Returns the collection's settings. */
   async settings(parameters: ReadParams = {}, options: CallOptions = {}): Promise<CollectionAnswer> {
     return this.#connection.read("GET", this.#settingsPath(), tables.read, plain(parameters, "parameters"), signalOf(options));
   }
 
-  /** Changes the settings that patch names, and returns all settings. */
+  /** Updates the settings given in patch and returns the complete settings. */
   async patchSettings(patch: { [Name in keyof Schema]?: unknown }, options: CallOptions = {}): Promise<CollectionAnswer> {
     const request = { method: "PATCH", path: this.#settingsPath(), query: [], body: toJSON(patch, "patch") };
     const { body } = await this.#connection.write(request, signalOf(options));
     return body as unknown as CollectionAnswer;
   }
 
-  /** Deletes the collection with all its data, if it exists. The key needs the role operate. */
+  /** Deletes the collection and all its data, if it exists. Requires an API key with the operate role. */
   async drop(options: CallOptions = {}): Promise<void> {
     const request = { method: "DELETE", path: this.#settingsPath(), query: [], settledBy: ["not_found", "unknown_collection"] };
     await this.#connection.write(request, signalOf(options));
   }
 
-  /** Creates any number of items, or replaces their attributes. */
+  /** Creates items or replaces their attributes (upsert), batching automatically. */
   putItems(items: Records<Item<T> | Model>, options: WriteOptions = {}): Promise<Written> {
     const shape = (item: unknown): unknown => {
       // Mongoose provides id as a getter, and leaves it out of the JSON.
@@ -103,7 +103,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     return this.#writeAll({ name: "items", path: "/items", query: [quorum, nested], most: mostRecords, shape }, items, options);
   }
 
-  /** Reads an item with the totals of its signals, or returns undefined if there is no such item. */
+  /** Returns an item and its signal totals, or undefined if the item does not exist. */
   async getItem(id: Id, parameters: ReadParams = {}, options: CallOptions = {}): Promise<ItemAnswer<T> | undefined> {
     try {
       return await this.#get(`/items/${segment(id, "id")}`, tables.read, parameters, options);
@@ -113,25 +113,25 @@ export class Collection<T = Attrs> extends Ranking<T> {
     }
   }
 
-  /** Changes the attributes that patch names; null removes one. */
+  /** Updates the attributes given in patch. A value of null removes the attribute. */
   async patchItem(id: Id, patch: { [Name in keyof T]?: T[Name] | Partial<T[Name]> | null }, options: ConditionalOptions = {}): Promise<Written> {
     const body = `{"attrs":${toJSON(patch, "patch")}}`;
     return this.#writeOne({ method: "PATCH", path: `/items/${segment(id, "id")}`, query: [nested], body }, options, "ifVersion");
   }
 
-  /** Deletes an item with its signals and its embedding, if it exists. */
+  /** Deletes an item, if it exists, along with its signals and embedding. */
   async deleteItem(id: Id, options: ConditionalOptions = {}): Promise<Written> {
     return this.#writeOne({ method: "DELETE", path: `/items/${segment(id, "id")}`, query: [] }, options, "ifVersion");
   }
 
-  /** Deletes any number of items by their ids. */
+  /** Deletes items by id, batching automatically. */
   deleteItems(ids: Records<Id> & object, options: WriteOptions = {}): Promise<Written> {
     const shape = (id: unknown): string => toId(id, "id");
     const wrap = (array: string): string => `{"collection":${JSON.stringify(this.name)},"ids":${array}}`;
     return this.#writeAll({ name: "ids", path: "/deletions", query: [quorum], most: mostDeletions, shape, wrap }, ids, options);
   }
 
-  /** Deletes all items that match a filter. The count in the result lacks the items of a request whose response was lost. */
+  /** Deletes all items that match a filter. If a response is lost, the returned count omits the items deleted by that request. */
   async deleteMatching(filter: string, options: CallOptions = {}): Promise<Written> {
     const signal = signalOf(options);
     let written: Written = { index: 0, accepted: 0 };
@@ -149,7 +149,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     return written;
   }
 
-  /** Reads a page of items in the order of their ids. */
+  /** Returns a page of items, ordered by id. */
   listItems(parameters: ListParams = {}, options: CallOptions = {}): Promise<ItemList<T>> {
     return this.#get("/items", tables.list, parameters, options);
   }
@@ -159,27 +159,27 @@ export class Collection<T = Attrs> extends Ranking<T> {
     return pages(parameters, (page) => this.listItems(page, options));
   }
 
-  /** Counts any number of signals. */
+  /** Records signals (user interactions), batching automatically. */
   addSignals(signals: Records<Signal | Model>, options: WriteOptions = {}): Promise<Written> {
     return this.#writeAll(this.#kind("signals", "/signals"), signals, options);
   }
 
-  /** Sets the embeddings of any number of items. */
+  /** Stores item embeddings, batching automatically. */
   putEmbeddings(embeddings: Records<Embedding | Model>, options: WriteOptions = {}): Promise<Written> {
     return this.#writeAll(this.#kind("embeddings", "/embeddings"), embeddings, options);
   }
 
-  /** Leaves an item out of the feeds and searches of a user. */
+  /** Hides an item from a user's feeds and search results. */
   hide(user: Id, item: Id, options: WriteOptions = {}): Promise<Written> {
     return this.#writeAll(this.#kind("hides", "/hardnegs"), [{ user, item, op: "hide" }], options);
   }
 
-  /** Reverses hide. */
+  /** Makes a hidden item visible to the user again. */
   unhide(user: Id, item: Id, options: WriteOptions = {}): Promise<Written> {
     return this.#writeAll(this.#kind("hides", "/hardnegs"), [{ user, item, op: "unhide" }], options);
   }
 
-  /** Reads a page of the history of a user. */
+  /** Returns a page of a user's history. */
   async getUser(user: Id, parameters: UserParams = {}, options: CallOptions = {}): Promise<UserHistory> {
     return this.#get(`/users/${segment(user, "user")}`, tables.user, parameters, options);
   }
@@ -189,7 +189,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     return pages(parameters, (page) => this.getUser(user, page, options));
   }
 
-  /** Deletes the history and the hidden items of a user in this collection. */
+  /** Deletes a user's history and list of hidden items from this collection. */
   async deleteUser(user: Id, options: WriteOptions = {}): Promise<Written> {
     return this.#writeOne({ method: "DELETE", path: `/users/${segment(user, "user")}`, query: [] }, options);
   }
@@ -211,7 +211,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     return writeAll(this.#connection, kind, records, keyOf(options), signal);
   }
 
-  /** further names the options that the call takes beside those of every write. */
+  /** Sends a single write. `further` lists the options that it accepts in addition to WriteOptions. */
   async #writeOne(request: Request, options: ConditionalOptions, ...further: string[]): Promise<Written> {
     const signal = signalOf(options, "idempotencyKey", ...further);
     const key = keyOf(options);

@@ -11,33 +11,33 @@ import { byteLength, toJSON } from "./values.js";
 import { type Failure, type Request, type Success, type Table, encodeParameters, failureOfError, outcomeOf, targetOf, timedOut } from "./wire.js";
 
 export interface ConnectionOptions {
-  /** The URLs of members, as a list or separated by commas. */
+  /** The members' URLs, as an array or a comma-separated string. */
   endpoints: string | readonly string[];
-  /** For how long each request is retried. The default is 30,000. */
+  /** How long to keep retrying each request, in milliseconds. Defaults to 30,000. */
   timeoutMs?: number | undefined;
   /** Replaces the global fetch, for example to add a client certificate or tracing. */
   fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined;
 }
 
 export interface CallOptions {
-  /** Ends the call. AbortSignal.timeout gives the whole call a deadline. */
+  /** Cancels the call. Use AbortSignal.timeout to set a deadline for the whole call. */
   signal?: AbortSignal | undefined;
 }
 
-/** Supplies the key or the token of each request. */
+/** Supplies the API key or token for each request. */
 export interface Credentials {
   current(): string | undefined | Promise<string>;
-  /** Is called after a member has refused a secret, and reports whether `current` may return a better one. */
+  /** Called when a member rejects a secret. Reports whether `current` may now return a fresh one. */
   expire?(secret: string | undefined): boolean;
 }
 
 export const maxBodyBytes = 1 << 20;
 
-// A cluster stores an idempotency key for at least this long, so a later retry might be applied again.
+// Idempotency keys are only guaranteed to be kept this long, so a later retry could be applied twice.
 const keyLifetimeMs = 12 * 3600 * 1000;
 
 function checkedEndpoint(text: string): string {
-  // These messages do not repeat the text, because it may be a key in the wrong option, or contain a password.
+  // Do not echo the value in these errors: it could be a misplaced API key, or contain a password.
   const page = typeof location === "undefined" || !text.startsWith("/") ? undefined : location.href;
   let url: URL | undefined;
   try {
@@ -52,7 +52,7 @@ function checkedEndpoint(text: string): string {
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
-/** The endpoints of a cluster, and the last write that a client has made there. */
+/** A cluster's endpoints and the index of this client's last write. */
 export class Connection {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
@@ -91,7 +91,7 @@ export class Connection {
     return success;
   }
 
-  /** Returns the body of the response to a read, which includes the earlier writes of this client. */
+  /** Performs a read that sees this client's earlier writes, and returns the response body. */
   async read<T>(method: "GET" | "POST", path: string, table: Table, parameters: object, signal: AbortSignal | undefined): Promise<T> {
     const request = (consistency: object): Request => {
       const { query, body } = encodeParameters(table, { ...parameters, ...consistency }, method === "GET" ? "text" : "json");
@@ -105,15 +105,15 @@ export class Connection {
       return withLists(success) as T;
     }
 
-    // A cluster that was restored or created again may never reach the index of the last write. A linearizable read also includes
-    // every acknowledged write, and shows where the cluster is.
+    // A restored or recreated cluster may never reach the index of the last write. Fall back to a linearizable read, which also sees every
+    // acknowledged write and reports the cluster's current index.
     const fallback = request({ consistency: "linearizable" });
     const { sent, success } = await this.#send(request({ min_index: own }), signal, fallback);
     if (sent === fallback && success.index < own && this.#lastWrite === own) this.#lastWrite = success.index;
     return withLists(success) as T;
   }
 
-  /** Sends a request to one endpoint after the other. fallback takes its place once a member has failed to reach its min_index. */
+  /** Tries each endpoint in turn. If a member times out waiting for min_index, later attempts send fallback instead. */
   async #send(request: Request, signal: AbortSignal | undefined, fallback?: Request): Promise<{ sent: Request; success: Success }> {
     if (!this.#fetch && typeof fetch === "undefined") throw new InvalidError("fetch: this runtime has no global fetch; pass one as an option");
 
@@ -146,7 +146,7 @@ export class Connection {
         if (fallback && outcome.reason === "index_timeout") request = fallback;
         if (retries.movesOn(outcome)) {
           position = (position + 1) % this.endpoints.length;
-          this.preference.set(position); // also for the next request, if this one ends here
+          this.preference.set(position); // This carries over to the next request, even if this one gives up.
         }
 
         const pause = retries.pauseAfter(endpoint, outcome, deadline - performance.now());
@@ -181,7 +181,7 @@ export class Connection {
     }
   }
 
-  /** Opens a stream, once. */
+  /** Opens a stream without retrying. */
   async stream(url: string, request: Request, signal: AbortSignal): Promise<Response> {
     return this.#open(url, request, await this.#credentials.current(), signal);
   }

@@ -1,4 +1,4 @@
-// The errors of the client. None of them contains an API key or a token.
+// The client's errors. They never contain an API key or a token.
 
 import type { Problem } from "./types.js";
 
@@ -10,34 +10,34 @@ export interface Written {
   readonly accepted: number;
 }
 
-/** A record that the cluster has refused. */
+/** A record that the cluster rejected. */
 export interface Refusal {
-  /** The position among all records of the call, from 0. */
+  /** The record's zero-based position in the call's input. */
   readonly position: number;
   readonly record: unknown;
   readonly code: string;
   readonly detail: string;
 }
 
-/** The base of all errors of this package. */
+/** The base class for all errors in this package. */
 export class TidalError extends Error {
   override name = "TidalError";
-  /** Whether the call has written nothing, a known part of its records, or possibly more than `written` says. */
+  /** Whether the call wrote nothing, a known subset of its records, or possibly more than `written` reports. */
   effect: "none" | "partial" | "unknown" = "none";
   /** What the cluster had acknowledged before the error. */
   written: Written = { index: 0, accepted: 0 };
   /** The records that the cluster had refused before the error. */
   refused: readonly Refusal[] = [];
-  /** Repeat the call with the same records and this key within 12 hours, and no record counts twice. */
+  /** To retry without applying any record twice, send the same records with this key within 12 hours. */
   idempotencyKey: string | undefined;
 }
 
-/** An argument is invalid, so the client has not sent it. */
+/** An argument is invalid, so the client did not send it. */
 export class InvalidError extends TidalError {
   override name = "InvalidError";
 }
 
-/** A member has refused the request. */
+/** A member rejected the request. */
 export class ProblemError extends TidalError {
   override name = "ProblemError";
   readonly code: string;
@@ -50,18 +50,18 @@ export class ProblemError extends TidalError {
   }
 }
 
-/** No member has responded. The message has the reason for each endpoint. */
+/** No member responded. The message lists the reason for each endpoint. */
 export class UnreachableError extends TidalError {
   override name = "UnreachableError";
 }
 
-/** A write may have been applied, but no member has acknowledged it. `cause` is the last failure, or the reason of an abort. */
+/** A write may have been applied, but no member acknowledged it. `cause` is the last failure or the abort reason. */
 export class LostError extends TidalError {
   override name = "LostError";
   override effect: TidalError["effect"] = "unknown";
 }
 
-/** The cluster has written all records but those in `refused`. Do not send the others again. */
+/** The cluster wrote every record except those in `refused`. Do not resend the accepted records. */
 export class RefusedError extends TidalError {
   override name = "RefusedError";
 }
@@ -73,10 +73,10 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Returns the error of one request, together with what the earlier requests of its call have written. */
+/** Returns error, annotated with how much the call's earlier requests wrote. */
 export function withProgress(error: unknown, written: Written, refused: readonly Refusal[], key: string | undefined): unknown {
-  // An abort, or an error in the generator of the records, passes unchanged as long as nothing was written. So does the error of
-  // another write, which that generator has made.
+  // If nothing has been written yet, pass on aborts and errors from the caller's record generator unchanged. That includes errors from
+  // other writes made by the generator.
   const isOurs = error instanceof TidalError && error.idempotencyKey === undefined && error.written.index === 0;
   if (!isOurs && written.accepted === 0) return error;
 

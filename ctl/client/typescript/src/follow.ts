@@ -16,19 +16,19 @@ export interface ChangeBatch<T = Attrs> {
   position: string;
 }
 
-// A member sends a line every second, and may take four to refuse a stream when it is cut off.
+// A member sends a line every second, but can take four seconds to reject a stream during a network partition.
 const idleTimeoutMs = 7000;
 
-// All consumers of a member lose their streams at once, so they come back more slowly than other requests.
+// All of a member's consumers lose their streams at once, so they back off for longer to avoid a thundering herd.
 const backoffFactor = 4;
 
 function broken(reason: string): Failure {
   return { reason, transient: true, uncertain: false };
 }
 
-/** Once a batch has arrived, the configuration is known to be right, and only the final refusal of a member ends the loop. */
+/** After the first batch, the configuration is known to work, so only a non-retryable error from a member stops the loop. */
 export async function* follow<T>(connection: Connection, feed: string, parameters: FollowParams, signal: AbortSignal | undefined): AsyncGenerator<ChangeBatch<T>, void> {
-  // An empty file of positions would silently skip all earlier changes.
+  // An empty position file would silently skip all earlier changes.
   if (parameters.after === "") throw new InvalidError('after: is empty; pass a saved position, or "snapshot" to start with the existing data');
 
   const { endpoints } = connection;
@@ -65,11 +65,11 @@ export async function* follow<T>(connection: Connection, feed: string, parameter
 interface Progress {
   position: string | undefined;
   hasBegun: boolean;
-  /** The streams that have failed since the last batch. */
+  /** The number of failed streams since the last batch. */
   attempts: number;
 }
 
-/** Reads one stream, and returns why it has ended. It yields changes only after a line of the kind resolved has shown that none is missing. */
+/** Reads one stream and returns why it ended. Changes are only yielded once a "resolved" line confirms that none are missing. */
 async function* readStream<T>(
   connection: Connection,
   endpoint: string,
@@ -113,7 +113,7 @@ async function* readStream<T>(
   }
 }
 
-/** Yields the complete lines of a stream. The watchdog runs only while it waits for data, because the consumer may take any time. */
+/** Yields a stream's complete lines. The watchdog only runs while waiting for data, so a slow consumer cannot trigger it. */
 async function* linesOf(body: ReadableStream<Uint8Array>, watchdog: Watchdog): AsyncGenerator<string, void> {
   const reader = body.getReader();
   const decoder = new TextDecoder();

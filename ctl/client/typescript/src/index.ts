@@ -1,4 +1,4 @@
-// The client for servers, which have an API key. Web pages import tidaldb/page instead.
+// The server-side client, which authenticates with an API key. Web pages import tidaldb/page instead.
 
 export { Client, type ClientOptions } from "./client.js";
 export type { Collection, ConditionalOptions, Item, Model, WriteOptions } from "./collection.js";

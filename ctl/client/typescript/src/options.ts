@@ -1,4 +1,4 @@
-// Checks options and parameters. JavaScript ignores one that is misspelled, and a write without its key or its condition does harm.
+// Validates options and parameters. A misspelled option could otherwise silently drop a write's idempotency key or condition.
 
 import type { CallOptions } from "./connection.js";
 import { InvalidError } from "./errors.js";
@@ -11,20 +11,20 @@ export function plain<T extends object>(argument: T, field: string): T {
   return argument;
 }
 
-/** Returns the parameters of a read with its collection, or throws an InvalidError if they name another one. */
+/** Adds the collection to a read's parameters. Throws an InvalidError if they specify a different collection. */
 export function forCollection(parameters: object, collection: string): object {
   const named = (plain(parameters, "parameters") as { collection?: unknown }).collection;
   if ((named ?? collection) !== collection) throw new InvalidError(`collection: differs from "${collection}", the collection that this method was called on`);
   return { ...parameters, collection };
 }
 
-/** Throws an InvalidError if options is no plain object, or has a name that is not known. */
+/** Throws an InvalidError if options is not a plain object or contains an unknown option. */
 export function checkOptions(options: object, known: readonly string[]): void {
   const unknown = Object.keys(plain(options, "options")).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidError(`${unknown}: is not an option here; the options are ${known.join(", ")}`);
 }
 
-/** Returns the signal of a call that takes some further options, or throws an InvalidError if it has any other. */
+/** Returns a call's AbortSignal. Throws an InvalidError for any other option that is not listed in `further`. */
 export function signalOf(options: CallOptions, ...further: string[]): AbortSignal | undefined {
   checkOptions(options, [...further, "signal"]);
   return options.signal;

@@ -1,4 +1,4 @@
-// The client for web pages. It has only what a scoped token permits, and takes no API key.
+// The browser client. It offers only the operations that a scoped token allows, and does not accept an API key.
 
 import { type Kind, type Records, inCollection, writeAll } from "./batches.js";
 import { type CallOptions, Connection, type ConnectionOptions, type Credentials } from "./connection.js";
@@ -18,11 +18,11 @@ export { quote } from "./values.js";
 export interface PageClientOptions extends ConnectionOptions {
   /** A scoped token, or a function that fetches one from your backend. It is called for the first request, and when the token has expired. */
   token: string | (() => string | Promise<string>);
-  /** The default is "default". undefined is refused, so that an unset variable does not choose that one. */
+  /** Defaults to "default". An explicit undefined is rejected, so that an unset variable cannot select it by accident. */
   collection?: string;
 }
 
-// A request with a token has at most this many records.
+// The maximum number of records in a request that uses a scoped token.
 const mostRecords = 100;
 
 function checkedToken(token: unknown): string {
@@ -38,7 +38,7 @@ function credentialsOf(source: PageClientOptions["token"]): Credentials {
     return { current: () => token };
   }
 
-  // Concurrent requests share one call of the function, also when they all find that the token has expired.
+  // Concurrent requests share a single token refresh, even if they all find that the token has expired.
   let token: string | undefined;
   let fetching: Promise<string> | undefined;
   const renew = async (): Promise<string> => {
@@ -60,7 +60,7 @@ function credentialsOf(source: PageClientOptions["token"]): Credentials {
   };
 }
 
-/** Searches, feeds and signals of one collection, for one visitor. Signals and hides belong to the user of the token. */
+/** Gives one visitor access to a collection's search, feeds and signals. Signals and hides are attributed to the token's user. */
 export class PageClient<T = Attrs> extends Ranking<T> {
   readonly #connection: Connection;
 
@@ -71,17 +71,17 @@ export class PageClient<T = Attrs> extends Ranking<T> {
     this.#connection = connection;
   }
 
-  /** Counts signals. The signal of a token counts once a day for each item, so neither a retry nor a repetition does harm. */
+  /** Records signals. With a scoped token, a signal counts once per item per day, so retries and duplicates are harmless. */
   addSignals(signals: Records<Pick<Signal, "item" | "signal">>, options: CallOptions = {}): Promise<Written> {
     return this.#write("signals", "/signals", signals, options);
   }
 
-  /** Leaves an item out of the feeds and searches of the user. */
+  /** Hides an item from the user's feeds and search results. */
   hide(item: Id, options: CallOptions = {}): Promise<Written> {
     return this.#write("hides", "/hardnegs", [{ item, op: "hide" }], options);
   }
 
-  /** Reverses hide. */
+  /** Makes a hidden item visible to the user again. */
   unhide(item: Id, options: CallOptions = {}): Promise<Written> {
     return this.#write("hides", "/hardnegs", [{ item, op: "unhide" }], options);
   }

@@ -1,11 +1,11 @@
-// Searches and ranked feeds, which servers and web pages have in common.
+// Search and ranked feeds, shared by the server-side and browser clients.
 
 import type { CallOptions, Connection } from "./connection.js";
 import { forCollection, signalOf } from "./options.js";
 import * as tables from "./tables.js";
 import type { Attrs, FeedAnswer, FeedParams, SearchAnswer, SearchParams } from "./types.js";
 
-/** Yields one page after the other. A cursor includes the offset, so only the first request has that. */
+/** Yields each page in turn. Only the first request sends the offset, because the cursor includes it. */
 export async function* pages<P extends object, A extends { next?: string }>(first: P, read: (parameters: P) => Promise<A>): AsyncGenerator<A, void> {
   let parameters = first;
   for (;;) {
@@ -17,7 +17,7 @@ export async function* pages<P extends object, A extends { next?: string }>(firs
   }
 }
 
-/** The searches and feeds of a collection whose items have attributes of the type T. */
+/** Search and feed methods for a collection whose items have attributes of type T. */
 export class Ranking<T = Attrs> {
   readonly #connection: Connection;
 
@@ -28,7 +28,7 @@ export class Ranking<T = Attrs> {
     this.#connection = connection;
   }
 
-  /** Finds items by their words, attributes and embeddings. */
+  /** Runs a full-text, vector or hybrid search, optionally filtered by attributes. */
   async search(q = "", parameters: SearchParams = {}, options: CallOptions = {}): Promise<SearchAnswer<T>> {
     return this.#connection.read("POST", "/search", tables.search, { ...forCollection(parameters, this.name), q: q || undefined }, signalOf(options));
   }
@@ -38,7 +38,7 @@ export class Ranking<T = Attrs> {
     return pages(parameters, (page) => this.search(q, page, options));
   }
 
-  /** Reads a page of the ranked feed. */
+  /** Returns a page of the ranked feed (recommendations). */
   async feed(parameters: FeedParams = {}, options: CallOptions = {}): Promise<FeedAnswer<T>> {
     return this.#connection.read("GET", "/feed", tables.feed, forCollection(parameters, this.name), signalOf(options));
   }

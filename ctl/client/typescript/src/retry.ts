@@ -3,21 +3,21 @@
 import { LostError, ProblemError, type TidalError, UnreachableError, messageOf } from "./errors.js";
 import type { Failure } from "./wire.js";
 
-// An endpoint has this long before the next one gets the request. The time doubles whenever it expires, so that a request to a slow
-// cluster succeeds in the end.
+// How long to wait for an endpoint before failing over to the next. The timeout doubles each time it expires, so that requests to a slow
+// cluster eventually succeed.
 const firstReadTimeoutMs = 2000;
 const firstWriteTimeoutMs = 5000;
 
-/** A retry with less time than this would probably be cut short, and so turn a certain refusal into an unknown outcome. */
+/** A retry with less time than this would probably time out, turning a definite rejection into an unknown outcome. */
 export const leastRetryMs = 250;
 
-/** Returns the pause after a number of failed rounds: between half of a bound and all of it, which doubles up to a second. */
+/** Returns the delay after the given number of failed rounds: exponential backoff with jitter, capped at one second. */
 export function backoff(rounds: number): number {
   const bound = Math.min(50 * 2 ** rounds, 1000);
   return (bound / 2) * (1 + Math.random());
 }
 
-/** Returns the error for the last failure at each endpoint. The refusal of a member says more than silence. */
+/** Builds an error from each endpoint's last failure, preferring a member's error response to a connection failure. */
 export function errorOf(failures: Map<string, Failure>): TidalError {
   for (const { problem } of failures.values()) {
     if (problem) return new ProblemError(problem);
@@ -46,7 +46,7 @@ export class Retries {
   movesOn({ problem, transient, uncertain }: Failure): boolean {
     if (!problem) return true;
     if (!transient) return false;
-    // All members send a write to the same leader, so its 429 or 507 holds everywhere.
+    // All members forward writes to the same leader, so failing over cannot avoid a 429 or 507.
     return !this.#writes || uncertain || problem.status === 421 || problem.status === 503;
   }
 
@@ -54,7 +54,7 @@ export class Retries {
     this.#lost ||= this.#writes && failure.uncertain;
   }
 
-  /** Returns the milliseconds before the next attempt, or throws the failure that ends the request. */
+  /** Returns the delay in milliseconds before the next attempt, or throws to give up. */
   pauseAfter(endpoint: string, failure: Failure, remainingMs: number): number {
     if (failure.problem && !failure.transient) throw new ProblemError(failure.problem);
 
@@ -76,7 +76,7 @@ export class Retries {
     return backoff(this.#rounds++) + Math.max(...failures.map((failure) => failure.retryAfterMs ?? 0));
   }
 
-  /** Returns the error for the caller. That a later attempt was refused says nothing about an earlier one whose response is missing. */
+  /** Returns the error to report. Even if a later attempt was rejected, an earlier one whose response was lost may have been applied. */
   final(error: unknown): unknown {
     return this.#lost ? new LostError(`the write may have been applied: ${messageOf(error)}`, { cause: error }) : error;
   }

@@ -1,6 +1,6 @@
-// Waits and timeouts that the AbortSignal of a caller can end.
+// Delays and timeouts that the caller can cancel with an AbortSignal.
 
-/** Waits, or rejects with the reason of the signal. */
+/** Waits for ms milliseconds, or rejects with the signal's abort reason. */
 export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise<void>((resolve) => {
     const wake = (): void => {
@@ -13,7 +13,7 @@ export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void
   }).then(() => signal?.throwIfAborted());
 }
 
-/** Ends one attempt when its time is over, or when the caller aborts. AbortSignal.any would leak on a signal that lives long. */
+/** Cancels an attempt when it times out or the caller aborts. AbortSignal.any would leak memory on a long-lived signal. */
 export class Watchdog {
   expired = false;
   readonly #controller = new AbortController();

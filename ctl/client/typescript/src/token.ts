@@ -6,15 +6,15 @@ import type { Id } from "./types.js";
 import { isIterable, toId, toJSON, utf8 } from "./values.js";
 
 /**
- * What a token permits. To permit everything, leave filter, attributes or signals out: undefined, null and an empty filter are
- * refused, so that an unset variable does not grant access to all items.
+ * A scoped token's permissions. Omit filter, attributes or signals to leave them unrestricted. undefined, null and an empty filter are
+ * rejected, so that an unset variable cannot grant access to all items.
  */
 export interface Scope {
   collections: readonly string[];
   expiresInSeconds: number;
-  /** The one user whom the token may name, and whom its signals belong to. */
+  /** The only user that the token can act as. Its signals are attributed to this user. */
   user?: Id | undefined;
-  /** Selects the items that exist for the token. */
+  /** Restricts the token to the items that match this filter. */
   filter?: string;
   /** The attributes that the token may see. */
   attributes?: readonly string[];
@@ -25,10 +25,10 @@ export interface Scope {
 const minKeyBytes = 32;
 const maxTokenBytes = 7 << 10;
 
-// As a duration this is 31 years, so such a number was meant as a point in time.
+// As a duration this would be 31 years, so the caller must have passed a Unix timestamp.
 const leastUnixTime = 1e9;
 
-/** Returns a key without the newline of its file. The error of fetch for an invalid header would show the key. */
+/** Validates an API key and strips surrounding whitespace. fetch's own error for an invalid header would leak the key. */
 export function checkedKey(key: string): string {
   if (inBrowser()) throw new InvalidError("key: every visitor can read a key in a web page; use a scoped token with tidaldb/page");
 
@@ -39,9 +39,9 @@ export function checkedKey(key: string): string {
 }
 
 /**
- * Returns a token that a web page can use instead of a key. It sends no request.
+ * Returns a scoped token (a JWT) that a web page can use instead of an API key. The token is signed locally.
  *
- * keyName and key are the first and the third word of a line in the members' key file.
+ * keyName and key are the first and third fields of a line in the members' key file.
  */
 export async function scopedToken(keyName: string, key: string, scope: Scope): Promise<string> {
   const secret = utf8(checkedKey(key));

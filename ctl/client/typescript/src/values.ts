@@ -1,10 +1,10 @@
-// Turns the values of an application into JSON, and into the text of paths, parameters and filters.
+// Converts application values to JSON, and to strings for use in paths, parameters and filters.
 
 import { InvalidError } from "./errors.js";
 
 const maxIdBytes = 256;
 
-// Members accept 32 levels, so this limit only ends a cycle.
+// Members accept only 32 levels, so this limit is just a guard against circular references.
 const maxDepth = 64;
 
 /** Encodes a string as UTF-8. The encoder is not created on import, because Jest's jsdom environment has none. */
@@ -21,7 +21,7 @@ function isDate(value: unknown): value is Date {
   return value instanceof Date || typeName(value) === "Date";
 }
 
-/** Returns the length of a text in UTF-8, in which the limits of a member are stated. */
+/** Returns a string's length in UTF-8 bytes, the unit used by the server's limits. */
 export function byteLength(text: string): number {
   return /^[ -~]*$/.test(text) ? text.length : utf8(text).length;
 }
@@ -31,7 +31,7 @@ export function isIterable(value: unknown): value is Iterable<unknown> {
 }
 
 /**
- * Returns a value as JSON. An error names the invalid part by its path below field.
+ * Encodes a value as JSON. Errors give the path of the invalid part, starting with field.
  *
  * JSON.stringify would refuse a bigint, write NaN and an invalid Date as null, and lose the elements of a Set, a Map or a typed array.
  */
@@ -79,7 +79,7 @@ function objectToJSON(entries: Iterable<[unknown, unknown]>, field: string, dept
 // A string is matched as a whole, so that the digits in it are left alone.
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Parses JSON. An integer that a number would change becomes a bigint, so that reading and writing an item keeps all its digits. */
+/** Parses JSON. Integers that would lose precision as numbers become bigints, so that they survive a round trip. */
 export function fromJSON(text: string): unknown {
   const plain: unknown = JSON.parse(text);
   if (!/[:,[]\s*-?\d{16}/.test(text)) return plain;
@@ -113,7 +113,7 @@ function losesDigits(token: string): boolean {
   return String(rounded) !== token || BigInt(rounded) !== BigInt(token);
 }
 
-/** Returns a single value as a member expects it in a parameter. */
+/** Formats a scalar for use as a request parameter. */
 export function toText(value: unknown, field: string): string {
   if (typeof value === "string") return value;
   if (typeof value === "bigint" || typeof value === "boolean") return String(value);
@@ -153,7 +153,7 @@ export function toId(value: unknown, field: string): string {
   return text;
 }
 
-// A template writes a Date as "Fri Jan 01 2010 00:00:00 GMT+0000", which a member would compare as a text.
+// A template literal formats a Date as "Fri Jan 01 2010 00:00:00 GMT+0000", which the server would compare as a string.
 const unquotedDate = /[<>=:.|]\s*[A-Z][a-z]{2} [A-Z][a-z]{2} \d\d \d{4} \d\d:\d\d:\d\d GMT/;
 const inQuotes = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 
@@ -165,7 +165,7 @@ export function checkedFilter(filter: unknown, field: string): string {
 }
 
 /**
- * Returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator.
+ * Quotes a value or attribute name for use in a filter, so that none of its characters is parsed as an operator.
  *
  * For example: `studio:${quote(studio)}, year>=1990`
  */

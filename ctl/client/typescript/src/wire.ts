@@ -1,4 +1,4 @@
-// Requests and responses: how they are encoded, and what the result of one attempt means.
+// Encodes requests and classifies the outcome of each attempt.
 
 import { InvalidError } from "./errors.js";
 import type { Problem } from "./types.js";
@@ -15,17 +15,17 @@ export interface Request {
   body?: string;
   headers?: Record<string, string>;
   writes?: boolean;
-  /** The codes which say that the goal of the request is reached, perhaps by an attempt whose response was lost. */
+  /** Error codes that mean the work is already done, perhaps by an attempt whose response was lost. */
   settledBy?: string[];
 }
 
-/** The response of a member that has not refused the request. */
+/** A successful response from a member. */
 export interface Success {
   index: number;
   body: Fields;
 }
 
-/** An attempt that has failed. */
+/** A failed attempt. */
 export interface Failure {
   reason: string;
   /** A later attempt may succeed. */
@@ -37,11 +37,11 @@ export interface Failure {
   timedOut?: boolean;
 }
 
-// If the default of the cluster were ack=leader, a response would not list the refused records.
+// Always ask for a quorum: if the cluster defaults to ack=leader, responses do not list rejected records.
 export const quorum: Query[number] = ["ack", "quorum"];
 export const nested: Query[number] = ["attrs", "nested"];
 
-// The parameters of these names are ids, or lists of ids.
+// These parameters contain an id or a list of ids.
 const idParameters = ["exclude", "item", "like", "user"];
 
 function escape(text: string, name: string): string {
@@ -58,14 +58,14 @@ export function targetOf({ path, query }: Request): string {
   return pairs.length === 0 ? path : `${path}?${pairs.join("&")}`;
 }
 
-/** Returns an id as one segment of a path. */
+/** Escapes an id as a single path segment. */
 export function segment(value: unknown, name: string): string {
   const text = toId(value, name);
   if (text === "." || text === "..") throw new InvalidError(`${name}: fetch cannot request the id "${text}", because it treats it as a relative path`);
   return escape(text, name);
 }
 
-/** Divides parameters between the query and the body. A name that table lacks is sent too, because a later member may accept it. */
+/** Splits parameters between the query string and the body. Unknown names are sent too, since a newer server may accept them. */
 export function encodeParameters(table: Table, parameters: object, otherwise = "text"): { query: Query; body: Fields } {
   const query: Query = [];
   const body: Fields = {};
@@ -101,9 +101,9 @@ function textOf(name: string, value: unknown): string {
   return idParameters.includes(name) ? toId(value, name) : toText(value, name);
 }
 
-/** Returns the elements of a list as texts. A single value counts as a list of one. */
+/** Converts a list's elements to strings. A scalar is treated as a one-element list. */
 function textsOf(name: string, value: unknown): string[] {
-  // As one id, such a text would silently exclude nothing.
+  // Treated as a single id, a comma-separated string would silently exclude nothing.
   if (name === "exclude" && typeof value === "string" && value.includes(",")) {
     throw new InvalidError(`exclude: ${JSON.stringify(value.slice(0, 40))} has a comma; pass a list of ids, even for a single id that contains a comma`);
   }
@@ -113,7 +113,7 @@ function textsOf(name: string, value: unknown): string[] {
 function joined(table: Table, name: string, texts: string[]): Query {
   if (texts.length === 0 && idParameters.includes(name)) return [];
 
-  // A member divides the list at commas, and trims its elements.
+  // The server splits the list on commas and trims each element.
   const unsafe = texts.find((text) => text.includes(",") || text !== text.trim());
   if (unsafe === undefined) return [[name, texts.join(",")]];
   if (`${name}_ids` in table) return [[`${name}_ids`, JSON.stringify(texts)]];
@@ -164,7 +164,7 @@ export function outcomeOf(response: Response, text: string, settledBy: string[] 
   if (status === 400 && text.includes("HTTPS") && response.url.startsWith("http:")) {
     return { reason: "this port expects TLS; use https://", transient: false, uncertain: false };
   }
-  // A proxy may have passed the request on before it failed. Its page stays out of the message, because it may repeat headers.
+  // A proxy may have forwarded the request before failing. Its error page could echo headers, so keep it out of the message.
   const reason = `the response is not from a member of the cluster: HTTP ${status}`;
   return { reason, transient: isBusy(status) || status === 408, uncertain: true, retryAfterMs };
 }
@@ -189,14 +189,14 @@ function wholeNumber(text: string | null): number {
 
 export const timedOut: Failure = { reason: "no response in time", transient: true, uncertain: true, timedOut: true };
 
-/** What Node.js says about a failure of fetch. */
+/** The details that Node.js attaches to a fetch error. */
 interface Cause {
   code?: unknown;
   syscall?: string;
   errors?: Cause[];
 }
 
-/** Classifies an error of fetch. Browsers do not say what has failed, so there a write may always have been sent. */
+/** Classifies a fetch error. Browsers hide the cause, so in a browser any failed write may have been sent. */
 export function failureOfError(error: unknown): Failure {
   const cause = (error as { cause?: Cause } | null)?.cause ?? {};
   const code = typeof cause.code === "string" ? cause.code : "";
@@ -208,7 +208,7 @@ export function failureOfError(error: unknown): Failure {
     return { reason: "this port does not use TLS; use http://", transient: false, uncertain: false };
   }
 
-  // A name with several addresses has an error for each.
+  // A hostname with several addresses produces one error per address.
   const neverConnected = (cause.errors ?? [cause]).every(({ syscall }) => syscall === "connect" || syscall === "getaddrinfo");
   const unsent = neverConnected || code === "UND_ERR_CONNECT_TIMEOUT";
   return { reason: code || "the connection failed, or a browser has blocked it", transient: true, uncertain: !unsent };

@@ -1,6 +1,6 @@
-"""TypeScript client for Tidal, a replicated database for search and recommendations.
+"""Python client for Tidal, a replicated database for search and recommendations.
 
-Use Client, or AsyncClient with asyncio. The module tidaldb.types has the types of requests and responses.
+Use Client, or AsyncClient with asyncio. Request and response types are defined in tidaldb.types.
 """
 
 from . import types

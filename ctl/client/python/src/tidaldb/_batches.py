@@ -1,4 +1,4 @@
-"""Divides any number of records among requests, and adds up their results."""
+"""Splits records into batches and combines the results."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping
@@ -16,13 +16,13 @@ from ._wire import Query, Request
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of record, and the route that takes it."""
+    """A record type and the route that accepts it."""
 
-    name: str  # of the argument, for errors
+    name: str  # the argument name used in error messages
     path: str
     query: Query
-    most: int  # records in a request
-    shape: Callable[[Any, str], object]  # returns a record as the route takes it, given the name of the collection
+    most: int  # the maximum number of records per request
+    shape: Callable[[Any, str], object]  # converts a record to the wire format, given the collection name
 
 
 def _fields(record: Any) -> dict[str, Any]:
@@ -42,7 +42,7 @@ def _shape_item(item: Any, collection: str) -> object:
     if "id" not in attrs:
         raise InvalidError('has no "id"')
 
-    # A result, or an item in the form of HTTP, would be stored with its attributes one level too deep.
+    # A query result, or an item in the wire format, would be stored with its attributes nested one level too deep.
     is_result = "score" in attrs or "version" in attrs or attrs.keys() <= {"id", "attrs", "collection"}
     if is_result and isinstance(attrs.get("attrs"), Mapping):
         raise InvalidError('has its attributes under "attrs", as a result does; pass {"id": item["id"], **item["attrs"]}')
@@ -61,7 +61,7 @@ def _shape_embedding(record: Any, collection: str) -> object:
     vector = fields.get("vector")
     if isinstance(vector, Iterator | range):
         fields["vector"] = list(vector)
-    elif is_float_array(vector):  # A member rounds these to 32 bits again, so their shortest digits are not worth finding.
+    elif is_float_array(vector):  # The server rounds these back to 32 bits, so skip finding their shortest decimal form.
         fields["vector"] = cast(Any, vector).tolist()
     return fields
 
@@ -76,15 +76,15 @@ DELETIONS = Kind("ids", "/deletions", [QUORUM], 1000, lambda item, _: to_id(item
 class BatchedWrite:
     """One call that writes records. It holds only one batch at a time.
 
-    The same records always give the same batches, and each batch has a key that is derived from the key of the call. So a repetition of
-    the whole call skips the batches that were applied.
+    Batching is deterministic, and each batch's idempotency key is derived from the call's key. Retrying the whole call therefore skips the
+    batches that were already applied.
     """
 
     def __init__(self, calls: Calls, kind: Kind, records: object, key: str | None) -> None:
-        # A loop over either would succeed, and take its letters or its keys for records.
+        # Strings and mappings are iterable, but their characters or keys would be mistaken for records.
         if isinstance(records, str | bytes | Mapping) or not _is_iterable(records):
             raise InvalidError(f"{kind.name}: expected a list or another iterable, got a single {type(records).__name__}")
-        if hasattr(records, "columns"):  # A loop over a table of pandas would take the names of its columns.
+        if hasattr(records, "columns"):  # Iterating over a pandas DataFrame would yield its column names.
             raise InvalidError(f'{kind.name}: got a {type(records).__name__}; pass its to_dict("records"), or one column of ids')
 
         self._calls = calls
@@ -109,7 +109,7 @@ class BatchedWrite:
         try:
             yield
         except TidalError as error:
-            # The error may be that of another call, which the generator of the records has made.
+            # The error may come from another write, made by the generator that produces the records.
             if error.written.index != 0 or error.idempotency_key is not None:
                 raise
             note_progress(error, self._written)
@@ -118,7 +118,7 @@ class BatchedWrite:
             raise
 
     def add(self, record: object) -> Call[None] | None:
-        """Adds a record. If it begins a new batch, the result sends the previous one, and the caller must run it first."""
+        """Adds a record. If the batch was full, returns a call that sends it, which the caller must run before adding more."""
         encoded = self._encode(record)
         full = len(self._records) == self._kind.most or self._size + len(encoded) > self._room
         call = self._send(*self._take()) if full else None
@@ -172,7 +172,7 @@ class BatchedWrite:
 
 
 def _renumbered(error: ProblemError, first: int, count: int) -> ProblemError:
-    """Returns the error with the position of the invalid record in the whole call. A member counts from the start of the batch."""
+    """Rewrites the invalid record's position in error to be relative to the whole call rather than to its batch."""
     problem = error.problem.copy()
     field = problem.get("field", "")
     renumbered = re.sub(r"^\[(\d+)\]", lambda found: f"[{first + int(found[1])}]", field)

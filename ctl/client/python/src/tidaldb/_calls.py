@@ -1,4 +1,4 @@
-"""The calls of both clients, as generators of the steps that _retry defines."""
+"""API calls shared by both clients, written as generators that yield the steps defined in _retry."""
 
 import re
 import uuid
@@ -14,7 +14,7 @@ from ._retry import Call, send
 from ._values import is_model, to_json
 from ._wire import Query, Request, Response, encode_parameters, segment
 
-# If the default of the cluster were ack=leader, a response would not list the refused records.
+# Always ask for a quorum: if the cluster defaults to ack=leader, responses do not list rejected records.
 QUORUM = ("ack", "quorum")
 NESTED = ("attrs", "nested")
 
@@ -23,7 +23,7 @@ MAX_BODY_BYTES = 1 << 20
 # A member applies these defaults only if both are missing, and refuses either setting without the other.
 _DEFAULT_SETTINGS = {"half_life": "168h", "signals": {"view": {"weight": 1}}}
 
-# Members accept 256 bytes, and the number of a batch needs the rest.
+# Members accept 256 bytes. The remainder is reserved for the batch number.
 _MAX_KEY_BYTES = 240
 
 
@@ -37,12 +37,12 @@ def idempotency_key_or_new(key: str | None) -> str:
 
 
 def reusable(parameters: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the parameters with lists in the place of iterators, which would be empty in a second request."""
+    """Returns the parameters with iterators converted to lists, so that they can be reused in a second request."""
     return {name: list(value) if isinstance(value, Iterator | range) else value for name, value in parameters.items()}
 
 
 def next_page(parameters: Mapping[str, Any], page: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Returns the parameters of the page after this one, or None after the last one. A cursor includes the offset."""
+    """Returns the parameters for the next page, or None after the last page. The cursor already includes the offset."""
     if not page.get("next"):
         return None
     return {**parameters, "next": page["next"], "offset": None}
@@ -74,8 +74,8 @@ class Calls:
             _, response = yield from send(self.cluster, request({"min_index": given or None}), self.timeout)
             return _with_lists(response.body)
 
-        # A cluster that was restored or created again may never reach the index of the last write. A linearizable read also
-        # includes every acknowledged write, and shows where the cluster is.
+        # A restored or recreated cluster may never reach the index of the last write. Fall back to a linearizable read, which also sees
+        # every acknowledged write and reports the cluster's current index.
         fallback = request({"consistency": "linearizable"})
         sent, response = yield from send(self.cluster, request({"min_index": own}), self.timeout, fallback)
         if sent is fallback and response.index < own:
@@ -181,7 +181,7 @@ class Calls:
 
 
 def note_progress(error: TidalError, written: Written) -> None:
-    """Adds to the error of one request what the earlier requests of its call have written."""
+    """Annotates error with how much the call's earlier requests wrote."""
     error.written = written
     if error.effect == "none" and written.accepted > 0:
         error.effect = "partial"

@@ -11,7 +11,7 @@ import httpx
 from ._errors import InvalidError
 from ._fork import PerProcess
 
-# A cluster stores an idempotency key for at least this long, so a later retry might be applied again.
+# Idempotency keys are only guaranteed to be kept this long, so a later retry could be applied twice.
 _KEY_LIFETIME = 12 * 3600
 
 # Once cancelled calls have waited this many seconds for a member that has not responded since, the client fails over.
@@ -19,7 +19,7 @@ _MAX_ABANDONED_WAIT = 0.25
 
 
 class Cluster:
-    """The endpoints of a cluster, and the last write that a client has made there. Threads may share it."""
+    """A cluster's endpoints and the index of this client's last write. It is thread-safe."""
 
     def __init__(self, endpoints: str | Iterable[str]) -> None:
         if not isinstance(endpoints, Iterable):
@@ -29,7 +29,7 @@ class Cluster:
         if not self.endpoints:
             raise InvalidError("endpoints: is empty; specify at least one, such as http://127.0.0.1:9501")
 
-        self.preferred = 0  # the position of the endpoint at which the next request begins
+        self.preferred = 0  # the position of the endpoint to try first
         self.last_write = 0  # the index that reads must include
         self._lock = PerProcess(threading.Lock)
         self._abandoned_wait = 0.0
@@ -72,7 +72,7 @@ class Cluster:
 
 
 def _checked_endpoint(text: str) -> str:
-    # These messages do not repeat the text, because it may be a key in the wrong argument, or contain a password.
+    # Do not echo the value in these errors: it could be a misplaced API key, or contain a password.
     try:
         url = httpx.URL(text.strip())
     except httpx.InvalidURL:
@@ -85,7 +85,7 @@ def _checked_endpoint(text: str) -> str:
 
 
 def checked_key(key: str) -> str:
-    """Returns a key without the newline of its file. The error of httpx for an invalid header would show the key."""
+    """Validates an API key and strips surrounding whitespace. httpx's own error for an invalid header would leak the key."""
     if not isinstance(key, str) or not re.fullmatch(r"[!-~]+", key.strip()):
         raise InvalidError("key: expected an ASCII secret without spaces (the third field of a line in the key file)")
     return key.strip()

@@ -1,4 +1,4 @@
-"""The errors of the client. None of them contains an API key."""
+"""The client's exceptions. They never contain an API key."""
 
 from collections.abc import Sequence
 from typing import Any, Literal
@@ -8,16 +8,16 @@ from .types import Problem
 
 
 class TidalError(Exception):
-    """The base of all errors of this package."""
+    """The base class for all errors in this package."""
 
     effect: Literal["none", "partial", "unknown"] = "none"
-    """Whether the call has written nothing, a known part of its records, or possibly more than `written` says."""
+    """Whether the call wrote nothing, a known subset of its records, or possibly more than `written` reports."""
     written: Written = Written(index=0, accepted=0)
     """What the cluster had acknowledged before the error."""
     refused: Sequence[Refusal] = ()
     """The records that the cluster had refused before the error."""
     idempotency_key: str | None = None
-    """Repeat the call with the same records and this key within 12 hours, and no record counts twice."""
+    """To retry without applying any record twice, send the same records with this key within 12 hours."""
 
     def __reduce__(self) -> tuple[Any, ...]:
         # Task queues pickle errors, and by default that calls the constructor with the message alone.
@@ -29,11 +29,11 @@ def _restore(kind: type[TidalError], args: tuple[Any, ...]) -> TidalError:
 
 
 class InvalidError(TidalError, ValueError):
-    """An argument is invalid, so the client has not sent it."""
+    """An argument is invalid, so the client did not send it."""
 
 
 class ProblemError(TidalError):
-    """A member has refused the request."""
+    """A member rejected the request."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(f"{problem['code']}: {problem.get('detail', '')}")
@@ -43,7 +43,7 @@ class ProblemError(TidalError):
 
 
 class UnreachableError(TidalError):
-    """No member has responded. The message has the reason for each endpoint."""
+    """No member responded. The message lists the reason for each endpoint."""
 
 
 class LostError(TidalError):
@@ -53,7 +53,7 @@ class LostError(TidalError):
 
 
 class RefusedError(TidalError):
-    """The cluster has written all records but those in `refused`. Do not send the others again."""
+    """The cluster wrote every record except those in `refused`. Do not resend the accepted records."""
 
 
 # These are the documented names. The classes keep their original __name__, which logs, pickles and retry rules depend on.

@@ -12,10 +12,10 @@ from ._retry import Attempt, backoff, error_of
 from ._wire import Failure, Request, encode_parameters, failure_of_problem, parse_object, segment
 from .types import Change
 
-# A member sends a line every second, and may take four to refuse a stream when it is cut off.
+# A member sends a line every second, but can take four seconds to reject a stream during a network partition.
 _IDLE_TIMEOUT = 7.0
 
-# All consumers of a member lose their streams at once, so they come back more slowly than other requests.
+# All of a member's consumers lose their streams at once, so they back off for longer to avoid a thundering herd.
 _BACKOFF_FACTOR = 4
 
 STREAM_ENDED = Failure("the stream has ended", transient=True, uncertain=False)
@@ -28,10 +28,10 @@ class BrokenStream(Exception):
 
 
 class Follower:
-    """The position of one consumer. It passes changes on only after a line of the kind resolved has shown that none is missing."""
+    """Tracks a consumer's position. Changes are only delivered once a "resolved" line confirms that none are missing."""
 
     def __init__(self, cluster: Cluster, feed: str, parameters: Mapping[str, Any], timeout: float) -> None:
-        if parameters.get("after") == "":  # An empty file of positions would silently skip all earlier changes.
+        if parameters.get("after") == "":  # An empty position file would silently skip all earlier changes.
             raise InvalidError('after: is empty; pass a saved position, or "snapshot" to start with the existing data')
 
         self._endpoints = cluster.endpoints
@@ -49,7 +49,7 @@ class Follower:
         self._partial_line = b""
 
     def connect(self) -> Attempt:
-        """Returns the request of the next stream, which repeats the changes that were not passed on."""
+        """Returns the request that opens the next stream, which replays any undelivered changes."""
         self._changes, self._partial_line = [], b""
         after = [("after", self._position)] if self._position else []
         timeout = _IDLE_TIMEOUT
@@ -59,7 +59,7 @@ class Follower:
 
     def receive(self, data: bytes) -> Iterator[ChangeBatch]:
         """Yields the batches that data completes, or raises BrokenStream."""
-        # Only a newline ends a line. httpx would also divide a text at characters such as U+2028.
+        # Split on newlines only. httpx would also split on characters such as U+2028.
         *lines, self._partial_line = (self._partial_line + data).split(b"\n")
         for line in lines:
             change = parse_object(line)
@@ -85,9 +85,9 @@ class Follower:
         return batch
 
     def pause_after(self, failure: Failure) -> float:
-        """Returns the seconds before the next stream, or raises the error that ends the loop.
+        """Returns the delay in seconds before reconnecting, or raises an error to give up.
 
-        Once a batch has arrived, the configuration is known to be right, and only the final refusal of a member ends the loop.
+        After the first batch, the configuration is known to work, so only a non-retryable error from a member stops the loop.
         """
         ignores_checkpoint = failure.reason == "rewound" and self._has_own_position
         if failure.problem is not None and not failure.transient and not ignores_checkpoint:

@@ -18,10 +18,10 @@ class Written:
 
 @dataclass(frozen=True)
 class Refusal:
-    """A record that the cluster has refused."""
+    """A record that the cluster rejected."""
 
     position: int
-    """The position among all records of the call, from 0."""
+    """The record's zero-based position in the call's input."""
     record: Any
     code: str
     detail: str

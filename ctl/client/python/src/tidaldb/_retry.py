@@ -1,4 +1,4 @@
-"""The retry policy. It has no I/O: a call is a generator of steps, which the client with or without asyncio carries out."""
+"""The retry policy. It does no I/O: a call is a generator of steps, which the synchronous or asyncio client executes."""
 
 import random
 import time
@@ -12,12 +12,12 @@ from ._wire import Failure, Request, Response
 
 T = TypeVar("T")
 
-# An endpoint has this many seconds before the next one gets the request. The time doubles whenever it expires, so that a request to
-# a slow cluster succeeds in the end.
+# How many seconds to wait for an endpoint before failing over to the next. The timeout doubles each time it expires, so that requests to a
+# slow cluster eventually succeed.
 _FIRST_READ_TIMEOUT = 2.0
 _FIRST_WRITE_TIMEOUT = 5.0
 
-# A retry with less time than this would probably be cut short, and so turn a certain refusal into an unknown outcome.
+# A retry with less time than this would probably time out, turning a definite rejection into an unknown outcome.
 _LEAST_RETRY_TIME = 0.25
 
 # The limit on concurrent requests. It applies to reads and writes separately, so that reads continue while writes wait for a quorum.
@@ -55,13 +55,13 @@ Call: TypeAlias = Generator[Admission | Attempt | Pause, Any, T]
 
 
 def backoff(rounds: int) -> float:
-    """Returns the pause after a number of failed rounds: between half of a bound and all of it, which doubles up to a second."""
+    """Returns the delay after the given number of failed rounds: exponential backoff with jitter, capped at one second."""
     bound = min(0.05 * 2.0 ** min(rounds, 5), 1.0)
     return _jitter.uniform(bound / 2, bound)
 
 
 def error_of(failures: dict[str, Failure]) -> TidalError:
-    """Returns the error for the last failure at each endpoint. The refusal of a member says more than silence."""
+    """Builds an error from each endpoint's last failure, preferring a member's error response to a connection failure."""
     for failure in failures.values():
         if failure.problem is not None:
             return ProblemError(failure.problem)
@@ -87,11 +87,11 @@ class Retries:
             return True
         if not failure.transient:
             return False
-        # All members send a write to the same leader, so its 429 or 507 holds everywhere.
+        # All members forward writes to the same leader, so failing over cannot avoid a 429 or 507.
         return not self._writes or failure.uncertain or failure.problem["status"] in (421, 503)
 
     def pause_after(self, endpoint: str, failure: Failure, remaining: float) -> float:
-        """Returns the seconds before the next attempt, or raises the error that ends the request."""
+        """Returns the delay in seconds before the next attempt, or raises an error to give up."""
         self._lost = self._lost or (self._writes and failure.uncertain)
         if failure.problem is not None and not failure.transient:
             raise self._final(ProblemError(failure.problem))
@@ -120,7 +120,7 @@ class Retries:
         return pause
 
     def _final(self, error: TidalError) -> TidalError:
-        # That a later attempt was refused says nothing about an earlier one whose response is missing.
+        # Even if a later attempt was rejected, an earlier one whose response was lost may have been applied.
         if not self._lost:
             return error
         lost = LostError(f"the write may have been applied: {error}")
@@ -129,9 +129,9 @@ class Retries:
 
 
 def send(cluster: Cluster, request: Request, timeout: float, fallback: Request | None = None) -> Call[tuple[Request, Response]]:
-    """Sends a request to one endpoint after the other until a member accepts it, and returns it with the response.
+    """Tries each endpoint in turn until a member accepts the request. Returns the request that succeeded and its response.
 
-    fallback takes the place of the request once a member has failed to reach its min_index.
+    If a member times out waiting for the request's min_index, later attempts send fallback instead.
     """
     deadline = time.monotonic() + timeout
     if not (yield Admission(request.writes, timeout)):
@@ -153,7 +153,7 @@ def send(cluster: Cluster, request: Request, timeout: float, fallback: Request |
             request = fallback
         if retries.moves_on(outcome):
             position = (position + 1) % len(cluster.endpoints)
-            cluster.prefer(position)  # also for the next request, if this one ends here
+            cluster.prefer(position)  # This carries over to the next request, even if this one gives up.
 
         pause = retries.pause_after(endpoint, outcome, deadline - time.monotonic())
         if pause > 0:

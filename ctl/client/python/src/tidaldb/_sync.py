@@ -29,9 +29,9 @@ T = TypeVar("T")
 class Client:
     """A client for one cluster. Create one per application: threads and forked workers can all share it.
 
-    endpoints are the URLs of members, as a list or separated by commas. key is the secret of an API key. ca_file has the only
-    authority to trust, and tls is for other settings, such as a client certificate. timeout is the number of seconds for which each
-    request is retried. transport replaces the network, for tests and tracing.
+    endpoints are the members' URLs, as a list or a comma-separated string. key is an API key's secret. ca_file is the path of a CA
+    certificate to trust instead of the default CAs; for other TLS settings, such as a client certificate, pass an SSLContext as tls.
+    timeout is how long to keep retrying each request, in seconds. transport is a custom httpx transport, for testing or tracing.
     """
 
     def __init__(
@@ -66,7 +66,7 @@ class Client:
             self._pools.get().close()
 
     def collection(self, name: str = "default", *, timeout: float | None = None) -> "Collection":
-        """Returns a collection without sending a request. timeout replaces that of the client."""
+        """Returns a handle to a collection without sending a request. timeout overrides the client's timeout."""
         timeout = self._timeout if timeout is None else checked_timeout(timeout)
         return Collection(self, Calls(self._cluster, to_id(name, "collection"), timeout))
 
@@ -75,13 +75,13 @@ class Client:
         return cast(list[types.CollectionSize], self._run(self._everywhere().collections(parameters)))
 
     def delete_user(self, user: Id, *, idempotency_key: str | None = None) -> Written:
-        """Deletes the history and the hidden items of a user in every collection."""
+        """Deletes a user's history and list of hidden items from every collection."""
         return self._run(self._everywhere().delete_user(user, idempotency_key))
 
     def follow(self, feed: str = "default", **parameters: Unpack[types.FollowParams]) -> Generator[ChangeBatch, None, None]:
-        """Yields the changes after the position `after` in batches, at least one a second, until the loop is left.
+        """Streams a change feed from the position `after`, yielding at least one batch a second until you exit the loop.
 
-        After a failure it continues on another member, and neither skips nor repeats a change.
+        If the stream fails, it resumes on another member without skipping or duplicating any changes.
         """
         follower = Follower(self._cluster, feed, parameters, self._timeout)
         while True:
@@ -116,10 +116,10 @@ class Client:
 
 
 class Collection:
-    """A collection, from Client.collection.
+    """A handle to a collection, returned by Client.collection.
 
-    A write waits for a majority, and is applied once however often it is retried. Pass an idempotency_key to be able to repeat it from
-    another call or process within 12 hours. A read includes the earlier writes of the same client, unless it has min_index=0.
+    Writes wait for a quorum and are applied only once, however often the client retries them. Pass an idempotency_key if you need to retry
+    a write from another call or process within 12 hours. Reads see this client's earlier writes unless you pass min_index=0.
     """
 
     def __init__(self, client: Client, calls: Calls) -> None:
@@ -134,49 +134,55 @@ class Collection:
         return self._calls.collection
 
     def create(self, **settings: Unpack[types.Schema]) -> None:
-        """Creates the collection, by default with the signal type view and a half-life of a week. An existing one keeps its settings."""
+        """Creates the collection unless it already exists. By default, it has one signal type, "view", and a one-week half-life."""
         self._run(self._calls.create(settings))
 
     def settings(self, **parameters: Unpack[types.ReadParams]) -> types.CollectionAnswer:
-        """Reads the settings."""
+        """Returns the collection's settings."""
         return cast(types.CollectionAnswer, self._run(self._calls.settings(parameters)))
 
     def patch_settings(self, patch: Mapping[str, object]) -> types.CollectionAnswer:
-        """Changes the settings that patch names, and returns all settings."""
+        """Updates the settings given in patch and returns the complete settings."""
         return cast(types.CollectionAnswer, self._run(self._calls.patch_settings(patch)))
 
     def drop(self) -> None:
-        """Deletes the collection with all its data, if it exists. The key needs the role operate."""
+        """Deletes the collection and all its data, if it exists. Requires an API key with the operate role."""
         self._run(self._calls.drop())
 
     def put_items(self, items: Iterable[Mapping[str, object] | Model], *, idempotency_key: str | None = None) -> Written:
-        """Creates any number of items, or replaces their attributes. Each has an "id", and its other keys are its attributes."""
+        """Creates items or replaces their attributes (upsert), batching automatically.
+
+        Each item needs an "id"; its other keys become attributes.
+        """
         return self._write(_batches.ITEMS, items, idempotency_key)
 
     def get_item(self, id: Id, **parameters: Unpack[types.ReadParams]) -> types.ItemAnswer | None:
-        """Reads an item with the totals of its signals, or returns None if there is no such item."""
+        """Returns an item and its signal totals, or None if the item does not exist."""
         return cast(types.ItemAnswer | None, self._run(self._calls.get_item(id, parameters)))
 
     def patch_item(
         self, id: Id, patch: Mapping[str, object], *, if_version: int | None = None, idempotency_key: str | None = None
     ) -> Written:
-        """Changes the attributes that patch names; None removes one. With if_version, the item must still have that version."""
+        """Updates the attributes given in patch.
+
+        A value of None removes the attribute. With if_version, the update only succeeds if the item is still at that version.
+        """
         return self._run(self._calls.patch_item(id, patch, if_version, idempotency_key))
 
     def delete_item(self, id: Id, *, if_version: int | None = None, idempotency_key: str | None = None) -> Written:
-        """Deletes an item with its signals and its embedding, if it exists."""
+        """Deletes an item, if it exists, along with its signals and embedding."""
         return self._run(self._calls.delete_item(id, if_version, idempotency_key))
 
     def delete_items(self, ids: Iterable[Id], *, idempotency_key: str | None = None) -> Written:
-        """Deletes any number of items by their ids."""
+        """Deletes items by id, batching automatically."""
         return self._write(_batches.DELETIONS, ids, idempotency_key)
 
     def delete_matching(self, filter: str) -> Written:
-        """Deletes all items that match a filter. The count in the result lacks the items of a request whose response was lost."""
+        """Deletes all items that match a filter. If a response is lost, the returned count omits the items deleted by that request."""
         return self._run(self._calls.delete_matching(filter))
 
     def list_items(self, **parameters: Unpack[types.ListParams]) -> types.ItemList:
-        """Reads a page of items in the order of their ids."""
+        """Returns a page of items, ordered by id."""
         return cast(types.ItemList, self._run(self._calls.list_items(parameters)))
 
     def item_pages(self, **parameters: Unpack[types.ListParams]) -> Iterator[types.ItemList]:
@@ -184,23 +190,23 @@ class Collection:
         return self._pages(self._calls.list_items, parameters)
 
     def add_signals(self, signals: Iterable[types.Signal | Model], *, idempotency_key: str | None = None) -> Written:
-        """Counts any number of signals."""
+        """Records signals (user interactions), batching automatically."""
         return self._write(_batches.SIGNALS, signals, idempotency_key)
 
     def put_embeddings(self, embeddings: Iterable[types.Embedding | Model], *, idempotency_key: str | None = None) -> Written:
-        """Sets the embeddings of any number of items."""
+        """Stores item embeddings, batching automatically."""
         return self._write(_batches.EMBEDDINGS, embeddings, idempotency_key)
 
     def hide(self, user: Id, item: Id, *, idempotency_key: str | None = None) -> Written:
-        """Leaves an item out of the feeds and searches of a user."""
+        """Hides an item from a user's feeds and search results."""
         return self._write(_batches.HIDES, [{"user": user, "item": item, "op": "hide"}], idempotency_key)
 
     def unhide(self, user: Id, item: Id, *, idempotency_key: str | None = None) -> Written:
-        """Reverses hide."""
+        """Makes a hidden item visible to the user again."""
         return self._write(_batches.HIDES, [{"user": user, "item": item, "op": "unhide"}], idempotency_key)
 
     def get_user(self, user: Id, **parameters: Unpack[types.UserParams]) -> types.UserHistory:
-        """Reads a page of the history of a user."""
+        """Returns a page of a user's history."""
         return cast(types.UserHistory, self._run(self._calls.get_user(user, parameters)))
 
     def user_pages(self, user: Id, **parameters: Unpack[types.UserParams]) -> Iterator[types.UserHistory]:
@@ -208,11 +214,11 @@ class Collection:
         return self._pages(lambda page: self._calls.get_user(user, page), parameters)
 
     def delete_user(self, user: Id, *, idempotency_key: str | None = None) -> Written:
-        """Deletes the history and the hidden items of a user in this collection."""
+        """Deletes a user's history and list of hidden items from this collection."""
         return self._run(self._calls.delete_user(user, idempotency_key))
 
     def search(self, q: str = "", **parameters: Unpack[types.SearchParams]) -> types.SearchAnswer:
-        """Finds items by their words, attributes and embeddings."""
+        """Runs a full-text, vector or hybrid search, optionally filtered by attributes."""
         return cast(types.SearchAnswer, self._run(self._calls.search(q, parameters)))
 
     def search_pages(self, q: str = "", **parameters: Unpack[types.SearchParams]) -> Iterator[types.SearchAnswer]:
@@ -220,7 +226,7 @@ class Collection:
         return self._pages(lambda page: self._calls.search(q, page), parameters)
 
     def feed(self, **parameters: Unpack[types.FeedParams]) -> types.FeedAnswer:
-        """Reads a page of the ranked feed."""
+        """Returns a page of the ranked feed (recommendations)."""
         return cast(types.FeedAnswer, self._run(self._calls.feed(parameters)))
 
     def feed_pages(self, **parameters: Unpack[types.FeedParams]) -> Iterator[types.FeedAnswer]:

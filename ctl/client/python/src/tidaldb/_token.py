@@ -15,7 +15,7 @@ from .types import Id
 _MIN_KEY_BYTES = 32
 _MAX_TOKEN_BYTES = 7 << 10
 
-# As a duration this is 31 years, so such a number was meant as a point in time.
+# As a duration this would be 31 years, so the caller must have passed a Unix timestamp.
 _LEAST_UNIX_TIME = 1e9
 
 
@@ -30,11 +30,11 @@ def scoped_token(
     attributes: Iterable[str] | EllipsisType = ...,
     signals: Iterable[str] | EllipsisType = ...,
 ) -> str:
-    """Returns a token that a web page can use instead of a key. It sends no request.
+    """Returns a scoped token (a JWT) that a web page can use instead of an API key. The token is signed locally.
 
-    key_name and key are the first and the third word of a line in the members' key file. expires_in is a timedelta or seconds.
-    filter, attributes and signals restrict the token. To permit everything, leave them out: None and an empty filter are refused,
-    so that an unset variable does not grant access to all items.
+    key_name and key are the first and third fields of a line in the members' key file. expires_in is a timedelta or a number of seconds.
+    filter, attributes and signals restrict the token; omit them to allow everything. None and an empty filter are rejected, so that an
+    unset variable cannot grant access to all items.
     """
     secret = checked_key(key).encode()
     if len(secret) < _MIN_KEY_BYTES:

@@ -1,4 +1,4 @@
-"""Turns the values of an application into JSON, and into the text of paths, parameters and filters."""
+"""Converts application values to JSON, and to strings for use in paths, parameters and filters."""
 
 import dataclasses
 import json
@@ -14,7 +14,7 @@ from ._errors import InvalidError
 
 MAX_ID_BYTES = 256
 
-# Members accept 32 levels, so this limit only ends a cycle.
+# Members accept only 32 levels, so this limit is just a guard against circular references.
 _MAX_DEPTH = 64
 
 
@@ -56,7 +56,7 @@ def _plain(value: Any) -> Any:
     if isinstance(value, Mapping):
         return dict(value)
     if isinstance(value, Set):
-        return sorted(value, key=str)  # A repetition in another process must have the same body.
+        return sorted(value, key=str)  # A retry from another process must produce the same body.
     if hasattr(value, "tolist"):
         return _plain_array(value)
     if is_model(value):
@@ -69,7 +69,7 @@ def _plain(value: Any) -> Any:
 
 
 def _plain_array(value: Any) -> Any:
-    """Converts an array or a scalar of numpy, or of a library that imitates it, without importing that library."""
+    """Converts a NumPy (or NumPy-compatible) array or scalar without importing the library."""
     kind = getattr(getattr(value, "dtype", None), "kind", None)
     if kind == "m":
         raise TypeError("a timedelta64 cannot be written as JSON; convert it to a number")
@@ -85,7 +85,7 @@ def _plain_array(value: Any) -> Any:
 
 
 def is_float_array(value: object) -> bool:
-    """Reports whether a value is an array or a scalar of floats, of numpy or of a library that imitates it."""
+    """Reports whether value is a floating-point NumPy (or NumPy-compatible) array or scalar."""
     return getattr(getattr(value, "dtype", None), "kind", None) == "f"
 
 
@@ -159,7 +159,7 @@ def to_utf8(text: str, field: str) -> bytes:
 
 
 def to_text(value: object, field: str) -> str:
-    """Returns a single value as a member expects it in a parameter."""
+    """Formats a scalar for use as a request parameter."""
     if isinstance(value, Enum):
         return to_text(value.value, field)
     if isinstance(value, str):
@@ -179,7 +179,7 @@ def to_text(value: object, field: str) -> str:
 
 
 def _without_fraction(value: object, field: str) -> object:
-    """Returns the digits of a whole float or Decimal, and any other value as it is. pandas turns a column of ids into floats."""
+    """Formats an integral float or Decimal as an integer, leaving other values unchanged. pandas can turn id columns into floats."""
     if hasattr(value, "tolist"):
         value = _converted(value, field)
     is_exact_float = isinstance(value, float) and value.is_integer() and abs(value) < 2**53
@@ -190,7 +190,7 @@ def _without_fraction(value: object, field: str) -> object:
 
 
 def to_id(value: object, field: str) -> str:
-    """Returns an id as text. As in the body of a request, 7, 7.0 and "7" are the same id."""
+    """Converts an id to a string. As in a request body, 7, 7.0 and "7" are the same id."""
     value = _without_fraction(value, field)
     if isinstance(value, bool | float | Decimal):
         raise InvalidError(f"{field}: {value} is not an id; use a string or an integer")
@@ -203,7 +203,7 @@ def to_id(value: object, field: str) -> str:
 
 
 def quote(value: object) -> str:
-    """Returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator.
+    """Quotes a value or attribute name for use in a filter, so that none of its characters is parsed as an operator.
 
     For example: f"studio:{quote(studio)}, released>={quote(date(1990, 1, 1))}"
     """

@@ -1,4 +1,4 @@
-"""Requests and responses: how they are encoded, and what the result of one attempt means."""
+"""Encodes requests and classifies the outcome of each attempt."""
 
 import json
 import ssl
@@ -15,7 +15,7 @@ from .types import Problem
 
 Query = list[tuple[str, str]]
 
-# The parameters of these names are ids, or lists of ids.
+# These parameters contain an id or a list of ids.
 _ID_PARAMETERS = ("exclude", "item", "like", "user")
 
 
@@ -27,7 +27,7 @@ class Request:
     body: bytes | None = None
     headers: dict[str, str] = field(default_factory=dict)
     writes: bool = False
-    settled_by: tuple[str, ...] = ()  # the codes which say that its goal is reached, perhaps by an attempt whose response was lost
+    settled_by: tuple[str, ...] = ()  # error codes that mean the work is already done, perhaps by an attempt whose response was lost
 
     def to_httpx(self, http: httpx.Client | httpx.AsyncClient, endpoint: str, timeout: float) -> httpx.Request:
         query = "&".join(f"{_escape(name, name)}={_escape(value, name)}" for name, value in self.query)
@@ -41,7 +41,7 @@ class Request:
 
 @dataclass(frozen=True)
 class Response:
-    """The response of a member that has not refused the request."""
+    """A successful response from a member."""
 
     index: int
     body: dict[str, Any]
@@ -49,7 +49,7 @@ class Response:
 
 @dataclass(frozen=True)
 class Failure:
-    """An attempt that has failed."""
+    """A failed attempt."""
 
     reason: str
     transient: bool  # A later attempt may succeed.
@@ -64,7 +64,7 @@ def _escape(text: str, name: str) -> str:
 
 
 def segment(value: object, name: str) -> str:
-    """Returns an id as one segment of a path."""
+    """Escapes an id as a single path segment."""
     text = to_id(value, name)
     if text in (".", ".."):  # httpx would resolve these.
         return "%2E" * len(text)
@@ -72,7 +72,7 @@ def segment(value: object, name: str) -> str:
 
 
 def encode_parameters(table: Mapping[str, str], parameters: Mapping[str, object], default: str = "text") -> tuple[Query, dict[str, object]]:
-    """Divides parameters between the query and the body. A name that table lacks is sent too, because a later member may accept it."""
+    """Splits parameters between the query string and the body. Unknown names are sent too, since a newer server may accept them."""
     query: Query = []
     body: dict[str, object] = {}
     for name, value in parameters.items():
@@ -102,7 +102,7 @@ def _text(name: str, value: object) -> str:
 
 
 def _texts(name: str, value: object) -> list[str]:
-    """Returns the elements of a list as texts. A single value counts as a list of one, so that a string is not taken apart."""
+    """Converts a list's elements to strings. A scalar is treated as a one-element list, so a string is not split into characters."""
     if name == "exclude" and isinstance(value, str) and "," in value:  # As one id it would silently exclude nothing.
         raise InvalidError(f"{name}: {value[:40]!r} has a comma; pass a list of ids, even for a single id that contains a comma")
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
@@ -114,7 +114,7 @@ def _joined(table: Mapping[str, str], name: str, texts: list[str]) -> Query:
     if not texts and name in _ID_PARAMETERS:
         return []
 
-    # A member divides the list at commas, and trims its elements.
+    # The server splits the list on commas and trims each element.
     unsafe = [text for text in texts if "," in text or text != text.strip()]
     if not unsafe:
         return [(name, ",".join(texts))]
@@ -149,7 +149,7 @@ def outcome_of(response: httpx.Response, data: bytes, settled_by: tuple[str, ...
     if is_problem and body is not None and "code" in body:
         return failure_of_problem(cast(Problem, {**body, "status": status}), retry_after)
 
-    # A proxy may have passed the request on before it failed. Its page stays out of the message, because it may repeat headers.
+    # A proxy may have forwarded the request before failing. Its error page could echo headers, so keep it out of the message.
     reason = f"the response is not from a member of the cluster: HTTP {status}"
     if status == 400 and b"HTTPS" in data and response.url.scheme == "http":
         return Failure("this port expects TLS; use https://", transient=False, uncertain=False)
@@ -179,7 +179,7 @@ NETWORK_ERRORS = (httpx.RequestError, OSError)
 
 
 def failure_of_error(error: BaseException) -> Failure:
-    """Classifies one of NETWORK_ERRORS. The result does not refer to the error, whose request has the key."""
+    """Classifies one of NETWORK_ERRORS. The result keeps no reference to the error, whose request contains the API key."""
     unsent = isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout | httpx.ProxyError)
     if isinstance(error, httpx.TimeoutException | TimeoutError):
         return Failure("no response in time", transient=True, uncertain=not unsent, timed_out=True)
@@ -197,6 +197,6 @@ def failure_of_error(error: BaseException) -> Failure:
             return Failure("this port does not use TLS; use http://", transient=False, uncertain=False)
         cause = cause.__cause__ or cause.__context__
 
-    # The text of a protocol error repeats what the server has sent, which may be the request.
+    # A protocol error quotes the data that the server sent, which could be an echo of the request.
     detail = "the connection broke" if isinstance(error, httpx.ProtocolError) else str(error)
     return Failure(detail or type(error).__name__, transient=True, uncertain=not unsent)
