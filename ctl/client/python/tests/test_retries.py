@@ -79,7 +79,7 @@ class RetriesTest(unittest.TestCase):
             (lambda: shop.put_items([{"id": "a", "attrs": {"price": 3}}]), "as a result does"),
             (lambda: next(client.follow(after="")), "after: is empty"),
             (lambda: Client(None), "endpoints"),
-            (lambda: scoped_token("page", "k" * 32, collections=["a"], expires_in=1.8e9), "a point in time"),
+            (lambda: scoped_token("page", "k" * 32, collections=["a"], expires_in=1.8e9), "looks like a timestamp"),
         ]:
             with self.subTest(want), self.assertRaisesRegex(InvalidError, want):
                 call()

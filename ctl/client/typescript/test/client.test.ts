@@ -210,7 +210,7 @@ test("an unknown option is refused before anything is sent", async () => {
 
 test("a refusal that names no record gives the records of its request", async () => {
   const { shop } = scripted(ok(), problem(413, "too_large"));
-  await assert.rejects(shop.addSignals(Array.from({ length: 5000 }, () => view)), /the records 4096 to 4999/);
+  await assert.rejects(shop.addSignals(Array.from({ length: 5000 }, () => view)), /contained records 4096 to 4999/);
 });
 
 test("an argument that would be misread is refused", async () => {
@@ -227,7 +227,7 @@ test("an argument that would be misread is refused", async () => {
     [() => shop.search("a", { filter: `published>=${String(new Date(0))}` }), /use quote\(date\)/],
     [() => client.follow("default", { after: "" }).next(), /after: is empty/],
     [() => shop.feed(untyped({ near: [1, 2] })), /with the latitude first/],
-    [() => scopedToken("page", key, { collections: ["a"], expiresInSeconds: Date.now() }), /a point in time/],
+    [() => scopedToken("page", key, { collections: ["a"], expiresInSeconds: Date.now() }), /looks like a timestamp/],
   ];
   for (const [call, want] of calls) await assert.rejects(call(), want);
   assert.equal(requests.length, 0);
