@@ -1,18 +1,15 @@
-// Package client asks the members of a cluster over HTTP.
+// Package client is the Go client for Tidal's HTTP API.
 //
-// It knows several endpoints and needs one. A read goes to the endpoint that answered last; when
-// that one fails, or is silent for a second, all the others are asked at once and the first answer
-// wins. Every endpoint has two seconds and the whole read has five, so a read ends in bounded time
-// however the cluster died: with an answer, with a *ProblemError when a member answered that it
-// could not, or with an *UnreachableError that says of every endpoint why it was of no use.
+// Applications work with a [Collection], which provides typed items, signals, embeddings, ranked feeds and search, with automatic
+// retries that never apply a write twice.
 //
-// One reachable member is enough. A request that must run on a certain member goes to that member's advertised address or, if
-// the member does not respond there, through an endpoint, which relays it.
+// A [Client] accepts several endpoints and fails over between them. Reads are hedged: a read goes to the endpoint that responded last,
+// and if that fails or takes more than a second, the client tries all the others in parallel and uses the first response. By default,
+// each endpoint gets two seconds and the whole read gets five. A failed read returns a [*ProblemError] if a member responded with an
+// error, or an [*UnreachableError] that lists why each endpoint failed.
 //
-// Applications use a [Collection]: typed items, signals, embeddings, ranked feeds and searches, with retries that never apply a
-// write twice.
-//
-// Callers: applications, and the commands of ctl. Of ours it imports daemon/api and daemon/reach alone.
+// One reachable member is enough. A request that must run on a specific member goes to that member's advertised address or, if the
+// member does not respond there, is relayed through one of the endpoints.
 package client
 
 import (
@@ -41,6 +38,9 @@ const (
 	// member gives another one 500 ms before it calls it unreachable, so a healthy answer is
 	// earlier.
 	hedgeAfter = time.Second
+
+	// maxAbandonedWait is how long cancelled reads may wait for a silent endpoint, in total, before the client fails over.
+	maxAbandonedWait = 250 * time.Millisecond
 
 	// maxJitter spreads the requests of many clients that lost the same endpoint.
 	maxJitter = 50 * time.Millisecond
@@ -105,6 +105,10 @@ type Client struct {
 		sync.Mutex
 		// preferred is the index in endpoints of the one that answered last.
 		preferred int
+		// abandonedWait is how long cancelled reads have waited for that endpoint since its last response, counted up
+		// to countedUntil.
+		abandonedWait time.Duration
+		countedUntil  time.Time
 	}
 }
 
@@ -180,7 +184,7 @@ func parseEndpoint(s string) (*url.URL, error) {
 		}
 		return nil, &EndpointError{s, "expected a URL like " + like, like}
 	case u.User != nil:
-		return nil, &EndpointError{u.Redacted(), "credentials do not belong in a URL; name a file in TIDALCTL_TOKEN_FILE", u.Scheme + "://" + u.Host}
+		return nil, &EndpointError{u.Redacted(), "credentials do not belong in a URL; put the API key in a file and set TIDALCTL_TOKEN_FILE", u.Scheme + "://" + u.Host}
 	case u.RawQuery != "" || u.Fragment != "":
 		return nil, &EndpointError{s, "a URL with a query or fragment is not allowed", u.Scheme + "://" + u.Host}
 	}
@@ -219,7 +223,7 @@ func getAt[T any](ctx context.Context, c *Client, endpoint *url.URL, path string
 		return value, Source{}, err
 	}
 	if err := json.Unmarshal(body, &value); err != nil {
-		return value, Source{}, foreignErrorf("the response is not a valid response of %s: %v", path, err)
+		return value, Source{}, foreignErrorf("invalid response from %s: %v", path, err)
 	}
 	return value, sourceOf(endpoint, header), nil
 }

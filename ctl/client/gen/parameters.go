@@ -16,15 +16,15 @@ type route struct {
 }
 
 var routes = []route{
-	{"Search", "The parameters of a search.", "post", "/search", []string{"collection", "q"}},
-	{"Feed", "The parameters of a ranked feed.", "get", "/feed", []string{"collection"}},
-	{"List", "The parameters of a list of items.", "get", "/items", []string{"collection"}},
-	{"User", "The parameters of the history of a user.", "get", "/users/{id}", []string{"collection"}},
-	{"Read", "The parameters of every read.", "get", "/collections", nil},
-	{"Follow", "The parameters of a change feed.", "get", "/feeds/{name}/events", []string{"follow", "limit"}},
+	{"Search", "Search parameters.", "post", "/search", []string{"collection", "q"}},
+	{"Feed", "Ranked feed parameters.", "get", "/feed", []string{"collection"}},
+	{"List", "Parameters for listing items.", "get", "/items", []string{"collection"}},
+	{"User", "Parameters for reading a user's history.", "get", "/users/{id}", []string{"collection"}},
+	{"Read", "Parameters common to all reads.", "get", "/collections", nil},
+	{"Follow", "Change feed parameters.", "get", "/feeds/{name}/events", []string{"follow", "limit"}},
 }
 
-// table has the encoding of each parameter of a route.
+// table maps each of a route's parameters to its encoding.
 type table struct {
 	name      string
 	encodings map[string]encoding
@@ -42,10 +42,11 @@ const (
 	bodyJSON      encoding = "json"     // any other value in the body
 )
 
-// idParameters take the ids of items or users. The document calls them strings, and the clients also take numbers there.
+// idParameters are the parameters that contain item or user ids. The document declares them as strings, but
+// the clients also accept numbers.
 var idParameters = []string{"exclude", "item", "like", "user"}
 
-// parameters adds the type of the parameters of r, and their table.
+// parameters adds r's parameter type and encoding table to the model.
 func (b *builder) parameters(r route) {
 	op, ok := b.doc.Paths[r.path][r.method]
 	if !ok {
@@ -87,8 +88,9 @@ func (b *builder) parameters(r route) {
 	b.model.tables = append(b.model.tables, table{r.name, encodings})
 }
 
-// queryEncoding returns the encoding of a parameter in a query. The document gives some lists the type string, and says in their
-// descriptions that commas separate them. It says so of a filter too, but that is also a string in the body of a search.
+// queryEncoding returns how p is encoded in a query string. The document declares some lists as strings, so
+// they are recognized by the phrase "separated by commas" in their description. The filter's description
+// contains that phrase too, but it stays a string because it is also one in the search body.
 func (b *builder) queryEncoding(p parameter) encoding {
 	if p.Schema.is("array") {
 		if p.Explode != nil && !*p.Explode {

@@ -6,15 +6,15 @@ import type { Id } from "./types.js";
 import { isIterable, toId, toJSON, utf8 } from "./values.js";
 
 /**
- * What a token permits. To permit everything, leave filter, attributes or signals out: undefined, null and an empty filter are
- * refused, so that an unset variable does not grant access to all items.
+ * A scoped token's permissions. Omit filter, attributes or signals to leave them unrestricted. undefined, null and an empty filter are
+ * rejected, so that an unset variable cannot grant access to all items.
  */
 export interface Scope {
   collections: readonly string[];
   expiresInSeconds: number;
-  /** The one user whom the token may name, and whom its signals belong to. */
+  /** The only user that the token can act as. Its signals are attributed to this user. */
   user?: Id | undefined;
-  /** Selects the items that exist for the token. */
+  /** Restricts the token to the items that match this filter. */
   filter?: string;
   /** The attributes that the token may see. */
   attributes?: readonly string[];
@@ -25,27 +25,27 @@ export interface Scope {
 const minKeyBytes = 32;
 const maxTokenBytes = 7 << 10;
 
-// As a duration this is 31 years, so such a number was meant as a point in time.
+// As a duration this would be 31 years, so the caller must have passed a Unix timestamp.
 const leastUnixTime = 1e9;
 
-/** Returns a key without the newline of its file. The error of fetch for an invalid header would show the key. */
+/** Validates an API key and strips surrounding whitespace. fetch's own error for an invalid header would leak the key. */
 export function checkedKey(key: string): string {
   if (inBrowser()) throw new InvalidError("key: every visitor can read a key in a web page; use a scoped token with tidaldb/page");
 
   if (typeof key !== "string" || !/^[!-~]+$/.test(key.trim())) {
-    throw new InvalidError("key: expected one word of ASCII, which is the third word of a line in the key file");
+    throw new InvalidError("key: expected an ASCII secret without spaces (the third field of a line in the key file)");
   }
   return key.trim();
 }
 
 /**
- * Returns a token that a web page can use instead of a key. It sends no request.
+ * Returns a scoped token (a JWT) that a web page can use instead of an API key. The token is signed locally.
  *
- * keyName and key are the first and the third word of a line in the members' key file.
+ * keyName and key are the first and third fields of a line in the members' key file.
  */
 export async function scopedToken(keyName: string, key: string, scope: Scope): Promise<string> {
   const secret = utf8(checkedKey(key));
-  if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a key that signs tokens needs at least ${minKeyBytes}`);
+  if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a signing key needs at least ${minKeyBytes}`);
 
   const header = { alg: "HS256", typ: "JWT", kid: toId(keyName, "keyName") };
   const signed = [header, claimsOf(scope)].map((part) => base64(utf8(toJSON(part, "token")))).join(".");
@@ -62,9 +62,9 @@ export async function scopedToken(keyName: string, key: string, scope: Scope): P
 function claimsOf(scope: Scope): Record<string, unknown> {
   const { collections, expiresInSeconds, user, filter, attributes, signals, ...others } = scope;
   const [misspelled] = Object.keys(others);
-  if (misspelled !== undefined) throw new InvalidError(`${misspelled}: is not a part of a scope`);
+  if (misspelled !== undefined) throw new InvalidError(`${misspelled}: is not a scope field`);
   if (!Number.isFinite(expiresInSeconds) || expiresInSeconds <= 0) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is not a positive number`);
-  if (expiresInSeconds >= leastUnixTime) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is a point in time; pass a duration, such as 3600`);
+  if (expiresInSeconds >= leastUnixTime) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} looks like a timestamp; pass a duration, such as 3600`);
 
   const permitted = namesOf(collections, "collections");
   if (permitted.length === 0) throw new InvalidError("collections: is empty; list the collections that the token may use");

@@ -15,7 +15,7 @@ from .types import Id
 _MIN_KEY_BYTES = 32
 _MAX_TOKEN_BYTES = 7 << 10
 
-# As a duration this is 31 years, so such a number was meant as a point in time.
+# As a duration this would be 31 years, so the caller must have passed a Unix timestamp.
 _LEAST_UNIX_TIME = 1e9
 
 
@@ -30,21 +30,21 @@ def scoped_token(
     attributes: Iterable[str] | EllipsisType = ...,
     signals: Iterable[str] | EllipsisType = ...,
 ) -> str:
-    """Returns a token that a web page can use instead of a key. It sends no request.
+    """Returns a scoped token (a JWT) that a web page can use instead of an API key. The token is signed locally.
 
-    key_name and key are the first and the third word of a line in the members' key file. expires_in is a timedelta or seconds.
-    filter, attributes and signals restrict the token. To permit everything, leave them out: None and an empty filter are refused,
-    so that an unset variable does not grant access to all items.
+    key_name and key are the first and third fields of a line in the members' key file. expires_in is a timedelta or a number of seconds.
+    filter, attributes and signals restrict the token; omit them to allow everything. None and an empty filter are rejected, so that an
+    unset variable cannot grant access to all items.
     """
     secret = checked_key(key).encode()
     if len(secret) < _MIN_KEY_BYTES:
-        raise InvalidError(f"key: has {len(secret)} bytes; a key that signs tokens needs at least {_MIN_KEY_BYTES}")
+        raise InvalidError(f"key: has {len(secret)} bytes; a signing key needs at least {_MIN_KEY_BYTES}")
 
     seconds = expires_in.total_seconds() if isinstance(expires_in, timedelta) else expires_in
     if not 0 < seconds < float("inf"):
         raise InvalidError(f"expires_in: {expires_in} is not a positive duration")
     if seconds >= _LEAST_UNIX_TIME:
-        raise InvalidError(f"expires_in: {expires_in} is a point in time; pass a duration, such as 3600")
+        raise InvalidError(f"expires_in: {expires_in} looks like a timestamp; pass a duration, such as 3600")
 
     claims: dict[str, object] = {"exp": int(time.time() + seconds), "collections": _names(collections, "collections")}
     if not claims["collections"]:
