@@ -44,7 +44,7 @@ func TestSoak_UpgradeOpensStoredDataAndBackups(t *testing.T) {
 	if *recordStored != "" {
 		writeStoredFixture(t, *recordStored)
 	}
-	for _, release := range []string{compat.Release020, compat.Release030, compat.Release040, compat.Release050} {
+	for _, release := range []string{compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060} {
 		dir := t.TempDir()
 		runTar(t, "-xzf", storedArchive(release), "-C", dir)
 		var fixture storedFixture

@@ -18,9 +18,10 @@ const (
 	Release030 = "40c2b654"
 	Release040 = "67a8da56"
 	Release050 = "fa140e58"
+	Release060 = "857b7a54"
 
-	Previous = Release040
-	Latest   = Release050
+	Previous = Release050
+	Latest   = Release060
 )
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's

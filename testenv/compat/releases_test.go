@@ -63,4 +63,5 @@ var releases = []release{
 	{commit: Release030, phase: "catalog", offered: offered},
 	{commit: Release040, phase: "lasting", offered: offered},
 	{commit: Release050, phase: "titles", offered: offered},
+	{commit: Release060, phase: "secrets", offered: offered},
 }

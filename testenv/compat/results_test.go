@@ -95,7 +95,7 @@ func readAll(t *testing.T, c *cluster.Cluster, reads []drawnRead) (pages [][]doc
 
 func compareReads(t *testing.T, reads []drawnRead, present, release [][]document) {
 	const mostReported = 10
-	var withResults, personal, differing, explainedOtherwise int
+	var withResults, personal, differing int
 	for i, read := range reads {
 		got, want := present[i], release[i]
 		if results, _ := want[0]["results"].([]any); len(results) > 0 {
@@ -108,13 +108,6 @@ func compareReads(t *testing.T, reads []drawnRead, present, release [][]document
 			continue
 		}
 
-		dropExplainedWords(got)
-		dropExplainedWords(want)
-		if reflect.DeepEqual(got, want) {
-			explainedOtherwise++
-			continue
-		}
-
 		t.Errorf("%s?%s\n%s", read.route, read.query.Encode(), firstDifference(got, want))
 		differing++
 		if differing == mostReported {
@@ -122,24 +115,8 @@ func compareReads(t *testing.T, reads []drawnRead, present, release [][]document
 		}
 	}
 
-	// Release 0.5.0 explains a score with a match of several terms, such as the synonym "new york", also if the item has only the first
-	// term. That is rare, so another change of the explanations still shows.
-	t.Logf("%d of %d requests differ only in the words of their explanations", explainedOtherwise, len(reads))
-	if explainedOtherwise > len(reads)/100 {
-		t.Error("that is more than 1 % of them")
-	}
 	if withResults < len(reads)/2 || personal == 0 {
 		t.Errorf("of %d requests, only %d have results, and %d are personal", len(reads), withResults, personal)
-	}
-}
-
-func dropExplainedWords(pages []document) {
-	for _, page := range pages {
-		results, _ := page["results"].([]any)
-		for _, result := range results {
-			explanation, _ := valueAt(result, "explanation").(document)
-			delete(explanation, "words")
-		}
 	}
 }
 
@@ -181,6 +158,10 @@ func normalize(page document, query url.Values) {
 	for _, field := range []string{"age_ms", "applied_index", "lag_events", "served_by", "request_id", "member", "term"} {
 		delete(page, field)
 	}
+
+	// The wording of an error may change.
+	delete(page, "title")
+	delete(page, "detail")
 
 	// Without words, a score decays with the clock.
 	hasWords := strings.ContainsFunc(query.Get("q"), isNotSpace) && !strings.HasPrefix(query.Get("q"), "-")
