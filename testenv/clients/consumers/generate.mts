@@ -1,0 +1,226 @@
+// Prints a program that uses the entire public API of one entry point of the tidaldb package:
+//
+//   node generate.mjs src/page.ts tidaldb/page
+//
+// A later version is compatible if the program still compiles and runs. Each check is one line, which ends with the name that it uses.
+
+import path from "node:path";
+import ts from "typescript";
+
+const [entryFile, specifier] = process.argv.slice(2);
+if (entryFile === undefined || specifier === undefined) throw new Error("usage: generate.mjs ENTRY_FILE SPECIFIER");
+
+const sourceDir = path.dirname(entryFile);
+const program = ts.createProgram([entryFile, path.join(sourceDir, "index.ts")], {
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  target: ts.ScriptTarget.ES2022,
+  module: ts.ModuleKind.NodeNext,
+  types: [],
+});
+const checker = program.getTypeChecker();
+
+/** The name of a part of the API, and a statement that uses it. */
+type Check = [name: string, statement: string];
+
+interface Export {
+  name: string;
+  symbol: ts.Symbol;
+  declaration: ts.Declaration;
+  /** False for types, and for classes that are exported with `export type`. */
+  isValue: boolean;
+}
+
+function exportsOf(file: string): Export[] {
+  const source = program.getSourceFile(file);
+  const module = source && checker.getSymbolAtLocation(source);
+  if (!module) throw new Error(`${file} is not a module`);
+
+  return checker.getExportsOfModule(module).map((exported) => {
+    const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+    const isTypeOnly = ts.isTypeOnlyImportOrExportDeclaration(declarationOf(exported));
+    const isValue = symbol.valueDeclaration !== undefined && !isTypeOnly;
+    return { name: exported.name, symbol, declaration: declarationOf(symbol), isValue };
+  });
+}
+
+function declarationOf(symbol: ts.Symbol): ts.Declaration {
+  const declaration = symbol.declarations?.[0];
+  if (!declaration) throw new Error(`${symbol.name} has no declaration`);
+  return declaration;
+}
+
+function isInPackage(node: ts.Node): boolean {
+  return node.getSourceFile().fileName.startsWith(sourceDir);
+}
+
+function render(type: ts.Type): string {
+  return checker.typeToString(type, undefined, ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope);
+}
+
+function oneLine(node: ts.Node): string {
+  const text = ts.createPrinter({ removeComments: true }).printNode(ts.EmitHint.Unspecified, node, node.getSourceFile());
+  return text.replace(/\s+/g, " ");
+}
+
+type TypeParameters = readonly ts.TypeParameterDeclaration[];
+
+function typeParametersOf(declaration: ts.Declaration): TypeParameters {
+  return ts.getEffectiveTypeParameterDeclarations(declaration as ts.DeclarationWithTypeParameters);
+}
+
+function angled(list: string[]): string {
+  return list.length > 0 ? `<${list.join(", ")}>` : "";
+}
+
+function instantiate(name: string, declaration: ts.Declaration): string {
+  return name + angled(typeParametersOf(declaration).map((parameter) => parameter.name.text));
+}
+
+function lambda(generics: TypeParameters, parameters: string[], result: string, expression: string): string {
+  return `void (${angled(generics.map(oneLine))}(${parameters.join(", ")}): ${result} => ${expression});`;
+}
+
+function publicMembers(type: ts.Type): ts.Symbol[] {
+  return type.getProperties().filter((member) => {
+    const declaration = member.valueDeclaration;
+    if (!declaration || !isInPackage(declaration) || member.name.startsWith("#")) return false;
+    return !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier);
+  });
+}
+
+/** Calls a signature with only the required arguments, and with all of them. */
+function* callChecks(name: string, callee: string, signature: ts.Signature, owner?: Export): Generator<Check> {
+  const generics = (signature.typeParameters ?? []).map((type) => declarationOf(type.symbol) as ts.TypeParameterDeclaration);
+  const target = callee + angled(generics.map((parameter) => parameter.name.text));
+
+  const declarations: string[] = [];
+  if (owner) {
+    generics.unshift(...typeParametersOf(owner.declaration));
+    declarations.push(`instance: ${instantiate(owner.name, owner.declaration)}`);
+  }
+
+  const required: string[] = [];
+  const all: string[] = [];
+  for (const parameter of signature.parameters) {
+    const declaration = declarationOf(parameter) as ts.ParameterDeclaration;
+    const argument = declaration.dotDotDotToken ? `...${parameter.name}` : parameter.name;
+    declarations.push(`${parameter.name}: ${render(checker.getTypeOfSymbol(parameter))}`);
+    all.push(argument);
+    if (!checker.isOptionalParameter(declaration)) required.push(argument);
+  }
+
+  for (const passed of new Set([required.join(", "), all.join(", ")])) {
+    yield [name, lambda(generics, declarations, render(signature.getReturnType()), `${target}(${passed})`)];
+  }
+}
+
+/** Reads each member of a class or a response, so its types may become narrower. */
+function* readChecks(owner: Export): Generator<Check> {
+  const generics = typeParametersOf(owner.declaration);
+  const instance = `instance: ${instantiate(owner.name, owner.declaration)}`;
+
+  for (const member of publicMembers(checker.getDeclaredTypeOfSymbol(owner.symbol))) {
+    const name = `${owner.name}.${member.name}`;
+    const type = checker.getTypeOfSymbol(member);
+    if (member.flags & ts.SymbolFlags.Method) {
+      for (const signature of type.getCallSignatures()) yield* callChecks(name, `instance.${member.name}`, signature, owner);
+    } else {
+      yield [name, lambda(generics, [instance], render(type), `instance.${member.name}`)];
+    }
+  }
+}
+
+/** Constructs a request with each of its fields, so they may become wider or optional. */
+function* requestChecks({ name, symbol, declaration }: Export): Generator<Check> {
+  const fields = publicMembers(checker.getDeclaredTypeOfSymbol(symbol));
+  for (const field of fields) {
+    const present = fields.filter((other) => other === field || !(other.flags & ts.SymbolFlags.Optional));
+
+    // The declared type is needed, because the checker adds undefined to the type of every optional field.
+    const parameters = present.map((each) => `_${each.name}: ${oneLine((declarationOf(each) as ts.PropertySignature).type!)}`);
+    const entries = present.map((each) => `${each.name}: _${each.name}`).join(", ");
+    yield [`${name}.${field.name}`, lambda(typeParametersOf(declaration), parameters, instantiate(name, declaration), `({ ${entries} })`)];
+  }
+}
+
+function* valueChecks({ name, symbol }: Export, exported: Set<string>): Generator<Check> {
+  const type = checker.getTypeOfSymbol(symbol);
+  for (const signature of type.getCallSignatures()) yield* callChecks(name, name, signature);
+  for (const signature of type.getConstructSignatures()) yield* callChecks(name, `new ${name}`, signature);
+
+  // Types are structural, so only a run-time check notices that an error has lost its base class.
+  for (const base of checker.getDeclaredTypeOfSymbol(symbol).getBaseTypes() ?? []) {
+    const parent = base.symbol.name;
+    if (parent === "Error" || exported.has(parent)) {
+      yield [name, `if (!(${name}.prototype instanceof ${parent})) throw new Error("${name} must extend ${parent}");`];
+    }
+  }
+}
+
+/** Returns the declarations of the package's types that occur in the parameters of exported functions and methods, at any depth. */
+function requestTypes(exports: Export[]): Set<ts.Declaration> {
+  const found = new Set<ts.Declaration>();
+
+  function visit(node: ts.Node): void {
+    ts.forEachChild(node, visit);
+
+    const reference = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
+    if (!reference) return;
+    const symbol = reference.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(reference) : reference;
+    if (!(symbol.flags & (ts.SymbolFlags.Interface | ts.SymbolFlags.TypeAlias))) return;
+
+    const declaration = declarationOf(symbol);
+    if (isInPackage(declaration) && !found.has(declaration)) {
+      found.add(declaration);
+      visit(declaration);
+    }
+  }
+
+  // An error's constructor takes a response.
+  for (const { symbol, isValue } of exports.filter(({ name }) => !name.endsWith("Error"))) {
+    const callables = publicMembers(checker.getDeclaredTypeOfSymbol(symbol));
+    if (isValue) callables.push(symbol);
+
+    for (const type of callables.map((callable) => checker.getTypeOfSymbol(callable))) {
+      const signatures = [...type.getCallSignatures(), ...type.getConstructSignatures()];
+      for (const parameter of signatures.flatMap((signature) => signature.parameters)) visit(declarationOf(parameter));
+    }
+  }
+  return found;
+}
+
+function* allChecks(exports: Export[]): Generator<Check> {
+  const exported = new Set(exports.map(({ name }) => name));
+
+  // tidaldb/page also exports the request types of methods that only the main entry point has.
+  const requests = requestTypes([...exports, ...exportsOf(path.join(sourceDir, "index.ts"))]);
+
+  // Signatures mention aliases that users cannot import, so the program gets its own copies.
+  for (const declaration of requests) {
+    if (ts.isTypeAliasDeclaration(declaration) && !exported.has(declaration.name.text)) yield [declaration.name.text, oneLine(declaration)];
+  }
+
+  for (const each of exports) {
+    const { name, declaration, isValue } = each;
+    yield [name, `import ${isValue ? "" : "type "}{ ${name} } from "${specifier}";`];
+    if (isValue) yield* valueChecks(each, exported);
+
+    const generics = typeParametersOf(declaration);
+    const hasDefaults = generics.length > 0 && generics.every((parameter) => parameter.default);
+    if (hasDefaults && !ts.isFunctionDeclaration(declaration)) {
+      const explicit = name + angled(generics.map((parameter) => oneLine(parameter.default!)));
+      yield [name, lambda([], [`value: ${name}`], explicit, "value")];
+    }
+
+    if (ts.isTypeAliasDeclaration(declaration)) {
+      yield [name, lambda(generics, [`value: ${oneLine(declaration.type)}`], instantiate(name, declaration), "value")];
+    } else if (requests.has(declaration)) {
+      yield* requestChecks(each);
+    } else {
+      yield* readChecks(each);
+    }
+  }
+}
+
+for (const [name, statement] of allChecks(exportsOf(entryFile))) console.log(`${statement} // ${name}`);
