@@ -21,7 +21,7 @@ func TestServer_ShopPageOfTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(manual), "\n## A shop page\n")
+	_, section, _ := strings.Cut(string(manual), "\n## Facets, sorting and pagination\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	steps := regexp.MustCompile("(?s)curl (?:-X (\\w+) )?'localhost:\\d+([^']*)'(?: -d '([^']*)')?\n(?:```\n\n```json\n(.*?)```)?").FindAllStringSubmatch(section, -1)
 	compared := 0

@@ -13,7 +13,7 @@ tests:
         alertname: TidalNoLeader
         exp_alerts:
           - exp_labels: {severity: page, namespace: shop, job: tidal}
-            exp_annotations: {summary: "tidal has no leader: it takes no writes.", command: tidalctl status}
+            exp_annotations: {summary: "tidal has no leader and is not accepting writes.", command: tidalctl status}
 
   - name: one member is called by another cluster, until that is stopped
     interval: 15s
@@ -27,7 +27,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: tidal}
             exp_annotations:
-              summary: "tidal meets another cluster at the address of a member: clients may write to both."
+              summary: "tidal has found another cluster at a member's address. Clients may be writing to both."
               command: tidalctl explain other_cluster
       - {eval_time: 5m, alertname: TidalOtherCluster}
 
@@ -76,7 +76,7 @@ tests:
         alertname: TidalBackupAge
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: never, cronjob: tidal-backup}
-            exp_annotations: {summary: "The last backup in namespace never was saved 1d 3h 0m 0s ago. The log of its job says why.", command: "tidalctl backup save {store}"}
+            exp_annotations: {summary: "The last backup in namespace never was saved 1d 3h 0m 0s ago. See the backup job's log for the reason.", command: "tidalctl backup save {store}"}
 
   - name: of four followers, one works, one has no pod, one fetches nothing, and one was turned off
     interval: 1m
@@ -104,11 +104,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: down}
             exp_annotations:
-              summary: The log of the cluster in namespace down is not being copied. The log of the Deployment that runs backup follow says why.
+              summary: The cluster's log in namespace down is not being copied. See the output of the Deployment that runs backup follow for the reason.
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, namespace: stuck}
             exp_annotations:
-              summary: The log of the cluster in namespace stuck is not being copied. The log of the Deployment that runs backup follow says why.
+              summary: The cluster's log in namespace stuck is not being copied. See the output of the Deployment that runs backup follow for the reason.
               command: tidalctl backup follow {store}
 
   - name: backups go on, were never announced, stop, or are known to one member only
@@ -128,9 +128,9 @@ tests:
         alertname: TidalBackupsStopped
         exp_alerts:
           - exp_labels: {severity: ticket, kind: full, job: stopped}
-            exp_annotations: {summary: "The job that saves the backups of stopped has missed one.", command: "tidalctl explain backups_stopped"}
+            exp_annotations: {summary: "The backup job for stopped has missed a backup.", command: "tidalctl explain backups_stopped"}
           - exp_labels: {severity: ticket, kind: log, job: stopped}
-            exp_annotations: {summary: "The backup follower of stopped has stopped, or cannot copy the log.", command: "tidalctl explain backups_stopped"}
+            exp_annotations: {summary: "The backup follower for stopped has stopped or cannot copy the log.", command: "tidalctl explain backups_stopped"}
 
   - name: without Kubernetes, followers work, restart, die, cannot write, have an empty store, or never started
     interval: 1m
@@ -150,19 +150,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, source: follower, job: dead}
             exp_annotations:
-              summary: "The backup store of dead lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store for dead is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, source: follower, job: unwritten}
             exp_annotations:
-              summary: "The backup store of unwritten lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store for unwritten is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, source: follower, job: emptied}
             exp_annotations:
-              summary: "The backup store of emptied lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store for emptied is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, source: follower, job: tidal-backup-follow}
             exp_annotations:
-              summary: "The backup store of tidal-backup-follow lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store for tidal-backup-follow is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
               command: tidalctl backup follow {store}
 
   - name: a is cut off, and b and c are connected to each other; then c fails too
@@ -179,7 +179,7 @@ tests:
         alertname: TidalNoneToSpare
         exp_alerts:
           - exp_labels: {severity: page, job: five}
-            exp_annotations: {summary: "One more failure stops the writes of five, or leaves a shard without a copy.", command: tidalctl status}
+            exp_annotations: {summary: "One more failure would stop writes to five or leave a shard without a replica.", command: tidalctl status}
       - eval_time: 22m
         alertname: TidalUnreachable
         exp_alerts:
@@ -204,8 +204,7 @@ tests:
           - exp_labels: {severity: ticket, cause: scaled_down, namespace: feeds}
             exp_annotations:
               summary: >-
-                The cluster in namespace feeds has more members than replicas, and its majority may depend on absent ones.
-                Raise the replicas again, or remove the members with tidalctl members scale.
+                The cluster in namespace feeds has more members than pods, and its quorum may depend on the missing ones. Scale the StatefulSet back up, or remove the members with tidalctl members scale.
               command: tidalctl status
       - {eval_time: 13m, alertname: TidalUnreachable}
 
@@ -223,7 +222,7 @@ tests:
         alertname: TidalRequestsFail
         exp_alerts:
           - exp_labels: {severity: page, job: tidal}
-            exp_annotations: {summary: "tidal fails 10% of its requests.", command: tidalctl requests}
+            exp_annotations: {summary: "10% of the requests to tidal are failing.", command: tidalctl requests}
 
   - name: the clock of member 2 is wrong, so member 2 measures that all others are
     interval: 1m
@@ -239,7 +238,7 @@ tests:
         alertname: TidalClockSkew
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, peer: "2"}
-            exp_annotations: {summary: "The clock of member 2 of tidal is wrong by 3s.", command: tidalctl explain clock_skew}
+            exp_annotations: {summary: "The clock on member 2 in tidal is off by 3s.", command: tidalctl explain clock_skew}
 
   - name: the limits are those of each cluster's settings
     interval: 1m
@@ -255,7 +254,7 @@ tests:
         alertname: TidalClockSkew
         exp_alerts:
           - exp_labels: {severity: ticket, job: strict, peer: "2"}
-            exp_annotations: {summary: "The clock of member 2 of strict is wrong by 200ms.", command: tidalctl explain clock_skew}
+            exp_annotations: {summary: "The clock on member 2 in strict is off by 200ms.", command: tidalctl explain clock_skew}
       - eval_time: 15m
         alertname: TidalHubNotCopied
         exp_alerts: []
@@ -281,16 +280,16 @@ tests:
         alertname: TidalDiskFillsInADay
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
-            exp_annotations: {summary: "The disk of a will be full within a day.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on a will be full within a day.", command: tidalctl status}
       - eval_time: 7h
         alertname: TidalCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: b}
-            exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+            exp_annotations: {summary: "The certificate on b expires within two weeks. You can replace the file without a restart.", command: tidalctl explain certificate_expires}
           - exp_labels: {severity: ticket, job: tidal, instance: c}
-            exp_annotations: {summary: "The certificate of c expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+            exp_annotations: {summary: "The certificate on c expires within two weeks. You can replace the file without a restart.", command: tidalctl explain certificate_expires}
           - exp_labels: {severity: ticket, job: tidal, instance: e}
-            exp_annotations: {summary: "The certificate of e expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+            exp_annotations: {summary: "The certificate on e expires within two weeks. You can replace the file without a restart.", command: tidalctl explain certificate_expires}
 
   - name: change feeds are in trouble; each alerts once, and a paused one may be behind
     interval: 1m
@@ -311,22 +310,22 @@ tests:
         alertname: TidalFeedExpired
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, feed: old}
-            exp_annotations: {summary: "The change feed old of tidal has expired: its consumer has missed changes, and must begin again with a snapshot.", command: tidalctl feeds list}
+            exp_annotations: {summary: "The change feed old in tidal has expired. Its consumer has missed changes and must start over from a snapshot.", command: tidalctl feeds list}
       - eval_time: 5m
         alertname: TidalFeedFailing
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, feed: hook}
-            exp_annotations: {summary: "The change feed hook of tidal is failing: its consumer reports an error, or a member cannot read it.", command: tidalctl feeds list}
+            exp_annotations: {summary: "The change feed hook in tidal is failing: its consumer reports an error, or a member cannot read it.", command: tidalctl feeds list}
       - eval_time: 1m
         alertname: TidalFeedExpiring
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, feed: held}
-            exp_annotations: {summary: "The change feed held of tidal is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.", command: tidalctl feeds list}
+            exp_annotations: {summary: "The change feed held in tidal is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.", command: tidalctl feeds list}
       - eval_time: 5m
         alertname: TidalFeedBehind
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, feed: hook}
-            exp_annotations: {summary: "The change feed hook of tidal has changes that its consumer has not confirmed for over ten minutes.", command: tidalctl feeds list}
+            exp_annotations: {summary: "The consumer of the change feed hook in tidal is more than ten minutes behind.", command: tidalctl feeds list}
 
   - name: shards are in trouble; only one member reports it
     interval: 1m
@@ -341,17 +340,17 @@ tests:
         alertname: TidalShardUnavailable
         exp_alerts:
           - exp_labels: {severity: page, job: tidal}
-            exp_annotations: {summary: "No copy of some shards of tidal responds: feeds and searches lack their items.", command: tidalctl shards}
+            exp_annotations: {summary: "Some shards of tidal have no available replica, so feeds and searches omit their items.", command: tidalctl shards}
       - eval_time: 15m
         alertname: TidalShardShort
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal}
-            exp_annotations: {summary: "Some shards of tidal have fewer copies than they should.", command: tidalctl shards}
+            exp_annotations: {summary: "Some shards of tidal are under-replicated.", command: tidalctl shards}
       - eval_time: 10m
         alertname: TidalShardDiffers
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal}
-            exp_annotations: {summary: "Copies of a shard of tidal differ.", command: tidalctl verify}
+            exp_annotations: {summary: "The replicas of a shard in tidal differ.", command: tidalctl verify}
 
   - name: alerts give the names and versions of members; b runs a version that exports none
     interval: 1m
@@ -382,39 +381,39 @@ tests:
         alertname: TidalClockSkew
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, peer: "3"}
-            exp_annotations: {summary: "The clock of ap-south of tidal is wrong by 2s.", command: tidalctl explain clock_skew}
+            exp_annotations: {summary: "The clock on ap-south in tidal is off by 2s.", command: tidalctl explain clock_skew}
       - eval_time: 80m
         alertname: TidalDiskFull
         exp_alerts:
           - exp_labels: {severity: page, job: tidal, instance: a}
-            exp_annotations: {summary: "The disk of us-east (version 0.2.0) is full: it takes no writes.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on us-east (version 0.2.0) is full, so the member is not accepting writes.", command: tidalctl status}
           - exp_labels: {severity: page, job: tidal, instance: b}
-            exp_annotations: {summary: "The disk of b is full: it takes no writes.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on b is full, so the member is not accepting writes.", command: tidalctl status}
       - eval_time: 80m
         alertname: TidalDiskFillsInADay
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
-            exp_annotations: {summary: "The disk of us-east (version 0.2.0) will be full within a day.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on us-east (version 0.2.0) will be full within a day.", command: tidalctl status}
       - eval_time: 80m
         alertname: TidalQuarantined
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a, cause: divergent}
-            exp_annotations: {summary: "us-east (version 0.2.0) is quarantined (divergent) and has not been given new data.", command: tidalctl quarantine show}
+            exp_annotations: {summary: "us-east (version 0.2.0) is quarantined (divergent) and has not been reseeded.", command: tidalctl quarantine show}
       - eval_time: 80m
         alertname: TidalCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
-            exp_annotations: {summary: "The certificate of us-east (version 0.2.0) expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+            exp_annotations: {summary: "The certificate on us-east (version 0.2.0) expires within two weeks. You can replace the file without a restart.", command: tidalctl explain certificate_expires}
       - eval_time: 80m
         alertname: TidalErasureOverdue
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, cause: feed}
-            exp_annotations: {summary: "tidal keeps a deleted user beyond replication.erase_within; the cause is: feed. tidalctl doctor has the details.", command: tidalctl explain erasure_overdue}
+            exp_annotations: {summary: "tidal has retained a deleted user for longer than replication.erase_within (cause: feed). Run tidalctl doctor for details.", command: tidalctl explain erasure_overdue}
       - eval_time: 80m
         alertname: TidalReloadFailed
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a, what: certificate}
-            exp_annotations: {summary: "us-east (version 0.2.0) cannot use its changed certificate, and uses the previous one. Its log says why.", command: tidalctl explain reload_failed}
+            exp_annotations: {summary: "us-east (version 0.2.0) cannot reload its certificate and is still using the previous version. See its log for the reason.", command: tidalctl explain reload_failed}
 
   - name: reads lack memory on one member, and did so only briefly on another
     interval: 1m
@@ -427,7 +426,7 @@ tests:
         alertname: TidalReadsLackMemory
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: a}
-            exp_annotations: {summary: "Reads on a lack memory. Raise its memory limit, or state.columns.", command: tidalctl explain reads_lack_memory}
+            exp_annotations: {summary: "Reads on a need more memory. Raise its memory limit or state.columns.", command: tidalctl explain reads_lack_memory}
 
   - name: the keys are near their limit, and many collections are no alert
     interval: 1m
@@ -440,7 +439,7 @@ tests:
         alertname: TidalLimitNear
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, limit: idempotency_keys}
-            exp_annotations: {summary: "j is near its limit of idempotency_keys.", command: tidalctl explain limit_near}
+            exp_annotations: {summary: "j is near its limit on idempotency_keys.", command: tidalctl explain limit_near}
 
   - name: one non-voter falls behind, and another is only far away
     interval: 1m
@@ -457,7 +456,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: j, instance: slow, group: "0", severity: ticket}
             exp_annotations:
-              summary: sa-east (version 0.2.0) is 7000 entries behind, so reads from it are old.
+              summary: sa-east (version 0.2.0) is 7000 entries behind, so reads from it are stale.
               command: tidalctl why {member}
 
   - name: the trouble of a non-voter is a ticket, and that of a voter a page; old runs a version that exports no role
@@ -479,16 +478,16 @@ tests:
         alertname: TidalDiskFull
         exp_alerts:
           - exp_labels: {severity: page, job: j, instance: a}
-            exp_annotations: {summary: "The disk of a is full: it takes no writes.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on a is full, so the member is not accepting writes.", command: tidalctl status}
           - exp_labels: {severity: page, job: j, instance: old}
-            exp_annotations: {summary: "The disk of old is full: it takes no writes.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on old is full, so the member is not accepting writes.", command: tidalctl status}
       - eval_time: 15m
         alertname: TidalNonVoterReads
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: edge, cause: disk_full}
-            exp_annotations: {summary: "The disk of the non-voter sa-east (version 0.2.0) is full. This affects its clients, not the majority.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on the non-voter sa-east (version 0.2.0) is full. This affects its clients, but not quorum.", command: tidalctl status}
           - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail}
-            exp_annotations: {summary: "The non-voter sa-east (version 0.2.0) fails 50% of its requests.", command: tidalctl status}
+            exp_annotations: {summary: "50% of the requests to the non-voter sa-east (version 0.2.0) are failing.", command: tidalctl status}
 
   - name: a is stuck, b is slow, c is slow and stuck in turns, and d is stuck only for a moment
     interval: 30s
@@ -503,14 +502,14 @@ tests:
         alertname: TidalStuckMember
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: a, stage: apply}
-            exp_annotations: {summary: "a is stuck at the stage apply of a write.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "a is stuck at the apply stage of the write path.", command: "tidalctl why {member}"}
       - eval_time: 6m
         alertname: TidalSlowMember
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: b, stage: sync}
-            exp_annotations: {summary: "b is much slower than the other members at the stage sync of a write.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "b is much slower than the other members at the sync stage of the write path.", command: "tidalctl why {member}"}
           - exp_labels: {severity: ticket, job: j, instance: c, stage: replicate}
-            exp_annotations: {summary: "c is much slower than the other members at the stage replicate of a write.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "c is much slower than the other members at the replicate stage of the write path.", command: "tidalctl why {member}"}
 
   - name: a member whose links flap, one that is blamed for links that are down, and one without free connections
     interval: 1m
@@ -529,12 +528,12 @@ tests:
         alertname: TidalUnreachable
         exp_alerts:
           - exp_labels: {severity: ticket, cause: links, job: j, instance: b}
-            exp_annotations: {summary: "Links of b are down, are slow, or refuse new connections.", command: "tidalctl status"}
+            exp_annotations: {summary: "Network links to b are down, slow or refusing new connections.", command: "tidalctl status"}
       - eval_time: 6m
         alertname: TidalConnectionsFull
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: c}
-            exp_annotations: {summary: "c refuses new clients, because all its connections are in use.", command: "tidalctl requests"}
+            exp_annotations: {summary: "c is refusing new clients because it has reached its connection limit.", command: "tidalctl requests"}
 
   - name: a crash loop, beside one restart and another program
     interval: 1m
@@ -583,5 +582,5 @@ tests:
         alertname: TidalSnapshotFails
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: a}
-            exp_annotations: {summary: "a has failed to make a snapshot within the last hour.", command: tidalctl explain snapshot_fails}
+            exp_annotations: {summary: "a failed to create a snapshot within the last hour.", command: tidalctl explain snapshot_fails}
       - {eval_time: 90m, alertname: TidalSnapshotFails}

@@ -24,7 +24,7 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 	// On db2, the user has another id than on the other hosts.
 	o.run("ssh db2.example sudo useradd --system --user-group --uid 777 tidal")
 	o.Install("db1.example", "db2.example", "db3.example")
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 
@@ -68,7 +68,7 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 
 	// A store outside /backups, with a path that needs quotes.
 	o.run(`ssh db2.example 'sudo tidalctl backup enable "/srv/100% of orders"'`)
-	o.run(renamed(section(t, backupPage, "Notice when backups stop"), "db1", "db2")...)
+	o.run(renamed(section(t, backupPage, "Monitor backups"), "db1", "db2")...)
 	if state, _ := o.Try("ssh db2.example systemctl is-active tidal-backup-follow tidal-backup-save.timer"); strings.Count(state, "inactive") != 2 {
 		t.Errorf("the units are %s", state)
 	}

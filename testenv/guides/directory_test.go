@@ -30,14 +30,14 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.run("(umask 077; tidalctl keys new contractor --roles read,operate | tee contractor.key >> prod/api.keys)")
 	o.startCluster()
 	o.expect("TIDALCTL_ENDPOINTS=https://db1.example:9500 TIDALCTL_CA_FILE=prod/clients.pem TIDALCTL_TOKEN_FILE=contractor.key tidalctl status", "3 of 3")
 
 	// The colleague gets a directory, which is outdated once the key is revoked.
 	o.run("ssh db4.example mkdir authority", "scp -q prod/authority.pem prod/authority.key db4.example:authority/")
-	o.run(atDesk(section(t, directoryPage, "A second operator")...))
+	o.run(atDesk(section(t, directoryPage, "Add a second operator")...))
 	o.run("tidalctl bundle add db4.example", "tidalctl hosts start db4")
 	o.run("cp prod/db2.bundle old.bundle")
 	o.expect("tidalctl keys revoke contractor --dry-run", "it was last used")
@@ -53,11 +53,11 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	o.run("ssh db4.example sudo systemctl disable --now tidald", "tidalctl bundle remove db4")
 
 	// The timer renews from that outdated directory, and keeps a name that was added since.
-	o.run(section(t, certificatesPage, "One name for all members")[0] + " --yes")
+	o.run(section(t, certificatesPage, "Use one host name for all members")[0] + " --yes")
 	const shared = "curl -sS --cacert prod/clients.pem --connect-to tidal.example:9500:db3.example:9500 https://tidal.example:9500/healthz"
 	const certificate = "ssh db3.example sudo cksum /etc/tidal/member.pem"
 	before := o.Run(certificate)
-	o.run(atDesk(section(t, certificatesPage, "Renew by a timer")...))
+	o.run(atDesk(section(t, certificatesPage, "Renew certificates automatically")...))
 	if o.Run(certificate) == before {
 		t.Error("the timer's job has not renewed the certificate")
 	}
@@ -73,10 +73,10 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	if o.Run(certificate) != before {
 		t.Error("the job has renewed a certificate that was not due")
 	}
-	o.follow(directoryPage, "An outdated copy")
+	o.follow(directoryPage, "Refresh an outdated copy")
 
 	o.run("rm -r prod")
-	lost := section(t, directoryPage, "A lost directory")
+	lost := section(t, directoryPage, "Recover a lost directory")
 	o.expect(lost[0], "the next step is: tidalctl -c prod rotate authority")
 	for _, command := range lost[1:] {
 		o.run(command + " --yes")

@@ -14,7 +14,7 @@ func TestGuides_FromInitToRotation(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.startCluster()
 
 	add := section(t, membersPage, "Add a member")
@@ -44,7 +44,7 @@ func (o *operator) rotate() {
 	const credentials = "sha256sum prod/members/db5.pem prod/ca.pem prod/peer.key prod/api.keys"
 
 	var steps [][]string
-	for _, heading := range []string{"", "The authority", "The peer key", "An API key"} {
+	for _, heading := range []string{"", "Rotate the CA", "Rotate the peer key", "Rotate an API key"} {
 		steps = append(steps, section(o.t, rotatePage, heading))
 	}
 	for i, commands := range steps {
@@ -65,7 +65,7 @@ func TestGuides_JoinWithCertificatesAlone(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.run("sed -i /peer_key_file/d prod/tidal.yaml")
 	o.startCluster()
 
@@ -84,7 +84,7 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	const onFirstHosts = "for m in db1 db2 db3; do ssh $m.example sudo "
 	o.run(onFirstHosts + "sed -i s/db4.example/hidden/ /etc/hosts; done")
 
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 	o.run(section(t, membersPage, "Add a member")[:2]...)
@@ -113,7 +113,7 @@ func TestGuides_EmptyDisksCreateNoSecondCluster(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 	first := o.clusterID()
@@ -137,7 +137,7 @@ func TestGuides_EmptyDisksCreateNoSecondCluster(t *testing.T) {
 		t.Fatalf("empty disks have created the cluster %s", now)
 	}
 
-	startOver := section(t, "identity.md", "A cluster from init")[0]
+	startOver := section(t, "identity.md", "Clusters created with init")[0]
 	o.run("for m in db1 db2 db3; do ssh $m.example " + startOver + "; done")
 	o.waitHealthy()
 	o.refused("ssh db1.example "+startOver, ctl.ExitRefused, "has the data of a cluster")

@@ -36,8 +36,8 @@ func TestGuides_OneCommandForEachJob(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
-	o.follow(hostsPage, "Say how the hosts are reached")
+	o.follow(startPage, "Generate the configuration")
+	o.follow(hostsPage, "Configure SSH access")
 	o.run("tidalctl hosts set db3 --via 'ssh -J db2.example {host} sudo'")
 	o.startCluster()
 
@@ -115,7 +115,7 @@ func TestGuides_WithoutSSH(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.follow(manualPage, "Start the members")
 	o.waitHealthy()
 
@@ -129,7 +129,7 @@ func TestGuides_WithoutSSH(t *testing.T) {
 	o.followWithYes(manualPage, "Rotate a credential")
 
 	o.run("rm -r prod")
-	o.follow(manualPage, "Make the directory from a host")
-	o.follow(manualPage, "Join two changes")
+	o.follow(manualPage, "Rebuild the cluster directory from a host")
+	o.follow(manualPage, "Merge concurrent changes")
 	o.run("tidalctl hosts list -o json | grep '\"done\": true'")
 }

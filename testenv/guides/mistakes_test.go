@@ -16,7 +16,7 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 	if o == nil {
 		return
 	}
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 	o.run("sed -i '/^membership:/d; /^  bootstrap:/d' prod/tidal.yaml", "echo 'membership: {bootstrap: manual, replace_grace: 1s}' >> prod/tidal.yaml")
 	o.run("tidalctl bundle write")
 	o.follow(startPage, "Start the members")

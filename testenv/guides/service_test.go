@@ -54,7 +54,7 @@ func TestStart_Converges(t *testing.T) {
 		return
 	}
 	const start = "ssh db1.example sudo tidalctl start"
-	o.follow(startPage, "Write the bundles")
+	o.follow(startPage, "Generate the configuration")
 
 	// One host names its data directory in tidald.env, and another in the unit.
 	o.follow(systemdPage, "Use another data directory")
@@ -135,7 +135,7 @@ func TestStart_Converges(t *testing.T) {
 	}
 
 	o.expect("tidalctl hosts sync", "new settings wait for a restart of")
-	o.follow(systemdPage, "Repeat the start")
+	o.follow(systemdPage, "Rerun tidalctl start")
 	o.follow(startPage, "Start the members")
 	o.expect("tidalctl config show | grep drills.enabled", "true")
 }

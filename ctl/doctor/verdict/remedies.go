@@ -138,7 +138,7 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "no_room", Kind: Outside, Symptom: "A disk is full or does not have enough space for a snapshot.", Example: "SIZE",
-			Action: "{member} needs {value} of free disk space. Add space or delete data", Lead: "Details:", Command: showMember,
+			Action: "{member} needs {value} free disk space. Add space or delete data", Lead: "Details:", Command: showMember,
 			find: lackOfRoom,
 		},
 		{

@@ -221,9 +221,9 @@ func schemaSection(c api.CollectionAnswer) viewmodel.Section {
 		s.Add("embeddings", strconv.Itoa(*c.Dimension)+" dimensions")
 	}
 	if c.PersonalFeeds {
-		s.Add("feeds", "personal")
+		s.Add("feeds", "personalized")
 	} else {
-		s.Add("feeds", "by signals alone")
+		s.Add("feeds", "by popularity")
 	}
 	return s
 }
