@@ -9,7 +9,7 @@ import unittest
 import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from unittest import mock
 
 import httpx
@@ -150,6 +150,34 @@ class ConcurrencyTest(unittest.TestCase):
         # In such a small pool, a few leaks would block every later request.
         for transport in (None, httpx.AsyncHTTPTransport(limits=httpx.Limits(max_connections=4))):
             asyncio.run(cancel_at_every_step(AsyncClient(URL, transport=transport).collection(self.name)))
+
+    def test_cancellation_is_never_swallowed_and_leaves_no_sockets(self) -> None:
+        async def cancel_while_connecting() -> None:
+            async with AsyncClient(self.hanging_endpoint()) as client:
+                before = open_files()
+                for steps in list(range(30)) * 5:
+                    call = asyncio.create_task(client.collections())
+                    for _ in range(steps):
+                        await asyncio.sleep(0)
+                    call.cancel()
+                    await asyncio.gather(call, return_exceptions=True)
+                    self.assertTrue(call.cancelled())
+
+                await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()}, return_exceptions=True)
+                gc.collect()  # anyio leaves a socket to the collector if it is cancelled just as it connects.
+                self.assertLessEqual(open_files(), before)
+
+        asyncio.run(cancel_while_connecting())
+
+    def test_an_unclosed_client_is_collected_quietly(self) -> None:
+        async def job() -> None:
+            await AsyncClient(URL).collections()
+
+        with self.assertNoLogs("asyncio", "ERROR"):
+            for _ in range(3):
+                with closing(asyncio.new_event_loop()) as loop:
+                    loop.run_until_complete(job())
+            gc.collect()
 
     def test_loopback_requests_bypass_the_proxy(self) -> None:
         proxy = self.hanging_endpoint()

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import sys
 import time
 from collections import OrderedDict
 from collections.abc import AsyncGenerator
@@ -16,8 +17,9 @@ from ._wire import NETWORK_ERRORS, Failure, Response, failure_of_error, outcome_
 
 T = TypeVar("T")
 
-# httpx leaks a connection if it is cancelled while acquiring or releasing it. A cancelled call's request therefore gets this many
-# seconds to finish. After that it is blocked on the network, where cancellation is safe.
+# httpx leaks a connection if it is cancelled while acquiring or releasing it. The pool therefore discards its own sessions when they
+# are cancelled. An application's transport cannot be discarded, so there the request gets this many seconds to finish instead. By then
+# it is normally blocked on the network, where cancellation is safe.
 _GRACE_PERIOD = 0.25
 
 
@@ -76,14 +78,21 @@ class AsyncPool:
         self._pid = os.getpid()
         self._loop = asyncio.get_running_loop()
         self._sessions = Sessions(lambda jar: httpx.AsyncClient(cookies=jar, **settings.session_options(httpx.AsyncHTTPTransport)))
-        self._cleanup = _close_with_loop(self._sessions, owns_transports=transport is None)
+        self._owns_transports = transport is None
+        self._cleanup = _close_with_loop(self._sessions, self._owns_transports)
         self._read_slots = _Slots()
         self._write_slots = _Slots()
         self._abandoned: set[asyncio.Task[Response | Failure]] = set()
         self._closed = False
 
     async def start(self) -> None:
-        await anext(self._cleanup)
+        # If an unclosed client is garbage-collected, asyncio's finalizer would start a task in a loop that may never run again, and
+        # then complain about it. A generator captures the hooks on first use.
+        hooks = sys.get_asyncgen_hooks()
+        sys.set_asyncgen_hooks(finalizer=lambda _: None)
+        first_step = anext(self._cleanup)
+        sys.set_asyncgen_hooks(*hooks)
+        await first_step
 
     def is_current(self) -> bool:
         """Reports whether the pool belongs to the calling process and its running event loop."""
@@ -91,8 +100,6 @@ class AsyncPool:
 
     async def aclose(self) -> None:
         self._closed = True
-        for task in self._abandoned:
-            task.cancel()
         await asyncio.gather(*self._abandoned, return_exceptions=True)
         await self._cleanup.aclose()
 
@@ -116,6 +123,7 @@ class AsyncPool:
                     case Pause():
                         await asyncio.sleep(step.seconds)
                     case Attempt():
+                        # anyio swallows a cancellation that arrives just as it connects, so the caller's task stays out of httpx.
                         exchange = asyncio.create_task(self._exchange(step))
                         try:
                             outcome = await asyncio.shield(exchange)
@@ -125,11 +133,13 @@ class AsyncPool:
 
     def _abandon(self, exchange: asyncio.Task[Response | Failure], slot: ExitStack) -> None:
         """Takes over the request of a cancelled call. It keeps its slot until it ends, so the number of connections stays bounded."""
-        timer = self._loop.call_later(_GRACE_PERIOD, exchange.cancel)
         self._abandoned.add(exchange)
+        if self._owns_transports:
+            self._cancel(exchange)
+        else:
+            self._loop.call_later(_GRACE_PERIOD, self._cancel, exchange)
 
         def finish(_: object) -> None:
-            timer.cancel()
             slot.close()
             self._abandoned.discard(exchange)
             if not exchange.cancelled():
@@ -137,12 +147,23 @@ class AsyncPool:
 
         exchange.add_done_callback(finish)
 
+    def _cancel(self, exchange: asyncio.Task[Response | Failure]) -> None:
+        """Cancels a request repeatedly until it has ended."""
+        if exchange.cancel():
+            self._loop.call_later(_GRACE_PERIOD, self._cancel, exchange)
+
     async def open(self, attempt: Attempt, scope: AsyncExitStack) -> httpx.Response:
         """Sends a request, and returns its response with the body still unread. Leaving scope releases the connection."""
         if self._closed:
             raise RuntimeError(CLOSED)
 
         session = scope.enter_context(self._sessions.borrow())
+
+        async def discard_if_cancelled(_: object, error: BaseException | None, __: object) -> None:
+            if self._owns_transports and isinstance(error, asyncio.CancelledError):
+                await session.aclose()
+
+        scope.push_async_exit(discard_if_cancelled)
         response = await session.send(attempt.request.to_httpx(session, attempt.endpoint, attempt.timeout), stream=True)
         scope.push_async_callback(response.aclose)
         self._sessions.track(response)

@@ -94,7 +94,7 @@ class Sessions(Generic[Session]):
         self._create: Callable[[CookieJar], Session] = create
         self._cookies = CookieJar()  # for load balancers with sticky sessions
         self._idle: list[Session] = []
-        self.all: list[Session] = []
+        self.all: set[Session] = set()
         self.sockets: WeakSet[Any] = WeakSet()
 
     @contextmanager
@@ -103,12 +103,15 @@ class Sessions(Generic[Session]):
             session = self._idle.pop()
         except IndexError:
             session = self._create(self._cookies)
-            self.all.append(session)
+            self.all.add(session)
 
         try:
             yield session
         finally:
-            self._idle.append(session)
+            if session.is_closed:
+                self.all.discard(session)
+            else:
+                self._idle.append(session)
 
     def track(self, response: httpx.Response) -> None:
         """Records a response's socket. An application's transport cannot be replaced, but it reconnects if its sockets are closed."""

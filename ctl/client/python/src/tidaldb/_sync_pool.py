@@ -30,7 +30,7 @@ class Pool:
             self._transport.close()
             return
 
-        for session in self._sessions.all:
+        for session in self._sessions.all.copy():
             session.close()
 
     def disown(self) -> None:
