@@ -21,14 +21,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/status"
 )
 
-// setup returns the settings and the credentials that are in use.
+// setup describes the settings and credentials that this member is running with.
 func (d *Daemon) setup() api.Setup {
 	s := auth.Describe(d.tls, d.peerKeys, d.apiKeys)
 	s.Settings = d.opts.Config.Settings()
 	return s
 }
 
-// checkRestart reports what a restart would find. It changes nothing, and fails only if ctx ends.
+// checkRestart reports whether this member could restart: it rereads the configuration and secrets, and opens
+// new connections to its peers. It changes nothing, and only returns an error if ctx is cancelled.
 func (d *Daemon) checkRestart(ctx context.Context, cluster *status.Cluster) (*api.RestartCheck, error) {
 	check := &api.RestartCheck{Connections: d.connectAgain(ctx, cluster)}
 
@@ -67,7 +68,8 @@ func editionBeside(file string) string {
 	return manifest.Edition
 }
 
-// readFiles returns a daemon that has read its configuration and its secrets, as the next start would, and opened nothing.
+// readFiles loads the configuration and secrets into a new Daemon, as the next start would, without opening
+// its storage or listeners.
 func (d *Daemon) readFiles() (_ *Daemon, err error) {
 	c := d.opts.Config
 	if d.opts.Reload != nil {
@@ -127,7 +129,7 @@ func lookUp(ctx context.Context, resolver *peer.Resolver, members []membership.M
 	for _, m := range members {
 		host, _, err := net.SplitHostPort(m.GRPCAddr)
 		if err == nil && net.ParseIP(host) == nil {
-			looking.Go(func() { _, _ = resolver.Resolve(ctx, host) }) // The attempt to connect reports a failure.
+			looking.Go(func() { _, _ = resolver.Resolve(ctx, host) }) // A failure is reported when we connect.
 		}
 	}
 	looking.Wait()

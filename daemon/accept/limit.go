@@ -8,27 +8,27 @@ import (
 	"time"
 )
 
-// evictAfter is how long a connection must have been idle before a new one may take its place. A client that has just had its response is
-// likely to be sending its next request, and could not tell whether that has run.
+// evictAfter is how long a connection must be idle before it can be evicted. A client that has just received
+// a response is probably sending its next request, and could not tell whether that request was executed.
 const evictAfter = time.Second
 
-// Limit returns ln with at most most connections at a time, so that the process keeps the descriptors that its log and its state need. At the
-// limit, a new connection takes the place of the one that has been idle for longest, as far as TrackIdle reports any. Otherwise it is closed at
-// once, so that its client learns of it.
+// Limit wraps ln to cap the number of open connections at most, so that enough file descriptors remain for
+// the log and the state store. At the limit, a new connection evicts the longest-idle one (see TrackIdle). If
+// none can be evicted, the new connection is closed immediately, so that its client fails fast.
 func Limit(ln net.Listener, most int, m Metrics) net.Listener { return newLimited(ln, most, m) }
 
 func newLimited(ln net.Listener, most int, m Metrics) *limited {
 	return &limited{Listener: ln, slots: make(chan struct{}, most), Metrics: m}
 }
 
-// limited is a listener with a bound.
+// limited is a listener with a connection limit.
 type limited struct {
 	net.Listener
-	slots chan struct{} // one for each connection that is open
+	slots chan struct{} // semaphore that counts open connections
 	Metrics
 
 	mu   sync.Mutex
-	idle list.List // of *limitedConn, the one that has been idle for longest first
+	idle list.List // idle *limitedConn values, longest idle first
 }
 
 func (l *limited) Accept() (net.Conn, error) {
@@ -52,7 +52,7 @@ func (l *limited) Accept() (net.Conn, error) {
 	}
 }
 
-// evict closes the connection that has been idle for longest, if that is long enough.
+// evict closes the longest-idle connection, provided that it has been idle for at least evictAfter.
 func (l *limited) evict() {
 	if oldest := l.evictable(); oldest != nil {
 		l.Evicted.Inc()
@@ -60,7 +60,7 @@ func (l *limited) evict() {
 	}
 }
 
-// evictable returns the connection whose place a new one may take, or nil.
+// evictable returns the next connection to evict, or nil if none has been idle long enough.
 func (l *limited) evictable() *limitedConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,7 +70,7 @@ func (l *limited) evictable() *limitedConn {
 		return nil
 	}
 
-	oldest, _ := front.Value.(*limitedConn) // The list has nothing else.
+	oldest, _ := front.Value.(*limitedConn) // The list holds no other type.
 	if time.Since(oldest.idleSince) < evictAfter {
 		return nil
 	}
@@ -80,13 +80,13 @@ func (l *limited) evictable() *limitedConn {
 // full reports whether a new connection would be refused.
 func (l *limited) full() bool { return len(l.slots) == cap(l.slots) && l.evictable() == nil }
 
-// limitedConn gives its slot back when it is closed.
+// limitedConn is a connection that releases its slot when it is closed.
 type limitedConn struct {
 	net.Conn
 	listener *limited
 
-	// These are guarded by the mutex of the listener.
-	place     *list.Element // among the idle ones; nil: it is not idle
+	// These fields are guarded by listener.mu.
+	place     *list.Element // element in listener.idle, or nil if not idle
 	idleSince time.Time
 	closed    bool
 }
@@ -122,7 +122,8 @@ func (c *limitedConn) Close() error {
 	return err
 }
 
-// TrackIdle is the ConnState of a server whose listener is from Listen. It reports the connections that wait for a further request.
+// TrackIdle is an http.Server.ConnState hook for listeners created by Listen. It marks idle keep-alive
+// connections as candidates for eviction.
 func TrackIdle(c net.Conn, state http.ConnState) {
 	var below net.Conn
 	switch c := c.(type) {

@@ -27,7 +27,8 @@ func (s *Seeker) Called(h peer.Hello) {
 	}
 }
 
-// Awaited returns the existing cluster that this member waits for. It is zero if there is none, or the member was admitted.
+// Awaited returns the id of the existing cluster that this member is waiting to join. It returns zero if
+// there is none, or if the member has already been admitted.
 func (s *Seeker) Awaited() ident.ClusterID {
 	if s.opts.Dir.Member().ID != 0 {
 		return ident.ClusterID{}
@@ -37,7 +38,8 @@ func (s *Seeker) Awaited() ident.ClusterID {
 	return cmp.Or(s.opts.Cluster, s.mu.calledBy)
 }
 
-// JoinsOnly reports whether Options.Manual keeps this declared voter, which belongs to no cluster, from creating one.
+// JoinsOnly reports whether this member would bootstrap a new cluster, but is held back because
+// Options.Manual is set and no operator has given permission.
 func (s *Seeker) JoinsOnly() bool {
 	return s.opts.Manual && !s.joins() && !s.permitted.Load()
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 )
 
-// TryWithin bounds the time that Try takes for one seed.
+// TryWithin is the timeout that Try applies to each seed.
 const TryWithin = joinWithin + peer.OpenTimeout
 
-// Try is the dry run of Invite and of the join that follows it. It returns a check for each seed, and changes nothing.
+// Try performs a dry run of Invite and the subsequent join. It returns one check per seed.
 func (s *Seeker) Try(ctx context.Context, req api.SeedRequest) (checks []api.Check) {
 	earlier := s.invitation()
 	req.Rejoin = req.Rejoin || earlier.Rejoin

@@ -11,7 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Range is a half-open range of keys. Members exchange it, Page and Pair as JSON, so the names of their fields never change.
+// Range is a half-open key range. Members exchange Range, Page and Pair as JSON, so their field names must
+// not change.
 type Range struct {
 	Lower []byte `json:"lower"`
 	Upper []byte `json:"upper"`

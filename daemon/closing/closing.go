@@ -1,4 +1,5 @@
-// Package closing keeps the error of a deferred Close, which is how iterators and files report a failed read or write.
+// Package closing captures errors from deferred Close calls, where iterators and files often report a failed
+// read or write.
 package closing
 
 import (
@@ -6,5 +7,5 @@ import (
 	"io"
 )
 
-// Into closes c and joins its error to *err. A function defers it with the address of its named result.
+// Into closes c and joins any error to *err. Defer it with a pointer to a named error result.
 func Into(err *error, c io.Closer) { *err = errors.Join(*err, c.Close()) }

@@ -172,17 +172,19 @@ func (o *Options) discard(n int) error {
 	return o.FS.RemoveAll(temp)
 }
 
-// moveAside keeps the closed copy of shard n from before the reset at the given index. After an error it can be called again.
+// moveAside preserves shard n's closed copy in the kept directory, after the shard was reset at log index
+// reset. It is safe to retry.
 //
-// It links the files and then discards the copy, because a crash during a rename from one directory to another may leave both
-// names or neither.
+// It hard-links the files and then discards the original, because a crash during a cross-directory rename may
+// leave both names or neither.
 func (o *Options) moveAside(n int, reset uint64) error {
 	dir := o.FS.PathJoin(o.Dir, kept)
 	if err := durable.MkdirAll(o.FS, dir, 0o700); err != nil {
 		return err
 	}
 	to := o.FS.PathJoin(dir, fmt.Sprintf("%d-before-%d", n, reset))
-	// It exists after an attempt that was interrupted, or if a copy that was on its way has arrived after the reset.
+	// The target already exists if an earlier attempt was interrupted, or if a copy in transit arrived after
+	// the reset.
 	there, err := o.exists(to)
 	if err == nil && !there {
 		err = o.linkAll(o.dir(n), to+beginning)

@@ -21,7 +21,7 @@ func (m *Manager) Kept() ([]datadir.Kept, error) {
 	var all []datadir.Kept
 	for _, name := range names {
 		k := datadir.Kept{Name: disk.PathJoin(root, name)}
-		files, _ := disk.List(k.Name) // Without them, Since is 0, which means unknown.
+		files, _ := disk.List(k.Name) // On error, Since stays 0 (unknown).
 		for _, file := range files {
 			if info, err := disk.Stat(disk.PathJoin(k.Name, file)); err == nil {
 				changed := info.ModTime().UnixMilli()

@@ -26,7 +26,7 @@ const settledName = "settled"
 type newcomer struct {
 	expected atomic.Bool            // the replicated state has shards
 	waits    atomic.Pointer[string] // why the disk is not settled; nil if it is, or if there are no shards
-	// Manager.turn guards these. looked is set once the file was looked for.
+	// These fields are guarded by Manager.turn. looked is set after the first check for the marker file.
 	looked, settled bool
 }
 

@@ -39,7 +39,7 @@ const (
 	restored  = ".restored"
 
 	maxAnswerBytes = 1 << 20
-	// deskPoll is how often the process looks for the reply.
+	// deskPoll is how often the restoring process polls for the member's response.
 	deskPoll = 50 * time.Millisecond
 )
 
@@ -173,7 +173,7 @@ type Desk struct {
 
 func (d Desk) path(suffix string) string { return d.FS.PathJoin(d.Dir, strconv.Itoa(d.Shard)+suffix) }
 
-// WorkDir returns a directory in which the process may make the copy. The caller creates and removes it.
+// WorkDir returns the path at which to build the copy. The caller must create and remove the directory.
 func (d Desk) WorkDir() string { return d.path(restoring) }
 
 // RefusedError explains why a member will not accept a restored copy.
@@ -210,7 +210,7 @@ func (d Desk) Ask(ctx context.Context) (_ shard.Loss, err error) {
 // it, or has deleted it because another copy is responding. If ctx ends first, the member may still install
 // it.
 func (d Desk) HandOver(ctx context.Context, dir string) error {
-	// A copy that an earlier process has left here is as good.
+	// If an earlier run already left a complete copy here, use that one.
 	if err := d.FS.Rename(dir, d.path(restored)); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}

@@ -14,7 +14,7 @@ const (
 	maxBackupRecordBytes = durable.EnvelopeBytes + 1<<20
 )
 
-// backupRecordFormat is the envelope around the record in JSON.
+// backupRecordFormat returns the file format that wraps the JSON-encoded record.
 func backupRecordFormat() durable.Format { return durable.Format{Magic: "tidalBKR", Version: 1} }
 
 // BackupRecord returns the last saved record, or the zero record if there is none. Losing the file is
@@ -36,7 +36,7 @@ func (d *Dir) BackupRecord() (api.BackupRecord, error) {
 	return r, nil
 }
 
-// SaveBackupRecord replaces the record. After an error it may be tried again.
+// SaveBackupRecord replaces the stored backup record with r. It is safe to retry.
 func (d *Dir) SaveBackupRecord(r api.BackupRecord) error {
 	text, err := json.Marshal(r)
 	if err != nil {

@@ -17,19 +17,19 @@ type Stamp struct {
 	name  string
 }
 
-// StateScrubbed returns the stamp of the last complete scrub of the group's state.
+// StateScrubbed returns the Stamp that records when the group's state was last fully scrubbed.
 func (g *Group) StateScrubbed() Stamp { return Stamp{g, "state.scrubbed"} }
 
-// CopiesScrubbed returns the stamp of the last complete scrub of the member's shard replicas.
+// CopiesScrubbed returns the Stamp that records when the member's shard replicas were last fully scrubbed.
 func (g *Group) CopiesScrubbed() Stamp { return Stamp{g, "copies.scrubbed"} }
 
-// Load returns the time, or the zero time if there is none.
+// Load returns the stored time, or the zero time if the file is missing or corrupt.
 func (s Stamp) Load() time.Time {
 	line, err := durable.ReadFile(s.group.d.opts.FS, s.group.path(s.name), stampBytes)
 	if err != nil {
 		return time.Time{}
 	}
-	at, _ := time.Parse(time.RFC3339Nano, strings.TrimSpace(string(line))) // After an error it is zero.
+	at, _ := time.Parse(time.RFC3339Nano, strings.TrimSpace(string(line))) // zero on error
 	return at
 }
 

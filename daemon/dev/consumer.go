@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// consumeEvery is long enough for the lag of the feed to be visible between two checkpoints.
+	// consumeEvery is the pause between the consumer's rounds. It is long enough for visible lag to build up.
 	consumeEvery = 2 * time.Second
-	// consumeTimeout bounds one round. A round that it cuts short still stores its progress.
+	// consumeTimeout limits how long a round reads. A round that times out still saves its progress.
 	consumeTimeout = 3 * time.Second
 )
 
-// consume counts the changes of loadFeed and moves its checkpoint, until ctx ends. The consumer has no position of its
-// own: each round begins at the checkpoint, so it follows an operator who pauses, rewinds or removes the feed.
+// consume counts the changes in loadFeed and advances its checkpoint until ctx is cancelled. Each round
+// starts from the stored checkpoint, so pausing, rewinding or removing the feed takes effect on the next
+// round.
 func (l *load) consume(ctx context.Context) {
 	var counted, member int
 	for beat.Sleep(ctx, consumeEvery) {

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// exitConfig is the exit code of a member that cannot start until an operator has corrected something.
+	// exitConfig is tidald's exit code (EX_CONFIG) for a startup error that an operator must fix.
 	exitConfig = 78
-	// logTailBytes is how much of a log is searched for the cause of an exit. The stacks after a crash can be long.
+	// logTailBytes is how much of a log's tail is searched for the reason that a member exited. It allows for
+	// long stack traces.
 	logTailBytes = 1 << 20
-	// maxCauseRunes bounds a cause as it is printed; the log has all of it.
+	// maxCauseRunes is the length at which a printed exit reason is truncated. The full text is in the log.
 	maxCauseRunes = 600
 )
 
@@ -25,8 +26,8 @@ type endedError struct {
 
 func (e *endedError) Error() string { return e.text }
 
-// readLog returns the end of a member's log, but nothing before the offset from, where the output of its last process begins.
-// It returns "" if the log cannot be read.
+// readLog returns the tail of the log at path, or "" if it cannot be read. It skips everything before the
+// offset from, where the latest process's output begins.
 func readLog(path string, from int64) string {
 	log, err := os.Open(path)
 	if err != nil {
@@ -44,8 +45,9 @@ func readLog(path string, from int64) string {
 	return string(tail)
 }
 
-// causeIn finds the final error of tidald, or the first line of a crash, in the output of a process, and returns it as
-// one printable line. Ordinary log lines are never a cause: the last one before a kill has nothing to do with the kill.
+// causeIn extracts tidald's fatal error, or the first line of a panic, from output and returns it as one
+// printable line. It ignores ordinary log lines, because the last thing that a killed process logged does not
+// explain why it died.
 func causeIn(output string) string {
 	lines := strings.Split(output, "\n")
 	for i, line := range lines {

@@ -26,10 +26,11 @@ const (
 	readRate  = 12.0
 	// loadClients is the number of writers, and of readers. Each has one request in flight.
 	loadClients = 4
-	// loadTimeout is short, so that a client soon leaves a member that is cut off.
+	// loadTimeout is the request timeout. It is short, so that clients quickly fail over from a partitioned
+	// member.
 	loadTimeout = time.Second
-	// stayFor is the mean number of requests that a client sends to one member. Clients move so that a member gets its
-	// share again after a restart.
+	// stayFor is the average number of requests that a client sends before switching members. Switching lets
+	// a restarted member regain its share of the traffic.
 	stayFor = 20
 )
 
@@ -63,8 +64,8 @@ func newLoad(c *client) (*load, error) {
 	return l, nil
 }
 
-// prepare creates the sharded collection and the change feed. With --dir they can exist already; the feed then keeps
-// its settings and its checkpoint.
+// prepare creates the sharded collection, its items and the change feed. With --dir they may already exist,
+// in which case the feed keeps its settings and checkpoint.
 func (l *load) prepare(ctx context.Context) error {
 	base := l.client.members[0].HTTP
 	for path, body := range map[string]string{"/collections/" + loadCollection: `{"sharded":true}`, "/feeds/" + loadFeed: `{}`} {
@@ -88,7 +89,7 @@ func (l *load) prepare(ctx context.Context) error {
 
 func trailerID(i int) string { return fmt.Sprintf("t%04d", i) }
 
-// start starts the clients and the consumer. The function that it returns stops them and waits for them.
+// start launches the clients and the consumer. The returned function stops them and waits for them to exit.
 func (l *load) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup

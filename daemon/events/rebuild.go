@@ -19,7 +19,7 @@ const (
 	rebuildAge         = 10 * time.Minute
 	rebuiltGenerations = 2 * generations
 
-	// catchUpFor is how long a request for a page waits for a member that has not reached its generation.
+	// catchUpFor is how long a page request waits for this member to catch up to the requested generation.
 	catchUpFor = time.Second
 )
 

@@ -25,7 +25,7 @@ const (
 // been restored, rejected the event, or be receiving the cluster from elsewhere.
 type lack struct {
 	revision uint64
-	unknown  bool // the other hub has no event of the cluster at all
+	unknown  bool // the other hub has no events for this cluster
 }
 
 // probe sends heartbeats, and returns the events that the other hub is missing, by cluster. Heartbeats are
@@ -46,7 +46,8 @@ func (s *sender) probe(ctx context.Context, beats []api.PublishedEvent) (map[str
 	}
 	lacks := map[string]lack{}
 	_, err := s.clusters(func(r entity.EventRow) bool {
-		// A cluster that an operator has removed there keeps its number, and so stays removed.
+		// If an operator removed a cluster from the other hub, that hub keeps its sequence number, so it is
+		// not resent.
 		if seq, asked := last[r.Cluster]; asked && seq < r.Revision && r.Revision < s.next {
 			lacks[strings.Clone(r.Cluster)] = lack{r.Revision, unknown[r.Cluster]}
 		}
@@ -100,7 +101,8 @@ func (s *sender) resend(ctx context.Context, want func(entity.EventRow) bool) ([
 	return beats, err
 }
 
-// latest returns the events of as many of the clusters as fit into a request, and the clusters that remain.
+// latest returns the latest event for as many clusters as fit in one request, along with the remaining
+// clusters.
 func (s *sender) latest(clusters []api.PublishedEvent) (events, rest []api.PublishedEvent, err error) {
 	state, err := s.hub.opts.State()
 	if err != nil {

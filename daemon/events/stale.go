@@ -68,7 +68,8 @@ func (a *age) source(s api.Status, now time.Time) {
 		default:
 			overdue, failure = time.Duration(*r.Upkeep.HubSource.OverdueMS)*time.Millisecond, r.Upkeep.HubSource.Error
 		}
-		// A new leader counts from its election, so only a poll that has succeeded ends staleness.
+		// A new leader measures the delay from its election, so only a successful poll can clear the
+		// staleness.
 		a.asked, a.failure = now, failure
 		a.keepsUp = failure == "" && (overdue == 0 || a.keepsUp && overdue <= staleAfter)
 		if a.keepsUp {

@@ -46,7 +46,7 @@ func progressOf(view *state.View, name string) (progress, error) {
 	if _, err := read(view, epochs, name, &began); err != nil {
 		return p, err
 	}
-	if p.Epoch != 0 && p.Epoch != began.Epoch && began.After != "" { // a leader of an earlier release stores no epoch
+	if p.Epoch != 0 && p.Epoch != began.Epoch && began.After != "" { // leaders on older releases store no epoch
 		return began, nil
 	}
 	p.Epoch = began.Epoch
@@ -122,7 +122,8 @@ func (e *RewoundError) Error() string {
 // Problem implements api.ClientError.
 func (e *RewoundError) Problem() *api.Problem { return api.NewProblem(api.CodeRewound, e.Error()) }
 
-// Line returns the message that ends a stream. Its id is the checkpoint, where a client that reconnects has to continue.
+// Line returns the stream's final message. Its id is the checkpoint, so that a reconnecting client resumes
+// from there.
 func (e *RewoundError) Line() *change.Line {
 	to, _ := change.ParsePosition(e.To) // checked when it was stored
 	return change.MakeLine(api.Change{Kind: api.KindEnd, Problem: e.Problem()}, to)
@@ -154,7 +155,7 @@ func (s *Source) Fence(name string) (Fence, error) {
 	return Fence{name, p}, err
 }
 
-// Epoch returns the number of the epoch; 0 for the default feed.
+// Epoch returns the epoch number, or 0 for the default feed.
 func (f Fence) Epoch() uint64 { return f.at.Epoch }
 
 // TakenUpBy reports whether a reader that starts at position after is the first in this epoch. If so, the
@@ -211,7 +212,7 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 	next.Error, next.Fenced = c.Error, was.Fenced && c.Epoch == 0
 	unchanged := next == was
 	var b command.Builder
-	if c.After == "" && (c.Error != "" || c.Epoch != 0) || c.After == was.After && c.Error != "" { // no progress, so At remains
+	if c.After == "" && (c.Error != "" || c.Epoch != 0) || c.After == was.After && c.Error != "" { // no progress, so leave At unchanged
 		if unchanged {
 			return nil, nil
 		}
@@ -224,7 +225,7 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 	}
 	quietFrom, from := was.stretch(f.FeedSettings)
 	if to.History == from.History && to.Compare(quietFrom) >= 0 && to.Compare(from) < 0 {
-		to = from // Both confirm the same changes, and the log may have only the later one.
+		to = from // The positions are equivalent, and the earlier one may have been compacted.
 	}
 
 	// A leader with a new disk has a short log, and the consumer may be reading another member's.

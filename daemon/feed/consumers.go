@@ -9,13 +9,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// checkConsumers refuses names that no API key can have.
+// checkConsumers returns an error if there are too many names, or if any is not a valid API key name.
 func checkConsumers(names []string) error {
 	if len(names) > api.MaxConsumers {
 		return api.BadField("consumers", "has %d names, limit %d", len(names), api.MaxConsumers).Exceeds(float64(len(names)), api.MaxConsumers, "names")
 	}
 	for i, name := range names {
-		if !auth.IsKeyName(name) { // not quoted: it may be the key itself
+		if !auth.IsKeyName(name) { // Do not echo it, in case it is the secret.
 			return api.BadField(fmt.Sprintf("consumers[%d]", i), "is not the name of an API key, which is the first word of its line in the key file")
 		}
 	}

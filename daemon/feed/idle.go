@@ -54,7 +54,7 @@ func (s *Source) AdvanceIdle(before time.Time) (write []byte, err error) {
 			return nil, err
 		}
 		p.moveTo(to, from, f.FeedSettings)
-		if to == log.end { // Otherwise At still shows how long the consumer is away.
+		if to == log.end { // Otherwise keep At, which shows how long the consumer has been away.
 			p.At = new(time.Now().UTC())
 		}
 		add(&b, checkpoints, f.Name, p) // It includes its epoch, so it cannot undo a rewind.
@@ -78,7 +78,7 @@ func (l *log) quietAfter(f api.Feed, from change.Position, maxReads int) (to cha
 	for ; reads < maxReads && to.Next() <= l.end.Index; reads++ {
 		run, err := l.read(to.Next(), filterOf(f.FeedSettings))
 		if err != nil {
-			break // The status of the feed shows the error.
+			break // The feed's status reports the error.
 		}
 		for _, e := range run {
 			if n := len(e.lines); n > 0 && e.lines[n-1].Position.Compare(from) > 0 {

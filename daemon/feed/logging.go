@@ -15,7 +15,7 @@ import (
 // attempt by every client.
 const failuresEvery = 10 * time.Second
 
-// failures limits the rate of the log lines about failed scans.
+// failures rate-limits log messages about failed scans.
 type failures struct {
 	mu         sync.Mutex
 	logged     time.Time

@@ -6,7 +6,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// Needing returns the names of the feeds whose checkpoints keep the log entry at index.
+// Needing returns the names of the feeds whose checkpoints prevent the log entry at index from being
+// compacted.
 func Needing(replica Replica, cluster ident.ClusterID, index uint64) (names []string, err error) {
 	log, err := logOf(replica, cluster)
 	if err != nil {

@@ -17,7 +17,7 @@ type quiet struct {
 	Selection uint64 `json:"selection,string"`
 }
 
-// selectionOf returns a hash of the settings that decide which changes a feed has.
+// selectionOf hashes the settings that determine which changes a feed delivers.
 func selectionOf(s api.FeedSettings) uint64 {
 	h := fnv.New64a()
 	_, _ = fmt.Fprintf(h, "%q %q %q %q %q %q %t", s.Collections, s.Kinds, s.Item, s.Prefix, s.User, s.Part, s.HoldOnSchema) // A hash cannot fail.
@@ -35,7 +35,8 @@ func (p progress) stretch(s api.FeedSettings) (from, checkpoint change.Position)
 	return from, checkpoint
 }
 
-// moveTo moves the checkpoint to a position. The feed has no change in (since, to].
+// moveTo sets the checkpoint to the position to, and records that the feed has no changes in (since, to]. If
+// that range adjoins the previous quiet stretch, the two are merged.
 func (p *progress) moveTo(to, since change.Position, s api.FeedSettings) {
 	if from, checkpoint := p.stretch(s); since == checkpoint {
 		since = from
@@ -44,7 +45,8 @@ func (p *progress) moveTo(to, since change.Position, s api.FeedSettings) {
 	p.Quiet = quiet{After: since.String(), Selection: selectionOf(s)}
 }
 
-// floor returns the earliest position from which l.feed is known to have no change up to the beginning of the log.
+// floor returns the earliest position from which l.feed can resume. It precedes the start of the log if the
+// compacted entries in between are known to contain no changes for the feed.
 func (l *log) floor() (change.Position, error) {
 	floor := l.oldest
 	last, err := apply.QuietSince(l.view, l.oldest.Index)
@@ -69,7 +71,7 @@ func (l *log) floor() (change.Position, error) {
 	return floor, err
 }
 
-// missed returns a *CompactedError unless it is known that l.feed has no change between p and the beginning of the log.
+// missed returns a *CompactedError if changes for l.feed after p may have been compacted away.
 func (l *log) missed(p change.Position) error {
 	floor, err := l.floor()
 	if err == nil && p.Compare(floor) < 0 {
@@ -106,7 +108,7 @@ func (l *log) quietBefore(f api.Feed, from, to change.Position) change.Position 
 		upTo.end.Index = at.Index
 		run, err := upTo.read(at.Index, filterOf(f.FeedSettings))
 		if err != nil {
-			return at // The status of the feed shows the error.
+			return at // The feed's status reports the error.
 		}
 		if lines := run[0].lines; len(lines) > 0 {
 			last := lines[len(lines)-1].Position

@@ -21,7 +21,7 @@ func (s *Source) AnyNamed() (found bool, changed func(context.Context), err erro
 	}
 	defer func() { _ = l.view.Close() }()
 	changed = func(ctx context.Context) {
-		_ = l.replica.WaitApplied(ctx, l.end.Index+1) // Whatever ends the wait, the caller looks again.
+		_ = l.replica.WaitApplied(ctx, l.end.Index+1) // The caller checks again either way.
 	}
 	c, ok, err := collection(l.view, feeds)
 	if err != nil || !ok {
@@ -66,7 +66,7 @@ func (s *Source) Report() (round.Report, error) {
 	return report, nil
 }
 
-// ageMS returns the milliseconds since a time; 0 for the zero time.
+// ageMS returns the milliseconds elapsed since at, or 0 if at is zero.
 func ageMS(at time.Time) int64 {
 	if at.IsZero() {
 		return 0

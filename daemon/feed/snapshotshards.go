@@ -40,7 +40,8 @@ func (r *Reader) readShards(l log, c entity.Collection, keys change.Range, limit
 	return joinUsers(changed.cut(page, l.end.Index)), nil
 }
 
-// merge returns the pairs of all pages, up to the last key that all of them are complete for.
+// merge combines the shards' pages in key order. It stops at the smallest last key of any truncated page,
+// because that shard's later keys have not been read yet.
 func merge(pages []change.Page) (all change.Page) {
 	var last []byte
 	for _, p := range pages {
@@ -69,7 +70,8 @@ func joinUsers(page change.Page) change.Page {
 	return page
 }
 
-// joinRecords returns the interactions of both pairs, each with its own time and meaning. Those without a time are older, and come first.
+// joinRecords concatenates the interactions in a and b, keeping Details aligned with Items. Interactions
+// without a timestamp are older, so they come first.
 func joinRecords(a, b change.Pair) change.Pair {
 	if len(a.Details) > 0 && len(b.Details) == 0 {
 		a, b = b, a
@@ -88,7 +90,7 @@ type touched struct {
 	schema bool
 }
 
-// cut gives the index asOf to the pairs before the first one that was touched, and ends the page with that one.
+// cut truncates page after the first pair that t has touched, and sets AsOf to asOf on the pairs before it.
 func (t touched) cut(page change.Page, asOf uint64) change.Page {
 	for i, p := range page.Pairs {
 		_, _, item, user := entity.ParseDataKey(p.Key)

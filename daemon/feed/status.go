@@ -42,7 +42,7 @@ func (s *Source) List() ([]api.Feed, error) {
 	return all, err
 }
 
-// Show returns the state of a feed; *NotFoundError if there is none.
+// Show returns the named feed's status, or a *NotFoundError if it does not exist.
 func (s *Source) Show(name string) (api.Feed, error) {
 	log, err := s.look()
 	if err != nil {
@@ -109,9 +109,9 @@ func (s *Source) describe(l log, f *api.Feed, risk uint64) {
 	}
 }
 
-// firstChange looks for the first change of f after its checkpoint, up to a position. It returns the index of the change's log
-// entry, or idle if there is none. If the position is idleEntries ahead or more, it reads nothing, and returns the first entry
-// after the checkpoint.
+// firstChange returns the log index of f's first change between its checkpoint and the position to. idle is
+// true if there is none. If to is idleEntries or more ahead, or is not comparable with the checkpoint,
+// firstChange skips the scan and assumes that the first entry after the checkpoint is a change.
 func (s *Source) firstChange(f api.Feed, to change.Position) (index uint64, idle bool, err error) {
 	from, err := change.ParsePosition(f.Checkpoint.After)
 	if err != nil || from.Row != to.Row || from.History != to.History || to.Index < from.Index || to.Index-from.Index >= idleEntries {

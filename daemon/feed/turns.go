@@ -15,8 +15,8 @@ const (
 	// nearEntries is how far behind the end of the log a new reader may start and still count as up to date
 	// for its first scan.
 	nearEntries = 64
-	// behindAfter is how long a reader may fail to reach the end of the log before it counts as catching up. A burst of
-	// writes does not cost a reader its priority.
+	// behindAfter is how long a reader may go without reaching the end of the log before it is demoted to
+	// catch-up priority. The grace period lets it ride out a burst of writes.
 	behindAfter = 3 * time.Second
 	// catchUpBytes replaces scanBytes for a reader that is catching up, so that it only uses a CPU for
 	// milliseconds at a time.
@@ -78,7 +78,7 @@ func (r *Reader) scan(ctx context.Context, limit int) (lines []*change.Line, mor
 // scanUntilDue is like scan, but stops waiting for the scheduler when the stream's next resolved line is due.
 func (r *Reader) scanUntilDue(ctx context.Context) (lines []*change.Line, more bool, err error) {
 	due := r.sent.Add(resolvedEvery)
-	if r.sent.IsZero() { // the first lines should be the changes, if there are any
+	if r.sent.IsZero() { // Give the first scan time, so that the stream starts with any changes.
 		due = time.Now().Add(resolvedEvery)
 	}
 	turn, cancel := context.WithDeadline(ctx, due)
@@ -90,5 +90,5 @@ func (r *Reader) scanUntilDue(ctx context.Context) (lines []*change.Line, more b
 	return lines, more, err
 }
 
-// advanceInterval is how long a reader in throughput mode gathers changes.
+// advanceInterval returns how long a reader in throughput mode batches changes.
 func (s *Source) advanceInterval() time.Duration { return cmp.Or(s.AdvanceInterval, gatherFor) }

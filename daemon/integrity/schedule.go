@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// Stamp keeps a time across restarts.
+// Stamp persists a timestamp across restarts.
 type Stamp interface {
 	// Load returns the zero time if none was stored, or if it cannot be read.
 	Load() time.Time
@@ -18,7 +18,8 @@ type Stamp interface {
 // Schedule determines when scrubs start.
 type Schedule struct {
 	Pace Pace // with defaults applied
-	// Nth is the position of the member among Members, see Pace.First.
+	// Nth is this member's position in a cluster of Members members. It staggers their scrubs; see
+	// Pace.First.
 	Nth, Members int
 	// Last stores when the last complete scrub finished. It avoids a scrub after every restart, which would
 	// use half a core for minutes just when reads need it. If Last is nil, every start triggers a scrub.
@@ -27,7 +28,8 @@ type Schedule struct {
 	Logger *slog.Logger
 }
 
-// Run calls pass whenever a scrub is due, until ctx ends. pass reports whether it has read everything and found it sound.
+// Run calls pass whenever a scrub is due, until ctx is cancelled. pass reports whether it read all the data
+// and found no corruption.
 func (s Schedule) Run(ctx context.Context, pass func() (complete bool)) {
 	if s.Pace.Every < 0 {
 		return

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The kinds of the events that an Audit records.
+// Event kinds recorded by Audit.
 const (
 	KindRequestRefused Kind = "request_refused"
 	KindDataDownloaded Kind = "data_downloaded"
@@ -42,7 +42,7 @@ const (
 // initial snapshot.
 type DataDownloaded struct {
 	What     string `json:"what"`
-	Name     string `json:"name"`     // the id of the snapshot, or the name of the feed
+	Name     string `json:"name"`     // snapshot id or feed name
 	Key      string `json:"key"`      // the API key's name; empty if there are no API keys
 	Client   string `json:"client"`   // the last request's IP address; empty if it was forwarded
 	Requests int    `json:"requests"` // count since the previous event for this download
@@ -71,8 +71,9 @@ func requestsText(n int, key, client string) string {
 }
 
 const (
-	// After an event, further requests of its subject are counted for firstWindow, and then recorded as one event. The window
-	// doubles while they continue, so that a client that retries for days does not push the other events out of the journal.
+	// After an event, further requests with the same subject are counted for firstWindow and then recorded as
+	// a single event. The window doubles, up to lastWindow, while they continue, so that a client that
+	// retries for days cannot flood the journal.
 	firstWindow = time.Minute
 	lastWindow  = time.Hour
 	// maxSubjects limits the subjects that are counted separately. Further requests are grouped only by code
@@ -95,12 +96,12 @@ type Audit struct {
 // subject is the key by which requests are aggregated.
 type subject struct{ class, key, name string }
 
-// window counts the requests of a subject since its last event.
+// window counts a subject's requests since its last event.
 type window struct {
 	length   time.Duration
 	timer    *time.Timer
 	requests int
-	record   func(requests int) // adds the event of the last request
+	record   func(requests int) // records an event with the latest request's details
 }
 
 // NewAudit returns an Audit that adds its events to j.
@@ -110,7 +111,7 @@ func NewAudit(j *Journal) *Audit {
 	return a
 }
 
-// Refused notes one refused request of the API key called keyName. It sets f.Key and f.Requests.
+// Refused records a rejected request made with the API key keyName. It fills in f.Key and f.Requests.
 func (a *Audit) Refused(keyName string, f RequestRefused) {
 	a.note(subject{class: string(f.Code), key: keyName}, func(requests int) {
 		f.Key, f.Requests = keyName, requests
@@ -118,7 +119,7 @@ func (a *Audit) Refused(keyName string, f RequestRefused) {
 	})
 }
 
-// Downloaded notes one request of a download by the API key called keyName. It sets f.Key and f.Requests.
+// Downloaded records a download request made with the API key keyName. It fills in f.Key and f.Requests.
 func (a *Audit) Downloaded(keyName string, f DataDownloaded) {
 	a.note(subject{class: f.What, key: keyName, name: f.Name}, func(requests int) {
 		f.Key, f.Requests = keyName, requests
@@ -126,7 +127,7 @@ func (a *Audit) Downloaded(keyName string, f DataDownloaded) {
 	})
 }
 
-// note records the first request of a subject immediately, and counts the following ones.
+// note records the first request for s immediately, and counts later ones until the window ends.
 func (a *Audit) note(s subject, record func(requests int)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -158,7 +159,7 @@ func (a *Audit) endWindow(s subject) {
 	w.timer.Reset(w.length)
 }
 
-// Close records the requests that were only counted so far. Later requests are not recorded. It is idempotent.
+// Close flushes the pending counts to the journal. Later requests are ignored. It is idempotent.
 func (a *Audit) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

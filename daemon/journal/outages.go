@@ -18,7 +18,7 @@ const (
 const (
 	CauseNoMajority = "no_majority" // The member has no leader, and is not connected to a majority of the voters.
 	CauseNoLeader   = "no_leader"   // The member has no leader, although it is connected to a majority.
-	CauseDiskFull   = "disk_full"   // The member leads, and its own disk or too many voters' disks are full.
+	CauseDiskFull   = "disk_full"   // The member is the leader, and its own disk or too many voters' disks are full.
 	CauseRestart    = "restart"     // The member has not had a leader since it was restarted.
 )
 
@@ -27,7 +27,7 @@ const (
 // affected.
 type OutageBegun struct {
 	Cause      string   `json:"cause"`
-	Away       []string `json:"away"`        // the voters to which the member has no connection
+	Away       []string `json:"away"`        // unreachable voters
 	DurationMS int64    `json:"duration_ms"` // so far
 }
 

@@ -9,7 +9,7 @@ import (
 // KindOperationEnded is the kind of OperationEnded.
 const KindOperationEnded Kind = "operation_ended"
 
-// OperationEnded is the outcome of an OperationStarted, whose first fields it repeats.
+// OperationEnded records an operation's outcome. Op, Verb and Name match its OperationStarted event.
 type OperationEnded struct {
 	Op         string `json:"op"`
 	Verb       string `json:"verb"`

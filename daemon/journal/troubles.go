@@ -25,7 +25,7 @@ type TroubleBegun struct {
 	Condition string         `json:"condition"`
 	Stage     string         `json:"stage"`   // the stage that is slow or stuck
 	TookMS    int64          `json:"took_ms"` // that stage's latency
-	Peers     []string       `json:"peers"`   // the names at the other ends of its bad links
+	Peers     []string       `json:"peers"`   // the peers to which it has bad links
 	// ByPeer is set if a peer observed the incident. Number then counts that peer's observations.
 	ByPeer bool `json:"by_peer"`
 }
@@ -48,7 +48,7 @@ func (f TroubleBegun) Text() string {
 		text = "keeps losing " + strings.Join(f.Peers, ", ")
 	case len(f.Peers) > 0:
 		text = "has a bad link with " + strings.Join(f.Peers, ", ")
-	case text == "": // It runs a later version.
+	case text == "": // a condition added in a newer release
 		text = "is in the condition " + f.Condition
 	}
 	return who(f.ID, f.Name) + " " + text

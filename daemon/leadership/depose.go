@@ -30,10 +30,10 @@ type deposal struct {
 	deposed []time.Time // times at which this member started ignoring a leader, oldest first
 }
 
-// Ignores reports whether the Raft messages of a member have to be dropped. It takes no lock.
+// Ignores reports whether Raft messages from member id must be dropped. It is lock-free.
 func (l *Leadership) Ignores(id ident.MemberID) bool { return l.deposal.ignored.Load() == uint64(id) }
 
-// watchLeader begins or ends ignoring the leader, which is 0 if none is known.
+// watchLeader decides whether to start or stop ignoring the leader. leader is 0 if there is no known leader.
 func (l *Leadership) watchLeader(leader ident.MemberID) {
 	d := &l.deposal
 	if ignored := ident.MemberID(d.ignored.Load()); ignored != 0 {

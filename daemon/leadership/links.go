@@ -31,7 +31,7 @@ func (l *Leadership) relief(s replica.Status) ident.MemberID {
 		return 0
 	}
 
-	// No transfer is possible while a link that flaps is down, so a short gap does not end the wait.
+	// A transfer is impossible while a flapping link is down, so a short gap does not reset the timer.
 	now := time.Now()
 	if l.blame.term != s.Term || now.Sub(l.blame.last) > relapseWithin {
 		l.blame = blame{term: s.Term, began: now}

@@ -32,13 +32,13 @@ type health struct {
 	transfersAgoMS []int64
 	// returned is set if the last transfer was this leader's own, which means that it did not help.
 	returned bool
-	// tried is set once it has asked a voter to take over.
+	// tried is set once this leader has attempted a transfer.
 	tried bool
 	// staysWhenSlow is set if the operator has disabled leadership transfers for slowness.
 	staysWhenSlow bool
 }
 
-// reason returns becauseStuck, becauseSlow, or nothing if the leader has to stay for now.
+// reason returns becauseStuck or becauseSlow if leadership should be transferred now, and "" otherwise.
 func (h health) reason() string {
 	stuck := h.progress.Condition == api.ConditionStuck && h.lasted >= stuckFor
 	persists := h.lasted >= slowFor || h.lasted >= lateFor && !h.progress.InTime
@@ -68,8 +68,8 @@ func paused(transfersAgoMS []int64) bool {
 	return false
 }
 
-// betterOff reports whether c would lead better than this leader, which has the given reason. If the cause is common to all,
-// such as the load, c suffers from it too, even if it is not slow or stuck yet.
+// betterOff reports whether c would be a better leader, given the reason for the transfer. A cluster-wide
+// cause such as overload affects c too, even if c is not classified as slow or stuck yet.
 func (h decision) betterOff(c candidate, reason string) bool {
 	ownMS := h.health.progress.Of(h.health.progress.Stage).LongestMS()
 	switch reason {

@@ -17,7 +17,7 @@ const (
 	// that, it is delayed a thousand times as long, not counting the first promptMiB.
 	delayPerMiB = 10 * time.Second
 	promptMiB   = 4
-	// maxErasureDelay leaves the rest of a day for the erasure itself.
+	// maxErasureDelay caps the delay so that the erasure can still finish within a day.
 	maxErasureDelay = 20 * time.Hour
 
 	// maxNamedFeeds limits the feeds listed in a status.

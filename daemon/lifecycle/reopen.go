@@ -14,10 +14,10 @@ import (
 const (
 	// MaxReopenRounds is the maximum backoff between attempts to reopen a replica after a disk failure.
 	MaxReopenRounds = 16
-	// calmRounds is how long a replica must work before its next failure starts with the shortest backoff again.
+	// calmRounds is how many rounds a replica must stay healthy before the backoff is reset.
 	calmRounds = 60
-	// reopenPatience is the number of attempts before a reseed is tried too. A reseed writes to new files, so it also helps
-	// if the errors come from a part of the old ones.
+	// reopenPatience is the number of reopen attempts after which a reseed is tried as well. A reseed writes
+	// new files, so it can succeed when part of an old file is unreadable.
 	reopenPatience = 4
 	// permitPatience is how many rounds a replica stays open because the leader needs its log. After that it
 	// reopens even though writes pause, because no membership change can complete without this member's
@@ -25,7 +25,7 @@ const (
 	permitPatience = 5
 )
 
-// errReopens is why a reseed waits while it is likely to be unnecessary.
+// errReopens means that a reseed is deferred because reopening the replica will probably be enough.
 var errReopens = errors.New("the member first tries to open its own data again, as soon as its disk works")
 
 // reopener reopens the replica after a disk failure, just as a process restart would. Nothing in memory is
@@ -38,22 +38,22 @@ type reopener struct {
 
 	attempts int    // attempts since the replica last worked for calmRounds
 	wait     int    // rounds until the next attempt
-	refused  int    // rounds in a row in which the leader has refused the permit
+	refused  int    // consecutive rounds in which the leader denied the permit
 	calm     int    // rounds since the last failure
-	fetched  int64  // bytes of a snapshot that had arrived when the last attempt was due
-	failure  string // the last one that was logged
+	fetched  int64  // snapshot bytes received when the last attempt was due
+	failure  string // last error logged, to suppress duplicates
 }
 
 // reopenBackoff returns the number of rounds to skip after the given number of attempts.
 func reopenBackoff(attempts int) int { return min(1<<min(attempts, 16), MaxReopenRounds) - 1 }
 
-// goesFirst reports whether a reseed of o has to wait for more attempts.
+// goesFirst reports whether more reopen attempts should be made before o is reseeded.
 func (r *reopener) goesFirst(o *Opening) bool {
 	ordered, _ := r.m.decision.ordered()
 	return o.Quarantine != nil && o.Quarantine.Reopens && r.attempts < reopenPatience && !ordered
 }
 
-// round makes an attempt if one is due.
+// round tries to reopen the replica if it has failed and the backoff has expired.
 func (r *reopener) round(ctx context.Context) {
 	o := r.m.Current()
 	if o == nil || o.Quarantine == nil || !o.Quarantine.Reopens {
@@ -69,7 +69,7 @@ func (r *reopener) round(ctx context.Context) {
 		r.wait--
 		return
 	}
-	if r.reseedAdvances() { // opening would discard what has arrived
+	if r.reseedAdvances() { // Reopening would discard the partial snapshot.
 		r.wait = MaxReopenRounds - 1
 		return
 	}
@@ -130,7 +130,7 @@ func (r *reopener) prepare(ctx context.Context, o *Opening) error {
 		return err
 	}
 	r.refused = 0
-	return nil // a leader that does not respond commits nothing with this member
+	return nil // An unreachable leader cannot be relying on this member to commit.
 }
 
 // reopen closes the replica and its files, and opens them again.
@@ -145,7 +145,7 @@ func (r *reopener) reopen() error {
 	if o == nil {
 		return ErrNoData
 	}
-	if o.TakesPart() { // the leader's permit ends
+	if o.TakesPart() { // Announcing the open replica releases the leader's permit.
 		at := []peer.GroupPosition{m.position(o.Replica)}
 		for _, x := range m.opts.Cluster.Others() {
 			m.opts.Network.Opened(x.ID, at)

@@ -22,7 +22,7 @@ func (r *reseeder) starved() bool {
 	return r.m.opts.Space.Now().Exhausted && s.Replica.LeaderLast > s.Replica.Last
 }
 
-// room returns the value of snapshot.Request.Room before a transfer has begun.
+// room returns the disk space available for a snapshot before a transfer starts, for snapshot.Request.Room.
 func (r *reseeder) room() uint64 {
 	disk, reserve := r.m.opts.Space.Now(), r.m.opts.Space.FollowingRoom()
 	if disk.TotalBytes == 0 {
@@ -38,9 +38,10 @@ func (r *reseeder) tidy() error {
 	return err
 }
 
-// makeRoom deletes the state if a snapshot would then fit and the leader permits it. If necessary it also
-// deletes the shard replicas; see copiesMayGo. need is the space required for the snapshot, or 0 to estimate
-// it. If the snapshot would still not fit, nothing is deleted and makeRoom returns a *snapshot.NoRoomError.
+// makeRoom frees disk space for a snapshot. It always calls tidy first. If that is not enough, it deletes the
+// state, provided that the leader permits it, and if necessary the shard replicas too (see copiesMayGo). If
+// the snapshot would still not fit, it keeps both and returns a *snapshot.NoRoomError. need is the space
+// required, or 0 to estimate it.
 func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) error {
 	m, opts := r.m, &r.m.opts
 	tidied := r.tidy()
@@ -62,7 +63,7 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 		own += opts.Copies.Bytes()
 	}
 	nothingLeft := o != nil && o.Store.IsStandIn() && (!withCopies || opts.Copies.Bytes() == 0)
-	if reply.StateBytes == 0 || nothingLeft { // A leader of an earlier release confirms nothing.
+	if reply.StateBytes == 0 || nothingLeft { // A leader on an older release cannot confirm that deleting is safe.
 		own = 0
 	}
 	if own == 0 || disk.FreeBytes+own < need {

@@ -19,8 +19,8 @@ import (
 // snapshot therefore also fetches the tail: the entries from the release index up to the snapshot. As a
 // result every log reaches back to the release index, even after joins.
 
-// ReadLog returns applied entries of this member's log with their void records, see peer.LogRequest. Any replica that is
-// open and sound serves them, because they are committed.
+// ReadLog returns the applied log entries requested by r, with their void records. Applied entries are
+// committed, so any healthy, open replica can serve them.
 func (s *supplier) ReadLog(r peer.LogRequest) (reply peer.LogReply, err error) {
 	o := s.current.Sound()
 	if o == nil {
@@ -73,7 +73,8 @@ type tail struct {
 
 func (r *reseeder) tailDir() string { return r.m.files.IncomingDir("log") }
 
-// tailOf returns the directory of the complete tail of a snapshot; empty if it needs none.
+// tailOf returns the directory that holds the tail for snapshot a, or "" if no complete tail has been fetched
+// for it.
 func (r *reseeder) tailOf(a *snapshot.Artifact) string {
 	if r.tail.of == a.ID && r.tail.last == a.Manifest.Position.Applied.Index {
 		return r.tailDir()
@@ -95,7 +96,7 @@ func (r *reseeder) dropTail() error {
 func (r *reseeder) fetchTail(ctx context.Context, from source, a *snapshot.Artifact) (err error) {
 	at := a.Manifest.Position.Applied
 	if o := r.m.Participating(); o != nil {
-		if stays, _ := snapshot.Contains(o.Log, at); stays { // the install reports an error
+		if stays, _ := snapshot.Contains(o.Log, at); stays { // Any error will resurface during the install.
 			return nil
 		}
 	}
@@ -111,7 +112,7 @@ func (r *reseeder) fetchTail(ctx context.Context, from source, a *snapshot.Artif
 	}
 	w := tailWriter{opts: r.m.LogOptions(r.tailDir())}
 	defer func() {
-		if failed := w.close(); failed != nil { // what is on the disk cannot be trusted
+		if failed := w.close(); failed != nil { // The files on disk cannot be trusted.
 			err = errors.Join(err, fmt.Errorf("write the log for the shards: %w", failed), r.dropTail())
 		}
 	}()

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// foundersWait is how long a new cluster with a leader waits for founding members that have not reported their
-	// capabilities. It then serves without those capabilities, as it does with a member that lacks them.
+	// foundersWait is how long a new cluster waits, once it has a leader, for all founding members to report
+	// their capabilities. After that it starts serving as if the missing members lacked them.
 	foundersWait = 10 * time.Second
 	// activationPoll is how often a waiting write checks whether the capabilities are active.
 	activationPoll = 5 * time.Millisecond
@@ -25,18 +25,19 @@ const (
 // errActivating rejects a write that timed out waiting for the initial capabilities.
 var errActivating = api.NewError(api.CodeNotReady, "the cluster has not activated its capabilities yet; try again in a moment")
 
-// activation tracks whether the log uses the eager capabilities that all members support. Until then the member is not ready
-// and holds back writes: items would not be searchable, and signals would never count for their users.
+// activation tracks whether the eager capabilities that all members support are active in the log. Until they
+// are, the member is not ready and delays writes. Otherwise early items would not be searchable, and early
+// signals would be missing from their users' histories.
 //
-// The capabilities are activated by a log entry and not by the genesis record, so that a member with an older binary
-// begins with the same state, and so that a restored backup is treated like any other log.
+// Capabilities are activated by a log entry rather than in the genesis record, so that older binaries start
+// from the same state and a restored backup needs no special handling.
 type activation struct {
 	local *Local
 	book  *AddressBook
 	now   func() time.Time
 
 	done  atomic.Bool               // stays set until restart, so that writes only pay for one atomic load
-	since atomic.Pointer[time.Time] // when this member first waited while it knew a leader
+	since atomic.Pointer[time.Time] // when this member started waiting with a known leader
 }
 
 // active returns the open replica and its active capabilities. It returns false if the replica is closed or
@@ -93,8 +94,9 @@ func awaited(r membership.Roster, active ident.Capabilities, waited time.Duratio
 	return certain
 }
 
-// AwaitCapabilities returns once the log uses the eager capabilities that all members support. It waits at most for limit,
-// and only in the first moments of a cluster or at the end of an upgrade. The error has the code not_ready.
+// AwaitCapabilities blocks until the eager capabilities that all members support are active. It only has to
+// wait just after bootstrap or at the end of an upgrade. It returns a not_ready error if limit elapses or ctx
+// is cancelled.
 func (m *Member) AwaitCapabilities(ctx context.Context, limit time.Duration) error {
 	if !m.activation.pending() {
 		return nil

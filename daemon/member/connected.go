@@ -50,7 +50,7 @@ func (c *connected) set(id ident.MemberID, open bool, now time.Time, silence tim
 	}
 
 	if p.open && !open {
-		p.lostAt = now.Add(-silence) // The stream to a member that is frozen breaks only after ten seconds.
+		p.lostAt = now.Add(-silence) // Backdate it: the stream to a frozen member takes ten seconds to break.
 	}
 	p.open = open
 	if p.recordedUp == open {

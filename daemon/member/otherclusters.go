@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 )
 
-// meetingLasts is how long a member of another cluster is reported after the last contact. Callers try every second.
+// meetingLasts is how long a member of another cluster stays in the status after its last contact. Peers
+// reconnect every second.
 const meetingLasts = 10 * time.Second
 
 // meetings tracks recent contacts, in either direction, with members of other clusters.
@@ -49,27 +50,30 @@ func (m *meetings) recent(now time.Time) (others []api.OtherCluster) {
 	return others
 }
 
-// refused records what a refused call shows about the caller's cluster.
+// refused records what a rejected handshake reveals about the caller's cluster.
 func (s *Handler) refused(h peer.Hello, reason string) {
 	named := h.Callee == s.dir.Member().Name
 	switch {
 	case reason == peer.ReasonNotInitialized && named:
 		s.seeker.Called(h)
 	case reason == peer.ReasonWrongCluster:
-		// A cluster that calls this member by its name had that name first, unless its data is newer. If the ages are
-		// not known and both rosters have the other member, neither cluster counts as the original.
+		// A cluster that addresses this member by name is assumed to be the original, unless its data is
+		// newer. If the ages are equal or both unknown, and each roster lists the other member, neither
+		// cluster is treated as the original.
 		since, mutual := s.dir.Since(), len(s.book.Roster().AllNamed(h.Name)) > 0
 		original := named && (h.Since < since || h.Since == since && !mutual)
 		s.met.add(api.OtherCluster{ClusterID: h.Cluster.String(), Member: h.Name, HTTPAddr: h.HTTPAddr, Original: original}, s.now())
 	}
 }
 
-// Introduce completes the handshake with which this member calls member id.
+// Introduce adds the callee's name and the age of this member's data to h, an outgoing handshake to member
+// id.
 func (s *Handler) Introduce(id ident.MemberID, h *peer.Hello) {
 	h.Callee, h.Since = s.book.Roster().NameOf(id), s.dir.Since()
 }
 
-// OtherCluster records that a member of another cluster responds at the address of member id.
+// OtherCluster records that member id's address is in use by another cluster, if the probe response r shows
+// that.
 func (s *Handler) OtherCluster(id ident.MemberID, r peer.ProbeReply) {
 	if x, _ := s.book.Roster().Member(id); r.ID != 0 && r.Cluster != s.dir.Member().Cluster {
 		s.met.add(api.OtherCluster{ClusterID: r.Cluster.String(), Member: r.Name, HTTPAddr: x.HTTPAddr}, s.now())

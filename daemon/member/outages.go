@@ -23,7 +23,7 @@ const (
 // obstacle is the reason why a member cannot accept writes. Its cause is empty if it can.
 type obstacle struct {
 	cause string
-	away  []string // the voters to which the member has no connection
+	away  []string // unreachable voters
 }
 
 // outages turns a member's observations into events for the start and end of each write outage. It is safe
@@ -41,7 +41,8 @@ type outages struct {
 	cause string    // the cause in its start event; empty if none was recorded
 }
 
-// closed notes that the member has no replica. Other events explain that, so the time does not count towards a new outage.
+// closed records that the replica is closed. Other events cover that, so this time does not count towards a
+// new outage.
 func (o *outages) closed() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -85,7 +86,8 @@ func (o *outages) cleared(now time.Time, elected bool, lastEntry ident.Stamp) jo
 	o.cause = ""
 	o.restartedAt = time.Time{}
 
-	// If all members were down, none has recorded a beginning. The election right after their start is the only sign of the outage.
+	// If all members were down, none of them recorded the start of the outage. An election right after
+	// startup is the only evidence of it.
 	if !restartedAt.IsZero() && (cause != "" || elected) {
 		ended := journal.OutageEnded{Cause: journal.CauseRestart, DurationMS: now.Sub(restartedAt).Milliseconds()}
 		if lastEntry != 0 {
@@ -100,14 +102,15 @@ func (o *outages) cleared(now time.Time, elected bool, lastEntry ident.Stamp) jo
 	return journal.OutageEnded{Cause: cause, DurationMS: now.Sub(since).Milliseconds()}
 }
 
-// watchOutages records the outages of this member until ctx ends.
+// watchOutages records this member's write outages until ctx is cancelled.
 func (m *Member) watchOutages(ctx context.Context) {
 	for range m.opts.Beat.Ticks(ctx, outageEvery) {
 		m.noteOutage()
 	}
 }
 
-// noteOutage records the beginning or the end of an outage, if one is due.
+// noteOutage checks whether this member can accept writes, and records an event if an outage has started or
+// ended.
 func (m *Member) noteOutage() {
 	r := m.Participating()
 	if r == nil {
@@ -135,7 +138,8 @@ func (m *Member) noteOutage() {
 	}
 }
 
-// withoutLeader returns the obstacle of a member that has no leader.
+// withoutLeader diagnoses why this member has no leader: it lists the unreachable voters, and checks whether
+// the rest form a quorum.
 func (m *Member) withoutLeader() obstacle {
 	present := append(m.handler.connected.all(), m.opts.Dir.Member().ID)
 

@@ -106,7 +106,7 @@ func (m *Member) findOverdue() ([]api.ErasureHold, error) {
 		holds = append(holds, api.ErasureHold{Cause: api.HeldByBacklog})
 	}
 
-	// Files that have not changed since this time may still have the user.
+	// Files last modified before this time may still contain the user's data.
 	erased := deleted.Add(2 * m.opts.Retention.ErasureStep())
 	data, _ := maintainer.Status()
 	copies, keptErr := m.copies.Kept()
@@ -116,13 +116,14 @@ func (m *Member) findOverdue() ([]api.ErasureHold, error) {
 		}
 	}
 
-	if absent := m.absentMembers(index, erased); data.Replica.State == raft.StateLeader { // Only the leader has contact with all.
+	if absent := m.absentMembers(index, erased); data.Replica.State == raft.StateLeader { // Only the leader is in contact with every member.
 		holds = append(holds, absent...)
 	}
 	return holds, errors.Join(logErr, keptErr)
 }
 
-// absentMembers returns the members that have not applied the deletion at index, or were lost before they had erased it.
+// absentMembers returns a hold for each peer that has not applied the deletion at index, or has been out of
+// contact since before the time erased. A peer is only reported after a grace period; see maxAbsence.
 func (m *Member) absentMembers(index uint64, erased time.Time) (holds []api.ErasureHold) {
 	now, seen := m.opts.Now(), m.contacts.Seen()
 	absent := map[ident.MemberID]time.Time{}

@@ -59,7 +59,7 @@ func (m *Member) Resign(ctx context.Context) {
 
 	m.leadership.Resign(ctx)
 
-	// A stream that is closed right away can lose its last frame at either end, and the peers would then record a crash.
+	// Closing the streams immediately could lose the announcement, and the peers would then record a crash.
 	if !m.opts.Foreground && len(m.handler.connected.all()) > 0 {
 		beat.Sleep(ctx, min(m.opts.Tick, announceTime)-time.Since(announced))
 	}

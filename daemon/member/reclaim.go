@@ -39,16 +39,16 @@ const (
 // shortage describes the disk pressure on this member and its peers.
 type shortage struct {
 	full   bool // its own disk is full
-	short  bool // its own disk is short of space, or was full a while ago
-	others bool // another member waits for a smaller snapshot, or did a while ago
-	// deletions counts the keys of items that were deleted since the last pass began.
+	short  bool // its own disk is low on space, or was recently full
+	others bool // a peer is, or recently was, out of disk space
+	// deletions is the number of item keys deleted since the last pass started.
 	deletions uint64
 }
 
 // pass describes a completed Reclaim pass over all stores.
 type pass struct {
 	took          time.Duration
-	deletions     uint64 // shortage.deletions at its beginning
+	deletions     uint64 // shortage.deletions when the pass started
 	before, after uint64 // total size of the stores
 }
 
@@ -102,7 +102,8 @@ func (m *Member) runReclaim(ctx context.Context) {
 			m.expireKeys()
 		}
 		if due {
-			// A disk can be short of space for months. If each pass ended the scrub then, no scrub would finish.
+			// An urgent pass aborts a running scrub. A disk can be low on space for months, so if every pass
+			// were urgent, no scrub would ever finish.
 			reclaim := (*state.Store).Reclaim
 			if start.Before(shortUntil) || s.others {
 				reclaim = (*state.Store).ReclaimUrgently
@@ -128,7 +129,8 @@ func (m *Member) othersLackRoom() bool {
 	return o != nil && (o.Replica.Status().Rooms != nil || o.Stager.Awaited() || m.copies.Awaited())
 }
 
-// freesCollections reports whether this member leads, and is still removing deleted collections from its state or its files.
+// freesCollections reports whether this member is the leader and is still reclaiming the space of deleted
+// collections.
 func (m *Member) freesCollections(disk space.Disk) bool {
 	o := m.leadership.Leads()
 	if o == nil || o.Quarantine != nil || !o.Replica.AdmitsDeletions() {

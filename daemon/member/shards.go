@@ -28,14 +28,14 @@ func (m *Member) newCopies() *copies.Manager {
 	})
 }
 
-// inContact returns this member, and then the peers to which it is connected.
+// inContact returns this member's id, followed by the ids of its connected peers.
 func (m *Member) inContact() []ident.MemberID {
 	peers := m.handler.connected.all()
 	slices.Sort(peers)
 	return append([]ident.MemberID{m.opts.Dir.Member().ID}, peers...)
 }
 
-// readLog reads the log of a member, which may be this one.
+// readLog reads log entries from the given member, which may be the local one.
 func (m *Member) readLog(ctx context.Context, from ident.MemberID, r peer.LogRequest) (peer.LogReply, error) {
 	if from == m.opts.Dir.Member().ID {
 		k := m.maintainer()
@@ -80,7 +80,7 @@ func (m *Member) copiesNotReady(s Status) []string {
 	return m.copies.NotReady(shard.Wanted(m.opts.Policy.ShardCopies, m.Roster().ShardHolders(s.Data.Replica.Conf)), s.Ready)
 }
 
-// ReadLog serves entries of this member's log to a member of the cluster.
+// ReadLog handles a peer's request for entries from this member's log.
 func (s *Handler) ReadLog(_ context.Context, r peer.LogRequest) (peer.LogReply, error) {
 	k, err := s.from(r.Hello)
 	if err != nil {

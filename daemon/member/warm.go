@@ -25,7 +25,8 @@ const (
 	// warmFromBytes is the minimum store size for cache warming. In a smaller store, the first read builds
 	// its caches almost instantly.
 	warmFromBytes = 4 << 20
-	// warmEvery is how often the warmer looks for cold stores, and warmPoll how often it checks the builds that it has started.
+	// warmEvery is how often the warmer checks for cold stores. warmPoll is how often it polls the cache
+	// builds in progress.
 	warmEvery = time.Second
 	warmPoll  = 50 * time.Millisecond
 	// A store is warmed again after growing by 1/growthShare, because an import adds collections that have
@@ -39,7 +40,8 @@ type warmer struct {
 	disabled bool
 	caughtUp func() bool           // reports whether the member is ready apart from warming
 	stores   func() []*state.Store // returns the open stores
-	// step advances the warming of a store, and reports whether it is complete. It skips the collections in warm, and adds to them.
+	// step does the next piece of work to warm store, and reports whether it is finished. warm is the set of
+	// finished collections, which step updates.
 	step func(ctx context.Context, store *state.Store, warm map[entity.CollectionID]bool) (bool, error)
 	size func(*state.Store) uint64
 	log  *slog.Logger
@@ -49,8 +51,9 @@ type warmer struct {
 
 	mu struct {
 		sync.Mutex
-		cold []*state.Store // in the order in which they are warmed
-		// released is set once the member has been ready since its replica was opened. Copies that arrive later do not change that.
+		cold []*state.Store // queue of stores to warm
+		// released is set once the member has been ready since its replica was opened. Shard replicas that
+		// arrive later do not make it unready again.
 		released bool
 	}
 }
@@ -59,7 +62,7 @@ func (m *Member) newWarmer() *warmer {
 	return &warmer{disabled: m.opts.Foreground, caughtUp: m.ready.Load, stores: m.stores, step: m.warmStep, size: (*state.Store).Bytes, log: m.log}
 }
 
-// add queues a store that was opened, unless it is small.
+// add queues store for warming, unless it is smaller than warmFromBytes.
 func (w *warmer) add(store *state.Store) {
 	if w.disabled || w.size(store) < warmFromBytes {
 		return
@@ -72,7 +75,7 @@ func (w *warmer) add(store *state.Store) {
 	}
 }
 
-// reopened queues the store of a replica that is being opened, and makes readiness wait for the cold stores again.
+// reopened queues a newly opened replica's store, and makes readiness depend on warming again.
 func (w *warmer) reopened(store *state.Store) {
 	w.add(store)
 
@@ -81,7 +84,7 @@ func (w *warmer) reopened(store *state.Store) {
 	w.mu.released = false
 }
 
-// isCold reports whether a store waits to be warmed, or is being warmed. It does not block.
+// isCold reports whether store is queued or being warmed. It does not block.
 func (w *warmer) isCold(store *state.Store) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -108,18 +111,19 @@ func (w *warmer) first() *state.Store {
 	return w.mu.cold[0]
 }
 
-// removeFirst ends the warming of the store that first has returned.
+// removeFirst dequeues the store returned by first.
 func (w *warmer) removeFirst() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.cold = slices.Delete(w.mu.cold, 0, 1)
 }
 
-// run warms the cold stores until ctx ends. It waits until the member has caught up, because builds would slow that down.
+// run warms cold stores until ctx is cancelled. It waits for the member to catch up first, because building
+// caches would slow that down.
 func (w *warmer) run(ctx context.Context, b beat.Beat) {
 	for range b.Ticks(ctx, warmEvery) {
 		if !w.caughtUp() {
-			for _, store := range w.stores() { // A store that was small when it was opened may have grown by the log.
+			for _, store := range w.stores() { // A store that started out small may have grown while catching up.
 				w.add(store)
 			}
 		} else if w.first() != nil {
@@ -130,7 +134,8 @@ func (w *warmer) run(ctx context.Context, b beat.Beat) {
 	}
 }
 
-// warmGrown warms the stores that have grown since they were warmed, or were first seen. They do not count as cold: the member stays ready.
+// warmGrown rewarms the stores that have grown by 1/growthShare since it last recorded their size. They are
+// not marked as cold, so the member stays ready.
 func (w *warmer) warmGrown(ctx context.Context) {
 	if w.disabled {
 		return
@@ -146,12 +151,12 @@ func (w *warmer) warmGrown(ctx context.Context) {
 		}
 
 		sizes[store] = size
-		if !seen { // It was small or has been warmed.
+		if !seen { // A new store is either small or already warm.
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, api.MaxWarming)
 		if err := w.warm(limited, store); err != nil {
-			w.log.Debug("grown store not warmed", slog.Any("err", err)) // Reads build what they lack.
+			w.log.Debug("grown store not warmed", slog.Any("err", err)) // Reads build missing caches on demand.
 		}
 		cancel()
 	}
@@ -187,7 +192,7 @@ func (w *warmer) warmAll(ctx context.Context) {
 	w.log.Info("the caches of reads are warm", took)
 }
 
-// warm returns when a store is warm, or the member is no longer caught up.
+// warm builds store's caches. It stops early if the member is no longer caught up.
 func (w *warmer) warm(ctx context.Context, store *state.Store) error {
 	warm := map[entity.CollectionID]bool{}
 	for w.caughtUp() && ctx.Err() == nil {
@@ -200,7 +205,8 @@ func (w *warmer) warm(ctx context.Context, store *state.Store) error {
 	return ctx.Err()
 }
 
-// warmStep implements warmer.step. It warms one collection after the other, so that builds do not take all cores.
+// warmStep implements warmer.step. It warms one collection at a time, so that cache builds do not occupy
+// every core.
 func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[entity.CollectionID]bool) (done bool, err error) {
 	o := m.sound()
 	if o == nil {
@@ -233,7 +239,7 @@ func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[enti
 
 		warm[c.ID], err = query.Warm(view, *c, options)
 		if err == nil && !warm[c.ID] && !store.HasSpareRoom() {
-			warm[c.ID], err = unconverted(view, c) // The conversion pauses until the disk has room.
+			warm[c.ID], err = unconverted(view, c) // Do not wait for a backfill that is paused for lack of disk space.
 		}
 		if err != nil {
 			return false, fmt.Errorf("collection %q: %w", name, cmp.Or(context.Cause(ctx), err))
@@ -253,7 +259,8 @@ func unconverted(view *state.View, c *entity.Collection) (_ bool, err error) {
 	return !table.Converted(), nil
 }
 
-// untilClosed returns a context that also ends when a store is being closed, because that waits for all views. The caller must call stop.
+// untilClosed returns a child of ctx that is cancelled when store starts closing, because Close blocks until
+// all views are released. The caller must call stop.
 func untilClosed(ctx context.Context, store *state.Store) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup

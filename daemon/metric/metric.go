@@ -1,4 +1,5 @@
-// Package metric defines and registers a Prometheus metric in one step, so that none can be left out of a list.
+// Package metric creates and registers Prometheus metrics in one step, so that registration cannot be
+// forgotten.
 package metric
 
 import "github.com/prometheus/client_golang/prometheus"
@@ -7,12 +8,12 @@ import "github.com/prometheus/client_golang/prometheus"
 // safe for concurrent use.
 type Set struct {
 	Registerer prometheus.Registerer // if nil, the metrics work but are not exported
-	Labels     prometheus.Labels     // the constant labels of the metrics that the set makes
+	Labels     prometheus.Labels     // constant labels for every metric that the set creates
 
 	all []prometheus.Collector
 }
 
-// Register adds a collector that was made elsewhere.
+// Register adds an existing collector to the set and registers it.
 func (s *Set) Register(c prometheus.Collector) {
 	if s.Registerer != nil {
 		s.Registerer.MustRegister(c)

@@ -12,7 +12,7 @@ import (
 //go:embed fields.txt
 var fieldsText string
 
-// texts are the descriptions in fields.txt, by "Schema" and by "Schema.field".
+// texts holds the descriptions from fields.txt, keyed by "Schema" or "Schema.field".
 type texts map[string]string
 
 func parseTexts(table string) texts {

@@ -99,10 +99,11 @@ func rules() map[string]rule {
 	}
 }
 
-// optional lists the fields that members always write, but do not require.
+// optional lists the fields that are always present in responses but optional in requests.
 func optional() []string { return []string{"Schema.half_life", "Schema.signals", "SignalType.weight"} }
 
-// applyRules completes the schemas, by name. It fails if a rule has no field.
+// applyRules adds the constraints from rules and optional to the schemas in all, which is keyed by name. It
+// returns an error if a rule refers to an unknown field.
 func applyRules(all map[string]*schema.Schema) error {
 	for key, apply := range rules() {
 		field := fieldOf(all, key)

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// sourcesPage is the size of a page of GET /sources.
+// sourcesPage is the page size for GET /sources.
 const sourcesPage = 1000
 
 // anyText describes a parameter or header that accepts any string.
@@ -34,7 +34,7 @@ func number(description string, least, most uint64) object {
 	return object{"description": description, "schema": object{"type": "integer", "minimum": least, "maximum": most}}
 }
 
-// inHeader returns p as the request header called name.
+// inHeader turns parameter p into a request header with the given name.
 func inHeader(name string, p object) object {
 	p["name"], p["in"] = name, "header"
 	return p

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// healWait is how long a command waits for the links of a member that has just started, or of a drill that has just ended. They
-	// count as down until the next ping.
+	// healWait is how long a command waits for links to come up after a member starts or a drill ends. Such
+	// links are reported as down until the next ping.
 	healWait = 2500 * time.Millisecond
 	healPoll = 200 * time.Millisecond
 )

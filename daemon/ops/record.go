@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/journal"
 )
 
-// record records the start of an operation that the API key of ctx has requested. It returns the function that records the outcome.
+// record journals the start of an operation, attributed to the API key in ctx. Call the returned function to
+// journal its outcome.
 func (o *shared) record(ctx context.Context, f journal.OperationStarted) (ended func(error)) {
 	keyName := auth.KeyName(ctx)
 	began := o.opts.Now()
@@ -27,7 +28,7 @@ func (o *shared) record(ctx context.Context, f journal.OperationStarted) (ended 
 	}
 }
 
-// stateAfter returns the state of an operation that has ended with a problem.
+// stateAfter returns the final state for an operation that returned the error p.
 func stateAfter(p *api.Problem) string {
 	if p.Effect == api.EffectUnknown {
 		return api.OperationUnknown

@@ -12,8 +12,8 @@ import (
 // maxReopenWait is the maximum number of Tidy calls that a failed outbox skips between attempts to reopen.
 const maxReopenWait = 7
 
-// load adds the operations in the newest file to those in memory, and writes all of them to a new file. REQUIRES: io held, or
-// exclusive access to b.
+// load merges the newest file's operations into memory, and rewrites the result to a new file. REQUIRES: io
+// held, or exclusive access to b.
 func (b *Box) load() error {
 	fs, dir := b.opts.FS, b.opts.Dir
 	numbers, err := listFiles(fs, dir)

@@ -10,8 +10,8 @@ const (
 	// MaxRoundTrip is the longest round-trip time between members that the default settings are designed for.
 	MaxRoundTrip = 300 * time.Millisecond
 
-	// requestRoundTrips is how many round trips a request may take. On a new connection it needs four: TCP, TLS, HTTP/2 and the
-	// request itself. The others are for a large response or a lost packet.
+	// requestRoundTrips is the number of round trips allowed per request. A new connection needs four: TCP,
+	// TLS, HTTP/2 and the request itself. The other two allow for a large response or a lost packet.
 	requestRoundTrips = 6
 
 	// heardWithin is how recent a member's last message must be for it to count as running. Members send one

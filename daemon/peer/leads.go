@@ -20,7 +20,8 @@ import (
 // has failed, and does not report the lead's failure. Other connections only use it once a handshake has
 // confirmed the member's identity.
 
-// reachedHeader is in the response to a handshake. Each value is the id of a member and the IP address at which it is reached.
+// reachedHeader is the handshake response header that carries leads. Each value is a member id and the IP
+// address at which the responder reaches that member, separated by a space.
 const reachedHeader = "tidal-reached"
 
 // hostName returns the host name in the peer's address, or "" if it is an IP address.
@@ -32,7 +33,8 @@ func (l *link) hostName() string {
 	return host
 }
 
-// offerLead gives l an IP address for one attempt.
+// offerLead suggests ip as the peer's new address, to be tried once. It does nothing unless the peer is
+// configured by host name.
 func (l *link) offerLead(ip string) {
 	if l.hostName() != "" && net.ParseIP(ip) != nil {
 		l.lead.Store(&ip)
@@ -60,7 +62,8 @@ func (l *link) isAt(ip string) bool {
 	return err == nil && found.ID == l.peer.ID && found.Cluster == l.net.opts.Self().Cluster
 }
 
-// noteReached records the address of an open session, until the returned function is called.
+// noteReached publishes c's remote IP address as a lead for other members. If c was itself found through a
+// lead, it also reports the move to Options.OnMoved. Call end when the session closes to undo both.
 func (l *link) noteReached(c *Conn, byLead bool) (end func()) {
 	host, ip := l.hostName(), ipOf(c.tcp.RemoteAddr())
 	if host == "" || c.addr != l.peer.Addr {
@@ -79,7 +82,8 @@ func (l *link) noteReached(c *Conn, byLead bool) (end func()) {
 	}
 }
 
-// reachedPeers returns the header that gives a caller leads to the other members.
+// reachedPeers builds the reachedHeader metadata, which lists the IP addresses at which this member currently
+// reaches its peers.
 func (n *Network) reachedPeers() metadata.MD {
 	header := metadata.MD{}
 	for id, l := range *n.links.Load() {

@@ -21,7 +21,8 @@ const (
 	readLogTimeout = time.Minute
 )
 
-// LogRequest asks a member for the applied entries of its log in (After, Upto]. The zero range asks where the log begins.
+// LogRequest requests a member's applied log entries in (After, Upto]. Send a zero range to find out where
+// its log starts.
 type LogRequest struct {
 	Hello       Hello
 	After, Upto uint64
@@ -29,9 +30,10 @@ type LogRequest struct {
 
 // LogReply holds a prefix of the requested entries.
 type LogReply struct {
-	// Prev is the entry before Entries. Its index is above LogRequest.After if the log begins later.
+	// Prev is the entry that precedes Entries. Its index is greater than LogRequest.After if the start of the
+	// range has been compacted.
 	Prev ident.EntryID
-	// Entries is empty if the member has applied no entry of the range after Prev.
+	// Entries is empty if the range contains no applied entries after Prev.
 	Entries []*pb.Entry
 	// Voids holds the encoded void records for Entries, by index.
 	Voids map[uint64][]byte

@@ -13,7 +13,7 @@ type Paths struct {
 	to map[string]path // by host:port
 }
 
-// path is the latest connection to a member.
+// path describes the latest connection to a member.
 type path struct {
 	ip        string
 	roundTrip time.Duration // duration of the TCP handshake
@@ -21,7 +21,8 @@ type path struct {
 	misleads  bool // something other than the member accepted the connection
 }
 
-// order returns the IP addresses of a name in the order in which they are tried.
+// order returns ips in dialling order. The address used last time comes first, unless the wrong server
+// responded there, in which case it comes last.
 func (p path) order(ips []string) []string {
 	i := slices.Index(ips, p.ip)
 	if i < 0 {
@@ -34,7 +35,7 @@ func (p path) order(ips []string) []string {
 	return slices.Concat(ips[i:i+1], ips[:i], ips[i+1:])
 }
 
-// latest returns the path to addr; zero if there has been no connection.
+// latest returns the last path used for addr, or the zero value if there is none.
 func (p *Paths) latest(addr string) path {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -53,7 +54,7 @@ func (p *Paths) connected(addr, ip string, roundTrip time.Duration) {
 	p.to[addr] = path{ip: ip, roundTrip: roundTrip, at: time.Now()}
 }
 
-// misled records that the latest connection to addr has not led to the member.
+// misled records that the latest connection to addr reached something other than the expected member.
 func (p *Paths) misled(addr string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

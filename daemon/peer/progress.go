@@ -10,7 +10,7 @@ import (
 // Progress supplies and receives the health measurements that members exchange. Its methods must not block.
 // *progress.Monitor implements it.
 type Progress interface {
-	// Report returns the measurements of this member.
+	// Report returns this member's encoded measurements.
 	Report() []byte
 	// Reported receives a peer's measurements, which are empty if it runs an earlier version, and the
 	// round-trip time of the last ping to it, or 0.

@@ -27,7 +27,7 @@ type LookupFunc = func(ctx context.Context, host string) ([]string, error)
 type Resolver struct {
 	lookup LookupFunc
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -60,7 +60,7 @@ func NewResolver(lookup LookupFunc) *Resolver {
 	return &Resolver{lookup: lookup, ctx: ctx, cancel: cancel, names: map[string]*name{}, moved: map[string]string{}}
 }
 
-// Close ends the look-ups that are running, and waits for them.
+// Close cancels any running lookups and waits for them to return.
 func (r *Resolver) Close() {
 	r.mu.Lock()
 	r.cancel()

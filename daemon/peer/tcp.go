@@ -17,7 +17,7 @@ import (
 // timeout.
 const lastChance = MaxRoundTrip + 100*time.Millisecond
 
-// dial resolves the host of addr now, and connects to the first of its IP addresses that accepts.
+// dial resolves addr's host name, and connects to whichever of its IP addresses accepts first.
 func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, *ConnectError) {
 	unresolved := func(err error) *ConnectError {
 		return &ConnectError{Addr: addr, Failure: FailureUnresolved, Err: reach.Worded(err)}
@@ -39,7 +39,8 @@ func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, *ConnectError
 	return tcp, failed
 }
 
-// resolve returns the IP addresses of host, an error, or both as Resolver.Resolve does.
+// resolve returns host's IP addresses. Like Resolver.Resolve, it may return stale addresses together with an
+// error.
 func (d *Dialer) resolve(ctx context.Context, host string) ([]string, error) {
 	if net.ParseIP(host) != nil {
 		return []string{host}, nil
@@ -62,7 +63,7 @@ func (d *Dialer) race(ctx context.Context, addr, port string, ips []string, deni
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	giveUp := time.AfterFunc(resolveTimeout, cancel) // It also bounds a name with very many addresses.
+	giveUp := time.AfterFunc(resolveTimeout, cancel) // Limits the total time, however many addresses there are.
 	defer giveUp.Stop()
 	hurry := sync.OnceFunc(func() { giveUp.Reset(lastChance + latest.roundTrip) })
 	if denied {
@@ -88,7 +89,8 @@ func (d *Dialer) race(ctx context.Context, addr, port string, ips []string, deni
 		return tcp, nil
 	}
 
-	// A refusal shows that the process is gone only if it comes from where the member was, or from all addresses.
+	// A refused connection only proves that the process is down if it was to the member's last known address,
+	// or if every address refused.
 	decisive := slices.Index(ips, latest.ip)
 	if decisive < 0 {
 		decisive = slices.IndexFunc(errs, func(err error) bool { return dialFailure(err) != FailureRefused })

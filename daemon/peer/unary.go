@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
-// unaryMethod is a method of peerpb.PeerClient with one request and one response.
+// unaryMethod is a unary RPC method of peerpb.PeerClient.
 type unaryMethod[Request, Reply any] func(peerpb.PeerClient, context.Context, *Request, ...grpc.CallOption) (*Reply, error)
 
 // call invokes method on the member at addr, over a dedicated connection. The timeout starts once TCP has
@@ -33,7 +33,8 @@ func call[Request, Reply any](ctx context.Context, d *Dialer, addr string, timeo
 	return reply, nil
 }
 
-// caller decodes the hello of a request, and checks it against the caller's certificate. Errors are gRPC statuses.
+// caller decodes a request's Hello and verifies it against the caller's certificate. It returns gRPC status
+// errors.
 func caller(ctx context.Context, p *peerpb.Hello) (Hello, error) {
 	hello, err := decodeHello(p)
 	if err != nil {
@@ -42,7 +43,7 @@ func caller(ctx context.Context, p *peerpb.Hello) (Hello, error) {
 	return hello, identify(ctx, hello)
 }
 
-// unaryError returns the status for the error of a handler. The reason of a *Refusal goes into the trailer.
+// unaryError converts a handler's error to a gRPC status. For a *Refusal, it sends the reason in the trailer.
 func unaryError(ctx context.Context, err error) error {
 	return explainAnswer(err, func(refusal *Refusal) error {
 		_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // Without it, the caller still gets the detail.

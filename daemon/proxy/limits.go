@@ -21,7 +21,8 @@ const (
 	resultOverhead = 6
 )
 
-// errResultTooLarge replaces the result of a write that was applied, but whose refusals the caller cannot receive.
+// errResultTooLarge is returned for a write that was applied, but whose list of rejected records does not fit
+// in the reply.
 var errResultTooLarge = api.NewProblem(api.CodeOutcomeUnknown, "the leader has refused so many records that it cannot list them; "+
 	"the other records of this request were applied")
 

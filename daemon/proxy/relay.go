@@ -35,7 +35,8 @@ func (c *Client) Relay(ctx context.Context, addr, client string, r *Request) (*R
 	return out, body, nil
 }
 
-// forward sends r, and returns the first part of the response and the parts that follow, which the caller closes.
+// forward sends r to addr. It returns the first part of the response and a stream of the remaining parts,
+// which the caller must close.
 func (c *Client) forward(ctx context.Context, addr string, r *Request) (*Response, *responseParts, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	in := encodeRequest(ctx, r)
@@ -90,7 +91,7 @@ func (p *responseParts) Read(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// Close ends the call, whether or not its response was read to the end.
+// Close cancels the RPC and releases the connection, discarding any unread data.
 func (p *responseParts) Close() error {
 	p.cancel()
 	if p.used != nil {

@@ -14,8 +14,8 @@ import (
 // contactWithin is the minimum time for which a leader counts as new.
 const contactWithin = time.Second
 
-// isNew reports whether the leader was elected so recently that healthy members may not have responded to it yet, and that
-// requests which waited at the previous leader may still be on their way.
+// isNew reports whether the leader has only just been elected. If so, healthy members may not have responded
+// to it yet, and requests that were queued at the previous leader may still be in transit.
 func isNew(v membership.View) bool { return v.Now.Sub(v.Led) < max(contactWithin, v.Policy.Round) }
 
 // missesMembers reports whether a check failed because a member is not responding to or following the leader.

@@ -156,7 +156,7 @@ func (l *LostShard) create(ctx context.Context, o state.Options, scratch string,
 	return err
 }
 
-// lostReplay applies the log to the replicated state and to the copy in step.
+// lostReplay applies the log to the replicated state and the shard replica in lockstep.
 type lostReplay struct {
 	loss              shard.Loss
 	replicated, store *state.Store

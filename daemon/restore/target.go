@@ -58,8 +58,8 @@ func OpenIn(ctx context.Context, store backup.Store, target archive.Target) (*Ba
 	return b, nil
 }
 
-// warnOfLog notes a warning if the store can restore more than the full backup. A log that cannot be listed does not prevent
-// the restore of that backup.
+// warnOfLog adds a warning if the archived log has writes that are newer than the full backup. Failing to
+// list the log is also just a warning, because the full backup can still be restored.
 func (b *Backup) warnOfLog(ctx context.Context) {
 	switch r, further, err := archive.Further(ctx, b.from, b.Backup); {
 	case err != nil:
@@ -70,7 +70,7 @@ func (b *Backup) warnOfLog(ctx context.Context) {
 	}
 }
 
-// Announce logs what is going to be restored, and what the operator should know about it.
+// Announce logs the backup and target that will be restored, along with any warnings.
 func (b *Backup) Announce(log *slog.Logger) {
 	attrs := []any{"backup", b.Short(), "backup_index", b.Index, "index", b.Upto}
 	if b.target.NeedsLog() {
@@ -82,7 +82,7 @@ func (b *Backup) Announce(log *slog.Logger) {
 	}
 }
 
-// bases returns the full backups from which the target can be reached, in the order in which they are tried.
+// bases returns the full backups that can serve as a base for the target, in order of preference.
 func (b *Backup) bases() []backup.Backup { return slices.Concat([]backup.Backup{b.Backup}, b.others) }
 
 // timeOf formats s for logging.

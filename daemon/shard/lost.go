@@ -13,7 +13,7 @@ type Loss struct {
 	LogAfter ident.EntryID
 }
 
-// Shard returns the shard that is lost.
+// Shard returns the lost shard's placement entry.
 func (l Loss) Shard() Shard { return l.Placement.Shards[l.Number-1] }
 
 // Needs returns the minimum index that a rebuilt replica must reach, so that a member can catch it up from

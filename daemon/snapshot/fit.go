@@ -6,10 +6,10 @@ import "time"
 // still waiting retries much sooner.
 const awaitedFor = time.Minute
 
-// Fit bounds the size of the artifact that a consumer gets. The zero value accepts any artifact.
+// Fit limits the size of the artifact that a consumer can accept. The zero value means no limit.
 type Fit struct {
 	Room   uint64 // see Request
-	Beside uint64 // the bytes that the consumer must store together with the artifact
+	Beside uint64 // extra bytes that the consumer must store alongside the artifact
 }
 
 // check returns a *TooLargeError unless an artifact of this size fits.

@@ -10,7 +10,7 @@ import (
 // a faster backup follower.
 const followedFor = time.Minute
 
-// Follow notes that a backup is copying the log from index on.
+// Follow records that a backup follower is copying the log starting at index.
 func (s *Stager) Follow(index uint64) {
 	now := s.opts.Now()
 	s.mu.Lock()
@@ -34,14 +34,14 @@ func (s *Stager) Followed() uint64 {
 }
 
 const (
-	// wantedFor is how long the log is kept after the last read of a change feed's snapshot: for the next page, for a consumer
-	// that connects again, and for the changes that follow the rows.
+	// wantedFor is how long the log is retained after a change feed snapshot was last read. It gives the
+	// consumer time to fetch the next page, to reconnect, and to read the changes that follow the snapshot.
 	wantedFor = 10 * time.Minute
 	// maxWanted limits the snapshots that are tracked individually.
 	maxWanted = 1024
 )
 
-// Want notes that the reader of a change feed's snapshot needs the log from index on.
+// Want records that a consumer reading a change feed snapshot needs the log starting at index.
 func (s *Stager) Want(index uint64) {
 	now := s.opts.Now()
 	s.mu.Lock()

@@ -10,10 +10,10 @@ import (
 // noRoom is the Request.Room of a consumer with no disk space. It is not 0, because 0 means unknown.
 const noRoom = 1
 
-// room is the space for an artifact on the disk of its consumer.
+// room is the disk space that a consumer has available for an artifact.
 type room struct {
 	known   bool   // the file system reports its free space; otherwise any artifact is assumed to fit
-	free    uint64 // includes the part of an artifact that was received
+	free    uint64 // includes the space used by a partial download
 	reserve uint64 // see FetcherOptions
 }
 

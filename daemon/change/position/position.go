@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// History names one history of one cluster: 8 hex digits. Positions of different histories cannot be compared.
+// History identifies a cluster's timeline, as 8 hex digits. Positions from different histories are not
+// comparable.
 type History string
 
 // Position is an offset in a change feed. It points after a record within a log entry, after a whole entry,
@@ -23,13 +24,13 @@ type Position struct {
 	Row     string // state key of the last snapshot row sent; empty outside a snapshot
 }
 
-// BeginSnapshot is the Row of a position before every row.
+// BeginSnapshot is the Position.Row value that marks the start of a snapshot. It sorts before every real row.
 const BeginSnapshot = "\x01"
 
-// Whole is the Record of a position after a whole entry.
+// Whole is the Position.Record value that points past all of an entry's records.
 const Whole = math.MaxUint64
 
-// Compare orders positions of one history.
+// Compare returns -1, 0 or +1 as p is before, equal to or after o. Both must belong to the same history.
 func (p Position) Compare(o Position) int {
 	c := cmp.Or(cmp.Compare(p.Index, o.Index), cmp.Compare(p.Record, o.Record))
 	switch {
@@ -66,7 +67,7 @@ func (p Position) String() string {
 	return s
 }
 
-// Parse reads what String returns.
+// Parse parses a position in the format produced by Position.String.
 func Parse(s string) (Position, error) {
 	bad := fmt.Errorf("%q is not a position: expected the id of a change feed line, like 7f3a91c2-2391-0", s)
 	place, row, _ := strings.Cut(s, "@")
@@ -98,7 +99,7 @@ func Parse(s string) (Position, error) {
 	return p, nil
 }
 
-// RowOf returns the row in the id of a line, as the hex digits that String writes. It is empty outside a snapshot.
+// RowOf returns the hex-encoded row part of a line id, or "" if id is not within a snapshot.
 func RowOf(id string) string {
 	_, row, _ := strings.Cut(id, "@")
 	return row
@@ -114,7 +115,8 @@ func WithRow(id, row string) string {
 	return place + "@" + row
 }
 
-// Passed reports whether id is a position outside a snapshot that includes all changes of the log entry with this index.
+// Passed reports whether the position id is past every change in the log entry at index. It returns false if
+// id is invalid or within a snapshot.
 func Passed(id string, index uint64) bool {
 	p, err := Parse(id)
 	return err == nil && !p.InSnapshot() && p.Next() > index

@@ -64,7 +64,7 @@ func (l *link) Write(p []byte) (written int, _ error) {
 			return l.Conn.Write(p)
 		}
 		l.queue = make(chan []byte, queuedPackets)
-		go l.send() // ends with Close
+		go l.send() // exits on Close
 	}
 
 	for packet := range slices.Chunk(slices.Clone(p), packetBytes) {
@@ -78,14 +78,14 @@ func (l *link) Write(p []byte) (written int, _ error) {
 	return written, nil
 }
 
-// send passes the queued packets on at the rate of the link.
+// send writes the queued packets to the connection at the throttled rate.
 func (l *link) send() {
 	for {
 		select {
 		case packet := <-l.queue:
 			l.carry(len(packet))
 			if _, err := l.Conn.Write(packet); err != nil {
-				_ = l.Close() // The reader of the connection reports that.
+				_ = l.Close() // The next read reports the failure.
 				return
 			}
 		case <-l.closed:
@@ -94,7 +94,7 @@ func (l *link) send() {
 	}
 }
 
-// Close drops the queued packets, as a reset does.
+// Close closes the connection and drops any queued packets, like a TCP reset.
 func (l *link) Close() error {
 	l.closing.Do(func() { close(l.closed) })
 	return l.Conn.Close()

@@ -18,7 +18,7 @@ import (
 // Throttle applies the limits in one file. It is safe for concurrent use.
 type Throttle struct {
 	path    string
-	life    context.Context // ends with Release
+	life    context.Context // cancelled by Release
 	release context.CancelFunc
 
 	mu     sync.Mutex
@@ -61,7 +61,7 @@ func (t *Throttle) current() api.Throttle {
 	return t.limits
 }
 
-// read returns no limits for a file that is missing, empty or invalid.
+// read loads the limits from path. A missing, empty or invalid file means no limits.
 func read(path string) (limits api.Throttle) {
 	text, err := os.ReadFile(path)
 	if err != nil || json.Unmarshal(text, &limits) != nil {

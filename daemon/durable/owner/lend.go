@@ -34,13 +34,14 @@ func Lend(file *os.File, top fs.FileInfo) bool {
 	return inGroup && file.Chmod(mode) == nil
 }
 
-// isMember reports whether a user is in a group. A user of another machine counts as a member only of the group with its own id.
+// isMember reports whether of.user belongs to of.group. A user with no local account is assumed to belong
+// only to the group with the same id.
 func isMember(of ids) bool {
 	account, err := user.LookupId(strconv.Itoa(of.user))
 	if err != nil {
 		return of.user == of.group
 	}
-	groups, _ := account.GroupIds() // The primary group is known without them.
+	groups, _ := account.GroupIds() // On error, check only the primary group.
 	return slices.Contains(append(groups, account.Gid), strconv.Itoa(of.group))
 }
 

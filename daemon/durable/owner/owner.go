@@ -14,10 +14,10 @@ import (
 	"path/filepath"
 )
 
-// unchanged is the id with which chown(2) leaves the user or the group as it is.
+// unchanged is the id that tells chown(2) not to change the user or group.
 const unchanged = -1
 
-// ids are the user and the group of a file.
+// ids holds a file's uid and gid.
 type ids struct{ user, group int }
 
 // heir returns the ids that a process running as user should give to new files in a directory with the given
@@ -100,7 +100,7 @@ func MkdirAllWith(path string, mode fs.FileMode, admit func(dir *os.File, inheri
 	}
 
 	if err := os.Mkdir(path, mode); err != nil {
-		return os.MkdirAll(path, mode) // Another goroutine may have been faster.
+		return os.MkdirAll(path, mode) // It may have been created concurrently.
 	}
 	if err := inheritDir(path, mode, admit); err != nil {
 		return errors.Join(err, os.Remove(path))
@@ -122,7 +122,8 @@ func inheritDir(path string, mode fs.FileMode, admit func(*os.File, error) error
 	return admit(dir, inherited)
 }
 
-// shareDir sets the mode of a new directory that others share.
+// shareDir applies mode to the new directory dir, overriding the umask, if its parent is shared with other
+// users.
 func shareDir(dir *os.File, mode fs.FileMode) error {
 	parent, parentErr := os.Stat(filepath.Dir(dir.Name()))
 	own, err := dir.Stat()
@@ -139,11 +140,12 @@ func shareDir(dir *os.File, mode fs.FileMode) error {
 	if parent.Mode()&0o020 != 0 && mode&0o040 != 0 {
 		mode |= 0o020
 	}
-	_ = dir.Chmod(mode | own.Mode()&fs.ModeSetgid) // A share that sets the modes itself may refuse this.
+	_ = dir.Chmod(mode | own.Mode()&fs.ModeSetgid) // Network shares with fixed modes may reject this.
 	return nil
 }
 
-// GroupReads reports whether the mode of a file lets the members of a group read it, or enter it if it is a directory.
+// GroupReads reports whether the permissions in info let members of group read the file, or enter it if it is
+// a directory.
 func GroupReads(info fs.FileInfo, group int) bool {
 	right := fs.FileMode(0o004)
 	if info.IsDir() {

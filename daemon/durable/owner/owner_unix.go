@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// idsOf returns the user and the group of a file, or false if its file system has none.
+// idsOf returns a file's uid and gid, or false if the file system does not provide them.
 func idsOf(info fs.FileInfo) (ids, bool) {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {

@@ -54,10 +54,10 @@ func open(o Options) (_ *database, err error) {
 	c := mysql.NewConfig()
 	c.Net, c.Addr, c.DBName, c.User = "tcp", o.Addr, o.Database, o.User
 	c.Timeout, c.ReadTimeout, c.WriteTimeout = connectTimeout, queryTimeout, queryTimeout
-	c.InterpolateParams = true    // a query needs one round trip
+	c.InterpolateParams = true    // one round trip per query
 	c.Logger = &mysql.NopLogger{} // the caller reports errors
 	if o.Verify == nil {
-		c.TLSConfig = "preferred" // which also allows a connection without TLS
+		c.TLSConfig = "preferred" // falls back to plaintext
 	} else {
 		c.TLS, err = o.Verify.config(o.Addr)
 		if err != nil {
@@ -79,7 +79,7 @@ func open(o Options) (_ *database, err error) {
 		return nil, fmt.Errorf("connect to MySQL: %w", err)
 	}
 	pool := sql.OpenDB(connector)
-	pool.SetMaxIdleConns(2) // one is used by a scan in a snapshot
+	pool.SetMaxIdleConns(2) // a snapshot scan holds one of them
 	pool.SetConnMaxLifetime(connectionAge)
 	return &database{pool: pool, kubernetes: o.Kubernetes, zone: o.TimeZone, in: pool}, nil
 }

@@ -20,7 +20,7 @@ import (
 // too large for the log.
 const maxKindBytes = 64 * utf8.UTFMax
 
-// event is a row of cluster_events, with the labels of its cluster.
+// event is a cluster_events row, joined with its cluster's labels.
 type event struct {
 	id              uint64
 	cluster, kind   string
@@ -49,7 +49,7 @@ func labelsOf(object []byte) map[string]string {
 // and text.
 func (e event) hubEvent() entity.HubEvent {
 	var payload map[string]any
-	_ = json.Unmarshal(e.payload, &payload) // anything else has no health
+	_ = json.Unmarshal(e.payload, &payload) // If it is not a JSON object, the health stays unknown.
 	p := api.PublishedEvent{Cluster: hubName(e.cluster), Kind: e.kind, Health: api.HealthUnknown, Labels: labelsOf(e.labels)}
 	if health, ok := payload["health"].(string); ok && slices.Contains([]string{api.HealthOK, api.HealthDegraded, api.HealthCritical}, health) {
 		p.Health = health

@@ -17,7 +17,7 @@ const latestIndex = "idx_namespace_name"
 // index describes an index on cluster_events.
 type index struct {
 	name    string
-	columns []string // an expression has an empty name
+	columns []string // "" for an expression
 	hidden  bool     // INVISIBLE in MySQL, IGNORED in MariaDB: a query that names it fails
 }
 
@@ -51,7 +51,8 @@ func chooseIndex(all []index) (string, error) {
 	return chosen, nil
 }
 
-// check adapts the queries to the tables. It returns an error if they cannot be read, or lack an index.
+// check inspects the schema to choose the index and time zone handling for later queries. It returns an error
+// if a table is unreadable or a required index is missing.
 func (d *database) check(ctx context.Context) error {
 	// These queries report why a table cannot be read, whereas information_schema just omits it.
 	if _, err := d.typeOf(ctx, "SELECT name, kubernetes, labels FROM clusters LIMIT 0"); err != nil {
@@ -69,7 +70,7 @@ func (d *database) check(ctx context.Context) error {
 	return err
 }
 
-// typeOf returns the type of the first column of a query.
+// typeOf runs the query in text and returns its first column's database type.
 func (d *database) typeOf(ctx context.Context, text string) (_ string, err error) {
 	rows, err := d.in.QueryContext(ctx, text)
 	if err != nil {

@@ -8,11 +8,12 @@ import (
 
 // progress is the state of Run that other goroutines can read.
 type progress struct {
-	due    time.Time // when the next poll is due; zero unless this member leads
-	failed string    // the error of the last round
+	due    time.Time // when the next poll is due; zero except on the leader
+	failed string    // the last round's error
 }
 
-// Status reports how long the next poll has been due. It does not block, and may be called while Run runs.
+// Status reports how overdue the next poll is, and the last error. It does not block, and is safe to call
+// concurrently with Run.
 func (s *Source) Status() api.HubSource {
 	p := s.progress.Load()
 	if p == nil || p.due.IsZero() {

@@ -22,14 +22,14 @@ func (*Monitor) Describe(to chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. All values of a scrape are from one round.
+// Collect implements prometheus.Collector. All values in a scrape come from the same round.
 func (m *Monitor) Collect(to chan<- prometheus.Metric) {
 	r := m.Published()
 	if r == nil {
 		return
 	}
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
-		// A name that cannot be a label must not fail the whole scrape.
+		// An invalid label value must not fail the whole scrape.
 		if metric, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, value, labels...); err == nil {
 			to <- metric
 		}

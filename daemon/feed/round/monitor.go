@@ -29,7 +29,7 @@ type Cluster interface {
 	LeaderRound(ctx context.Context) (Round, bool)
 }
 
-// Feeds are the named feeds on this member.
+// Feeds provides access to this member's named feeds.
 type Feeds interface {
 	// AnyNamed reports whether any named feed exists. If none does, changed blocks until one may have been
 	// created or ctx ends.
@@ -44,12 +44,12 @@ type Monitor struct {
 
 	published atomic.Pointer[Round]
 
-	mu     sync.Mutex // held during a collection, which all callers of the period then share
+	mu     sync.Mutex // held while gathering, so that callers in one period share the result
 	period time.Time  // the period in which own was collected
 	own    Round
 }
 
-// Published returns the newest round; nil if there is none, or m is nil.
+// Published returns the latest round, or nil if there is none. m may be nil.
 func (m *Monitor) Published() *Round {
 	if m == nil {
 		return nil
@@ -57,7 +57,7 @@ func (m *Monitor) Published() *Round {
 	return m.published.Load()
 }
 
-// Summary returns the summary of the newest round; nil if there is none.
+// Summary summarizes the latest round, or returns nil if there is none.
 func (m *Monitor) Summary() *api.FeedSummary {
 	if r := m.Published(); r != nil {
 		return r.Summary()
@@ -82,7 +82,8 @@ func (m *Monitor) Gather(ctx context.Context) Round {
 	return m.own
 }
 
-// Run publishes a round every Period until ctx ends. Without named feeds it sends nothing, and waits for the log to grow.
+// Run publishes a round every Period until ctx is cancelled. While there are no named feeds, it sends no
+// requests and waits for new log entries.
 func (m *Monitor) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		switch found, changed, err := m.Feeds.AnyNamed(); {

@@ -16,22 +16,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Feed is the condition of a named feed, on one member or in the cluster.
+// Feed is a named feed's status, either on one member or across the cluster.
 type Feed struct {
 	Name     string `json:"name"`
-	After    string `json:"after"` // the checkpoint to which the rest applies
+	After    string `json:"after"` // the checkpoint that the other fields refer to
 	State    string `json:"state"`
 	HeldBy   string `json:"held_by,omitempty"`
 	Expiring string `json:"expiring,omitempty"` // see api.Feed
 	// Partial, in a round, means that the feed has expired on some members but can continue on others.
 	Partial bool `json:"partial,omitempty"`
-	// Streams, in a report, counts the streams of the feed on the member.
+	// Streams is the number of open streams on the reporting member. It is only set in a Report.
 	Streams int  `json:"streams,omitempty"`
 	Lag     *Lag `json:"lag,omitempty"` // nil if unknown
 }
 
-// Lag is a pair of lags from one reading, in milliseconds. A member computes it when it reports, by its own clock, so the
-// time that a round takes is not part of it.
+// Lag holds a feed's checkpoint lag and resolved lag, measured together, in milliseconds. Each member
+// computes them with its own clock as it reports, so they exclude the time spent gathering the round.
 type Lag struct {
 	CheckpointMS int64 `json:"checkpoint_ms"`
 	ResolvedMS   int64 `json:"resolved_ms"`
@@ -110,7 +110,8 @@ func Merge(previous Round, members []string, reports []Report, now time.Time) Ro
 	return next
 }
 
-// mergeFeed combines the reports about one feed. newest is the feed on the member that has applied the most.
+// mergeFeed combines all members' reports on one feed. newest is the feed as seen by the most up-to-date
+// member.
 func mergeFeed(newest Feed, reports []Report) Feed {
 	out := Feed{Name: newest.Name, After: newest.After, State: newest.State, HeldBy: newest.HeldBy}
 	var expiredOn []string
@@ -136,7 +137,7 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 		if f.State == api.FeedFailed && stream.State != api.FeedFailed || f.State == api.FeedSlow && stream.State == "" {
 			stream = Feed{State: f.State, HeldBy: r.Member + ": " + f.HeldBy}
 		}
-		if f.After != newest.After { // The member has not applied the newest checkpoint, so it would overstate the rest.
+		if f.After != newest.After { // This member has an outdated checkpoint, so it would overstate the lag.
 			continue
 		}
 		if f.State == api.FeedExpired {
@@ -172,7 +173,7 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 		out.Expiring = "its changes are no longer in the log of " + strings.Join(expiredOn, ", ")
 	}
 	if checkpoint != nil {
-		if resolved == nil { // Without a stream, nothing after the checkpoint is on its way.
+		if resolved == nil { // With no open stream, nothing past the checkpoint has been sent.
 			resolved = checkpoint
 		}
 		out.Lag = &Lag{CheckpointMS: *checkpoint, ResolvedMS: *resolved}
@@ -210,7 +211,7 @@ func (r *Round) Apply(f *api.Feed) {
 	}
 }
 
-// Partial reports whether only some members have the log after the checkpoint of f. r may be nil.
+// Partial reports whether f's checkpoint has expired on some members but not on others. r may be nil.
 func (r *Round) Partial(f api.Feed) bool {
 	if r == nil {
 		return false

@@ -1,7 +1,8 @@
-// Package scan decides when the readers of change feeds may read the log.
+// Package scan schedules the log scans of change feed readers.
 //
-// Machine makes the decisions and is pure: it has no clock, lock or goroutine. Scheduler drives it. A worker is a permit,
-// not a goroutine: a scan runs on the goroutine of its reader, and ends before anything is sent to the client.
+// Machine is a pure state machine with no clock, locks or goroutines, and Scheduler drives it. A worker is a
+// concurrency slot rather than a goroutine: each scan runs on its reader's goroutine, and finishes before
+// anything is sent to the client.
 package scan
 
 import (
@@ -9,7 +10,7 @@ import (
 	"time"
 )
 
-// State is where a Dispatcher is:
+// State is a Dispatcher's scheduling state. The transitions are:
 //
 //	                | a notification    | a worker starts | the scan ends
 //	idle            | → queued          |                 |
@@ -17,7 +18,7 @@ import (
 //	running         | → running-pending |                 | → idle, or → queued if it was interrupted
 //	running-pending | coalesced         |                 | → queued, once
 //
-// A scan that fails always ends in idle.
+// A failed scan always returns to idle.
 type State uint8
 
 // The states of a Dispatcher.
@@ -30,7 +31,7 @@ const (
 
 func (s State) String() string { return [...]string{"idle", "queued", "running", "running-pending"}[s] }
 
-// Class is the priority of a scan, the highest first.
+// Class is a scan's priority class. Lower values have higher priority.
 type Class uint8
 
 // The scan classes. The first two are for readers at the end of the log.
@@ -44,33 +45,36 @@ const (
 // Reason explains why a scan was deferred.
 type Reason string
 
-// The reasons for which a scan is deferred.
+// Reasons for deferring a scan.
 const (
 	Busy    Reason = "busy"    // no worker is free
-	Writes  Reason = "writes"  // catching up gives way to writes
+	Writes  Reason = "writes"  // catch-up scans are yielding to writes
 	Backoff Reason = "backoff" // a scan of the same feed and class has failed
 )
 
 const (
-	// maxOvertaken is how many scans in a row may start ahead of a class that waits.
+	// maxOvertaken is how many consecutive scans may overtake a waiting class before it gets priority. It
+	// prevents starvation.
 	maxOvertaken = 3
 	// The backoff after a failed scan doubles from minBackoff to maxBackoff.
 	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
-	// writesLast is how long writes count as running after the log was seen to grow. It is short, so that an occasional
-	// write, such as a checkpoint, costs little.
+	// writesLast is how long writes are considered active after the log last grew. It is short, so that an
+	// occasional write, such as a checkpoint, barely slows down catch-up scans.
 	writesLast = 50 * time.Millisecond
 	// maxRest caps the pause after a scan, which may have been slow for reasons other than its own work.
 	maxRest = 500 * time.Millisecond
-	// sendPerByte estimates what it costs to send a byte. Sending cannot be timed, since a slow client would count as work.
+	// sendPerByte is the estimated cost of sending one byte. We cannot time the send itself, because that
+	// would include waiting for slow clients.
 	sendPerByte = 4 * time.Nanosecond
 )
 
-// Limits bound the scans of a member.
+// Limits caps the resources that a member spends on scans.
 type Limits struct {
 	// Workers is the number of concurrent scans, at least 1. If all of them are catch-up scans, one extra
 	// scan may run at the end of the log.
 	Workers int
-	// CatchUpPercent is the share of the workers' time that catching up gets while writes run, from 1 to 100.
+	// CatchUpPercent is the percentage of worker time, from 1 to 100, that catch-up scans may use while
+	// writes are active.
 	CatchUpPercent int
 }
 
@@ -78,7 +82,7 @@ type Limits struct {
 type Dispatcher struct {
 	state   State
 	kind    kind
-	ticket  uint64 // its place in the queue, which it keeps while its reader is away
+	ticket  uint64 // queue position; preserved across Leave and Attend
 	counted bool   // this scan was reported as deferred
 	started time.Time
 	granted chan struct{} // used by Scheduler
@@ -98,25 +102,25 @@ type backoff struct {
 
 // Result is a scan's outcome.
 type Result struct {
-	Interrupted bool // it has used up its quota, and there is more to read
+	Interrupted bool // the scan used up its quota with more left to read
 	Failed      bool
 	Bytes       int    // bytes that the reader will send
-	Applied     uint64 // the highest index that it saw applied
+	Applied     uint64 // highest applied index that the scan saw
 }
 
-// Machine is the state of all scans of a member.
+// Machine is the state machine that schedules all of a member's scans.
 type Machine struct {
 	Limits
 
-	waiting   []*Dispatcher // queued, with a reader that is ready to scan; one for each request at most
+	waiting   []*Dispatcher // queued and ready to scan; at most one per request
 	running   []*Dispatcher
 	tickets   uint64
 	overtaken [classes]int
 	backoffs  map[kind]backoff
 
-	frontier    uint64    // the highest index that a scan saw applied
-	writesUntil time.Time // writes count as running until then
-	restUntil   time.Time // nothing catches up until then
+	frontier    uint64    // highest applied index seen by any scan
+	writesUntil time.Time // writes are considered active until this time
+	restUntil   time.Time // catch-up scans are paused until this time
 }
 
 // Notify records that d has something to read.
@@ -210,7 +214,7 @@ func (m *Machine) Deferred(d *Dispatcher, now time.Time) Reason {
 	return why
 }
 
-// Finish ends the scan of d, which is running, and frees its worker.
+// Finish records the result of d's running scan and frees its worker.
 func (m *Machine) Finish(d *Dispatcher, r Result, now time.Time) {
 	m.running = without(m.running, d)
 	m.advance(r.Applied, now)
@@ -236,8 +240,8 @@ func (m *Machine) Finish(d *Dispatcher, r Result, now time.Time) {
 	}
 }
 
-// advance moves the frontier. Low-latency scans that are running may have missed what is new; the other readers learn of
-// it when they wait for the log.
+// advance raises the frontier to applied. Running low-latency scans may have missed the new entries, so they
+// are notified. Other readers will notice when they next wait on the log.
 func (m *Machine) advance(applied uint64, now time.Time) {
 	if applied <= m.frontier {
 		return

@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/metric"
 )
 
-// Scheduler runs a Machine with the clock. It is safe for concurrent use, and has a timer only while a reader waits.
+// Scheduler drives a Machine in real time. It is safe for concurrent use, and only runs a timer while a
+// reader is waiting.
 type Scheduler struct {
 	deferred *prometheus.CounterVec
 
@@ -19,7 +20,7 @@ type Scheduler struct {
 	timer   *time.Timer
 }
 
-// New returns a Scheduler. It registers its metric with reg, unless that is nil.
+// New returns a Scheduler and registers its metric with reg, which may be nil.
 func New(limits Limits, reg prometheus.Registerer) *Scheduler {
 	set := metric.Set{Registerer: reg}
 	s := &Scheduler{machine: Machine{Limits: limits}, deferred: set.Counters("tidal_feed_dropped_scans_total",
@@ -30,15 +31,18 @@ func New(limits Limits, reg prometheus.Registerer) *Scheduler {
 	return s
 }
 
-// Run notifies d, waits for a worker and calls scan, which must not wait for a client. If ctx ends first, ran is false
-// and d keeps its place for the next call; a worker that is free is taken even if ctx has ended. again reports that d is
-// queued, so that its reader should not wait for the log. Calls with the same d must not overlap.
+// Run queues d, waits for a worker and calls scan, which must not block on a client. If ctx is cancelled
+// first, ran is false and d keeps its queue position for the next call. If a worker is free, the scan runs
+// even with a cancelled ctx.
+//
+// again is true if d is queued on return, in which case the reader should call Run again without waiting for
+// new entries. Run must not be called concurrently with the same d.
 func (s *Scheduler) Run(ctx context.Context, d *Dispatcher, feed string, class Class, scan func() Result) (ran, again bool) {
 	if !s.await(ctx, d, feed, class) {
 		return false, true
 	}
 	result := Result{Failed: true}
-	defer func() { // also after a panic, which the HTTP server survives
+	defer func() { // Free the worker even on a panic, which the HTTP server recovers from.
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		now := time.Now()

@@ -13,28 +13,28 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// queueBytes bounds the lines that wait for the output. It is enough for about 4,000 lines.
+// queueBytes is the queue's capacity, enough for about 4,000 lines.
 const queueBytes = 1 << 20
 
-// Queue is a writer that never blocks and never fails. A goroutine copies its lines to the output, in order. When the queue is
-// full, it drops the oldest lines, so that the reason for an exit is never dropped in favor of earlier lines.
+// Queue is an io.Writer that never blocks or fails. A background goroutine copies its lines to the output in
+// order. A full queue drops its oldest lines, so that a final error message survives.
 //
-// It is safe for concurrent use, and its owner closes it.
+// It is safe for concurrent use, and must be closed.
 type Queue struct {
 	out     io.Writer
 	notices slog.Handler  // writes directly to out
-	done    chan struct{} // closed when the goroutine has ended
+	done    chan struct{} // closed when run exits
 
 	mu      sync.Mutex
-	changed sync.Cond // signals a new line, or closed
+	changed sync.Cond // signalled by Write and Close
 	lines   [][]byte  // oldest first
 	bytes   int       // total size of lines
 	dropped uint64
 	closed  bool
 }
 
-// NewQueue starts a queue in front of out. After a gap, it reports the number of dropped lines to notices, which must write
-// directly to out.
+// NewQueue returns a Queue that writes to out. It reports dropped lines to notices, which must write to out
+// directly rather than through the queue.
 func NewQueue(out io.Writer, notices slog.Handler) *Queue {
 	q := &Queue{out: out, notices: notices, done: make(chan struct{})}
 	q.changed.L = &q.mu
@@ -58,7 +58,7 @@ func (q *Queue) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Dropped returns the number of lines that did not fit in the queue, or that the output refused.
+// Dropped returns the number of lines lost to queue overflow or write errors.
 func (q *Queue) Dropped() uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -79,7 +79,8 @@ func (q *Queue) Close(limit time.Duration) {
 	}
 }
 
-// run writes each line with a call of its own, so that the lines of processes that share a pipe do not interleave.
+// run drains the queue. It makes one Write call per line, so that lines from processes that share a pipe are
+// not mixed up.
 func (q *Queue) run() {
 	defer close(q.done)
 
@@ -101,8 +102,8 @@ func (q *Queue) run() {
 	}
 }
 
-// next waits for a line, and returns it with the number of all lines that were dropped before it. ok is false once the queue
-// is closed and empty.
+// next blocks until a line is available, and returns it with the total number of lines dropped so far. ok is
+// false once the queue is closed and empty.
 func (q *Queue) next() (line []byte, dropped uint64, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -132,7 +133,8 @@ func (q *Queue) report(lines uint64) error {
 	return q.notices.Handle(context.Background(), notice)
 }
 
-// DroppedMetric returns the metric for a function such as Queue.Dropped. If dropped is nil, its value is 0.
+// DroppedMetric returns a counter that reads its value from dropped, typically Queue.Dropped. If dropped is
+// nil, the counter is always 0.
 func DroppedMetric(dropped func() uint64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "tidal_journal_log_dropped_total",

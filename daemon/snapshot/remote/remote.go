@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
-// Source is a snapshot.Source that sends its requests to another member. The function fills in the hello.
+// Source adapts a function that requests snapshots from another member to snapshot.Source. The function must
+// fill in the request's Hello.
 type Source func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error)
 
 // Open implements snapshot.Source.
@@ -39,12 +40,12 @@ func (c chunks) Next() (snapshot.Chunk, error) {
 	return snapshot.Chunk{Cursor: snapshot.Cursor(x.At), Data: x.Data, Sum: x.Sum, Term: x.Term}, err
 }
 
-// Response is the transfer of an artifact to the member that has asked for it.
+// Response streams an artifact to the member that requested it.
 type Response struct {
 	Lease *snapshot.Lease
 	// Term and LogFrom are sent in the snapshot.Header fields with the same names.
 	Term, LogFrom uint64
-	// Check, if set, is called before each chunk. Its error ends the transfer.
+	// Check, if set, is called before each chunk. An error aborts the transfer.
 	Check func() error
 }
 
@@ -68,8 +69,8 @@ func (x Response) Send(ctx context.Context, r peer.SnapshotRequest, to peer.Snap
 	})
 }
 
-// Refuse responds to a request for which the stager has returned err instead of a lease. If the artifact is too large, the caller
-// receives its size. Refuse returns any other error as it is.
+// Refuse handles an error from the stager. If err means that the artifact is too large, Refuse sends its size
+// to the requester. Any other error is returned unchanged.
 func Refuse(err error, to peer.SnapshotSender) error {
 	if tooLarge, ok := errors.AsType[*snapshot.TooLargeError](err); ok {
 		return to.Header(peer.SnapshotHeader{Needed: true, TooLarge: tooLarge.Bytes})
