@@ -2,8 +2,8 @@ package testenv
 
 import "testing"
 
-// Long skips a scenario that takes several seconds, unless the tests were built with the tag soak. Every run of CI includes it:
-// the stage "scenarios" tests each package that calls Long.
+// Long marks a test as a long-running scenario, and skips it unless the soak build tag is set. CI's
+// "scenarios" stage tests every package that calls Long.
 func Long(t testing.TB) {
 	t.Helper()
 	if !Soak {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Manual returns the paths of all pages of the manual. root is the path of the repository.
+// Manual returns the paths of all the manual's pages, given the repository root.
 func Manual(t testing.TB, root string) (pages []string) {
 	t.Helper()
 	for _, pattern := range []string{"docs/*.md", "docs/*/*.md"} {

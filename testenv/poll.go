@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Budget returns how long a wait for real processes may take. It only ends a test that would hang. TIDAL_TEST_BUDGET sets another
-// duration on a slow machine.
+// Budget returns the timeout for waiting on real processes. It is generous, because its only purpose is to
+// stop a hung test. Set TIDAL_TEST_BUDGET to override it on a slow machine.
 func Budget() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv("TIDAL_TEST_BUDGET")); err == nil && d > 0 {
 		return d
@@ -14,8 +14,9 @@ func Budget() time.Duration {
 	return time.Minute
 }
 
-// Poll calls try at once, and then once in each interval, until it returns nil. If an attempt that began after limit fails too,
-// Poll returns its error. So neither a slow attempt nor a machine that stalls fails a test whose condition has become true meanwhile.
+// Poll calls try immediately and then every interval until it returns nil. It only gives up when an attempt
+// that started after limit also fails, and returns that error. That way, a slow attempt or a stalled machine
+// cannot fail a test whose condition has become true in the meantime.
 func Poll(limit, interval time.Duration, try func() error) error {
 	deadline := time.Now().Add(limit)
 	ticker := time.NewTicker(interval)

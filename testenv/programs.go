@@ -11,13 +11,14 @@ import (
 	"testing"
 )
 
-// Tidald returns the path of tidald. It builds the program for this test, unless TIDALD names it.
+// Tidald returns the path to a tidald binary. It uses $TIDALD if set, and otherwise builds one for this test.
 func Tidald(t testing.TB) string {
 	t.Helper()
 	return programOfTest(t, "tidald")
 }
 
-// Tidalctl returns the path of tidalctl. It builds the program for this test, unless TIDALCTL names it.
+// Tidalctl returns the path to a tidalctl binary. It uses $TIDALCTL if set, and otherwise builds one for this
+// test.
 func Tidalctl(t testing.TB) string {
 	t.Helper()
 	return programOfTest(t, "tidalctl")
@@ -32,8 +33,9 @@ func programOfTest(t testing.TB, name string) string {
 	return path
 }
 
-// Program returns the path of tidald or tidalctl, for tests that share one build. It builds the program in dir, unless TIDALD or
-// TIDALCTL names it. The working directory must be in the repository.
+// Program returns the path to the named binary (tidald or tidalctl), for tests that share one build. It uses
+// $TIDALD or $TIDALCTL if set, and otherwise builds the binary in dir. The working directory must be inside
+// the repository.
 func Program(dir, name string) (path string, err error) {
 	root, err := repositoryRoot()
 	if err != nil {
@@ -45,11 +47,12 @@ func Program(dir, name string) (path string, err error) {
 	return Build(root, dir, name)
 }
 
-// Build builds tidald or tidalctl from the source tree at root into dir, and returns its path. It ignores TIDALD and TIDALCTL, because
-// it is meant for variants: flags are further flags of `go build`, such as -overlay. A relative path among them begins at root.
+// Build compiles tidald or tidalctl from the source tree at root into dir, and returns the binary's path. It
+// is meant for custom builds, so it ignores $TIDALD and $TIDALCTL. flags are extra `go build` flags such as
+// -overlay, with paths relative to root.
 //
-// Build sets nothing that concerns the compiler, so it shares the build cache with `go test`. With another value of -trimpath or of
-// CGO_ENABLED, nearly all packages would be compiled a second time. The linker omits DWARF, which only a debugger needs.
+// Build changes no compiler settings, so that it shares the build cache with `go test`. A different -trimpath
+// or CGO_ENABLED would recompile nearly every package. It does omit the DWARF debug information when linking.
 func Build(root, dir, name string, flags ...string) (path string, err error) {
 	if err := DependOnSources(root); err != nil {
 		return "", err
@@ -68,8 +71,8 @@ func Build(root, dir, name string, flags ...string) (path string, err error) {
 	return path, nil
 }
 
-// repositoryRoot returns the working directory, or its nearest ancestor, that has the sources of tidald. The nearest go.mod may
-// belong to a nested module.
+// repositoryRoot walks up from the working directory until it finds cmd/tidald. Looking for go.mod would stop
+// at a nested module.
 func repositoryRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Slow keeps a test out of the plain `go test ./...`, because it takes about a second or more, or builds a program. The test runs
-// with the tag full or soak, and whenever -run selects it, as in CI.
+// Slow skips the test in a plain `go test ./...`. Use it for tests that build a binary or take about a second
+// or more. They still run with the full or soak build tag, or when selected with -run, as in CI.
 func Slow(t testing.TB) {
 	t.Helper()
 	if isPlainRun() {
@@ -14,7 +14,8 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Cases returns how many drawn cases a test checks: all of them wherever [Slow] tests run, and a tenth in the plain `go test ./...`.
+// Cases returns how many randomized cases a test should run: all of them whenever [Slow] tests run, and a
+// tenth in a plain `go test ./...`.
 func Cases(all int) int {
 	if isPlainRun() {
 		return max(all/10, 1)

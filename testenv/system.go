@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// NeedsLinux skips a test on other systems. feature names the part of Linux that the test uses, such as "/proc".
+// NeedsLinux skips the test unless it is running on Linux. feature is the Linux feature that it needs, such
+// as "/proc".
 func NeedsLinux(t testing.TB, feature string) {
 	t.Helper()
 	if runtime.GOOS != "linux" {

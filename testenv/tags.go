@@ -6,17 +6,19 @@ import (
 	"strings"
 )
 
-// These are variables, and not constants in files with build constraints, so that this package compiles to the same code with every
-// tag. A change of the tag then only links the tests again, instead of compiling every test that imports the package.
+// These are variables rather than constants behind build constraints, so that this package compiles
+// identically under every tag. Switching tags then only relinks the tests that import it, instead of
+// recompiling them.
 var (
-	// Soak reports whether the tests were built with the tag soak.
+	// Soak reports whether the soak build tag is set.
 	Soak = builtWithTag("soak")
 
-	// Full reports whether the tests were built with the tag full, or with the tag soak, which includes it.
+	// Full reports whether the full build tag is set. The soak tag implies it.
 	Full = Soak || builtWithTag("full")
 )
 
-// builtWithTag panics if the program has no build information, because CI would otherwise skip tests without notice.
+// builtWithTag reports whether the binary was built with tag. It panics if there is no build information,
+// because CI would otherwise skip tests silently.
 func builtWithTag(tag string) bool {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -44,20 +44,20 @@ type event struct{ Action, Package, Test, Output string }
 type test struct {
 	pkg, name string
 	output    []string
-	parent    bool // It has subtests, which are counted in its place.
+	parent    bool // has subtests, which are counted instead
 	ended     bool
 }
 
 var (
-	// logLine matches the first line of a call of t.Log or t.Skip.
+	// logLine matches the first line of t.Log or t.Skip output.
 	logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (?:skipped: )?(.*)`)
 	// progress matches the lines that only -v prints.
 	progress = regexp.MustCompile(`^(=== (RUN|PAUSE|CONT|NAME)|PASS\n)`)
-	// elsewhere matches the reasons of tests that skip themselves because another stage or another test runs them.
+	// elsewhere matches the skip messages of tests that are run by another stage or another test.
 	elsewhere = regexp.MustCompile(`needs -tags soak|needs the tag soak|without -soak or -fresh|runs it in a process of its own`)
 )
 
-// results follows one run of `go test`.
+// results accumulates the results of one `go test` run.
 type results struct {
 	out, record bytes.Buffer
 	verbose     bool
@@ -120,7 +120,8 @@ func (r *results) ofPackage(e event) {
 		return
 	}
 	r.failed = true
-	// A test that was running when its process timed out or crashed has no event for its end.
+	// Tests that were running when the process timed out or crashed never get a final event, so print their
+	// output here.
 	for _, t := range r.started {
 		if t.pkg == e.Package && !t.ended {
 			r.printOutput(t)
@@ -176,7 +177,8 @@ func (r *results) printOutput(t *test) {
 	}
 }
 
-// checkSelection returns an error for each alternative of the pattern that no test matches, as happens when a test is renamed.
+// checkSelection returns an error if any alternative in the -run pattern matched no test, which usually means
+// that a test was renamed.
 func (r *results) checkSelection(pattern string) (err error) {
 	for _, alternative := range split(pattern, '|') {
 		var levels []*regexp.Regexp

@@ -1,13 +1,16 @@
-// Command demo records the animation in the README from a real run. It builds both programs, starts `tidald dev --load`,
-// runs `tidalctl top` in a terminal emulator, presses the keys of a script, and writes the screens as a GIF:
+// Command demo records the README's animation from a live cluster. It builds both binaries, starts `tidald
+// dev --load`, runs `tidalctl top` in a terminal emulator, plays a script of keystrokes, and saves the result
+// as a GIF:
 //
 //	go -C testenv/demo run .
 //
-// With -still it draws a single frame with ANSI colours, such as the output of `tmux capture-pane -ep`, as a PNG:
+// With -still, it renders a single frame of ANSI-coloured text, such as the output of `tmux capture-pane
+// -ep`, as a PNG:
 //
 //	go -C testenv/demo run . -still /tmp/frame.ansi -o /tmp/frame.png
 //
-// Given a directory, -still draws each of its files NAME.ansi as NAME.png. These are pictures of every tab:
+// If -still is a directory, each NAME.ansi in it is rendered as NAME.png. For example, to take screenshots of
+// every tab:
 //
 //	go test ./tui -run Looks -frames /tmp/pics && go -C testenv/demo run . -still /tmp/pics
 package main
@@ -29,7 +32,7 @@ import (
 	"github.com/charmbracelet/x/vt"
 )
 
-// maxBytes bounds the animation, because every clone and every visitor of the README downloads it.
+// maxBytes limits the GIF's size, because it is downloaded with every clone and every view of the README.
 const maxBytes = 2_000_000
 
 type options struct {
@@ -141,7 +144,7 @@ func writePNG(path string, p *painter, s screen) error {
 	return os.WriteFile(path, out.Bytes(), 0o644)
 }
 
-// screenOfText returns the screen of a terminal that is just large enough for text.
+// screenOfText renders text in a terminal that is just large enough to hold it.
 func screenOfText(text string) screen {
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	width := 1

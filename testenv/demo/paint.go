@@ -108,7 +108,7 @@ func (p *painter) paint(s screen) *image.Paletted {
 		if c.reverse {
 			fg, bg = bg, fg
 		}
-		var ramp [shades + 1]uint8 // Only the shades that occur enter the palette.
+		var ramp [shades + 1]uint8 // Filled lazily, so that unused shades stay out of the palette.
 		m := p.mask(glyph{c.char, c.bold})
 		corner := img.PixOffset(margin+i%s.columns*cellWidth, margin+i/s.columns*cellHeight)
 		for j, alpha := range m.Pix {
@@ -124,7 +124,7 @@ func (p *painter) paint(s screen) *image.Paletted {
 	return img
 }
 
-// animate returns the frames as a GIF in which each image has only the cells that differ from the frame before.
+// animate encodes frames as a GIF. Each image after the first contains only the cells that changed.
 func animate(p *painter, frames []frame) *gif.GIF {
 	g := &gif.GIF{}
 	for i, f := range frames {

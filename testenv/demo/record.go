@@ -33,7 +33,7 @@ type frame struct {
 	shown time.Duration
 }
 
-// record plays steps in the console of a new cluster.
+// record starts a cluster, plays steps in its console, and returns the captured frames.
 func record(ctx context.Context, o options, steps []step) ([]frame, error) {
 	home, err := os.MkdirTemp("", "tidal-demo")
 	if err != nil {
@@ -74,7 +74,7 @@ func record(ctx context.Context, o options, steps []step) ([]frame, error) {
 	r := recorder{terminal: t, join: func(name string) error {
 		member, err := startMember(ctx, filepath.Join(o.bin, "tidald"), env, home, name, endpoints[0])
 		if err == nil {
-			joined.Go(func() { _ = member.Wait() }) // It is killed in the end.
+			joined.Go(func() { _ = member.Wait() }) // Always an error, because it is killed.
 		}
 		return err
 	}}
@@ -121,7 +121,8 @@ func startCluster(ctx context.Context, tidald string, env []string) (endpoints [
 	return endpoints, stop, nil
 }
 
-// startMember starts a member that joins the cluster of seed, which has its files in home, and runs until ctx ends.
+// startMember starts a member that joins the cluster through seed and runs until ctx is cancelled. home is
+// the directory that contains the cluster's files.
 func startMember(ctx context.Context, tidald string, env []string, home, name, seed string) (*exec.Cmd, error) {
 	config, _ := filepath.Glob(filepath.Join(home, "tidal-dev-*", "tidal.yaml")) // The pattern is valid.
 	if len(config) != 1 {
@@ -158,7 +159,7 @@ func freePorts(n int) (int, error) {
 	return 0, fmt.Errorf("no %d consecutive ports are free", n)
 }
 
-// terminal is a program under a pty, and an emulator of what its user sees.
+// terminal runs a program under a pty and feeds its output to a terminal emulator.
 type terminal struct {
 	cmd     *exec.Cmd
 	pty     *os.File
@@ -166,7 +167,7 @@ type terminal struct {
 
 	mu      sync.Mutex
 	em      *vt.Emulator
-	written time.Time // when the program wrote last
+	written time.Time // time of the program's last output
 }
 
 func openTerminal(cmd *exec.Cmd, columns, rows int) (*terminal, error) {
@@ -193,7 +194,7 @@ func (t *terminal) close() {
 	_ = t.cmd.Wait()
 	_ = t.pty.Close()
 	if in, ok := t.em.InputPipe().(io.Closer); ok {
-		_ = in.Close() // This ends the emulator's Read, with which its own Close races.
+		_ = in.Close() // Unblock the emulator's Read. Calling its Close would race with it.
 	}
 	t.copying.Wait()
 }
@@ -212,7 +213,7 @@ func (t *terminal) look() screen {
 	}
 }
 
-// recorder plays steps, and keeps the screens that differ.
+// recorder plays script steps, and records a frame whenever the screen changes.
 type recorder struct {
 	*terminal
 	join   func(name string) error

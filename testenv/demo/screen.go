@@ -8,13 +8,13 @@ import (
 	"github.com/charmbracelet/x/vt"
 )
 
-// screen is a copy of what a terminal shows, row after row.
+// screen is a snapshot of a terminal's cells, in row-major order.
 type screen struct {
 	columns, rows int
 	cells         []cell
 }
 
-// cell is one column of a row. The zero colour stands for the terminal's own.
+// cell is one character cell. A zero colour means the terminal's default.
 type cell struct {
 	char          rune // 0 for the second half of a wide character
 	fg, bg        color.RGBA

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// step is a line of a script: a verb and the rest of the line.
+// step is one line of a script, consisting of a verb and its argument:
 //
-//	wait TEXT    continue when the screen shows TEXT
-//	skip 20s     let time pass that the animation leaves out
-//	show 2s      let time pass
+//	wait TEXT    wait until TEXT appears on the screen
+//	skip 20s     wait without recording
+//	show 2s      wait while recording
 //	press KEY    press a key: a character, enter, esc, tab, up or down
-//	type TEXT    press the keys of TEXT, one after the other
-//	confirm      type the name that a dialog asks for, if it asks for one
-//	join NAME    start another member, which joins the cluster
-//	hold 3s      keep the last frame on display for longer
+//	type TEXT    type TEXT one character at a time
+//	confirm      type the name that a confirmation dialog asks for, if any
+//	join NAME    start another member and join it to the cluster
+//	hold 3s      extend the last frame
 //
-// The animation begins with the first show.
+// Recording starts at the first show.
 type step struct {
 	verb, text string
 	duration   time.Duration

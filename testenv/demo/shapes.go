@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// shape reports whether a point of a cell is inked. The origin is the centre of the cell, and the unit is a pixel.
-// Borders and blocks are shapes because they must meet their neighbours exactly; the symbols, because Go Mono lacks them.
+// shape reports whether the point (x, y), in pixels from the cell's centre, is filled. We draw borders and
+// blocks ourselves so that they line up exactly, and some symbols because Go Mono lacks them.
 type shape func(x, y float64) bool
 
 // The distances from the centre of a cell to its edges.
@@ -21,7 +21,7 @@ var arms = map[rune]string{
 	'━': "lr", '┃': "ud", '╸': "l", '╺': "r",
 }
 
-// shapeOf returns the shape of a character, or nil if the font draws it.
+// shapeOf returns the shape for char, or nil if it should be drawn with the font.
 func shapeOf(char rune) shape {
 	switch {
 	case arms[char] != "":
@@ -82,7 +82,7 @@ func corner(dx, dy float64) shape {
 	}
 }
 
-// strokes returns straight lines, each from (x, y) to (x, y).
+// strokes returns a shape made of line segments, each given as {x1, y1, x2, y2}.
 func strokes(lines ...[4]float64) shape {
 	return func(x, y float64) bool {
 		return slices.ContainsFunc(lines, func(l [4]float64) bool {
@@ -105,7 +105,7 @@ func braille(char rune) shape {
 	}
 }
 
-// draw sets each pixel of a cell to the share of its samples that are inked.
+// draw rasterizes s into m, antialiasing it by supersampling.
 func (s shape) draw(m *image.Alpha) {
 	const samples = 4 // in each direction
 	for i := range m.Pix {

@@ -18,7 +18,7 @@ type requestRow struct {
 	title            string
 	clients, signals int
 	beside           besides
-	goClient         bool // the clients are goroutines that share one client of package client
+	goClient         bool // the clients are goroutines that share one client.Client
 }
 
 var requestRows = []requestRow{
@@ -60,7 +60,8 @@ func (d *writeDuel) requests(ctx context.Context, rows []requestRow) error {
 	return nil
 }
 
-// requestRow prints one row, and another one for the earlier tidald if there is one. All sides keep their connections from turn to turn.
+// requestRow measures and prints one table row, plus a second for the older tidald if one was given.
+// Connections are reused between turns.
 func (d *writeDuel) requestRow(ctx context.Context, ours []*tidal, theirs *etcd, c catalogue, row requestRow) error {
 	ctx, done := context.WithCancel(ctx)
 	defer done()

@@ -15,7 +15,7 @@ import (
 // users is the number of users who send signals.
 const users = 50_000
 
-// catalogue is the items of a cluster, and the signals for them.
+// catalogue describes a cluster's items and generates signals for them.
 type catalogue struct {
 	name      string
 	items     int
@@ -23,8 +23,8 @@ type catalogue struct {
 	binary    string // see tidal
 }
 
-// skewed returns a number below n. The probability of k is proportional to 1/(k+10): the most active one percent of the users send
-// almost half of the signals.
+// skewed returns a Zipf-distributed number k in [0, n), with probability proportional to 1/(k+10). As a
+// result, the most active 1% of users send almost half of the signals.
 func skewed(n int) int {
 	return min(n-1, int(10*math.Pow(float64(n+10)/10, rand.Float64()))-10)
 }
@@ -66,7 +66,7 @@ func (c catalogue) signalLines(n int) (b []byte) {
 	return b
 }
 
-// fill stores the items and a history of signals, and waits until the members have nothing left to do.
+// fill loads c's items and a signal history, and waits until the members are idle.
 func (t *tidal) fill(ctx context.Context, c catalogue) error {
 	var lines []byte
 	for i := range c.items {
@@ -132,7 +132,7 @@ func call(ctx context.Context, client *http.Client, method, url string, body []b
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode/100 != 2 {
-		text, _ := io.ReadAll(resp.Body) // The status alone is an error, too.
+		text, _ := io.ReadAll(resp.Body) // Best effort: we report the status either way.
 		return fmt.Errorf("%s %s: status %d: %s", method, url, resp.StatusCode, text)
 	}
 	_, err = io.Copy(response, resp.Body)

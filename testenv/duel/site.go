@@ -24,9 +24,9 @@ type site interface {
 
 // besides selects the background activity that runs alongside a workload.
 type besides struct {
-	items    bool // 20 change each second
-	feeds    bool // 20 are read each second
-	users    bool // two are deleted each second
+	items    bool // update 20 items per second
+	feeds    bool // read 20 feeds per second
+	users    bool // delete two users per second
 	consumer bool
 }
 

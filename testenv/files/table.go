@@ -45,11 +45,11 @@ func drawTable() (table []product) {
 func (p product) price() string { return fmt.Sprintf("%d.%02d", p.cents/100, p.cents%100) }
 
 func toJSON(v any) string {
-	text, _ := json.Marshal(v) // The tests have only plain values.
+	text, _ := json.Marshal(v) // The test data always marshals.
 	return string(text)
 }
 
-// extendedJSON writes a table as mongoexport does, by the specification of Extended JSON.
+// extendedJSON formats table as MongoDB Extended JSON, as mongoexport does.
 func extendedJSON(table []product, canonical bool) string {
 	type object = map[string]any
 	var file strings.Builder
@@ -70,7 +70,7 @@ func extendedJSON(table []product, canonical bool) string {
 	return file.String()
 }
 
-// Row is a row of the table, for the tests of other packages. A zero value is NULL.
+// Row is a table row, exported for other packages' tests. A zero field means NULL.
 type Row struct {
 	ID, Brand, Price string
 	Added            time.Time

@@ -49,7 +49,7 @@ func Require(t *testing.T) {
 func runInside(t *testing.T, deb string) {
 	t.Helper()
 
-	// A lab mostly waits, for example for the members to read their files.
+	// Lab tests spend most of their time waiting, for example for members to reload their files.
 	t.Parallel()
 
 	if deb == "" {
@@ -86,7 +86,7 @@ func newCgroup(t *testing.T) string {
 	}
 
 	t.Cleanup(func() {
-		// The kernel needs a moment to end the processes of the hosts.
+		// The kernel takes a moment to kill the hosts' processes.
 		must(t, testenv.Poll(testenv.Budget(), pollEvery, func() error { return removeCgroup(dir) }))
 	})
 	return dir
@@ -100,7 +100,8 @@ func openCgroup(t *testing.T, dir string) *os.File {
 	return cgroup
 }
 
-// removeCgroup removes a cgroup and those below it. Their files cannot be removed, and need not be.
+// removeCgroup removes a cgroup and its descendants. os.RemoveAll is no use here, because a cgroup's control
+// files cannot be unlinked.
 func removeCgroup(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

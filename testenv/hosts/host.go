@@ -25,7 +25,7 @@ const pollEvery = 50 * time.Millisecond
 //go:embed scripts/boot.sh
 var bootScript string
 
-// host is a machine of the lab.
+// host is one machine in the lab.
 type host struct {
 	name   string
 	number int    // the last octet of its IP address
@@ -40,7 +40,7 @@ func (h *host) shortName() string {
 	return short
 }
 
-// newDisk gives a host the file system of a new machine.
+// newDisk gives h a fresh root file system, as an overlay on the base tree.
 func (l *Lab) newDisk(h *host) {
 	l.t.Helper()
 	dir, err := os.MkdirTemp(l.dir, h.name)
@@ -66,14 +66,14 @@ func makeDirOfRoot(l *Lab, path string) {
 	must(l.t, os.Chown(path, firstID, firstID))
 }
 
-// writeFile puts a file on a host, where it belongs to root and every user can read it.
+// writeFile writes a world-readable, root-owned file on h.
 func (l *Lab) writeFile(h *host, path string, content []byte) {
 	l.t.Helper()
 	must(l.t, os.WriteFile(filepath.Join(h.root, path), content, 0o644))
 	must(l.t, os.Chown(filepath.Join(h.root, path), firstID, firstID))
 }
 
-// powerOn starts the systemd of a host, and connects the host to the network.
+// powerOn starts systemd on h and connects it to the network.
 func (l *Lab) powerOn(h *host) {
 	l.t.Helper()
 	cgroup, err := os.MkdirTemp(os.Getenv(envCgroup), h.name)
@@ -83,7 +83,7 @@ func (l *Lab) powerOn(h *host) {
 	}
 	must(l.t, os.Chmod(cgroup, 0o755))
 
-	// The host outlasts the context of the test, so that its journal can be shown after a failure.
+	// The host must outlive the test's context, so that its journal can be printed after a failure.
 	h.init = exec.CommandContext(context.WithoutCancel(l.t.Context()), "sh", "-c", bootScript, "boot", h.root, l.share())
 	h.init.Dir = "/"
 	h.init.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}
@@ -93,16 +93,17 @@ func (l *Lab) powerOn(h *host) {
 	l.bridge.Attach(h.init.Process.Pid, h.number)
 }
 
-// awaitBoot returns when a host has started all its units.
+// awaitBoot waits until h has started all its systemd units.
 func (l *Lab) awaitBoot(h *host) {
 	l.t.Helper()
 
-	// Until its first process has become systemd, a host still has the file system of this machine.
+	// Run nothing on the host until its init process has exec'd systemd. Before that, it still sees the real
+	// machine's file system.
 	program := fmt.Sprintf("/proc/%d/comm", h.init.Process.Pid)
 	state := ""
 	must(l.t, testenv.Poll(testenv.Budget(), pollEvery, func() error {
-		if name, _ := os.ReadFile(program); string(name) == "systemd\n" { // A process that has ended has no name.
-			state, _ = h.try("root", "systemctl is-system-running --wait") // The state says more than the exit code.
+		if name, _ := os.ReadFile(program); string(name) == "systemd\n" { // The name is empty if the process has exited.
+			state, _ = h.try("root", "systemctl is-system-running --wait") // The output is more useful than the exit code.
 		}
 		if state != "running\n" {
 			return fmt.Errorf("%s has not booted: %s", h.name, state)
@@ -111,11 +112,11 @@ func (l *Lab) awaitBoot(h *host) {
 	}))
 }
 
-// powerOff ends all processes of a host at once.
+// powerOff kills h's init process, and with it every process on the host.
 func (l *Lab) powerOff(h *host) {
 	l.t.Helper()
 	must(l.t, h.init.Process.Kill())
-	_ = h.init.Wait() // It reports the signal.
+	_ = h.init.Wait() // Always an error, because it was killed.
 }
 
 // try runs script on the host as user, stopping at the first failing command, and returns the combined

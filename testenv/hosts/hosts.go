@@ -21,7 +21,7 @@ import (
 
 const (
 	operator = "admin"
-	// packageFile is where a host has Tidal's package before it is installed.
+	// packageFile is the path to which Tidal's Debian package is copied on each host.
 	packageFile = "/var/tmp/tidal.deb"
 )
 
@@ -76,7 +76,7 @@ func EnterBare(t *testing.T, deb string, names ...string) *Lab {
 	return l
 }
 
-// createNetwork makes the bridge of the hosts, and lets the test resolve their names.
+// createNetwork creates the bridge that connects the hosts, and makes their names resolvable from the test.
 func (l *Lab) createNetwork() {
 	l.t.Helper()
 	names := filepath.Join(l.dir, "hosts")
@@ -143,7 +143,7 @@ func (l *Lab) Run(script string) string {
 	return out
 }
 
-// PowerOff cuts the power of a host. Its disk keeps what was written.
+// PowerOff kills every process on the named host. Unlike a real power cut, it loses no unsynced writes.
 func (l *Lab) PowerOff(name string) {
 	l.t.Helper()
 	l.powerOff(l.host(name))
@@ -156,7 +156,7 @@ func (l *Lab) PowerOn(name string) {
 	l.awaitBoot(l.host(name))
 }
 
-// Replace cuts the power of a host, and puts a new machine with the package at its address.
+// Replace powers off the named host, and boots a fresh machine with Tidal installed at the same address.
 func (l *Lab) Replace(name string) {
 	l.t.Helper()
 	l.PowerOff(name)
@@ -165,7 +165,7 @@ func (l *Lab) Replace(name string) {
 	l.Install(name)
 }
 
-// showLogs prints the last lines of Tidal's services on each host after a failure.
+// showLogs prints the tail of each host's Tidal service logs if the test has failed.
 func (l *Lab) showLogs() {
 	if !l.t.Failed() {
 		return

@@ -33,7 +33,7 @@ func shiftOwners(tree string) error {
 		if err := os.Lchown(path, firstID+int(s.Uid), firstID+int(s.Gid)); err != nil || s.Mode&unix.S_IFMT == unix.S_IFLNK {
 			return err
 		}
-		return unix.Chmod(path, s.Mode&0o7777) // A new owner clears the set-user-ID bit, which sudo needs.
+		return unix.Chmod(path, s.Mode&0o7777) // chown clears the setuid bit, which sudo needs.
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Enter skips a test before it gets to these.
+// These stubs are never called, because Enter skips the test on other systems.
 
 func isolation(*os.File) *syscall.SysProcAttr { return nil }
 

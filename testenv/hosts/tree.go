@@ -11,13 +11,14 @@ import (
 	"testing"
 )
 
-// Every host runs this release of Debian, which has systemd 252, with these packages.
+// The Debian release (with systemd 252) and packages installed on every host.
 const (
 	suite    = "bookworm"
 	packages = "systemd,systemd-sysv,dbus,sudo,openssh-server,openssh-client,bash-completion,curl,procps"
 )
 
-// envPackage names a package for the hosts. Without it, each test builds one.
+// envPackage is the environment variable that points to a prebuilt Debian package. If it is unset, each test
+// builds its own.
 const envPackage = "TIDAL_DEB"
 
 //go:embed scripts/prepare.sh
@@ -44,12 +45,12 @@ func systemTree(t *testing.T) string {
 	defer func() { must(t, os.RemoveAll(draft)) }()
 	must(t, os.Chmod(draft, 0o755))
 
-	// The namespaces end with debootstrap, and so do its mounts and any process that a package has started.
+	// Run debootstrap in its own namespaces, so that it cannot leave mounts or daemons behind.
 	run(t, "unshare", "--mount", "--pid", "--fork", "--kill-child", "debootstrap", "--variant=minbase", "--include="+packages, suite, draft)
 	run(t, "chroot", draft, "sh", "-c", prepareScript)
 	must(t, shiftOwners(draft))
 
-	if err := os.Rename(draft, tree); !os.IsExist(err) { // The tests of another package may have been faster.
+	if err := os.Rename(draft, tree); !os.IsExist(err) { // Another package's tests may have won the race.
 		must(t, err)
 	}
 	return tree
@@ -67,7 +68,7 @@ func debianPackage(t *testing.T) string {
 	return filepath.Join(dir, "tidal.deb")
 }
 
-// run runs a program of this machine, which must succeed.
+// run runs a program outside the lab's hosts, and fails the test on error.
 func run(t *testing.T, program string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, args...)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestNumber is the number of the test's own address on the bridge. Machines have the numbers from 2 to 254.
+// TestNumber is the host number of the test process on the bridge. Machines use 2 to 254.
 const TestNumber = 1
 
 // Address returns the IP address of the machine with the given number.
@@ -22,17 +22,18 @@ func Launcher(name string) []string { return []string{"nsenter", "--net=" + name
 
 func namespaceFile(name string) string { return "/run/netns/" + name }
 
-// Bridge connects the test and its machines. The device of each machine is eth0. Its methods fail the test after an error.
+// Bridge is the network that connects the test to its machines, each through its eth0 interface. Its methods
+// fail the test on error.
 type Bridge struct{ t testing.TB }
 
-// NewBridge creates the bridge. Only the second run of a test may call it, and only once.
+// NewBridge creates the bridge. It may only be called once, and only inside the namespaces (see [Rerun]).
 func NewBridge(t testing.TB) *Bridge {
 	t.Helper()
 	if !Inside() {
 		t.Fatal("a bridge outside of netns.Rerun would change the network of this machine")
 	}
 
-	// The tmpfs keeps the names of the namespaces apart from those of other tests.
+	// The private tmpfs prevents namespace names from colliding between tests.
 	const create = `
 		mkdir -p /run/netns
 		mount --no-mtab -t tmpfs netns /run/netns

@@ -1,7 +1,8 @@
-// Package netns gives a test a network of its own, with a network namespace for each of its machines.
+// Package netns gives a test a private network, with one network namespace per simulated machine.
 //
-// The test runs a second time in new namespaces for the network, mounts and processes. So it can use fixed addresses beside other
-// tests, it cannot reach the real machine's network, and its processes and mounts end with it, however it ends:
+// The test re-executes itself in new network, mount and PID namespaces. It can then use fixed addresses
+// without clashing with other tests, it cannot reach the real network, and its processes and mounts are
+// cleaned up however it exits:
 //
 //	if !netns.Inside() {
 //		netns.Require(t, "")
@@ -9,9 +10,9 @@
 //		return
 //	}
 //	bridge := netns.NewBridge(t)
-//	bridge.Add("db1", 2) // The machine has netns.Address(2), and netns.Launcher("db1") runs programs on it.
+//	bridge.Add("db1", 2) // db1 is at netns.Address(2). Run programs on it with netns.Launcher("db1").
 //
-// This needs Linux, root, util-linux and iproute2.
+// It requires Linux, root, util-linux and iproute2.
 package netns
 
 import (
@@ -25,7 +26,7 @@ import (
 	"testing"
 )
 
-// envInside is set only for the second run of a test.
+// envInside is the environment variable that marks the re-executed test.
 const envInside = "TIDAL_TEST_IN_NAMESPACES"
 
 // Inside reports whether the test has been re-executed inside the namespaces. Anything that needs the real

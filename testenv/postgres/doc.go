@@ -1,2 +1,2 @@
-// Package postgres gives a test a PostgreSQL server of its own.
+// Package postgres runs a private PostgreSQL server for a test.
 package postgres

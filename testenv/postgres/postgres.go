@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// Start runs a server that listens on a socket in a directory of its own, and sets the environment so that psql finds it. It skips the
-// test if PostgreSQL is not installed.
+// Start starts a server on a Unix socket in a temporary directory, and sets the environment so that psql
+// connects to it. It skips the test if PostgreSQL is not installed.
 func Start(t *testing.T) {
 	t.Helper()
 	if debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(debian) > 0 {
@@ -23,7 +23,7 @@ func Start(t *testing.T) {
 	if _, err := exec.LookPath("initdb"); err != nil {
 		t.Skip("PostgreSQL is not installed")
 	}
-	dir, err := os.MkdirTemp("", "pg") // The path of a socket must be short, and the server's user must reach it.
+	dir, err := os.MkdirTemp("", "pg") // The socket path must be short, and accessible to the server's user.
 	must(t, err)
 	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
 	var user *syscall.Credential
@@ -33,7 +33,7 @@ func Start(t *testing.T) {
 		must(t, os.Chown(dir, nobody, nobody))
 	}
 	for _, pair := range os.Environ() {
-		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "PG") { // they may name another server
+		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "PG") { // They may point to another server.
 			t.Setenv(name, "")
 			must(t, os.Unsetenv(name))
 		}

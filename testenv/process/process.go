@@ -1,7 +1,8 @@
-// Package process runs members and other servers in the background of a test.
+// Package process runs members and other servers as background processes during a test.
 //
-// [Start] runs a process once, and [Supervise] starts it again after each orderly exit. The caller prepares the command, with its
-// flags, environment and output. For a whole cluster with the usual settings, use testenv/cluster, which is built on this package.
+// [Start] runs a process once, and [Supervise] restarts it after each clean exit. The caller sets up the
+// command's flags, environment and output. To run a whole cluster with standard settings, use
+// testenv/cluster, which builds on this package.
 package process
 
 import (
@@ -15,7 +16,7 @@ type Process struct {
 	ended chan struct{}
 }
 
-// Start starts a command. The caller must end the process before the test ends, and must not call cmd.Wait.
+// Start starts cmd. The caller must stop the process before the test finishes, and must not call cmd.Wait.
 func Start(cmd *exec.Cmd) (*Process, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -29,13 +30,13 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// PID returns the id of the process.
+// PID returns the process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Signal sends a signal without waiting for its effect. It fails if the process has ended.
+// Signal sends signal to the process without waiting. It returns an error if the process has exited.
 func (p *Process) Signal(signal os.Signal) error { return p.cmd.Process.Signal(signal) }
 
-// Ended returns a channel that is closed when the process has ended and all its output has been written.
+// Ended returns a channel that is closed once the process has exited and all its output has been written.
 func (p *Process) Ended() <-chan struct{} { return p.ended }
 
 // Exited reports whether the process has exited, and with which code. The code is -1 if it was killed by a
@@ -49,17 +50,17 @@ func (p *Process) Exited() (code int, ended bool) {
 	}
 }
 
-// End sends a signal, and waits until the process has ended. It does nothing if p is nil.
+// End sends signal to the process and waits for it to exit. It does nothing if p is nil.
 func (p *Process) End(signal os.Signal) {
 	if p != nil {
 		EndAll(signal, p)
 	}
 }
 
-// EndAll sends a signal to all processes before it waits for any, so that they end at nearly the same moment.
+// EndAll signals all the processes first and then waits for them, so that they exit at nearly the same time.
 func EndAll(signal os.Signal, processes ...*Process) {
 	for _, p := range processes {
-		_ = p.Signal(signal) // It may have ended.
+		_ = p.Signal(signal) // It may have exited already.
 	}
 	for _, p := range processes {
 		<-p.ended

@@ -9,17 +9,18 @@ import (
 
 // Service is a program that is restarted after each clean exit, as it would be under a service manager.
 type Service struct {
-	// Command prepares the next process, with exec.CommandContext and the given context.
+	// Command returns the command for each run. It must pass the given context to exec.CommandContext.
 	Command func(context.Context) *exec.Cmd
 	// PIDFile is where each process's PID is written, without a newline, before the program runs. A relative
 	// path is resolved against the command's directory.
 	PIDFile string
-	// Failed is called if a process does not start or exits with an error, which ends the service. It may be nil.
+	// Failed, if not nil, is called when the process fails to start or exits with an error. The service is
+	// not restarted after that.
 	Failed func(error)
 }
 
-// Supervise runs a service until it fails, ctx ends, or kill is called. kill returns when the last process has ended. The caller
-// must call it before the test ends, and may call it repeatedly.
+// Supervise runs s until it fails, ctx is cancelled or kill is called. kill waits for the process to exit. It
+// is idempotent, and must be called before the test finishes.
 func Supervise(ctx context.Context, s Service) (kill func()) {
 	ctx, cancel := context.WithCancel(ctx)
 
@@ -41,8 +42,8 @@ func Supervise(ctx context.Context, s Service) (kill func()) {
 }
 
 func (s Service) runOnce(ctx context.Context) error {
-	// A shell writes the file and then becomes the program. If the supervisor wrote it, a test could get a response from the new
-	// process and still read the id of the old one.
+	// A shell writes the PID file and then execs the program. If we wrote it after starting the process, a
+	// test could get a response from the new process and still read the old PID.
 	const script = `printf %d $$ > "$0" && exec "$@"`
 
 	cmd := s.Command(ctx)

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// baselines are the methods that feeds are compared with, each with several parameters.
+// baselines holds the reference recommenders that Tidal's feeds are compared with, each with several
+// parameter settings.
 type baselines struct {
 	items   []string
 	numbers map[string]int
@@ -14,7 +15,8 @@ type baselines struct {
 	// itemKNN is item-based collaborative filtering. It scores each item by summing its cosine similarity to
 	// the given items that are among its 50 or 400 nearest neighbours.
 	itemKNN []method
-	// popular ranks by signals with a half-life of 1/256, 1/64 or 1/16 of the time of all events.
+	// popular ranks by time-decayed popularity, with a half-life of 1/256, 1/64 or 1/16 of the events' time
+	// span.
 	popular []method
 }
 

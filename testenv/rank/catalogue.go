@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// This file generates a shop's catalogue as its software would export it: the title is not called "title", titles begin other titles,
-// descriptions differ a hundredfold in length and have markup, and each product has links.
+// This file generates a realistically messy shop export. The title field is not called "title", some titles
+// are prefixes of others, descriptions contain markup and vary widely in length, and every product has URLs.
 
-// product is an item of the catalogue.
+// product is a catalogue item.
 type product struct {
 	ID          string `json:"-"`
 	Categories  string `json:"categories"`
@@ -32,10 +32,10 @@ var (
 	sizes       = strings.Fields("XS S M L XL")
 	lines       = strings.Fields("Alder Arcadia Borealis Caspian Cinder Delta Ember Fjord Granite Harbour Indigo Juniper Kestrel Lumen Meridian " +
 		"Nimbus Onyx Pioneer Quartz Ridge Solstice Tundra Umber Vesper Willow Yarrow Zephyr Aurora Basalt Cobalt")
-	// Some of the qualities have one stem, or differ only by accents.
+	// Some of these share a stem, or differ only in their accents.
 	qualities = strings.Fields("Trail Yoga Training Trainer Running Runner Insulated Organic Organizer Universal University Classic Rain " +
 		"Travel Traveller Rosé Rose Thermal Compression Everyday Wool Fleece CoolKnit&trade;")
-	// The sentences name no kind and no department, so it is known which products a search for those should match.
+	// These sentences mention no kind or department, so that we can predict the matches for those words.
 	sentences = []string{
 		"Made for long days outside.", "The fabric dries in minutes.", "It&rsquo;s light, and it packs small.",
 		"Wash it cold &amp; let it dry flat.", "A pocket with a zip keeps your keys safe.", "Seams are taped against wind.",
@@ -44,12 +44,12 @@ var (
 	}
 )
 
-// hiddenWords are in the markup or the links of most products, and in no text that a reader sees.
+// hiddenWords appear in most products' markup or URLs, but never in their visible text.
 var hiddenWords = strings.Fields("com bull https jpg media strong href nbsp span style rsquo amp")
 
 func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
 
-// catalogue returns the same products in every run. No two have the same title.
+// catalogue generates a deterministic list of products with unique titles.
 func catalogue() (all []product) {
 	r := rand.New(rand.NewPCG(5, 6))
 	taken := map[string]bool{}
@@ -74,14 +74,14 @@ func catalogue() (all []product) {
 	return all
 }
 
-// variant returns a longer title that has all words of another one.
+// variant returns a longer title that contains title.
 func variant(r *rand.Rand, title string) string {
 	switch n := r.IntN(20); {
 	case n < 6:
 		return title + " -" + pick(r, sizes)
 	case n < 8:
 		return title + ` "` + pick(r, lines) + ` Edition"`
-	case n < 9: // Sellers on marketplaces fill their titles with keywords.
+	case n < 9: // Marketplace sellers stuff their titles with keywords.
 		for range 70 {
 			title += " " + pick(r, qualities)
 		}
@@ -106,7 +106,7 @@ func description(r *rand.Rand, title string) string {
 	return b.String()
 }
 
-// shop measures what shoppers expect of a search in the catalogue.
+// shop evaluates search quality on the generated catalogue.
 func (t *table) shop() error {
 	e, err := openTidal()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// post is an item of a forum.
+// post is a forum post.
 type post struct {
 	ID      string `json:"-"`
 	Body    string `json:"body"`
@@ -26,7 +26,8 @@ type rule struct {
 	checks   []check
 }
 
-// add adds a post that was created at a time with many different numbers, and returns its id.
+// add adds a post and returns its id. The timestamps vary, so that they contain many numbers that a search
+// could match by mistake.
 func (r *rule) add(title, body string) string {
 	n := len(r.posts)
 	id := fmt.Sprint("post", n)
@@ -70,7 +71,7 @@ func (r *rule) passing() (float64, error) {
 		records = append(records, command.Collection{Name: command.DefaultCollection, Schema: schema})
 	}
 	for _, p := range r.posts {
-		attrs, err := json.Marshal(p) // The fields are in the order of their names.
+		attrs, err := json.Marshal(p) // post's fields are declared in sorted order.
 		if err != nil {
 			return 0, err
 		}
@@ -149,7 +150,8 @@ func groupedNumbers() rule {
 	return r
 }
 
-// inflected returns a rule by which each form of a word finds all of them.
+// inflected returns a rule that checks stemming: searching for any form of a word must find all its forms.
+// Each element of words is a comma-separated list of forms.
 func inflected(what, language string, words ...string) rule {
 	r := rule{what: what, language: language}
 	for _, forms := range words {

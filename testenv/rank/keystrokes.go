@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// longWord matches the words that a user has often not finished when the results appear.
+// longWord matches words that are long enough for results to appear while the user is still typing.
 var longWord = regexp.MustCompile(`[a-z]{7,}`)
 
 // keystrokes measures typo-tolerant autocomplete: how often a misspelled prefix finds the intended word on

@@ -42,7 +42,8 @@ var wordings = []wording{
 	{"its whole title", personalTitleFloor, func(_ *rand.Rand, film document) string { return film.Title }},
 }
 
-// personalSearches measures how high a search puts the film that a person wants, with and without order=personal.
+// personalSearches measures the mean reciprocal rank of the film that a person is looking for, with and
+// without order=personal.
 func (t *table) personalSearches(films []document, people []person) (err error) {
 	e, err := openTidal()
 	if err != nil {
@@ -78,7 +79,8 @@ func (t *table) personalSearches(films []document, people []person) (err error) 
 	return nil
 }
 
-// rate adds films with their titles and genres, and a view of each that a person knows. Their views are a minute apart, and end now.
+// rate loads films, and records a view for each film in a person's known list. Each person's views are a
+// minute apart, leading up to the present.
 func (t *tidal) rate(films []document, people []person) error {
 	var items, views []command.Record
 	for _, film := range films {
@@ -97,7 +99,8 @@ func (t *tidal) rate(films []document, people []person) error {
 	return errors.Join(t.writeAll(items), t.writeAll(views))
 }
 
-// searchFor returns the ids on the first page of a search by a user. It waits while the panel of users is being built.
+// searchFor searches for text as user, and returns the ids on the first page. It retries until the user panel
+// has been built.
 func (t *tidal) searchFor(user, text string, personal bool) (ids []string, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()

@@ -19,13 +19,13 @@ var phrases = []string{
 	"drug use", "protein level", "first line", "low risk", "human brain", "quality of life", "type 2 diabetes",
 }
 
-// wordsOf returns the words of a text in lower case, each between spaces.
+// wordsOf lower-cases text and returns its words with a single space before and after each.
 func wordsOf(text string) string {
 	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	return " " + strings.Join(words, " ") + " "
 }
 
-// severalWords measures searches for phrases in some documents, with and without a rare word.
+// severalWords evaluates phrase searches over documents, with and without an extra rare word.
 func (t *table) severalWords(documents []document) error {
 	e, err := openTidal()
 	if err != nil {
@@ -85,7 +85,8 @@ func (t *tidal) placesWithPhrase(documents []document, phrases []string) (filled
 	return filled, places, nil
 }
 
-// withRareWords returns checks that a phrase keeps its matches after a rare word whose items have no word of the phrase.
+// withRareWords returns checks that adding a rare word to a phrase does not reduce its match count. It only
+// uses rare words that never occur together with a word from the phrase.
 func (t *tidal) withRareWords(phrases []string) (all []check, _ error) {
 	for _, phrase := range phrases {
 		_, alone, err := t.ask(query.SearchRequest{Text: phrase})
@@ -117,7 +118,7 @@ func (t *tidal) meetsAny(word string, others []string) (bool, error) {
 	return false, nil
 }
 
-// splitWords measures how often a film remains a match while a long word of its title is typed as two.
+// splitWords measures how often a film still matches when a long word in its title is typed as two words.
 func (t *table) splitWords(films []document) error {
 	const everyFilm = 10
 	e, err := openTidal()

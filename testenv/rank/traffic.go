@@ -51,7 +51,7 @@ func readTraffic(name, file string, count int) (traffic, error) {
 	return t, nil
 }
 
-// histories returns the items of each user, each once, the newest first.
+// histories returns each user's distinct items, newest first.
 func histories(events []event) map[string][]string {
 	all, known := map[string][]string{}, map[[2]string]bool{}
 	for _, e := range slices.Backward(events) {
@@ -106,10 +106,10 @@ func split(events []event) (earlier []event, feeds, likes []trial) {
 	return earlier, feeds, likes
 }
 
-// outcome is the result of a method for all trials.
+// outcome is a method's aggregate result over all trials.
 type outcome struct {
 	gain    float64 // the mean nDCG@10
-	covered int     // items that are in any list
+	covered int     // number of distinct items recommended
 }
 
 // judge evaluates method on trials.
@@ -129,8 +129,9 @@ func judge(trials []trial, method func(trial) ([]string, error)) (o outcome, err
 	return o, nil
 }
 
-// replay adds the items of events, and the events as if the last one were now. The log ages with them, so histories expire as in a
-// cluster that has received them one by one. One user suffices for like, as for the other methods.
+// replay loads the items and signals in events, shifted so that the last event happens now. It advances the
+// log's clock as it goes, so that histories expire as they would in a live cluster. LikeMinUsers is set to 1,
+// because the baselines have no such minimum.
 func (t *tidal) replay(events []event) error {
 	schema := entity.DefaultCollection().Schema
 	schema.LikeMinUsers = 1
@@ -156,7 +157,7 @@ func (t *tidal) replay(events []event) error {
 	return nil
 }
 
-// traffic measures how well feeds and lists of similar items predict the last fifth of the traffic of a site.
+// traffic measures how well personalized feeds and similar-item lists predict the last 20% of site's events.
 func (t *table) traffic(site traffic, feedFloor, likeFloor float64) (err error) {
 	e, err := openTidal()
 	if err != nil {

@@ -34,8 +34,8 @@ type place struct {
 	Lng float64 `json:"lng"`
 }
 
-// drawPlace returns a place within about 30 km of one of a hundred towns, in a country of the size of Germany. The sizes of the towns
-// follow Zipf's law.
+// drawPlace returns a random location within about 30 km of one of 100 towns, in a country the size of
+// Germany. Town sizes follow Zipf's law.
 func drawPlace(r *rand.Rand) place {
 	const towns = 100
 	town := rand.New(rand.NewPCG(uint64(zipf(r, towns)), 7))
@@ -48,19 +48,19 @@ func drawPlace(r *rand.Rand) place {
 // view is a signal, identified by user and item number.
 type view struct{ user, item int }
 
-// catalogue is the data of a run. It depends on its size alone.
+// catalogue is a benchmark's data set. It is generated deterministically from its size.
 type catalogue struct {
 	items  []item
 	scores []int // by item
 	views  []view
 	users  int
 
-	// kept is a data directory that has the items of shop. If it is set, the fields above are empty.
+	// kept is a saved data directory that contains shop's items. If it is set, the fields above are empty.
 	kept string
 	shop shop.Shop
 }
 
-// signal draws a view of a user, for an item that is as popular as in the load.
+// signal returns a random view signal, with the same item popularity distribution as the loaded data.
 func (c *catalogue) signal(r *rand.Rand) object {
 	if c.kept != "" {
 		return object{"item": c.shop.Popular(r), "signal": "view", "user": c.shop.User(r)}
@@ -69,7 +69,7 @@ func (c *catalogue) signal(r *rand.Rand) object {
 	return object{"item": item.ID, "signal": "view", "user": fmt.Sprint("u", r.IntN(c.users))}
 }
 
-// zipf returns a number below n; k has a probability that is about proportional to 1/(k+10).
+// zipf returns a random k in [0, n), with probability roughly proportional to 1/(k+10).
 func zipf(r *rand.Rand, n int) int {
 	return max(0, min(n-1, int(10*math.Pow(float64(n+10)/10, r.Float64()))-10))
 }
@@ -90,7 +90,8 @@ func vocabulary(r *rand.Rand) (words []string) {
 	return words
 }
 
-// generate returns items with random ids. Words, genres, brands and the items of signals follow Zipf's law.
+// generate builds a catalogue with the given numbers of items and signals. Ids are random, while words,
+// genres, brands and item popularity follow Zipf's law.
 func generate(items, signals int) *catalogue {
 	r := rand.New(rand.NewPCG(1, 2))
 	words := vocabulary(r)
@@ -110,7 +111,7 @@ func generate(items, signals int) *catalogue {
 			Rating: float64(r.IntN(100)) / 10, Price: float64(100+r.IntN(50_000)) / 100, Geo: drawPlace(places),
 		})
 	}
-	// The popular items are spread over the order of arrival.
+	// Shuffle, so that popularity is unrelated to insertion order.
 	order := r.Perm(items)
 	for range signals {
 		v := view{user: r.IntN(c.users), item: order[zipf(r, items)]}
@@ -123,7 +124,7 @@ func generate(items, signals int) *catalogue {
 // object is a JSON object.
 type object = map[string]any
 
-// encode returns v as JSON. It is for the types of this program, which cannot fail.
+// encode returns v as JSON. It panics on error, which cannot happen with this program's types.
 func encode(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {

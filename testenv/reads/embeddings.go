@@ -28,7 +28,7 @@ const (
 	centresWithin = 25 * time.Second
 )
 
-// literal returns v as both JSON and pgvector read it, rounded to five decimals.
+// literal formats v, rounded to five decimals, in a syntax that is valid for both JSON and pgvector.
 func literal(v []float32) string {
 	b := []byte{'['}
 	for _, x := range v {
@@ -43,7 +43,7 @@ type neighbour struct {
 	cosine float32
 }
 
-// trueNeighbours compares each query with the vectors of all items, and returns the nearest ones.
+// trueNeighbours computes each query's exact nearest neighbours by brute force.
 func trueNeighbours(s vectortest.Space, items []item, queries [][]float32) [][]neighbour {
 	all := make([][]neighbour, len(queries))
 	for n, it := range items {
@@ -83,7 +83,8 @@ func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err
 	for q := range vectorQueries {
 		queries = append(queries, s.Vector(b.items+q))
 	}
-	// A vector that is searched again finds its neighbours in the caches, so only the recall uses fixed ones.
+	// Repeated queries would be served from the caches, so the timed runs use fresh vectors. The fixed ones
+	// are only for measuring recall.
 	sideOf := func(to server, ask func(v []float32) request) side {
 		last := b.items + vectorQueries
 		x := side{server: to, fresh: func() request {

@@ -12,7 +12,7 @@ import (
 // endpoint is the address of an HTTP server.
 type endpoint string
 
-// client uses no proxy and asks for no compression, which would count as the cost of a request.
+// client disables proxies and compression, which would inflate the measured cost of a request.
 var client = &http.Client{Transport: &http.Transport{DisableCompression: true}}
 
 func (e endpoint) do(ctx context.Context, method, path, contentType string, body io.Reader) ([]byte, error) {

@@ -42,7 +42,8 @@ func shopRows(list string) ([]row, error) {
 	return selected, nil
 }
 
-// awaitKept checks the size of a kept shop, and waits for the member's work in the background, such as converting the data of a release.
+// awaitKept checks that a saved shop has the expected item count, and waits for background work such as
+// migrating an older release's data.
 func (t *tidal) awaitKept(ctx context.Context) error {
 	items := t.data.shop.Items
 	has := func(n int) error { return t.send(ctx, request{path: shop.Path("/items/" + shop.ID(n))}) }

@@ -156,7 +156,7 @@ func run(o options) error {
 	return errors.Join(failures...)
 }
 
-// bench has the servers of a run. Peers that no row needs, or that are not installed, are nil.
+// bench holds the servers for a benchmark run. A peer is nil if it is not installed or no row needs it.
 type bench struct {
 	options
 	data          *catalogue
@@ -166,7 +166,7 @@ type bench struct {
 	small         *bench // with -smaller, the only peer
 }
 
-// load starts the servers and fills them, all at once.
+// load starts the servers and loads their data concurrently.
 func (b *bench) load(ctx context.Context) error {
 	needs := func(peer string) bool {
 		return b.small == nil && slices.ContainsFunc(b.rows, func(r row) bool { return r.peer == peer })
@@ -216,7 +216,7 @@ func (b *bench) load(ctx context.Context) error {
 	return group.Wait()
 }
 
-// find returns the path of a peer's program, or says why there is none.
+// find returns the path to a peer's binary. If there is none, it logs the reason and returns false.
 func (b *bench) find(program string) (path string, ok bool) {
 	if b.peers != "" {
 		program = b.peers + string(filepath.Separator) + program

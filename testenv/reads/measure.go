@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// warmRequests are sent to each server before a row is measured, and their results are counted.
+// warmRequests is the number of warm-up requests sent to each server before a row is measured.
 const warmRequests = 100
 
 // server is Tidal or a peer.
@@ -43,7 +43,8 @@ func (s side) request(n int) request {
 	return s.requests[n%len(s.requests)]
 }
 
-// sides returns Tidal and, if it runs, the peer, with a note on their results.
+// sides warms up and returns the servers to compare for r: Tidal, and the peer if it is running. note
+// summarizes their results.
 func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, err error) {
 	if r.peer == peerPgvector {
 		return b.vectorSides(ctx)
@@ -68,7 +69,7 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	if theirs.server != nil {
 		sides = append(sides, theirs)
 	}
-	// An answer that is cheap because it is empty must not go unnoticed.
+	// Report the mean result count, to expose responses that are only cheap because they are empty.
 	var means []string
 	for _, s := range sides {
 		results := 0
@@ -84,7 +85,7 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	return sides, strings.Join(means, ", "), nil
 }
 
-// measure returns the cells of a row of the table.
+// measure benchmarks r and returns its table cells.
 func (b *bench) measure(ctx context.Context, r row) (string, error) {
 	sides, note, err := b.sides(ctx, r)
 	if err != nil {
@@ -109,7 +110,7 @@ func (b *bench) measure(ctx context.Context, r row) (string, error) {
 	}
 	for round := range b.rounds {
 		for turn := range sides {
-			i := (round + turn) % len(sides) // each is first in every other round
+			i := (round + turn) % len(sides) // alternate which side goes first
 			u, err := b.read(ctx, sides[i], round*len(sides[i].requests)/b.rounds, b.turn)
 			if err != nil {
 				return "", err
@@ -138,7 +139,7 @@ func median(all []float64) float64 {
 	return (sorted[(len(all)-1)/2] + sorted[len(all)/2]) / 2
 }
 
-// usage is what a server did in a turn.
+// usage is a server's CPU time and request counts for one turn.
 type usage struct {
 	used              time.Duration
 	requests, signals int
@@ -150,7 +151,7 @@ func (u usage) perRequest(perSignal time.Duration) float64 {
 	return (u.used - time.Duration(u.signals)*perSignal).Seconds() * 1e6 / float64(u.requests)
 }
 
-// during returns the usage of a server while work runs. If the server is Tidal, signals are written meanwhile.
+// during measures s while work runs. If s is Tidal, it also writes signals in the background.
 func (b *bench) during(ctx context.Context, s server, work func() (requests int, err error)) (u usage, err error) {
 	before, err := s.used()
 	if err != nil {

@@ -52,7 +52,7 @@ func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) er
 	return m.markLoaded(addrs)
 }
 
-// task sends a change, and waits until it was made.
+// task submits an asynchronous Meilisearch task and waits for it to finish.
 func (m *meilisearch) task(ctx context.Context, method, path, contentType, body string) error {
 	answer, err := m.do(ctx, method, path, contentType, strings.NewReader(body))
 	if err != nil {

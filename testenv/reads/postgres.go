@@ -18,16 +18,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
-// nobody is the user and group of PostgreSQL if this program runs as root, which PostgreSQL refuses to be.
+// nobody is the uid and gid for PostgreSQL when the benchmark runs as root, because PostgreSQL refuses to run
+// as root.
 const nobody = 65534
 
-// postgres is a server and one session with it.
+// postgres is a PostgreSQL server with a single client connection.
 type postgres struct {
 	process
 	conn     net.Conn
 	in       *bufio.Reader
 	backend  int               // the process that serves the connection
-	prepared map[string]string // the names of the prepared statements, by their text
+	prepared map[string]string // prepared statement names, keyed by SQL text
 }
 
 func (p *postgres) load(ctx context.Context, program string, c *catalogue) error {
@@ -51,7 +52,7 @@ func (p *postgres) load(ctx context.Context, program string, c *catalogue) error
 		return err
 	}
 	args := []string{"-D", "data", "-h", host, "-p", port}
-	// Without workers, all the work for a statement is done by the backend, whose time is measured.
+	// Disable parallel workers, because only the backend process's CPU time is measured.
 	for _, setting := range []string{
 		"unix_socket_directories=", "shared_buffers=1GB", "maintenance_work_mem=1GB", "random_page_cost=1.1", "jit=off",
 		"autovacuum=off", "max_parallel_workers_per_gather=0", "max_parallel_maintenance_workers=0",
@@ -103,7 +104,7 @@ func (p *postgres) connect(ctx context.Context, addr string) (err error) {
 		return err
 	}
 	p.in, p.prepared = bufio.NewReaderSize(p.conn, 64<<10), map[string]string{}
-	// The first message has no type. It asks for version 3.0 of the protocol.
+	// The startup message has no type byte. It requests protocol version 3.0.
 	_, err = p.conn.Write(message(0, "\x00\x03\x00\x00user\x00postgres\x00\x00")[1:])
 	if err == nil {
 		_, err = p.answer(ctx)
@@ -118,7 +119,7 @@ func message(kind byte, body string) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{kind}, uint32(4+len(body))), body...)
 }
 
-// answer reads messages until the server is ready for a statement, and returns the first column of the rows.
+// answer reads messages up to ReadyForQuery, and returns the first column of each row.
 func (p *postgres) answer(ctx context.Context) (column []string, failure error) {
 	conn := p.conn
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -134,7 +135,7 @@ func (p *postgres) answer(ctx context.Context) (column []string, failure error) 
 		switch header[0] {
 		case 'K': // BackendKeyData
 			p.backend = int(binary.BigEndian.Uint32(body))
-		case 'D': // DataRow: the number of columns, and each with its length
+		case 'D': // DataRow: a column count, then length-prefixed values
 			column = append(column, string(body[6:6+binary.BigEndian.Uint32(body[2:])]))
 		case 'E': // ErrorResponse
 			failure = fmt.Errorf("the server answered: %s", bytes.ReplaceAll(body, []byte{0}, []byte{' '}))
@@ -144,8 +145,8 @@ func (p *postgres) answer(ctx context.Context) (column []string, failure error) 
 	}
 }
 
-// ids runs the statement in r.path as an application does: it is prepared once, and r.body is its parameter, if it has one. A request
-// without a path has statements in its body that run only once.
+// ids runs r.path as a prepared statement, as an application would, with r.body as its optional parameter. If
+// r.path is empty, it runs r.body as a simple query. It returns the first column of each row.
 func (p *postgres) ids(ctx context.Context, r request) ([]string, error) {
 	out := message('Q', r.body+"\x00")
 	if r.path != "" {
@@ -157,7 +158,8 @@ func (p *postgres) ids(ctx context.Context, r request) ([]string, error) {
 	return p.answer(ctx)
 }
 
-// execution returns the messages of the extended query protocol that run a statement, with its parameter and its rows as text.
+// execution returns the extended query protocol messages that execute statement, preparing it on first use.
+// The parameter and the results use the text format.
 func (p *postgres) execution(statement, parameter string) (out []byte) {
 	const none = "\x00\x00" // an empty list: of types, of formats or of parameters
 	name, ok := p.prepared[statement]
@@ -172,7 +174,7 @@ func (p *postgres) execution(statement, parameter string) (out []byte) {
 	}
 	return slices.Concat(out,
 		message('B', "\x00"+name+"\x00"+none+parameters+none), // Bind to the unnamed portal
-		message('E', "\x00\x00\x00\x00\x00"),                  // Execute it without a limit of rows
+		message('E', "\x00\x00\x00\x00\x00"),                  // Execute with no row limit
 		message('S', ""))                                      // Sync
 }
 

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// process is a server in a directory of its own. Its zero value can be stopped.
+// process is a server process with its own directory. It is safe to call stop on the zero value.
 type process struct {
 	dir    string
-	stays  bool                // dir was given, and is not removed
+	stays  bool                // dir is persistent; see keepIn
 	user   *syscall.Credential // nil to run as the current user
 	env    []string            // extra environment variables
 	cmd    *exec.Cmd
@@ -47,14 +47,14 @@ func (p *process) prepare(n int) (addrs []string, loaded bool, err error) {
 	return addrs, false, errors.Join(err, p.makeDir())
 }
 
-// markLoaded tells later runs that the server with these addresses has all data.
+// markLoaded writes loadedFile, so that later runs reuse addrs and skip loading.
 func (p *process) markLoaded(addrs []string) error {
 	return os.WriteFile(filepath.Join(p.dir, loadedFile), []byte(strings.Join(addrs, " ")), 0o600)
 }
 
 func (p *process) makeDir() (err error) {
 	if p.stays {
-		return os.Mkdir(p.dir, 0o700) // It fails for what an interrupted load has left.
+		return os.Mkdir(p.dir, 0o700) // Fails if an interrupted load left the directory behind.
 	}
 
 	p.dir, err = os.MkdirTemp("", "reads-")
@@ -64,7 +64,8 @@ func (p *process) makeDir() (err error) {
 	return os.Chown(p.dir, int(p.user.Uid), int(p.user.Gid))
 }
 
-// command returns a command that runs in the directory. It inherits no environment, which could change its settings.
+// command returns a command that runs in p.dir. It inherits only PATH, because other environment variables
+// could change the server's settings.
 func (p *process) command(program string, args ...string) (*exec.Cmd, error) {
 	program, err := filepath.Abs(program)
 	cmd := exec.Command(program, args...)
@@ -132,8 +133,8 @@ func (p *process) resident() (int, error) {
 	return pages * os.Getpagesize(), err
 }
 
-// processorTime reads the clock that clock_getcpuclockid(3) returns on Linux. It counts nanoseconds, where /proc has ticks
-// of 10 ms.
+// processorTime returns a process's CPU time, from the Linux clock that clock_getcpuclockid(3) returns. That
+// clock has nanosecond resolution, whereas /proc/PID/stat counts 10 ms ticks.
 func processorTime(pid int) (time.Duration, error) {
 	var t unix.Timespec
 	if err := unix.ClockGettime(int32(^pid<<3|2), &t); err != nil {
@@ -142,7 +143,7 @@ func processorTime(pid int) (time.Duration, error) {
 	return time.Duration(t.Nano()), nil
 }
 
-// freeAddrs returns n different addresses on loopback where nothing listens.
+// freeAddrs returns n distinct, unused loopback addresses.
 func freeAddrs(n int) (addrs []string, err error) {
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -155,7 +156,7 @@ func freeAddrs(n int) (addrs []string, err error) {
 	return addrs, nil
 }
 
-// fatal is an error after which until does not try again.
+// fatal wraps an error to stop until from retrying.
 type fatal struct{ error }
 
 // until calls try until it succeeds or the duration most has elapsed.

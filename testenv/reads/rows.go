@@ -24,14 +24,15 @@ const (
 // request is a GET of path, or a POST if it has a body. For PostgreSQL, see postgres.ids.
 type request struct{ path, body string }
 
-// row is a kind of request.
+// row is one query type, which becomes a row in the results table.
 type row struct {
 	name, peer string
-	// ask returns a request for Tidal, and the same for the peer.
+	// ask generates a request for Tidal and the equivalent request for the peer.
 	ask func(r *rand.Rand, c *catalogue) (ours, theirs request)
 }
 
-// rows ends with the vectors, because personal feeds would use the embeddings once they are loaded.
+// rows lists the query types. Vector search comes last, because personalized feeds would use the embeddings
+// once they were loaded.
 var rows = []row{
 	{"words", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
 		return searches(strings.Join(titleWords(r, c)[:1+r.IntN(2)], " "))
@@ -49,7 +50,7 @@ var rows = []row{
 		return page("/search", "q", q, "facets", "genre,brand"), meiliPage(object{"q": q, "facets": []string{"genre", "brand"}})
 	}},
 	{"narrow", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
-		brand := fmt.Sprint("b", brands/2+r.IntN(brands/2)) // each has about 3 of 10,000 items
+		brand := fmt.Sprint("b", brands/2+r.IntN(brands/2)) // each matches about 3 in 10,000 items
 		return page("/feed", "filter", "brand:"+brand), meiliPage(object{"filter": "brand = " + brand})
 	}},
 	{"range", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
@@ -102,12 +103,13 @@ var rows = []row{
 	{"vectors", peerPgvector, nil},
 }
 
-// mildBoosts doubles the scores of 70 % of the items, and halves those of a large brand.
+// mildBoosts doubles the score for 70% of the items, and halves it for one large brand.
 func mildBoosts(r *rand.Rand) url.Values {
 	return url.Values{"boost": {"rating>=3^2", fmt.Sprintf("brand:b%d^0.5", r.IntN(10))}}
 }
 
-// rareBoosts is the hardest case: the highest factor is for a brand that has about 3 of 10,000 items, so hardly any item rules it out.
+// rareBoosts is the worst case for top-k pruning. The largest factor applies to only about 3 in 10,000 items,
+// but must be allowed for in every score bound.
 func rareBoosts(r *rand.Rand) url.Values {
 	return url.Values{"boost": {"rating<3^0.1", fmt.Sprintf("brand:b%d^100", brands/2+r.IntN(brands/2))}}
 }
@@ -125,7 +127,8 @@ func searches(q string) (ours, theirs request) {
 	return page("/search", "q", q), meiliPage(object{"q": q})
 }
 
-// page returns a request for Tidal with pairs of names and values as its parameters.
+// page returns a Tidal request for one page of results. pairs holds alternating query parameter names and
+// values.
 func page(path string, pairs ...string) request {
 	query := url.Values{"limit": {fmt.Sprint(pageItems)}}
 	for pair := range slices.Chunk(pairs, 2) {
@@ -147,7 +150,7 @@ func rowNames() string {
 	return strings.Join(names, ", ") + ", or text for all but vectors"
 }
 
-// selectRows returns the rows with these names, in the order of rows.
+// selectRows returns the rows named in the comma-separated list, in their standard order.
 func selectRows(list string) ([]row, error) {
 	names := strings.Split(list, ",")
 	for _, name := range names {

@@ -19,7 +19,7 @@ import (
 // ingestBytes is the size of each bulk load request.
 const ingestBytes = 4 << 20
 
-// tidal is a cluster of one member with the default settings.
+// tidal is a single-member cluster with default settings, except that scrubbing is disabled.
 type tidal struct {
 	process
 	endpoint
@@ -56,7 +56,8 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	if loaded {
 		return t.indexed(ctx)
 	}
-	// Like the peer, Tidal searches two attributes. An earlier release is ready a moment before it accepts that setting.
+	// Search the same two attributes as the peer. Retry, because older releases report ready shortly before
+	// they accept this setting.
 	if err := until(ctx, time.Minute, func() error {
 		_, err := t.do(ctx, http.MethodPut, "/collections/default", "application/json", bytes.NewReader([]byte(
 			`{"half_life":"168h","signals":{"view":{"weight":1}},"search":{"fields":{"title":3,"about":1}}}`)))
@@ -94,7 +95,8 @@ func (t *tidal) ingest(ctx context.Context, n int, line func(i int) string) erro
 		for ; i < n && body.Len() < ingestBytes; i++ {
 			body.WriteString(line(i) + "\n")
 		}
-		// On a busy machine a write can time out. Signals that are then counted twice do not matter to the cost of reads.
+		// Writes can time out on a busy machine. A retry may count some signals twice, which does not affect
+		// read cost.
 		if err := until(ctx, 5*time.Minute, func() error { return t.ingestOnce(ctx, body.Bytes()) }); err != nil {
 			return err
 		}
@@ -134,7 +136,7 @@ func (t *tidal) indexed(ctx context.Context) error {
 	})
 }
 
-// writeSignals writes up to rate signals of users per second until done is closed, and returns their number.
+// writeSignals writes up to rate signals per second until done is closed, and returns how many it wrote.
 func (t *tidal) writeSignals(ctx context.Context, c *catalogue, rate int, done <-chan struct{}) (n int, err error) {
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()

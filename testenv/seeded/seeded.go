@@ -11,11 +11,11 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// Properties fixes the seed of rapid. Without the tag full or soak, it also limits each property to the first ten of its
-// hundred cases.
+// Properties pins rapid's random seed. Unless the full or soak build tag is set, it also reduces each
+// property from 100 cases to 10.
 //
-// Call it first in TestMain, before the command line is parsed. RAPID_SEED or -rapid.seed then chooses other cases, and the
-// value 0 chooses new ones in every run. RAPID_CHECKS or -rapid.checks chooses their number.
+// Call it at the start of TestMain, before flags are parsed. RAPID_SEED or -rapid.seed overrides the seed,
+// with 0 meaning a new one on every run. RAPID_CHECKS or -rapid.checks overrides the number of cases.
 func Properties() {
 	setDefault("rapid.seed", "RAPID_SEED", "1")
 	if !testenv.Full {
@@ -23,7 +23,7 @@ func Properties() {
 	}
 }
 
-// setDefault sets a flag of rapid, unless its environment variable is set.
+// setDefault sets the named rapid flag to value, unless the environment variable overrides it.
 func setDefault(name, variable, value string) {
 	if _, chosen := os.LookupEnv(variable); chosen {
 		return

@@ -3,7 +3,7 @@
 //
 // A run loads items of one shape (shapes.go) into a tidald process and performs every operation on them
 // (run.go). It compares each response with a brute-force scan (scan.go) and records each operation's cost
-// (member.go). It only uses the public API, so it also works with released binaries.
+// (work.go). It only uses the public API, so it also works with released binaries.
 //
 // The tests compare work counters, which are unaffected by machine load. The benchmark compares CPU time:
 //

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// patience bounds each request and each wait. A release needs minutes for some shapes.
+	// patience is the timeout for each request and wait. Older releases take minutes on some shapes.
 	patience  = 5 * time.Minute
 	pollEvery = 20 * time.Millisecond
 )
@@ -47,7 +47,7 @@ func (b Build) descending() order {
 	return highestFirst
 }
 
-// member is the only member of a cluster. Its methods fail the test after an error, unless they return it.
+// member is a single-member cluster. Methods that do not return an error fail the test instead.
 type member struct {
 	t      testing.TB
 	dir    string
@@ -112,7 +112,7 @@ func (m *member) awaitIndex() {
 	m.until("/search?q=oak&limit=0&require=complete&consistency=linearizable")
 }
 
-// until repeats a request until it succeeds.
+// until retries a GET of path until it succeeds.
 func (m *member) until(path string) {
 	m.t.Helper()
 	m.poll(func() error { return m.send(http.MethodGet, path, nil, nil) })
@@ -155,7 +155,7 @@ func (m *member) fetch(method, url string, body []byte) ([]byte, error) {
 	return text, err
 }
 
-// backUp saves a backup, and returns its store.
+// backUp takes a backup and returns the backup store's path.
 func (m *member) backUp(b Build) string {
 	m.t.Helper()
 	store := m.file("backups")

@@ -12,26 +12,28 @@ import (
 
 const (
 	pageSize = 10
-	// largePage makes a sort keep all items of a run, and compare each with many others.
+	// largePage is a page size that forces a full sort of a run's items.
 	largePage  = 1000
 	facetLimit = 20
-	// longestBound is the length to which the bound of a range is cut, so that the URL stays within its limit.
+	// longestBound is the length at which a range filter's bound is truncated, to stay within the URL size
+	// limit.
 	longestBound = 1000
 )
 
-// read is a request, and what a plain scan gives for it.
+// read is a query with its expected results, computed by a brute-force scan.
 type read struct {
-	kind  string // the operation to which its work is added
+	kind  string // the operation that its work is charged to
 	route string
 	query url.Values
 
-	rows   []row          // all that match, in the order of the response
+	rows   []row          // all matching rows, in the expected order
 	facet  map[string]int // nil if no facet is requested
 	bounds span
 	limit  int // 0 means pageSize
 }
 
-// readsOf returns one read of each kind for the items in a table, with the results that a build must give.
+// readsOf returns queries of every kind on the attribute at path, with the results that b should return for
+// t.
 func readsOf(b Build, t table, path string) []read {
 	bound := t.middle()
 	bound.text = bound.text[:min(len(bound.text), longestBound)]
@@ -70,12 +72,12 @@ func readsOf(b Build, t table, path string) []read {
 		// No item has signals, so a feed is ordered by id.
 		{kind: "feed", route: "/feed", query: url.Values{"filter": {inRange}}, rows: low},
 		{kind: "list", route: "/items", query: url.Values{"filter": {inRange}}, rows: low},
-		// The odd attribute must not slow down the reads of the ordinary ones beside it.
+		// The unusual attribute must not slow down queries on the item's ordinary attributes.
 		{kind: "search", route: "/search", query: url.Values{"q": {"oak chair"}, "filter": {"price<500"}, "sort": {"price:asc"}}, rows: byPrice},
 	}
 }
 
-// response has the fields of the responses of all three routes that a scan predicts.
+// response holds the fields that we check in /search, /feed and /items responses.
 type response struct {
 	Results, Items []struct{ ID string }
 	Matches        int

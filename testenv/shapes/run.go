@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// requestBytes leaves room for one more item within the limit of a request.
+	// requestBytes is the batch size. It leaves room for one more item below the request size limit.
 	requestBytes = 900 << 10
-	// singles is how many requests an operation on single items sends.
+	// singles is the number of requests sent for each single-item operation.
 	singles = 20
-	// repeats is how many times each read is sent once the caches have what it needs.
+	// repeats is how many times each query is sent once the caches are warm.
 	repeats = 5
 )
 
@@ -31,12 +31,12 @@ type Plan struct {
 type Report struct {
 	// Bytes is the size of all items as JSON.
 	Bytes int
-	// Operations has the keys of Work, in the order in which they ran.
+	// Operations lists the keys of Work in execution order.
 	Operations []string
 	Work       map[string]Work
 }
 
-// run is a Plan that is being carried out.
+// run is the state of an executing Plan.
 type run struct {
 	Plan
 	*member
@@ -49,7 +49,8 @@ func newRun(t testing.TB, b Build, p Plan) *run {
 	return &run{Plan: p, member: newMember(t), build: b, table: table{}, report: Report{Work: map[string]Work{}}}
 }
 
-// Run goes through all operations. It fails the test if a response differs from a plain scan.
+// Run performs every operation against b and reports its cost. It fails the test if any response differs from
+// a brute-force scan.
 func Run(t testing.TB, b Build, p Plan) Report {
 	t.Helper()
 	r := newRun(t, b, p)
@@ -119,7 +120,7 @@ func (r *run) record(operation string, before, after Work) {
 
 func idOf(item int) string { return fmt.Sprintf("p%05d", item) }
 
-// encode returns the JSON of an item, and puts its row into the table.
+// encode returns an item's JSON, and records the item in r.table.
 func (r *run) encode(item, revision int) []byte {
 	r.t.Helper()
 	attributes := r.Shape.Item(item, r.Size, revision)
@@ -132,7 +133,7 @@ func (r *run) encode(item, revision int) []byte {
 	return text
 }
 
-// batches returns the bodies of the fewest requests that write the items in [from, to).
+// batches packs the items in [from, to) into request bodies of about requestBytes each.
 func (r *run) batches(from, to, revision int) (bodies [][]byte) {
 	var items [][]byte
 	size := 0
@@ -149,7 +150,7 @@ func (r *run) batches(from, to, revision int) (bodies [][]byte) {
 	return bodies
 }
 
-// oneByOne returns the body of a request for each of the items in [from, to).
+// oneByOne returns a separate request body for each item in [from, to).
 func (r *run) oneByOne(from, to int) (bodies [][]byte) {
 	for item := from; item < to; item++ {
 		bodies = append(bodies, r.encode(item, 0))
@@ -192,7 +193,7 @@ func (r *run) patch() {
 	})
 }
 
-// index changes a setting on which the terms depend, so that all items are indexed again.
+// index forces a full reindex by changing the searchable fields.
 func (r *run) index() {
 	r.t.Helper()
 	r.perform("index", func() {
@@ -200,7 +201,7 @@ func (r *run) index() {
 	})
 }
 
-// read sends each kind of read to a process that has just started, and then again.
+// read measures every kind of query, first on the freshly started process and then with warm caches.
 func (r *run) read() {
 	r.t.Helper()
 	r.perform("first_reads", r.checkReads)
@@ -260,7 +261,7 @@ func (r *run) deleteByFilter() {
 	})
 }
 
-// deleteAll deletes some items one by one, and the others in the fewest requests.
+// deleteAll deletes a few items individually, and the rest in bulk.
 func (r *run) deleteAll() {
 	r.t.Helper()
 	r.perform("delete_one", func() { r.deleteRows(r.table.where(anyRow)[:singles], 1) })

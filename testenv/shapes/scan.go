@@ -13,11 +13,11 @@ import (
 // supports the values that the shapes use: integers, booleans, and strings that contain no escapes and are
 // not timestamps.
 
-// value is a scalar of an item.
+// value is a scalar attribute value.
 type value struct {
-	rank   int // in an ascending sort: numbers, texts, booleans
+	rank   int // ascending type order: numbers, strings, booleans
 	number int
-	text   string // as a filter or a facet writes it
+	text   string // as it appears in a filter or facet
 }
 
 const (
@@ -66,15 +66,15 @@ func appendValues(values []value, node any, path []string) []value {
 	return append(values, v)
 }
 
-// row is what the reads need of an item.
+// row holds the parts of an item that the queries use.
 type row struct {
 	id     string
 	price  int
 	batch  int
-	values []value // at the path of the shape
+	values []value // the values at Shape.Path
 }
 
-// table has the rows of the items that exist, by id.
+// table holds a row for each existing item, keyed by id.
 type table map[string]row
 
 // where returns the rows that satisfy a condition, by ascending id.
@@ -114,15 +114,16 @@ func (r row) atMost(bound value) bool {
 // order returns a negative number if a comes before b.
 type order = func(a, b value) int
 
-// reversed is the descending order of the releases.
+// reversed is the descending order in older releases: the exact reverse of ascending.
 func reversed(a, b value) int { return b.compare(a) }
 
-// highestFirst is reversed, but with the numbers before all other values.
+// highestFirst is like reversed, but sorts numbers before all other values.
 func highestFirst(a, b value) int {
 	return cmp.Or(cmp.Compare(min(a.rank, rankText), min(b.rank, rankText)), reversed(a, b))
 }
 
-// sortByValue orders rows by their first value in an order. Rows without a value come last, and ties keep their order.
+// sortByValue stably sorts rows by whichever of their values comes first under by. Rows with no values come
+// last.
 func sortByValue(rows []row, by order) {
 	slices.SortStableFunc(rows, func(a, b row) int {
 		if len(a.values) == 0 || len(b.values) == 0 {
@@ -152,10 +153,10 @@ func facet(rows []row, limit int) map[string]int {
 	return counts
 }
 
-// span is the lowest and the highest number of an attribute.
+// span is an attribute's numeric range.
 type span struct{ Min, Max float64 }
 
-// spanOf returns the zero span if no row has a number.
+// spanOf returns the range of the numeric values in rows, or the zero span if there are none.
 func spanOf(rows []row) span {
 	var numbers []int
 	for _, r := range rows {

@@ -11,10 +11,11 @@ type object = map[string]any
 // Shape describes an item structure to test.
 type Shape struct {
 	Name string
-	// Largest is the size at which an item is near the limit of 64 KiB, or the largest of which the shape is typical. Depending on
-	// the shape, a size is a number of keys, of elements, or of bytes. The bytes of an item grow in proportion to it.
+	// Largest is the maximum size to test: either where an item approaches the 64 KiB limit, or the largest
+	// realistic size for this shape. Size counts keys, elements or bytes, depending on the shape, and an
+	// item's byte size is proportional to it.
 	Largest int
-	// Path is the attribute that the reads are about.
+	// Path is the attribute to query.
 	Path string
 
 	attributes func(d draw) object
@@ -56,7 +57,8 @@ func (s Shape) Item(item, size, revision int) map[string]any {
 	return attributes
 }
 
-// ratings has one key for each of many users. Nearly all of them are in no other item, but one user has rated every tenth item.
+// ratings generates a map keyed by user. Almost every key is unique to its item, except for one user who has
+// rated every tenth item.
 func ratings(d draw) object {
 	byUser := make(object, d.size)
 	for range d.size {
@@ -70,7 +72,7 @@ func ratings(d draw) object {
 
 func userMap(d draw) object { return object{"ratings": ratings(d)} }
 
-// sharedMap has the same keys in every item.
+// sharedMap generates a map with the same keys in every item.
 func sharedMap(d draw) object {
 	byStore := make(object, d.size)
 	for store := range d.size {
@@ -79,7 +81,8 @@ func sharedMap(d draw) object {
 	return object{"stock": byStore}
 }
 
-// sparseNames draws from the names of a large catalogue, in which each category has its own.
+// sparseNames picks attribute names from a large pool, as in a catalogue where each category has its own
+// attributes.
 func sparseNames(d draw) object {
 	const names = 2000
 	specs := object{}
@@ -100,7 +103,8 @@ func longList(d draw) object {
 	return object{"tags": tags}
 }
 
-// nestedList has numbers that the search index does not have, so only columns add work to their bytes.
+// nestedList generates numbers that are not in the full-text index, which isolates the cost of maintaining
+// columns.
 func nestedList(d draw) object {
 	days := make([]any, d.size)
 	for i := range days {
@@ -152,7 +156,7 @@ func hashes(d draw) object {
 // codeLetters is the size of the alphabet, starting at "a", for the codes that hashes generates.
 const codeLetters = 16
 
-// similarText differs from item to item only at its end.
+// similarText generates long strings that differ only in their last few bytes.
 func similarText(d draw) object {
 	const ending = 8
 	return object{"link": strings.Repeat("lorem ", d.size)[:d.size-ending] + fmt.Sprintf("%08d", d.IntN(100_000_000))}
@@ -169,7 +173,7 @@ func similarTextInList(d draw) object {
 	return object{"mixed": mixed}
 }
 
-// depth leaves room for the item itself and its innermost object within the limit of 32 levels.
+// depth is the nesting limit of 32 levels, minus two for the item itself and its innermost object.
 const depth = 30
 
 func deepNesting(d draw) object {
@@ -180,7 +184,7 @@ func deepNesting(d draw) object {
 	return nested
 }
 
-// longName has many paths that each begin with the same long key, so the bytes of all paths grow with the square of the size.
+// longName generates many paths under one long key, so that their total length is quadratic in the size.
 func longName(d draw) object {
 	return object{strings.Repeat("n", 15*d.size): ratings(d), "ann": d.IntN(5)}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// Work is what a process has done for an operation.
+// Work measures the resources that a process used for an operation.
 type Work struct {
-	// Allocated and Committed count the bytes of heap allocations, and of the batches of the store.
+	// Allocated is the bytes allocated on the heap, and Committed is the bytes committed to the store.
 	Allocated, Committed float64
 	// Processor is the CPU time across all threads. It is machine-dependent, so only the benchmark uses it.
 	Processor time.Duration
@@ -22,10 +22,10 @@ type Work struct {
 	Peak float64
 }
 
-// Counted returns the work that does not depend on how busy the machine is, in bytes.
+// Counted returns the bytes allocated and committed, a cost measure that is independent of machine load.
 func (w Work) Counted() float64 { return w.Allocated + w.Committed }
 
-// plus returns w with the work between two readings.
+// plus returns w plus the work done between before and after.
 func (w Work) plus(before, after Work) Work {
 	w.Allocated += after.Allocated - before.Allocated
 	w.Committed += after.Committed - before.Committed
@@ -34,7 +34,8 @@ func (w Work) plus(before, after Work) Work {
 	return w
 }
 
-// measure calls do, and returns the work of the process before and after that. The processor time leaves out the scrapes.
+// measure calls do, and returns readings from before and after it. The CPU time between them excludes the
+// metric scrapes.
 func (m *member) measure(do func()) (before, after Work) {
 	m.t.Helper()
 	before = m.work()
@@ -43,7 +44,7 @@ func (m *member) measure(do func()) (before, after Work) {
 	return before, m.work()
 }
 
-// work returns all work of the process so far.
+// work returns the process's cumulative work.
 func (m *member) work() Work {
 	m.t.Helper()
 	processor := m.processorTime()
@@ -74,7 +75,8 @@ func (m *member) figure(text []byte, name string) float64 {
 	return 0
 }
 
-// processorTime adds up the nanoseconds that the scheduler counts for each thread. /proc/PID/stat has only ticks of 10 ms.
+// processorTime sums the scheduler's per-thread CPU time, which is in nanoseconds. /proc/PID/stat only has 10
+// ms resolution.
 func (m *member) processorTime() time.Duration {
 	m.t.Helper()
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", m.process.PID()))
@@ -94,11 +96,11 @@ func (m *member) processorTime() time.Duration {
 	return total
 }
 
-// awaitMerges waits until the member has merged the postings that are due. It takes the latest reading of the member's work, and
-// returns the reading after the last merge, so that the wait at the end counts for nothing.
+// awaitMerges waits for pending posting list merges. latest is the most recent work reading. It returns the
+// reading taken just after the last merge, so that the final idle wait is not counted.
 //
-// The leader looks for such work only twice a second, and is idle in between. So awaitQuiet alone would leave a merge to whichever
-// operation happens to run at that moment.
+// The leader only checks for merges twice a second and is idle in between, so with awaitQuiet alone a merge
+// would be charged to whichever operation ran next.
 func (m *member) awaitMerges(latest Work) Work {
 	m.t.Helper()
 	const longerThanATurn = 600 * time.Millisecond

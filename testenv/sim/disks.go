@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// planUnevenDisks adds full disks to the faults of the plan, if Options.UnevenDisks is set.
+// planUnevenDisks makes full-disk faults frequent in the plan, if Options.UnevenDisks is set.
 func (c *cluster) planUnevenDisks() {
 	for k := range kinds {
 		if c.opts.UnevenDisks && kinds[k].name == "full disk" {
@@ -14,8 +14,8 @@ func (c *cluster) planUnevenDisks() {
 	}
 }
 
-// fillByHalf sometimes gives m a disk on which a snapshot fits only in place of the state, and makes it need one. It returns how much
-// longer the disk stays like that.
+// fillByHalf randomly shrinks m's disk so that a snapshot only fits if the state is deleted first, and
+// usually triggers a reseed as well. It returns how much longer the fault should last.
 func (c *cluster) fillByHalf(m *member) time.Duration {
 	if !m.serving() || c.chance(0.3) {
 		return 0

@@ -20,7 +20,7 @@ type guarantee struct {
 	// and rises once enough replicas have stored the entry at grownAt.
 	level   int
 	grownAt uint64
-	// lost has the machines whose loss is not repaired yet.
+	// lost holds the unrepaired losses, by machine.
 	lost map[uint64]loss
 }
 
@@ -32,7 +32,7 @@ const (
 	lostDisk loss = "its disk"
 )
 
-// named reports whether the roster or the placement still has a member.
+// named reports whether member id is still in the roster or the placement.
 func (s *shards) named(id ident.MemberID) bool {
 	_, member := s.c.oracle.newest().roster.Member(id)
 	return member || len(s.placement.HeldBy(id)) > 0
@@ -48,12 +48,12 @@ func (s *shards) losses(except *member) (n int) {
 	return n
 }
 
-// mayLose reports whether the guarantee covers the loss of the disk of m.
+// mayLose reports whether m's disk can be lost without exceeding the failure budget.
 func (s *shards) mayLose(m *member) bool {
 	return s.placement.Version == 0 || s.losses(m)+1 < s.level
 }
 
-// lose takes note of an empty disk.
+// lose records that m's disk was wiped.
 func (s *shards) lose(m *member) {
 	delete(s.disks, m.id)
 	if m.as != 0 && !m.gone && s.c.opts.Shards {
@@ -102,7 +102,8 @@ func (s *shards) check() {
 			}
 			return disks
 		}
-		// The number of disks can only fall after the beginning, a copy, or a log.
+		// The number of disks that hold an entry can only drop just after the shard's first entry, the end of
+		// a replica or the end of a log, so check only those points.
 		s.ends = append(s.ends[:0], x.First.Index)
 		for _, d := range sound {
 			s.ends = append(s.ends, d.copies[i+1], d.last)
@@ -116,8 +117,8 @@ func (s *shards) check() {
 	}
 }
 
-// leaves reports whether m has a member that was removed a moment ago: it has helped to commit entries that a majority of the
-// remaining voters has not stored yet.
+// leaves reports whether m's member has been removed but its disk still counts, because it holds committed
+// entries that a majority of the remaining voters has not stored yet.
 func (s *shards) leaves(m *member) bool {
 	c := s.c
 	if m.as == 0 || !c.oracle.newest().roster.Removed(m.as) {
@@ -154,7 +155,7 @@ func (s *shards) adjustLevel(sound []*sharded) {
 	s.level, s.grownAt = wanted, 0
 }
 
-// describe lists what the disks have.
+// describe summarizes each disk's contents for a failure message.
 func (s *shards) describe() (text string) {
 	for _, m := range s.c.members {
 		if d := s.disks[m.id]; d != nil {

@@ -22,25 +22,26 @@ type nonVoters struct {
 	rng *rand.Rand // separate, so that runs without non-voters are unaffected
 
 	first uint64 // the first machine that joins as a non-voter, or 0 if none does
-	// mayVote are the members that have had another role, or whose promotion was requested; promotions are the names for
-	// which that was requested since they last became non-voters.
+	// mayVote is the set of members that have ever had another role or been proposed for promotion.
+	// promotions is the set of names proposed for promotion since they last became non-voters.
 	mayVote    map[ident.MemberID]bool
 	promotions map[string]bool
 }
 
-// newNonVoters adds its machines to the plan, so it is called before they are made.
+// newNonVoters adds spare machines to c's plan, so it must be called before the machines are created.
 func newNonVoters(c *cluster) *nonVoters {
 	n := &nonVoters{c: c, rng: rand.New(rand.NewPCG(c.number, 13)), mayVote: map[ident.MemberID]bool{}, promotions: map[string]bool{}}
 	if c.opts.NonVoters {
 		n.first = uint64(c.plan.members+c.plan.spares) + 1
 		c.plan.spares += 1 + n.rng.IntN(3)
-		c.plan.mustHalt = false // its rules assume that the voters are those of the first start
+		c.plan.mustHalt = false // That mode assumes that the voters never change.
 		c.after(c.plan.election(), n.think)
 	}
 	return n
 }
 
-// flags returns the flags of a process that starts on m. Those of a machine that the roster knows are sometimes left out.
+// flags returns the role flags for a process starting on m. They are randomly omitted once m is in the
+// roster, because it must keep its role without them.
 func (n *nonVoters) flags(m *member) (nonVoter, holdShards bool) {
 	if n.first == 0 || m.id < n.first {
 		return false, false
@@ -91,7 +92,7 @@ func (n *nonVoters) think() {
 	}
 }
 
-// promoting notes that the promotion of a member is requested.
+// promoting records a request to promote the named member.
 func (n *nonVoters) promoting(name string) {
 	n.promotions[name] = true
 	for _, x := range n.c.oracle.newest().roster.AllNamed(name) {
@@ -138,7 +139,7 @@ func (n *nonVoters) checkChange(was *membership.Roster, now *choice) error {
 	return nil
 }
 
-// neverVoted reports whether m was admitted as a non-voter, and no promotion of it was requested.
+// neverVoted reports whether m joined as a non-voter and has never been proposed for promotion.
 func (n *nonVoters) neverVoted(m *member) bool {
 	return n.first != 0 && len(n.c.oracle.chosen) > 0 && n.c.oracle.newest().roster.IsNonVoter(m.as) && !n.mayVote[m.as] && !n.promotions[m.name]
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
-// reopenLimit is how long a member may take after the faults to open its replica again: its longest backoff, in rounds that may
-// each be half as long again as usual.
+// reopenLimit is the time allowed for a member to reopen its replica once faults stop. It covers the maximum
+// backoff, with each round taking up to 50% longer than usual.
 const reopenLimit = (lifecycle.MaxReopenRounds + 2) * keepEvery * 3 / 2
 
 // diskOutage simulates a shared storage outage by failing several members' disks at once. Either all writes
@@ -45,7 +45,7 @@ func (c *cluster) diskOutage(victim *member, span time.Duration) bool {
 	return true
 }
 
-// reopens reports whether the process is about to open its replica again, after a failure of its disk.
+// reopens reports whether m is waiting to reopen its replica after a disk failure.
 func (m *member) reopens() bool {
 	if !m.up() {
 		return false
@@ -54,8 +54,8 @@ func (m *member) reopens() bool {
 	return s != nil && s.Quarantine != nil && s.Quarantine.Reopens
 }
 
-// logFailed reports whether the log refuses all calls. If it failed while it was compacted, the replica only notices that
-// with its next append.
+// logFailed reports whether m's log is in the failed state. If it failed during compaction, the replica does
+// not notice until its next append.
 func (m *member) logFailed() bool {
 	if !m.serving() {
 		return false
@@ -76,7 +76,8 @@ func (m *member) noteHealing(failed bool, gen datadir.Generation) {
 	}
 }
 
-// awaitReopened waits until all members whose disks had failed have opened their replicas again, and then calls next.
+// awaitReopened calls next once every member has reopened its replica. It reports a violation if that has not
+// happened by the time until.
 func (c *cluster) awaitReopened(until time.Duration, next func()) {
 	i := slices.IndexFunc(c.core(), (*member).reopens)
 	switch {

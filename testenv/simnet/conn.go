@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// conn is one end of a connection. A write never blocks: HTTP/2 and the callers bound what is under way.
+// conn is one end of a connection. Writes never block; we rely on HTTP/2 flow control and the callers to
+// limit the data in flight.
 type conn struct {
 	owner         *Process
 	peer          *conn
@@ -28,7 +29,7 @@ type conn struct {
 	sentUntil time.Time // when the link will have sent everything that this end has written
 }
 
-// stalled reports whether nothing arrives.
+// stalled reports whether delivery is blocked by a partition or a stopped process.
 func (c *conn) stalled() bool {
 	return c.owner.net.cuts[c.way] || c.owner.stopped() || c.peer.owner.stopped()
 }
@@ -66,7 +67,7 @@ func (c *conn) receive() {
 	}
 }
 
-// wakeAt wakes the reader at a time.
+// wakeAt wakes the reader at time t.
 func (c *conn) wakeAt(t time.Time) *time.Timer {
 	return time.AfterFunc(time.Until(t), func() {
 		c.wake.L.Lock()
@@ -83,11 +84,11 @@ func (c *conn) Write(p []byte) (int, error) {
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: net.ErrClosed}
 	case c.peer.closed && !c.stalled():
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: os.NewSyscallError("write", syscall.EPIPE)}
-	case c.owner.paused: // It would not have run, and it is killed before it runs again.
+	case c.owner.paused: // A paused process could not have written this, and it never resumes.
 		return len(p), nil
 	}
 
-	// A reader that waits for an earlier packet has its timer, and need not wake for this one.
+	// If an earlier packet is in flight, the reader already has a timer set.
 	if len(c.peer.underWay) == 0 {
 		c.peer.wake.Broadcast()
 	}
@@ -100,7 +101,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// send puts data on a link, behind everything that this end has written before.
+// send splits data into packets and queues them on link, behind this end's earlier writes.
 func (c *conn) send(link Link, data []byte) {
 	if now := time.Now(); c.sentUntil.Before(now) {
 		c.sentUntil = now

@@ -9,15 +9,16 @@ const (
 	// PacketBytes is the maximum payload size of a packet.
 	PacketBytes = 1448
 
-	// retransmitTime is what Linux adds to the round trip for its retransmission timeout, which doubles with each further loss of the
-	// same packet.
+	// retransmitTime is added to the round-trip time to get the retransmission timeout, as on Linux. The
+	// timeout doubles each time that the same packet is lost.
 	retransmitTime = 200 * time.Millisecond
 
 	// never is the latency given to a packet that is too large for its link.
 	never = 1000 * time.Hour
 )
 
-// Link is the quality of the path from one machine to another. The zero Link delivers everything at once.
+// Link describes the network conditions from one machine to another. The zero Link delivers everything
+// instantly.
 type Link struct {
 	// Delay is the one-way latency.
 	Delay time.Duration
@@ -25,10 +26,10 @@ type Link struct {
 	BytesPerSecond int
 	// Loss is the fraction of packets that must be retransmitted. It must be less than 1.
 	Loss float64
-	// LosesOnce makes every retransmission arrive, so that the delay of a packet is bounded.
+	// LosesOnce guarantees that retransmissions arrive, which bounds each packet's delay.
 	LosesOnce bool
-	// LargestPacket is the size above which packets are dropped without a notice, as on a path with a wrong MTU. Such a packet
-	// holds back the rest of its stream until the link is repaired. 0 is no limit.
+	// LargestPacket is the size above which packets are silently dropped, as in an MTU black hole. A dropped
+	// packet blocks the rest of its stream until the link is repaired. 0 means no limit.
 	LargestPacket int
 }
 
@@ -55,8 +56,9 @@ func (l Link) TravelTime(random *rand.Rand) time.Duration {
 	return travel
 }
 
-// SetLink sets the quality of everything that the machine from sends to the machine to, on connections that either has dialled.
-// Packets that are under way arrive at once, because a repaired link does not keep the backlog of a thin one.
+// SetLink sets the conditions for traffic from one machine to another, regardless of which one dialled.
+// Packets in flight are delivered immediately, so that a repaired link does not inherit a slow link's
+// backlog.
 func (n *Network) SetLink(from, to string, link Link) {
 	n.change(func() {
 		n.links[[2]string{from, to}] = link

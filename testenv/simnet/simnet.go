@@ -18,10 +18,10 @@ import (
 	"time"
 )
 
-// DeadHost is an IP address from which no dial gets a response.
+// DeadHost is a black-holed IP address. Dials to it hang.
 const DeadHost = "2001:db8::dead"
 
-// dialTime is how long a dial takes beside the round trip of its link. A loop that dials again at once must let fake time pass.
+// dialTime is added to every dial's round trip, so that a tight redial loop still advances the fake clock.
 const dialTime = time.Millisecond
 
 // Network connects processes. Its methods are safe for concurrent use.
@@ -32,12 +32,12 @@ type Network struct {
 	cuts      map[[2]string]bool // keyed by {dialler, listener}
 	closed    map[[2]string]bool // likewise; only new connections get no response
 	links     map[[2]string]Link // keyed by {sender, receiver}
-	random    *rand.Rand         // draws the losses
+	random    *rand.Rand         // decides which packets are lost
 	machines  map[string]string  // by address
 	changed   chan struct{}      // closed and replaced when a cut or a process has changed
 }
 
-// New returns a network without machines.
+// New returns an empty network.
 func New() *Network {
 	return &Network{
 		listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[[2]string]bool{}, machines: map[string]string{},
@@ -45,7 +45,7 @@ func New() *Network {
 	}
 }
 
-// SetCut cuts or repairs the connections that the machine from dials to the machine to.
+// SetCut blocks or unblocks all connections dialled from one machine to another, including established ones.
 func (n *Network) SetCut(from, to string, cut bool) {
 	n.change(func() { n.cuts[[2]string{from, to}] = cut })
 }
@@ -56,7 +56,7 @@ func (n *Network) SetClosed(from, to string, closed bool) {
 	n.change(func() { n.closed[[2]string{from, to}] = closed })
 }
 
-// change applies do, and wakes everything that waits.
+// change calls do under the lock, and wakes all blocked dials and reads.
 func (n *Network) change(do func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -68,7 +68,7 @@ func (n *Network) change(do func()) {
 	}
 }
 
-// Process has the sockets of one process.
+// Process owns a simulated process's sockets.
 type Process struct {
 	net          *Network
 	machine      string
@@ -79,16 +79,17 @@ type Process struct {
 // Process returns a new process on a machine.
 func (n *Network) Process(machine string) *Process { return &Process{net: n, machine: machine} }
 
-// Pause stops the process from sending and receiving. Its ports still accept connections, as the kernel does.
+// Pause permanently stops the process from sending and receiving. As with SIGSTOP, its listeners still accept
+// connections.
 func (p *Process) Pause() { p.net.change(func() { p.paused = true }) }
 
-// SetSuspended holds the traffic of the process back, or lets it continue. Unlike Pause it loses nothing.
+// SetSuspended suspends or resumes the process's traffic. Unlike Pause, it loses no data.
 func (p *Process) SetSuspended(suspended bool) { p.net.change(func() { p.suspended = suspended }) }
 
-// stopped reports whether the process exists and does not run.
+// stopped reports whether the process is alive but paused or suspended.
 func (p *Process) stopped() bool { return (p.paused || p.suspended) && !p.dead }
 
-// Kill closes all sockets of the process. It can open no others.
+// Kill closes all of the process's sockets, and makes its later dials fail.
 func (p *Process) Kill() {
 	p.net.change(func() {
 		p.dead = true
@@ -105,7 +106,7 @@ func (p *Process) Kill() {
 	})
 }
 
-// Listen listens at an address, IP:PORT.
+// Listen listens on addr, which must have the form IP:PORT.
 func (p *Process) Listen(addr string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {

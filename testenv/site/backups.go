@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/testenv/cluster"
 )
 
-// store is the directory of the backups, which the context of tidalctl names.
+// store is the backup directory configured in the tidalctl context.
 const store = "backups"
 
 func (s *site) followLog() {
@@ -63,8 +63,9 @@ func (s *site) importReviews() {
 	s.ctl("import", "signals", "reviews.csv", "--collection", reviews, "--yes")
 }
 
-// restoreReviews deletes a collection by mistake, restores it, and catches up as docs/reference/catching-up.md says.
-// The backup has some of the imported and of the keyed events, and lacks others. Each must count once.
+// restoreReviews "accidentally" deletes a collection, restores it, and catches up as described in
+// docs/reference/catching-up.md. The backup contains only some of the imported events and of the events with
+// idempotency keys. Each must end up counted exactly once.
 func (s *site) restoreReviews() {
 	var events []api.Signal
 	sendEvent := func() {

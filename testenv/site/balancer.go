@@ -25,14 +25,14 @@ var errNoMember = errors.New("no member is ready")
 type balancer struct {
 	site    *site
 	phase   func() string  // returns the current phase of the run
-	probing sync.WaitGroup // ends with the context of the test
+	probing sync.WaitGroup // the probes stop when the test's context is cancelled
 
 	mu    sync.Mutex
-	lives []*life // in the order of their starts
+	lives []*life // in start order
 	turn  int
 }
 
-// A life is one process of a member. The balancer's mutex guards the fields that change.
+// A life is one run of a member's process. Its mutable fields are guarded by balancer.mu.
 type life struct {
 	member *member
 	pid    int
@@ -43,7 +43,7 @@ type life struct {
 	peakMiB    int
 }
 
-// add starts to probe a member, whose process may start later.
+// add starts probing m, which need not be running yet.
 func (b *balancer) add(m *member) {
 	ctx := b.site.t.Context()
 	b.probing.Go(func() {
@@ -107,8 +107,8 @@ func (b *balancer) readySince(m *member, pid int) bool {
 	return slices.ContainsFunc(b.lives, func(l *life) bool { return l.member == m && l.pid != pid && l.ready })
 }
 
-// send sends a request to a ready member. It tries the next one only if the member is stopping, which the last probe could not show yet.
-// Every error of a member that is still ready reaches the caller, and so does every timeout.
+// send sends r to a ready member. It only fails over if that member has become unready since the last probe.
+// Timeouts, and errors from a member that is still ready, are returned to the caller.
 func (b *balancer) send(ctx context.Context, r request) error {
 	for _, m := range b.readyMembers() {
 		status, err := b.site.sendTo(ctx, m, r)
@@ -120,7 +120,7 @@ func (b *balancer) send(ctx context.Context, r request) error {
 	return errNoMember
 }
 
-// process returns the id of a member's latest process, and the time of its start.
+// process returns the PID and start time of m's latest process.
 func (s *site) process(m *member) (pid int, started time.Time, err error) {
 	path := s.path(m.name + ".pid")
 	text, err := os.ReadFile(path)

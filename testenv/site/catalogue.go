@@ -13,11 +13,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The site has the collection products, and a hundred small ones, which include archive and reviews.
+// The site has one main collection, products, and 100 small ones, including archive and reviews.
 const (
 	products = "products"
-	archive  = "archive" // is sharded
-	reviews  = "reviews" // is restored now and then
+	archive  = "archive" // sharded
+	reviews  = "reviews" // periodically restored from a backup
 
 	plainCollections = 98
 	smallItems       = 8 // in each small collection
@@ -29,7 +29,8 @@ var (
 	furniture = []string{"chair", "table", "lamp", "wardrobe", "mirror", "bench", "sofa"}
 )
 
-// about makes the catalogue of every run too large to be indexed as it is written, like a real one.
+// about pads each product so that, like a real catalogue, even the smallest run's is too large to index
+// synchronously.
 const about = "We deliver it within three working days and assemble it in your home. It has a guarantee of twenty years."
 
 type product struct {
@@ -39,7 +40,7 @@ type product struct {
 	Price int    `json:"price"`
 }
 
-// productOn returns the attributes of the nth product on a day. Each day, every twentieth product gets another price.
+// productOn returns product n's attributes on the given day. One product in twenty is repriced each day.
 func productOn(day, n int) product {
 	return product{
 		Title: materials[n%len(materials)] + " " + furniture[n%len(furniture)],
@@ -52,7 +53,7 @@ func productOn(day, n int) product {
 func itemID(n int) string          { return "p" + strconv.Itoa(n) }
 func plainCollection(n int) string { return "shop-" + strconv.Itoa(n) }
 
-// replacedItems is the number of products that leave the catalogue each day, the oldest first. As many new ones arrive.
+// replacedItems returns how many of the oldest products are replaced by new ones each day.
 func (s *site) replacedItems() int { return s.plan.Items / 100 }
 
 // firstItem is the number of the oldest product in today's catalogue.
@@ -64,13 +65,13 @@ func (s *site) leavesToday(id string) bool {
 	return err == nil && n < s.firstItem()
 }
 
-// item draws a product that exists both before and after today's import. The older products are more popular.
+// item returns a random product that exists both before and after today's import, favouring older ones.
 func (v *visitor) item() string {
 	lasting := v.plan.Items - v.replacedItems()
 	return itemID(v.firstItem() + v.random.IntN(1+v.random.IntN(lasting)))
 }
 
-// collection returns a collection as the backend uses it.
+// collection returns a handle to the named collection that uses the backend's client.
 func (s *site) collection(name string) *client.Collection[product] {
 	return client.NewCollection[product](s.backend.Load(), name)
 }
@@ -130,8 +131,8 @@ func (s *site) importCatalogue() {
 	s.ctl(args...)
 }
 
-// importWhileSearching requires that shoppers do not notice the import: from before its first write until after its last one, a page
-// finds all products that stay, whether their prices change or not.
+// importWhileSearching checks that the import is invisible to shoppers. Throughout it, a scoped search must
+// find every product that stays in the catalogue, including the repriced ones.
 func (s *site) importWhileSearching() {
 	token, err := s.pageToken(api.Scope{Collections: []string{products}, Filter: pageFilter})
 	s.must(err)
@@ -155,7 +156,8 @@ func (s *site) importWhileSearching() {
 	s.importCatalogue()
 }
 
-// findLastingProducts searches with a scoped token for one kind of furniture. Every twentieth of these products is repriced today.
+// findLastingProducts searches for one kind of furniture with a scoped token. It returns an error if any
+// matching product that survives today's import is missing.
 func (s *site) findLastingProducts(scoped *client.Collection[product]) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
 	defer cancel()

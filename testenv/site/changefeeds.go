@@ -11,12 +11,13 @@ import (
 
 const changeFeed = "warehouse"
 
-// consumer follows a change feed from the first write on, and never takes a snapshot.
+// consumer follows a change feed from the very first write, and never falls back to a snapshot.
 type consumer struct {
 	ledger   *ledger
-	position string // of the last batch in ledger; the goroutine owns it while it runs
-	stop     func() // nil: the consumer is away
-	// newDisk is set if a disk was replaced during the present absence. That member lacks the log from the checkpoint on.
+	position string // position of the last batch applied; owned by the running goroutine
+	stop     func() // nil while the consumer is offline
+	// newDisk is set if a disk has been replaced since the consumer went offline. That member's log does not
+	// reach back to the checkpoint.
 	newDisk bool
 }
 
@@ -42,7 +43,7 @@ func (s *site) startConsumer() {
 	s.follow(s.consumer.handle)
 }
 
-// follow passes the batches of the change feed to handle, until the consumer is stopped.
+// follow starts a goroutine that passes change feed batches to handle until the consumer is stopped.
 func (s *site) follow(handle func(client.Batch) error) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var following sync.WaitGroup
@@ -71,7 +72,7 @@ func (s *site) checkConsumer() {
 	}
 }
 
-// checkMembers compares one member with the ledger, another one each day.
+// checkMembers compares a different member with the ledger each day.
 func (s *site) checkMembers() {
 	s.awaitMembers()
 	m := s.members[s.day%len(s.members)]

@@ -21,7 +21,7 @@ import (
 // The test process and the kernel stay on real time. Files therefore look older than they are, so pruning
 // does not give unused files the usual one-day grace period.
 type clock struct {
-	seconds *atomic.Int64 // in memory that the programs share
+	seconds *atomic.Int64 // clock offset, in shared memory
 }
 
 func (c clock) skip(d time.Duration) { c.seconds.Add(int64(d / time.Second)) }
@@ -33,8 +33,9 @@ func (c clock) now() time.Time {
 	return time.Now().Add(time.Duration(c.seconds.Load()) * time.Second)
 }
 
-// shareClock creates the counter beside the programs, and returns the flags of `go build` that make them read it.
-// The overlay adds files only to the main packages, so all other packages come from the build cache.
+// shareClock creates the shared offset file next to the binaries, and returns the `go build` flags that make
+// them use it. The overlay only adds files to the main packages, so everything else comes from the build
+// cache.
 func (s *site) shareClock() []string {
 	if runtime.GOARCH != "amd64" {
 		s.t.Skip("the clock of the site is written for amd64")

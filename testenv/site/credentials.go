@@ -31,7 +31,7 @@ const (
 
 type apiKey struct{ name, secret string }
 
-// credentials has the keys and certificates of the site, and the clients that use them.
+// credentials holds the site's keys and certificates, and the clients that use them.
 type credentials struct {
 	certificateExpiry   time.Time
 	certificateLifetime time.Duration
@@ -44,7 +44,7 @@ type credentials struct {
 	backend   atomic.Pointer[client.Client]
 }
 
-// createCredentials adds the keys of the applications to the one that init has made.
+// createCredentials reads the operator's API key, which init generated, and creates the applications' keys.
 func (s *site) createCredentials() {
 	s.operatorKey = parseKey(s.readFile(keyFile))
 
@@ -68,7 +68,7 @@ func (t *trustingTransport) RoundTrip(req *http.Request) (*http.Response, error)
 
 func (t *trustingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }
 
-// trustAuthorities gives the current clients.pem to the applications.
+// trustAuthorities makes the applications trust the CAs that are currently in clients.pem.
 func (s *site) trustAuthorities() {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(s.readFile(clusterName + "/clients.pem")))
@@ -148,7 +148,7 @@ func (s *site) awaitKey(key apiKey, want int) {
 	}
 }
 
-// renewCertificateIfAdvised plays an operator who has no calendar, and relies on doctor.
+// renewCertificateIfAdvised simulates an operator who only renews certificates when doctor warns about them.
 func (s *site) renewCertificateIfAdvised() {
 	left := s.certificateExpiry.Sub(s.clock.now())
 	if left > mostNotice {
@@ -173,7 +173,8 @@ func (s *site) renewCertificateIfAdvised() {
 	}
 }
 
-// renewCertificateEarly gives a renewal to a site that does not age, in which no certificate ever comes close to its expiry.
+// renewCertificateEarly exercises renewal in runs that do not advance the clock, where certificates never
+// approach expiry.
 func (s *site) renewCertificateEarly() {
 	if !s.plan.Ages {
 		s.renewCertificate()

@@ -5,9 +5,9 @@ type feature struct {
 	name string
 	// setUp runs once, before the first day.
 	setUp func(*site)
-	// visits are drawn by concurrent clients all day.
+	// visits are picked at random by concurrent clients throughout the day.
 	visits []visit
-	// chores run one after the other in the middle of the day, while the visits go on.
+	// chores run sequentially at midday, while the visits continue.
 	chores []task
 	// evening runs less than 12 hours after the day's first visit.
 	evening func(*site)
@@ -15,14 +15,14 @@ type feature struct {
 	checks []task
 }
 
-// A visit is drawn with a probability that is proportional to its share.
+// A visit is a client action, chosen with probability proportional to share.
 type visit struct {
 	share int
 	do    func(*visitor) error
 }
 
-// A task is due on the day first, counted from 1, and then at intervals of every days.
-// first must not exceed MinDays, so that every run has the task.
+// A task is a recurring job. first is the day of its first run, counting from 1, and every is its period in
+// days. first must not exceed MinDays, so that even the shortest run includes the task.
 type task struct {
 	first, every int
 	do           func(*site)
@@ -34,7 +34,7 @@ func daily(do func(*site)) task              { return task{1, 1, do} }
 func weekly(first int, do func(*site)) task  { return task{first, 7, do} }
 func monthly(first int, do func(*site)) task { return task{first, 30, do} }
 
-// features returns the workload. In each phase of a day, the features take their turns in this order.
+// features returns the workload. Within each phase of a day, the features run in this order.
 func features() []feature {
 	return []feature{{
 		name:   "consumer",

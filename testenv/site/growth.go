@@ -11,7 +11,8 @@ import (
 
 const mebibyte = 1 << 20
 
-// A resource must stop growing while the numbers of items and active users stay the same.
+// A resource is a quantity that is checked for leaks. It must level off when the numbers of items and active
+// users are constant.
 type resource struct {
 	name    string
 	measure func(s *site, m *member, metrics series) float64
@@ -19,7 +20,8 @@ type resource struct {
 	noise float64
 	// limit is a hard maximum, or 0 for none.
 	limit float64
-	// retained is set if the resource holds a week of writes, so that it only stops growing in a site that is weeks old.
+	// retained is set if the resource includes a week's worth of writes, and so only levels off after several
+	// weeks.
 	retained bool
 }
 
@@ -35,7 +37,7 @@ var resources = []resource{
 // series holds a member's metric values, keyed by name and labels.
 type series map[string]float64
 
-// usage has a value for each of the resources: the highest among the members.
+// usage holds the maximum value across all members for each entry in resources.
 type usage []float64
 
 func (u usage) String() string {

@@ -20,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
-// LargePlan gives the dimensions of the large run.
+// LargePlan configures RunLarge.
 type LargePlan struct {
 	// Source is the root of the source tree from which the programs are built.
 	Source string
@@ -29,15 +29,16 @@ type LargePlan struct {
 	Members int // 1 or 3
 	Memory  int // each member's memory limit in MiB, or 0 for the chart's default
 
-	// Data is the data directory of a stopped cluster of one member, shop.Member, which has the items of package shop. The run works on a
-	// copy. If the directory does not exist, the run generates it first. If Data is empty, the generated data is not kept.
+	// Data is a saved data directory from a single-member cluster (see shop.Member) that contains package
+	// shop's items. The run works on a copy, and generates the directory first if it does not exist. If Data
+	// is empty, the generated data is discarded.
 	Data string
 
-	// Calm is how long the traffic goes on before and after each chore.
+	// Calm is how long traffic runs undisturbed before and after each chore.
 	Calm time.Duration
 }
 
-// firstReads is the phase in which a member that has just started gets one read of each kind.
+// firstReads is the phase that sends one query of each kind to a freshly started member.
 const firstReads = "first reads"
 
 // large is the state of the large run.
@@ -48,9 +49,9 @@ type large struct {
 	tally    tally
 }
 
-// RunLarge starts a member with a large shop, and sends signals and reads at fixed rates while further members join, all members restart,
-// and the catalogue is imported. It prints its measurements. It fails if a read fails, if a member exceeds its memory, or if a result
-// differs from a scan in the end.
+// RunLarge starts a member with a large catalogue, and sends signals and reads at fixed rates while more
+// members join, all members restart, and the catalogue is reimported. It prints its measurements. It fails if
+// any read fails, a member exceeds its memory limit, or the final results differ from a brute-force scan.
 func RunLarge(t testing.TB, plan LargePlan) {
 	if plan.Items < 2000 || (plan.Members != 1 && plan.Members != 3) {
 		t.Fatalf("the plan has %d items and %d members, and needs at least 2000 items and 1 or 3 members", plan.Items, plan.Members)
@@ -65,7 +66,7 @@ func RunLarge(t testing.TB, plan LargePlan) {
 	l.balancer.site = l.site
 	l.balancer.phase = l.tally.phase
 	t.Cleanup(l.balancer.probing.Wait)
-	defer l.report() // The figures of a run that ends early explain its failure.
+	defer l.report() // Report even after a failure, to help explain it.
 
 	l.setUp(plan.Data)
 	sample := l.writeCatalogue()
@@ -130,7 +131,7 @@ func (l *large) setUp(kept string) {
 	l.createCredentials()
 	l.balancer.add(l.members[0])
 	l.startCluster()
-	l.awaitIndex() // The loader was killed, so the member applies the end of the load again.
+	l.awaitIndex() // The loader was killed, so the member has to replay the tail of the log.
 	l.checkSize()
 
 	l.ctl("collections", "set", shop.Collection, "--signal", click+"=1", "--signal", "shown=seen")
@@ -149,7 +150,7 @@ func (l *large) checkSize() {
 	}
 }
 
-// awaitIndex waits until no member has a pending item.
+// awaitIndex waits until every member has indexed all items.
 func (l *large) awaitIndex() {
 	read := request{method: http.MethodGet, path: completeSearch, token: l.operatorKey.secret}
 	for _, m := range l.members {
@@ -163,7 +164,7 @@ func (l *large) awaitIndex() {
 	}
 }
 
-// awaitRest waits until the first member has finished its work in the background, such as converting the data of a release.
+// awaitRest waits for the first member to finish background work, such as migrating an older release's data.
 func (l *large) awaitRest() {
 	const window, idleShare = 2 * time.Second, 0.1
 	used := func() float64 { return l.scrape(l.members[0])["process_cpu_seconds_total"] }
@@ -212,7 +213,7 @@ func (l *large) restartAlone() {
 	l.must(syscall.Kill(pid, syscall.SIGTERM))
 
 	l.until(m.name+" to be ready again", func(ctx context.Context) error {
-		// The only member takes writes while it is warming, because no other could.
+		// A sole member accepts writes while it is still warming, so check /readyz as well.
 		if !l.balancer.readySince(m, pid) || !l.balancer.probe(ctx, m, "/readyz") {
 			return errors.New("its next process is not ready")
 		}
@@ -225,8 +226,8 @@ const catalogueFile = "catalogue.ndjson"
 // repriced reports whether the import changes item n's price.
 func repriced(n int) bool { return n%20 == 0 }
 
-// writeCatalogue writes the file of the nightly import, in which 5 % of the prices have changed and 1 % of the items are replaced.
-// It returns the items of sampleBrand, in the order of their arrival.
+// writeCatalogue writes the nightly import file, which reprices 5% of the items and replaces 1%. It returns
+// sampleBrand's items, oldest first.
 func (l *large) writeCatalogue() (sample []shop.Item) {
 	file, err := os.Create(l.path(catalogueFile))
 	l.must(err)
@@ -246,7 +247,7 @@ func (l *large) writeCatalogue() (sample []shop.Item) {
 	return sample
 }
 
-// sampleBrand has about one of 700 items.
+// sampleBrand is a brand that matches about one item in 700.
 const sampleBrand = "b100"
 
 // checkSample compares a filter, a range, a sort and a facet on each member with a scan of the imported catalogue.

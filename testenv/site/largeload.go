@@ -14,10 +14,11 @@ import (
 	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
-// completeSearch fails while an item of the shop is pending.
+// completeSearch is a query that fails until all of the shop's items are indexed.
 var completeSearch = shop.Path("/search", "limit", "0", "require", "complete", "consistency", "linearizable")
 
-// generate loads the shop into a member of its own, and stops it. The data directory gets its name only when it is complete.
+// generate loads the shop into a temporary member and then kills it. The data directory is only renamed to
+// kept once it is complete.
 func (l *large) generate(kept string) {
 	partial, err := filepath.Abs(kept + ".partial")
 	l.must(err)
@@ -45,7 +46,8 @@ func (l *large) generate(kept string) {
 	l.must(os.Rename(partial, kept))
 }
 
-// ingest writes records of a kind. A stream that ends early is continued after its last acknowledged line.
+// ingest writes the given number of records to the loader. If a stream is cut short, it resumes after the
+// last acknowledged line.
 func (l *large) ingest(loader, kind string, records int, fields func(n int) string) {
 	const linesAtOnce = 50_000
 	for done := 0; done < records; {
@@ -74,7 +76,7 @@ func (l *large) ingest(loader, kind string, records int, fields func(n int) stri
 	}
 }
 
-// callLoader sends a request with lines of JSON to the loader, which has neither TLS nor keys.
+// callLoader sends an NDJSON request to the loader, which runs without TLS or API keys.
 func callLoader(ctx context.Context, method, url string, lines []byte) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(lines))
 	if err != nil {

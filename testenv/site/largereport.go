@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// An outcome is what a shopper has experienced.
+// An outcome is the result of one shopper's requests.
 type outcome struct {
 	phase, kind string
 	signal      bool
@@ -18,7 +18,7 @@ type outcome struct {
 
 	degraded   bool
 	impersonal bool // the feed was not personalized; a few users have viewed too few distinct items for that
-	missed     bool // a search did not find the item that it was for
+	missed     bool // a search did not return the expected item
 }
 
 func (o outcome) unserved() bool { return errors.Is(o.err, errNoMember) }
@@ -61,7 +61,7 @@ func (all outcomes) misses() string {
 	return fmt.Sprintf("%d of %d", len(all.where(func(o outcome) bool { return o.missed })), len(all))
 }
 
-// tally collects the outcomes of the large run, by its phases.
+// tally collects the large run's outcomes by phase.
 type tally struct {
 	mu       sync.Mutex
 	phases   []phase
@@ -114,10 +114,10 @@ func (t *table) row(cells ...any) {
 	t.WriteString("|\n")
 }
 
-// report prints the measurements, and fails the run if a read has failed or a member has exceeded its memory.
-// It does not use the log of the test, which a benchmark shortens.
+// report prints the measurements, and fails the run if any read failed or a member exceeded its memory limit.
+// It writes to standard output, because benchmarks truncate the test log.
 //
-// REQUIRES: the traffic has ended.
+// REQUIRES: the traffic has stopped.
 func (l *large) report() {
 	l.tally.begin("report")
 	fmt.Printf("\n%d items and users, %d members with %d MiB each\n\n", l.shop.Items, len(l.members), l.plan.Memory)

@@ -20,14 +20,14 @@ const (
 	shopperPatience = time.Minute
 )
 
-// A kind is one sort of request of the large site.
+// A kind is a request type in the large site's workload.
 type kind struct {
 	name   string
 	signal bool // otherwise it is a read
 	send   func(*shopper) error
 }
 
-// A shopper sends the requests of one kind once, and notes what was wrong with the responses.
+// A shopper performs one kind of request and records any problems with the responses.
 type shopper struct {
 	*large
 	ctx    context.Context
@@ -35,7 +35,7 @@ type shopper struct {
 	outcome
 }
 
-// The kinds of scoped searches for the title of a known item.
+// Names of the request kinds that search for a known item's title with a scoped token.
 const (
 	findUnchanged = "scoped, unchanged item"
 	findRepriced  = "scoped, repriced item"
@@ -85,7 +85,7 @@ func (l *large) sendFirstReads() {
 	}
 }
 
-// serve sends one kind, and records the outcome for the phase in which it began.
+// serve performs k once, and records the outcome under the phase in which it started.
 func (l *large) serve(k kind, random *rand.Rand) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), shopperPatience)
 	defer cancel()
@@ -97,7 +97,7 @@ func (l *large) serve(k kind, random *rand.Rand) {
 	l.tally.add(s.outcome)
 }
 
-// page has the fields that feeds and searches have in common.
+// page holds the fields that feed and search responses have in common.
 type page struct {
 	Results  []pageItem
 	Order    string
@@ -124,7 +124,8 @@ func namesUser(path string) bool {
 	return err == nil && u.Query().Has("user")
 }
 
-// scrollWithImpressions reads two pages of a personal feed, and sends the impressions of the first one in between.
+// scrollWithImpressions reads two pages of a personalized feed, sending impressions for the first before it
+// fetches the second.
 func (s *shopper) scrollWithImpressions() error {
 	user := s.shop.User(s.random)
 	first, err := s.read(shop.Path("/feed", "user", user, "limit", "5"), s.backendKey.secret)
@@ -151,7 +152,7 @@ func (s *shopper) readSmallCollection() error {
 	return err
 }
 
-// token returns the scoped token of a user, who sees only the items in stock.
+// token returns a scoped token that restricts user to items in stock.
 func (s *shopper) token(user string) (string, error) {
 	return s.pageToken(api.Scope{Collections: []string{shop.Collection}, User: user, Filter: "stocked:true"})
 }
@@ -166,7 +167,8 @@ func (s *shopper) readScopedFeed() error {
 	return err
 }
 
-// findFromPage searches with a scoped token for the title of an item in stock, whose price the import changes or keeps.
+// findFromPage searches for an in-stock item's title with a scoped token. changes selects whether to pick an
+// item that the import reprices.
 func (s *shopper) findFromPage(changes bool) error {
 	n := s.shop.Any(s.random)
 	for repriced(n) != changes || !shop.ItemAt(n).Stocked {

@@ -22,11 +22,12 @@ type rowKey struct{ collection, item string }
 type row struct {
 	attrs   product
 	signals map[string]uint64 // by type
-	// doubtfulClicks have failed, and may have counted nevertheless.
+	// doubtfulClicks is the number of clicks that may or may not have been counted, because they were retried
+	// or repeated an earlier click.
 	doubtfulClicks uint64
 }
 
-// permits reports whether the writes in r can have led to got.
+// permits reports whether got is a possible result of the writes recorded in r.
 func (r *row) permits(got *row) bool {
 	want := maps.Clone(r.signals)
 	if clicks := got.signals[click]; clicks > want[click] && clicks <= want[click]+r.doubtfulClicks {
@@ -72,7 +73,7 @@ func (l *ledger) deleteCollection(name string) {
 	maps.DeleteFunc(l.rows, func(key rowKey, _ *row) bool { return key.collection == name })
 }
 
-// apply records a line of a change feed or of its snapshot.
+// apply updates the ledger with a change or snapshot row from a change feed.
 func (l *ledger) apply(c api.Change) error {
 	switch c.Kind {
 	case api.KindItem:
@@ -95,7 +96,7 @@ func (l *ledger) apply(c api.Change) error {
 	return nil
 }
 
-// scan returns the set of the items of a collection that match.
+// scan returns the ids of the matching items in collection.
 func (l *ledger) scan(collection string, matches func(product) bool) map[string]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,7 +110,7 @@ func (l *ledger) scan(collection string, matches func(product) bool) map[string]
 	return ids
 }
 
-// compare returns an error that describes a difference, unless other has the rows of l.
+// compare checks other against l, and returns an error that describes the first difference found.
 func (l *ledger) compare(other *ledger) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

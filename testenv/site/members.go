@@ -12,7 +12,8 @@ import (
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
-// clusterName names the context, and the directory that init writes. Its settings are not edited, so no limit is raised.
+// clusterName is the name of both the context and the cluster directory. The generated settings are never
+// edited, so all default limits apply.
 const clusterName = "prod"
 
 type member struct {
@@ -23,12 +24,13 @@ type member struct {
 	kill    func()
 }
 
-// hostDir is the directory that stands for /etc/tidal on the member's host.
+// hostDir returns the directory that stands in for /etc/tidal on the member's host.
 func (m *member) hostDir() string { return m.name + "-etc" }
 
 func (m *member) bundle() string { return filepath.Join(clusterName, m.name+".bundle") }
 
-// initCluster follows docs/operate/start-a-cluster.md, as startCluster does.
+// initCluster creates the cluster directory. Together with startCluster, it follows
+// docs/operate/start-a-cluster.md.
 func (s *site) initCluster(names ...string) {
 	s.noteCertificates(firstCertificateDays)
 

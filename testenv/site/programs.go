@@ -18,7 +18,8 @@ import (
 // chartMemory is the chart's memory limit per member, in MiB. The chart sets GOMEMLIMIT to 90% of it.
 const chartMemory = 2048
 
-// buildPrograms ignores TIDALD and TIDALCTL, because the plan names the source tree and may need programs with another clock.
+// buildPrograms builds both binaries. It ignores $TIDALD and $TIDALCTL, because the plan specifies the source
+// tree and may need the adjustable clock.
 func (s *site) buildPrograms() {
 	s.programs = s.t.TempDir()
 
@@ -34,7 +35,7 @@ func (s *site) buildPrograms() {
 
 func (s *site) program(name string) string { return filepath.Join(s.programs, name) }
 
-// command prepares a program, without the contexts and variables of the person who runs the test.
+// command returns a command for program that is isolated from the user's own contexts and environment.
 func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, s.program(program), args...)
 	cmd.Dir = s.dir
@@ -80,8 +81,8 @@ func (s *site) ctl(args ...string) (out string) {
 	return out
 }
 
-// startService runs a program until kill is called or the test ends, with its process id in NAME.pid. Like a service manager, it
-// starts the program again after an orderly exit. Any other exit fails the test.
+// startService runs program until kill is called or the test finishes, and writes its PID to NAME.pid. Like a
+// service manager, it restarts the program after a clean exit. Any other exit fails the test.
 func (s *site) startService(name, program string, args ...string) (kill func()) {
 	log, err := os.OpenFile(filepath.Join(s.logs, name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	s.must(err)
@@ -101,7 +102,7 @@ func (s *site) startService(name, program string, args ...string) (kill func()) 
 	return kill
 }
 
-// showLogs prints the last lines of each service after a failure.
+// showLogs prints the tail of each service's log if the test has failed.
 func (s *site) showLogs() {
 	if !s.t.Failed() {
 		return

@@ -30,7 +30,8 @@ func (v *visitor) scrollWithImpressions() error {
 			}
 			shown = append(shown, result.ID)
 
-			// The ledger could not tell whether a signal preceded the deletion of its item.
+			// Skip items that are deleted today. The ledger cannot tell whether the signal or the deletion
+			// came first.
 			if !v.leavesToday(result.ID) {
 				impressions = append(impressions, client.Signal{Item: result.ID, Type: "shown", User: query.User})
 			}

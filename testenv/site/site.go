@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// MinDays is the length of the shortest run that has every task.
+// MinDays is the minimum number of days needed to run every task.
 const MinDays = 10
 
 const (
@@ -24,14 +24,14 @@ const (
 	pollEvery = 50 * time.Millisecond
 )
 
-// Plan gives the dimensions of a run.
+// Plan configures Run.
 type Plan struct {
 	// Source is the root of the source tree from which the programs are built.
 	Source string
 
 	// Days is the number of rounds of the workload, at least MinDays.
 	Days int
-	// Ages advances the clocks by 24 hours in each round. Without it, all rounds fall on one day of the calendar.
+	// Ages advances the clocks by 24 hours in each round. Otherwise the rounds run in real time.
 	Ages bool
 
 	Items        int // the catalogue size; at least 100
@@ -48,15 +48,16 @@ type Plan struct {
 	Patience time.Duration
 }
 
-// site is the state of a run. Its methods without an error result end the test on a failure, so visitors must not call them.
+// site is the state of a run. Methods that do not return an error call t.Fatal, so they must not be called
+// from visitor goroutines.
 type site struct {
 	t    testing.TB
 	plan Plan
-	dir  string // has the files of the operator, and is the working directory of all programs
+	dir  string // holds the operator's files; the working directory for all programs
 	logs string
 
 	day  int    // 0 while the site is set up
-	step string // names the current step in a failure
+	step string // current step, for failure messages
 
 	programs string // the directory of tidald and tidalctl
 	clock    clock
@@ -70,10 +71,10 @@ type site struct {
 	usage    []usage // one entry per day
 
 	clicked       sync.Map // the set of user and item pairs clicked from a web page
-	readableUsers bool     // a search of the members' files has found the id of a user
+	readableUsers bool     // a user id has been found in the members' files
 }
 
-// Run starts a site, plays the workload on it, and fails the test at the first check that does not hold.
+// Run starts a site and runs the workload on it, stopping at the first failed check.
 func Run(t testing.TB, plan Plan) {
 	if plan.Days < MinDays {
 		t.Fatalf("the plan has %d days, and needs at least %d", plan.Days, MinDays)
@@ -99,7 +100,7 @@ func Run(t testing.TB, plan Plan) {
 	s.checkGrowth()
 }
 
-// newSite builds the programs of a site that has no members yet.
+// newSite builds the binaries and returns a site with no members.
 func newSite(t testing.TB, plan Plan) *site {
 	testenv.NeedsLinux(t, "the metrics of processes")
 	plan.Memory = cmp.Or(plan.Memory, chartMemory)
@@ -145,7 +146,8 @@ func (s *site) runDue(tasks []task) {
 	}
 }
 
-// pass lets time pass without visitors, if the site ages. Every timeout expires at once, so it then waits for the members to reconnect.
+// pass advances the clock by d, if the plan ages the site. That fires every timeout at once, so it then waits
+// for the members to reconnect.
 func (s *site) pass(d time.Duration) {
 	if !s.plan.Ages {
 		return
@@ -156,7 +158,7 @@ func (s *site) pass(d time.Duration) {
 	s.awaitMembers()
 }
 
-// must ends the test if err is not nil.
+// must fails the test if err is not nil.
 func (s *site) must(err error) {
 	s.t.Helper()
 	if err != nil {
@@ -169,7 +171,8 @@ func (s *site) fatalf(format string, args ...any) {
 	s.t.Fatalf("day %d, %s: "+format, append([]any{s.day, s.step}, args...)...)
 }
 
-// patience bounds each wait. It only ends a run that is stuck, and allows for a slow machine and for the amount of data.
+// patience returns the timeout for each wait. It only exists to stop a stuck run, so it is generous and
+// scales with the amount of data.
 func (s *site) patience() time.Duration {
 	const rowsInBudget = 1_000_000
 	rows := s.plan.Items + s.day*s.plan.Signals
@@ -198,13 +201,13 @@ func (s *site) until(what string, condition func(context.Context) error) {
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
 
-// writeFile replaces a file of the operator atomically, because members may read it at any time.
+// writeFile atomically replaces a file in the site's directory, because members may read it at any time.
 func (s *site) writeFile(name, text string) {
 	s.must(os.WriteFile(s.path(name+".new"), []byte(text), 0o600))
 	s.must(os.Rename(s.path(name+".new"), s.path(name)))
 }
 
-// eachFile calls do for the files below a directory of the site. It leaves out those that are removed meanwhile.
+// eachFile calls do for every file under dir, skipping files that disappear during the walk.
 func (s *site) eachFile(dir string, do func(path string) error) error {
 	return filepath.WalkDir(s.path(dir), func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {

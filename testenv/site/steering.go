@@ -9,9 +9,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The stores of the shop are on one meridian, a hundredth of a degree apart, which is 1,112 m.
+// The shop's stores lie along one meridian, 0.01° (1,112 m) apart.
 const (
-	stores     = "stores" // is sharded
+	stores     = "stores" // sharded
 	storeCount = 12
 	storeStep  = 0.01
 
@@ -36,7 +36,7 @@ func (s *site) createStores() {
 	var items []client.Item[location]
 	for n := range storeCount {
 		items = append(items, client.Item[location]{ID: storeID(n), Attrs: location{firstLatitude + storeStep*float64(n), storeLongitude}})
-		s.ledger.put(stores, storeID(n), product{}) // A ledger has only the attributes of products.
+		s.ledger.put(stores, storeID(n), product{}) // The ledger only tracks product attributes.
 	}
 	_, err = s.stores().PutItems(s.t.Context(), items)
 	s.must(err)
@@ -57,7 +57,7 @@ func (v *visitor) readSteered() (err error) {
 	return err
 }
 
-// checkBoost requires that a strong boost puts the products of one brand before all others with the same word.
+// checkBoost checks that a strong boost ranks one brand's products above all other matches.
 func (s *site) checkBoost() {
 	word, brand := furniture[s.day%len(furniture)], fmt.Sprint("b", s.day%11)
 	query := api.SearchRequest{Q: word, Boost: []string{client.Boost("brand:"+brand, 100)}}

@@ -17,13 +17,14 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// During the chores, all visitors together keep to both of these intervals. Otherwise the day's signals would run out in the first chore.
+// These intervals limit the visitors' combined rate during the chores. Otherwise they would use up the day's
+// signals during the first chore.
 const (
 	visitEvery  = 25 * time.Millisecond
 	signalEvery = time.Second / 200
 )
 
-// traffic has the counters that visitors share.
+// traffic holds the counters shared by all visitors.
 type traffic struct {
 	signals  atomic.Int64 // acknowledged signals
 	requests atomic.Int64 // raw HTTP requests and tidalctl commands
@@ -40,7 +41,7 @@ type visitor struct {
 	random *rand.Rand
 }
 
-// serveVisitors sends the day's signals among the other visits, and runs the chores after half of them.
+// serveVisitors runs one day's traffic, and starts the chores once half of the day's signals have been sent.
 func (s *site) serveVisitors(chores func()) {
 	var visits []visit
 	for _, f := range features() {
@@ -81,8 +82,9 @@ func (s *site) serveVisitors(chores func()) {
 	finishHalf()
 }
 
-// visitUntil draws visits until the site has goal signals and the chores are done. It exceeds the goal only during a fault, so that
-// the amount of data hardly depends on the speed of the machine, and days can be compared.
+// visitUntil performs random visits until the site's signal count reaches goal and the chores are done. It
+// only continues past the goal during a fault, so that the data volume is largely independent of machine
+// speed and days are comparable.
 func (v *visitor) visitUntil(ctx context.Context, goal int64, visits []visit) error {
 	pause := time.Duration(v.plan.Clients) * max(visitEvery, time.Duration(v.plan.Batch)*signalEvery)
 	for v.signals.Load() < goal || v.doingChores.Load() {
@@ -124,7 +126,8 @@ type request struct {
 	repeated     func() // called before each retry; nil if the request is idempotent
 }
 
-// send sends a request to the members in turn, as a load balancer would. It repeats the request only if a member was unavailable.
+// send sends r to the next member in round-robin order, as a load balancer would. It only retries if that
+// member was unavailable.
 func (s *site) send(ctx context.Context, r request) error {
 	turn := int(s.requests.Add(1))
 	faults := s.faults.Load()
@@ -149,7 +152,8 @@ func (s *site) send(ctx context.Context, r request) error {
 	}
 }
 
-// sendTo sends a request once. The status is 0 if no response arrived. A refused record is an error too.
+// sendTo sends r to m without retrying. status is 0 if there was no response. A rejected record counts as an
+// error.
 func (s *site) sendTo(ctx context.Context, m *member, r request) (status int, err error) {
 	var body bytes.Buffer
 	if r.body != nil {
@@ -191,7 +195,7 @@ func roundTrip(transport http.RoundTripper, req *http.Request) (status int, body
 	return resp.StatusCode, body, nil
 }
 
-// mustSend is send for chores and checks.
+// mustSend is like send, but fails the test on error. It is for chores and checks.
 func (s *site) mustSend(r request) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())

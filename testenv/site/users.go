@@ -13,7 +13,7 @@ import (
 // eraseWithinDays is the default of replication.erase_within.
 const eraseWithinDays = 7
 
-// userID returns ids that sort like their numbers, and that userIDs finds in a file.
+// userID returns user n's id. The ids sort in numeric order and match the userIDs pattern.
 func userID(n int) string { return fmt.Sprintf("user-%08d-id", n) }
 
 var userIDs = regexp.MustCompile(`user-\d{8}-id`)
@@ -30,7 +30,8 @@ func (s *site) leavingUsers() (ids []string) {
 	return ids
 }
 
-// deleteUsers deletes users in both ways of docs/build/items.md. One of them hides an item first, which stores the id in the state.
+// deleteUsers deletes today's departing users, one with tidalctl and the rest over HTTP. The first user hides
+// an item beforehand, so that their id is stored in the state.
 func (s *site) deleteUsers() {
 	ids := s.leavingUsers()
 	_, err := s.collection(products).Hide(s.t.Context(), ids[0], itemID(s.firstItem()))
@@ -56,7 +57,8 @@ func (s *site) checkUsersDeletedIn(c *client.Client) {
 	}
 }
 
-// checkUsersErased searches the files of a member, another one each day, for the users whose erasure is due.
+// checkUsersErased checks that users past their erasure deadline no longer appear in a member's files. It
+// scans a different member each day.
 func (s *site) checkUsersErased() {
 	if !s.plan.Ages || s.day < eraseWithinDays {
 		return

@@ -6,11 +6,11 @@ import (
 	"os/exec"
 )
 
-// Member is the name of the only member of a data directory that is kept.
+// Member is the name of the sole member in a saved data directory.
 const Member = "n1"
 
-// Copy copies the kept data directory of a stopped member to a new path, and adopts the copy with the program tidald. A benchmark
-// works on the copy, so that its writes, upgrades and new members do not reach the next run.
+// Copy copies the saved data directory kept to a new path, and runs `tidald adopt` on it. Benchmarks work on
+// a copy, so that their writes, upgrades and membership changes do not affect the next run.
 func Copy(ctx context.Context, tidald, kept, to string) error {
 	for _, args := range [][]string{{"cp", "-a", kept + "/.", to}, {tidald, "adopt", "--data-dir", to}} {
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)

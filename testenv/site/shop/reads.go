@@ -53,7 +53,8 @@ var Reads = []Read{
 	}},
 }
 
-// Path returns a request to the shop's collection, with pairs of names and values as its parameters.
+// Path returns route with a query string that selects the shop's collection. pairs holds alternating
+// parameter names and values.
 func Path(route string, pairs ...string) string {
 	query := url.Values{"collection": {Collection}}
 	for pair := range slices.Chunk(pairs, 2) {
@@ -66,7 +67,7 @@ func always(route string, pairs ...string) func(Shop, *rand.Rand) string {
 	return func(Shop, *rand.Rand) string { return Path(route, pairs...) }
 }
 
-// wordWith returns a search for a word of a title, with one more parameter.
+// wordWith returns a generator of one-word title searches with the extra parameter name=value.
 func wordWith(name, value string) func(Shop, *rand.Rand) string {
 	return func(s Shop, r *rand.Rand) string { return Path("/search", "q", s.title(r)[0], name, value) }
 }

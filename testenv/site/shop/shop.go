@@ -1,7 +1,8 @@
-// Package shop generates the catalogue, the signals and the reads of a large shop.
+// Package shop generates a large shop's catalogue, signals and queries.
 //
-// An item is a function of its number alone, so a benchmark can ask about a data directory that was loaded long ago, and can predict
-// a result without holding the catalogue in memory. Loading takes long and such directories are kept: do not change the formulas.
+// Each item is a pure function of its number, so a benchmark can query a previously loaded data directory and
+// predict the results without holding the catalogue in memory. Do not change the formulas: that would
+// invalidate saved directories, which are slow to rebuild.
 package shop
 
 import (
@@ -13,7 +14,7 @@ import (
 	"time"
 )
 
-// Collection has the items of the shop.
+// Collection is the name of the shop's collection.
 const Collection = "default"
 
 const (
@@ -24,7 +25,7 @@ const (
 	firstAdded = 1_700_000_000_000 // Unix milliseconds
 	addedEvery = 7_919             // milliseconds
 
-	// scatter is a prime that spreads the popular items over the order of arrival.
+	// scatter is a prime multiplier that makes popularity unrelated to insertion order.
 	scatter = 1_000_003
 
 	viewsPerUser = 3
@@ -39,17 +40,17 @@ type Shop struct {
 	Leaving int
 }
 
-// Item is a product of the shop.
+// Item is a product in the shop.
 type Item struct {
 	ID              string
 	Title, About    string
 	Brand, Category string
 	Price           float64
 	Stocked         bool
-	Added           int64 // is unique, and grows with the number
+	Added           int64 // unique, and increases with the item number
 }
 
-// ItemAt returns the item with the number n.
+// ItemAt returns item n.
 func ItemAt(n int) Item {
 	r := source(n)
 	return Item{
@@ -64,7 +65,7 @@ func ItemAt(n int) Item {
 	}
 }
 
-// ID returns the id of the item with the number n.
+// ID returns item n's id.
 func ID(n int) string { return fmt.Sprintf("%016x", source(^n).Uint64()) }
 
 // Fields returns the members of the item's JSON object, without the braces.
@@ -89,7 +90,7 @@ func (s Shop) Popular(r *rand.Rand) string {
 // User returns a random user id.
 func (s Shop) User(r *rand.Rand) string { return user(r.IntN(s.Items)) }
 
-// Views returns the number of signals with which the shop begins.
+// Views returns the number of signals in the shop's initial history.
 func (s Shop) Views() int { return viewsPerUser * s.Items }
 
 // View returns the JSON fields of the nth initial signal, with a timestamp in the week before now.
@@ -108,7 +109,7 @@ func source(n int) *rand.Rand {
 	return rand.New(rand.NewPCG(uint64(n), uint64(n)*goldenRatio))
 }
 
-// zipf draws a number below n; k has a probability that is about proportional to 1/(k+10).
+// zipf returns a random k in [0, n), with probability roughly proportional to 1/(k+10).
 func zipf(r *rand.Rand, n int) int {
 	k := 10 * (math.Pow(float64(n)/10+1, r.Float64()) - 1)
 	return min(n-1, int(k))
