@@ -127,7 +127,7 @@ func readPair(certPath, keyPath string) (tls.Certificate, error) {
 		return pair, nil
 	}
 
-	key, _ := keyfile.Read(keyPath, keyfile.MaxBytes) // ReadPair has reported the error.
+	key, _ := keyfile.Read(keyPath, keyfile.MaxBytes) // If this fails, err already says why.
 	if strings.Contains(string(key), "ENCRYPTED") {
 		return pair, fmt.Errorf("%s is protected by a passphrase; use a decrypted copy", keyPath)
 	}

@@ -21,7 +21,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// writeLock keeps two commands from writing bundles at once. It is held only for the writes.
+// writeLock is the lock file that stops two commands from writing bundles at once. It is only held while
+// writing.
 const writeLock = ".write.lock"
 
 // WriteBundles calls TakeEdits and then Publish.
@@ -32,8 +33,8 @@ func (d *Dir) WriteBundles() error {
 	return d.Publish()
 }
 
-// Publish stores the changes that were made since Open, and writes the bundle of every member with the next serial number. After an
-// error, the directory must be opened again.
+// Publish saves the changes made since Open, and writes every member's bundle with the next serial number.
+// After an error, the directory must be reopened.
 func (d *Dir) Publish() error {
 	lock, err := d.lock()
 	if err != nil {
@@ -148,7 +149,7 @@ func (d *Dir) Shared() *bundle.Bundle {
 	return b
 }
 
-// Bundle returns the next bundle of m.
+// Bundle builds m's bundle from the directory's current state.
 func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
 	b := d.Shared()
 	b.Member = m
@@ -184,13 +185,14 @@ func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
 	return b, nil
 }
 
-// settingsOf reads a tidal.yaml as m would. A mistake in it would otherwise show only at the next restart of the member.
+// settingsOf parses the tidal.yaml in text as m would, to catch mistakes that would otherwise only surface
+// when the member restarts.
 func (d *Dir) settingsOf(m bundle.Member, text []byte) (*config.Config, error) {
 	flags := config.Flags{Name: m.Name, AdvertiseHTTP: m.HTTPAddr, AdvertiseGRPC: m.GRPCAddr}
 	return config.Parse(d.File(bundle.Settings), text, flags, func(string) string { return "" })
 }
 
-// Check returns an error if a member would refuse the settings, the keys or the certificate of its next bundle.
+// Check returns an error if any member would reject the settings, keys or certificate in its next bundle.
 func (d *Dir) Check(now time.Time) error {
 	for _, m := range d.Members {
 		// Check the full file, so that line numbers in errors match the operator's copy.

@@ -56,7 +56,8 @@ func (d *Dir) SetAuthority(a *Authority) error {
 	})
 }
 
-// WriteAuthority stores the chain and the key of a in two files of the directory, from which LoadAuthority can read them.
+// WriteAuthority writes a's chain and private key to certName and keyName in the directory, in the format
+// that LoadAuthority reads.
 func (d *Dir) WriteAuthority(a *Authority, certName, keyName string) error {
 	key, err := encodeKey(a.key)
 	if err != nil {
@@ -102,7 +103,7 @@ func (d *Dir) RestoreAuthority(a *StoredAuthority) error {
 	})
 }
 
-// PutCertificate replaces the chain and the private key of a member. Publish stores them.
+// PutCertificate replaces member's certificate chain and private key with text. Publish stores them.
 func (d *Dir) PutCertificate(member string, text []byte) {
 	if former, err := d.Certificate(member); err == nil {
 		d.NoteReplaced(auth.CertificateFingerprint(former))
@@ -140,7 +141,7 @@ func (d *Dir) NewCertificate(m bundle.Member, certs string, keep []string, now t
 	return source.certificate(m, keep, now)
 }
 
-// Certificate returns the certificate in the bundle of a member.
+// Certificate returns the leaf certificate in member's bundle.
 func (d *Dir) Certificate(member string) (*x509.Certificate, error) {
 	chain, err := credential.ParseCertificates(d.Written(CertificateFile(member)))
 	if err != nil {
@@ -188,7 +189,8 @@ func Uncovered(names []string, text []byte) []string {
 	})
 }
 
-// readIssued joins the files stem.pem and stem.key.
+// readIssued reads an externally issued chain and key from stem.pem and stem.key, and returns them as one PEM
+// file.
 func readIssued(stem string) ([]byte, error) {
 	pair, err := readPair(stem+".pem", stem+".key")
 	if err != nil {

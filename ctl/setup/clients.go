@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// The limits of common clients.
+// Limits that common TLS clients enforce.
 const (
 	minRSABits = 2048
 	// appleLifetime is the longest validity period that macOS and iOS accept for a server certificate,
@@ -76,8 +76,8 @@ func (d *Dir) HasIntermediate() bool {
 	return len(d.clientAuthorities()) > len(certificatesIn(d.Written(bundle.Authorities)))
 }
 
-// ClientWarnings returns a sentence for each reason why a common client would refuse the certificates, although members and tidalctl
-// accept them.
+// ClientWarnings returns a warning for each reason why common clients would reject certificates that members
+// and tidalctl accept.
 func (d *Dir) ClientWarnings() (warnings []string) {
 	if d.Plain() {
 		return nil

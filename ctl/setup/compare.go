@@ -57,7 +57,8 @@ func (d *Dir) CheckCurrent(members survey.Members) error {
 	return d.Judge(judge.Write, members, nil)
 }
 
-// Judge returns a *judge.Refusal if the result of a survey shows that the directory is too old for a purpose.
+// Judge returns a *judge.Refusal if the survey result in members and surveyErr shows that the directory is
+// too stale for purpose.
 func (d *Dir) Judge(purpose judge.Purpose, members survey.Members, surveyErr error) error {
 	c := judge.Case{Purpose: purpose, Bundle: d.Shared().ToJudge(d.Path), Members: members, SurveyErr: surveyErr}
 	c.Bundle.Imported = d.record.Imported

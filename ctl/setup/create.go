@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// OperatorKeyName is the name of the API key that init makes.
+	// OperatorKeyName is the name of the API key that init generates.
 	OperatorKeyName = "operator"
-	// CreateWindow is how long the bundles of a new directory let their members create the cluster.
+	// CreateWindow is how long after init the bundles allow their members to bootstrap the cluster.
 	CreateWindow = 24 * time.Hour
 )
 
@@ -175,7 +175,7 @@ func (draft *Draft) write() error {
 	return d.Publish()
 }
 
-// Discard empties a directory that Create has just written, if the rest of init has failed.
+// Discard deletes everything in the directory. It is for undoing Create when a later part of init fails.
 func (d *Dir) Discard() error {
 	entries, err := os.ReadDir(d.Path)
 	for _, entry := range entries {

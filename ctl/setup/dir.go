@@ -134,7 +134,7 @@ func openState(path string) (*Dir, error) {
 	return d, nil
 }
 
-// Save stores the fields of d.
+// Save writes d's exported fields to StateFile.
 func (d *Dir) Save() error {
 	text, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {

@@ -33,7 +33,7 @@ func (d *Dir) Add(m bundle.Member, certificate []byte) error {
 		d.Members = append(d.Members, m)
 	}
 
-	// The other members need no new bundle for this, so it makes no new edition.
+	// The other members need no new bundles, so do not create a new edition.
 	changed := d.changed
 	d.PutCertificate(m.Name, certificate)
 	d.changed = changed
@@ -95,7 +95,8 @@ func (d *Dir) FollowRoles(roster survey.Members) (err error) {
 // HasRemoved reports whether Remove was called for a member since Open.
 func (d *Dir) HasRemoved(name string) bool { return slices.Contains(d.removed, name) }
 
-// Remove takes a member out of the list, and deletes its bundle and its certificate. Publish stores the change.
+// Remove removes the named member from the list, along with its bundle and certificate. Publish stores the
+// change.
 func (d *Dir) Remove(name string) error {
 	d.forget(name)
 	d.removed = append(d.removed, name)
@@ -169,7 +170,8 @@ func (d *Dir) followScheme() error {
 // ChangesScheme reports whether TakeEdits has turned TLS on or off.
 func (d *Dir) ChangesScheme() bool { return d.schemeChanged }
 
-// NoteCreated records that the cluster exists, so that no later bundle lets empty disks create it again.
+// NoteCreated records that the cluster exists, so that later bundles cannot bootstrap a second one on empty
+// disks.
 func (d *Dir) NoteCreated(now time.Time) {
 	if d.CreateUntil.After(now) {
 		d.CreateUntil = time.Unix(0, 0).UTC()

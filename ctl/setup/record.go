@@ -68,7 +68,8 @@ func (d *Dir) loadRecord() error {
 		return fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", d.File(RecordFile), d.record.Version, recordVersion)
 	}
 
-	// StateFile is stored first. If it is behind, older files were copied over the directory, and would count as edits.
+	// StateFile is always written first. If it is behind, someone has copied older files over the directory,
+	// and they would be mistaken for edits.
 	if d.record.Serial > d.Serial {
 		return fmt.Errorf("%s is older than %s, so the directory mixes files from two copies; %w", d.File(StateFile), RecordFile, ErrNeedsRefresh)
 	}
@@ -197,13 +198,14 @@ func (d *Dir) Draft(name string) ([]byte, error) {
 	return d.Read(name)
 }
 
-// Put replaces a file, both for the operator and for the bundles. Publish stores it.
+// Put replaces both the operator's working copy of the named file and the bundles' version. Publish stores
+// them.
 func (d *Dir) Put(name string, content []byte) {
 	d.stage(name, content)
 	d.setWritten(name, content)
 }
 
-// PutOwn replaces a file that is not part of the bundles. Publish stores it.
+// PutOwn replaces the operator's copy of the named file, without affecting the bundles. Publish stores it.
 func (d *Dir) PutOwn(name string, content []byte) { d.stage(name, content) }
 
 // Edit applies change separately to the bundles' version of the named file and to the operator's working

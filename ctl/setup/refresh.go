@@ -86,7 +86,7 @@ func (r *Refresh) openFormer(path string) error {
 	return nil
 }
 
-// takeList gives a bundle to every member that the files list.
+// takeList sets r.Members from the most recent member list available.
 func (r *Refresh) takeList() error {
 	t := r.truth
 	list := []byte(t.List)
@@ -247,7 +247,8 @@ func sharedNames(roster survey.Members) []string {
 	})
 }
 
-// Complete gives the members their spare certificates, and checks the result. It comes after FollowRoster.
+// Complete assigns the members their spare certificates and validates the directory. Call it after
+// FollowRoster.
 func (r *Refresh) Complete(now time.Time) error {
 	r.record.Spare = nil
 	for _, m := range r.Members {

@@ -50,7 +50,7 @@ func (d *Dir) RemoveAuthority() error {
 // Names returns the additional names (SANs) in every member's certificate.
 func (d *Dir) Names() []string { return slices.Clone(d.record.Names) }
 
-// SetNames sets the Names of the certificates that are issued from now on. Publish stores them.
+// SetNames sets the additional names (SANs) for future certificates. Publish stores them.
 func (d *Dir) SetNames(names []string) { d.record.Names = names }
 
 // Renewal returns the last renewal, or the zero value once the members have been seen using its certificates.

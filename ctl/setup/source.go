@@ -126,7 +126,7 @@ func unpackSource(r io.Reader) (hostFiles, error) {
 	}
 }
 
-// below returns the files of an archive, relative to the uppermost directory that has settings.
+// below returns a reader for an archive's files, rooted at the topmost directory that contains tidal.yaml.
 func below(files map[string][]byte) hostFiles {
 	var roots []string
 	for name := range files {
@@ -200,7 +200,7 @@ func (read hostFiles) bundle() (*bundle.Bundle, error) {
 	return b, read.joinKey(b, layout)
 }
 
-// byHand reads the files of a member that has no bundle.
+// byHand fills b with the files of a member that was set up by hand, without a bundle.
 func (read hostFiles) byHand(b *bundle.Bundle, layout bundle.Layout) (err error) {
 	switch {
 	case layout[bundle.APIKeys] == "":
@@ -236,7 +236,7 @@ func (read hostFiles) byHand(b *bundle.Bundle, layout bundle.Layout) (err error)
 	return read.joinKey(b, layout)
 }
 
-// joinKey appends the private key to the certificate, if the member has it in a file of its own.
+// joinKey appends the private key to b's certificate, if the member keeps it in a separate file.
 func (read hostFiles) joinKey(b *bundle.Bundle, layout bundle.Layout) error {
 	chain := keyfile.Text(b.Files[bundle.Certificate])
 	if layout[bundle.PrivateKey] == "" || bytes.Contains(chain, []byte("PRIVATE KEY")) {

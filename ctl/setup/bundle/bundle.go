@@ -24,12 +24,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The files of a bundle. They have the same names on the host.
+// Bundle file names, which are the same in the archive and on the host.
 const (
 	Authorities = "ca.pem"       // every CA that the members trust
 	Certificate = "member.pem"   // the chain and its private key, in one file so that one rename replaces both
 	PeerKeys    = "peer.key"     // the first key is sent, and all are accepted
-	APIKeys     = "api.keys"     // a line for each client
+	APIKeys     = "api.keys"     // one line per API key
 	OperatorKey = "operator.key" // the key in APIKeys that tidalctl sends
 	Settings    = "tidal.yaml"
 
@@ -53,7 +53,7 @@ const (
 	// version is the newest manifest version that this program reads. It marks a bundle without a
 	// certificate, which earlier releases must reject because they would overwrite the host's certificate.
 	version = 2
-	// maxBytes bounds a bundle after decompression.
+	// maxBytes limits a bundle's decompressed size.
 	maxBytes = 8 << 20
 )
 
@@ -66,15 +66,15 @@ type Manifest struct {
 	// Serial increases each time the cluster's bundles are written.
 	Serial uint64 `json:"serial"`
 	edition.Lineage
-	// Inferred is set if the manifest had no edition, and Convert has given it one.
+	// Inferred is set if the manifest had no edition, so Convert derived one from its files.
 	Inferred bool `json:"-"`
 
 	Member Member `json:"member"`
 	// Joins is set if tidal.yaml does not declare the member, so that it waits for "tidalctl join".
 	Joins bool `json:"joins,omitempty"`
-	// Seed is the endpoint of another member, which messages suggest for the join.
+	// Seed is another member's endpoint, which messages suggest as the seed for joining.
 	Seed string `json:"seed,omitempty"`
-	// Seeds are the endpoints of the other members, which a join uses unless it is given one. They begin with Seed.
+	// Seeds lists the other members' endpoints, starting with Seed. They are the default seeds for a join.
 	Seeds []string `json:"seeds,omitempty"`
 	// CreateUntil is the deadline until which a member's first start on a host may bootstrap the cluster.
 	CreateUntil time.Time `json:"create_until"`
@@ -120,10 +120,10 @@ type Traits struct {
 	ReplacedCertificates []string `json:"replaced_certificates,omitempty"`
 }
 
-// Bundle is the content of a bundle.
+// Bundle is a bundle's manifest and files, held in memory.
 type Bundle struct {
 	Manifest
-	Files map[string][]byte // keyed by the names in Files
+	Files map[string][]byte // keyed by file name
 }
 
 // Seal fills in Version, Sums and SettingsSum from the files.
@@ -224,7 +224,7 @@ func Read(r io.Reader) (*Bundle, error) {
 	return &Bundle{Manifest: manifest, Files: files}, nil
 }
 
-// unpack returns the files of an archive that belong in a bundle.
+// unpack extracts the manifest and the bundle files from the archive in r, ignoring anything else.
 func unpack(r io.Reader) (map[string][]byte, error) {
 	compressed, err := gzip.NewReader(r)
 	if err != nil {

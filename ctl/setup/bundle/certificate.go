@@ -42,7 +42,8 @@ func (m Member) IsNamedIn(text []byte) bool {
 	return leaf != nil && leaf.VerifyHostname(m.Host()) == nil
 }
 
-// NamesIn returns the host names and the IP addresses of the first certificate in text, if there is one.
+// NamesIn returns the host names and IP addresses (SANs) in the first certificate in text, or nil if there is
+// none.
 func NamesIn(text []byte) []string {
 	leaf := leafIn(text)
 	if leaf == nil {
@@ -66,7 +67,8 @@ func namesBeyond(text, other []byte) []string {
 	return slices.DeleteFunc(NamesIn(text), func(name string) bool { return slices.Contains(has, name) })
 }
 
-// keepsCertificate decides whether the host keeps its own certificate, which is in current.
+// keepsCertificate reports whether the host should keep its existing certificate instead of installing the
+// bundle's. current holds the host's files.
 func (in *Installation) keepsCertificate(current map[string][]byte, overwrite bool) (bool, error) {
 	b := in.Bundle
 	own := current[Certificate]
@@ -83,7 +85,7 @@ func (in *Installation) keepsCertificate(current map[string][]byte, overwrite bo
 		return true, nil
 	case valid(b.Files[Certificate]):
 		return false, nil
-	case b.Member.IsNamedIn(own): // It has expired, and the bundle may be a step of its renewal.
+	case b.Member.IsNamedIn(own): // It is no longer valid, but this bundle may be a step towards renewing it.
 		return true, nil
 	case b.Member.Plain:
 		return true, nil

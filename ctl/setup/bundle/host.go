@@ -62,7 +62,7 @@ func Installed(dir string) (Manifest, error) {
 	return m, nil
 }
 
-// Env returns the variables of EnvFile.
+// Env returns the NAME=value assignments for EnvFile.
 func (m Manifest) Env() []string {
 	env := []string{
 		"TIDAL_NAME=" + m.Member.Name,

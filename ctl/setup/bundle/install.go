@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 )
 
-// The codes of a ConflictError.
+// ConflictError codes.
 const (
 	CodeOtherMember   = "other_member"
 	CodeOlderBundle   = "older_bundle"
@@ -31,10 +31,10 @@ type ConflictError struct{ Code, Detail string }
 
 func (e *ConflictError) Error() string { return e.Detail }
 
-// Installation is the effect of a bundle on a directory.
+// Installation is a plan for installing a bundle in a directory. Plan creates it, and Apply carries it out.
 type Installation struct {
 	Dir     string
-	Bundle  *Bundle  // with the manifest that the host gets
+	Bundle  *Bundle  // its manifest is the one that the host will store
 	Changed []string // the files whose content changes
 	Kept    []string // the files that were edited on the host, and that the bundle does not change
 
@@ -45,7 +45,7 @@ type Installation struct {
 	Gains bool
 	// Revokes is set if the member would stop accepting a credential or a role.
 	Revokes bool
-	// Regained are the credentials that the member accepts again, because an edit on this host is overwritten.
+	// Regained lists the credentials that the member would accept again because a local edit is overwritten.
 	Regained []credential.Grant
 	// Revived lists the credentials in another cluster's bundle that were previously revoked on this host.
 	Revived []credential.Grant
@@ -204,7 +204,8 @@ func (in *Installation) chooseFiles(h host, overwrite bool) (conflict error) {
 	return conflict
 }
 
-// sameSettingsAs reports whether the settings of two bundles differ at most in their comments and in the list of members.
+// sameSettingsAs reports whether m and previous have the same settings, ignoring comments and the member
+// list.
 func (m Manifest) sameSettingsAs(previous Manifest) bool {
 	if previous.SettingsSum != "" {
 		return m.SettingsSum == previous.SettingsSum

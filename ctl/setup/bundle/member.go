@@ -34,13 +34,13 @@ type Member struct {
 	Plain bool `json:"plain,omitempty"`
 }
 
-// Host returns the host name or IP address of the member.
+// Host returns the member's host name or IP address.
 func (m Member) Host() string {
-	host, _, _ := net.SplitHostPort(m.HTTPAddr) // ParseMember has built the address.
+	host, _, _ := net.SplitHostPort(m.HTTPAddr) // ParseMember guarantees a valid address.
 	return host
 }
 
-// URL returns the endpoint of the member.
+// URL returns the member's client endpoint.
 func (m Member) URL() string {
 	if m.Plain {
 		return "http://" + m.HTTPAddr
@@ -48,14 +48,15 @@ func (m Member) URL() string {
 	return "https://" + m.HTTPAddr
 }
 
-// Spec returns the addresses of the member as ParseMember reads them.
+// Spec returns the member's addresses as HOST:PORT:PEERPORT, which ParseMember accepts.
 func (m Member) Spec() string {
 	_, peerPort, _ := net.SplitHostPort(m.GRPCAddr) // Without a port, ParseMember refuses the result.
 	return m.HTTPAddr + ":" + peerPort
 }
 
-// ParseMember reads [NAME=]HOST[:PORT[:PEERPORT]]. An IPv6 address with a port is in brackets. The name defaults to the first label of
-// a host name, or to an IP address with dashes. The port for peers defaults to PORT + 100.
+// ParseMember parses [NAME=]HOST[:PORT[:PEERPORT]]. An IPv6 address needs brackets if a port follows. NAME
+// defaults to the host name's first label, or to the IP address with dashes as separators. PEERPORT defaults
+// to PORT+100.
 func ParseMember(arg string) (Member, error) {
 	name, address, named := strings.Cut(arg, "=")
 	if !named {

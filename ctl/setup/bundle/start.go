@@ -44,7 +44,7 @@ func MarkStarted(dir, dataDir string) error {
 	return WriteFile(filepath.Join(dir, startedFile), []byte(dataDir+"\n"), 0o644, NoGroup)
 }
 
-// HasData reports whether a member has stored the data of a cluster in dataDir.
+// HasData reports whether dataDir contains cluster data.
 func HasData(dataDir string) bool {
 	groups, _ := os.ReadDir(filepath.Join(dataDir, "groups")) // tidald reports a directory that cannot be read.
 	return len(groups) > 0
@@ -66,7 +66,8 @@ func PermitNewCluster(dataDir string) error {
 		return err
 	}
 
-	// WriteFile would leave a temporary file after a crash, for which tidald would refuse the directory.
+	// Avoid WriteFile: a crash could leave its temporary file behind, and tidald would then reject the
+	// directory.
 	permit, err := os.OpenFile(filepath.Join(dataDir, api.NewClusterFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err == nil {
 		err = errors.Join(owner.Inherit(permit), permit.Close())

@@ -27,7 +27,7 @@ func (in *Installation) Judge(members survey.Members, surveyErr error) *judge.Re
 	return judge.Judge(c)
 }
 
-// CodeOf returns the code with which a host reports a refusal.
+// CodeOf returns the ConflictError code for refusal.
 func CodeOf(refusal *judge.Refusal) string {
 	if refusal.Reason == judge.Older {
 		return CodeOlderBundle

@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// NoGroup makes WriteFile leave the file to the owner of its directory.
+// NoGroup tells WriteFile to inherit the directory's ownership instead of setting a group.
 const NoGroup = -1
 
 // WriteFile atomically and durably creates or replaces the file at path. Its permissions are never wider than
@@ -39,7 +39,7 @@ func WriteFile(path string, content []byte, mode fs.FileMode, group int) error {
 }
 
 func syncDir(path string) error {
-	if runtime.GOOS == "windows" { // It cannot sync a directory.
+	if runtime.GOOS == "windows" { // Windows cannot sync directories.
 		return nil
 	}
 

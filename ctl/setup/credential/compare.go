@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// The actions of a Change.
+// Values for Change.Action.
 const (
 	Add     = "add"
 	Remove  = "remove"

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// The kinds of credentials, as "tidalctl keys list" names them.
+// Credential kinds, as shown by "tidalctl keys list".
 const (
 	APIKey      = "api_key"
 	PeerKey     = "peer_key"
@@ -32,14 +32,14 @@ type Set struct {
 	apiKeys     []keyLine
 }
 
-// Parse builds a Set from the contents of the three credential files, skipping anything that a member would
-// reject.
+// Parse builds a Set from the contents of the three credential files. It skips anything that it cannot parse
+// and does not validate the rest, so a member may still reject the files.
 func Parse(authorities, peerKeys, apiKeys []byte) Set {
 	certificates, _ := ParseCertificates(keyfile.Text(authorities)) // The file may be absent.
 	return Set{authorities: auth.DescribeCertificates(certificates), peerKeys: PeerKeys(peerKeys), apiKeys: KeyFileOf(apiKeys).lines()}
 }
 
-// PeerKeys returns the keys in the content of a file, as auth.ReadPeerKeys does.
+// PeerKeys splits the contents of a peer key file into hex-encoded keys, like auth.ReadPeerKeys.
 func PeerKeys(content []byte) (keys []string) {
 	for key := range slices.Chunk(content, auth.PeerKeyBytes) {
 		keys = append(keys, hex.EncodeToString(key))
@@ -47,7 +47,7 @@ func PeerKeys(content []byte) (keys []string) {
 	return keys
 }
 
-// Grant is one thing that a set permits: a credential, or a role of an API key.
+// Grant is a unit of access that can be granted or revoked: a credential, or one of an API key's roles.
 type Grant struct {
 	ID   string // a hash, from which the secret cannot be recovered
 	What string // as in "the API key shop"
@@ -64,7 +64,7 @@ func Describe(grants []Grant) string {
 	return strings.Join(all, ", ")
 }
 
-// Beyond returns the grants of s that other lacks. A credential comes before its roles.
+// Beyond returns the grants that are in s but not in other. Each API key precedes its roles.
 func (s Set) Beyond(other Set) []Grant {
 	has := map[string]bool{}
 	for _, g := range other.grants() {
@@ -73,7 +73,7 @@ func (s Set) Beyond(other Set) []Grant {
 	return slices.DeleteFunc(s.grants(), func(g Grant) bool { return has[g.ID] })
 }
 
-// CredentialsBeyond is Beyond without the roles of an API key that other lacks altogether.
+// CredentialsBeyond is like Beyond, but omits an API key's roles if the key itself is in the result.
 func (s Set) CredentialsBeyond(other Set) []Grant {
 	all := s.Beyond(other)
 	return slices.DeleteFunc(slices.Clone(all), func(g Grant) bool {

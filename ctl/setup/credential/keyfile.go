@@ -19,10 +19,11 @@ func KeyFileOf(content []byte) KeyFile { return KeyFile(keyfile.Text(content)) }
 // keyLine is a line of the form NAME ROLES KEY.
 type keyLine struct{ name, suffix, roles, secret string }
 
-// unnamed is the name under which members report a line that has only a key.
+// unnamed is the name that members report for a key whose line contains only a secret.
 const unnamed = "unnamed"
 
-// parseKeyLine parses one line of a key file, and returns false for a comment. An unnamed key has all roles.
+// parseKeyLine parses one line of a key file. It returns false for a comment, or a blank or malformed line.
+// An unnamed key has all roles.
 func parseKeyLine(text string) (keyLine, bool) {
 	fields := strings.Fields(text)
 	if len(fields) == 1 && !strings.HasPrefix(fields[0], "#") {
@@ -71,12 +72,13 @@ func (f KeyFile) Secrets(name string) map[string]string {
 	return secrets
 }
 
-// Has reports whether a line has this secret.
+// Has reports whether f contains a key with the given secret.
 func (f KeyFile) Has(secret string) bool {
 	return slices.ContainsFunc(f.lines(), func(line keyLine) bool { return line.secret == secret })
 }
 
-// WithRoles returns the name and the secret of the first key that has all these roles, or false if there is none.
+// WithRoles returns the name and secret of the first key that has all the given roles. found is false if
+// there is none.
 func (f KeyFile) WithRoles(roles ...auth.Role) (name, secret string, found bool) {
 	for _, line := range f.lines() {
 		lacks := func(role auth.Role) bool { return !slices.Contains(strings.Split(line.roles, ","), string(role)) }
@@ -110,7 +112,7 @@ func (f KeyFile) With(name string, bySuffix map[string]string) KeyFile {
 	return KeyFile(out)
 }
 
-// Intersect returns f without the secrets and the roles that other lacks. Comments stay.
+// Intersect returns f with only the secrets and roles that are also in other. It preserves comments.
 func (f KeyFile) Intersect(other KeyFile) KeyFile {
 	permitted := map[string][]string{}
 	for _, line := range other.lines() {

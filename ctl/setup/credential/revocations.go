@@ -58,7 +58,8 @@ func (f KeyFile) takesFrom(before keyLine) bool {
 	return true
 }
 
-// HasSameKeys reports whether two files differ at most in their comments, and in the order and the layout of their lines.
+// HasSameKeys reports whether f and other contain the same keys, ignoring comments, whitespace and line
+// order.
 func (f KeyFile) HasSameKeys(other KeyFile) bool {
 	own, theirs := f.lines(), other.lines()
 	return len(own) == len(theirs) && !slices.ContainsFunc(own, func(line keyLine) bool { return !slices.Contains(theirs, line) })

@@ -34,7 +34,7 @@ func (l Lineage) Next(others ...Lineage) Lineage {
 	return Lineage{Edition: rand.Text()[:16]}.After(append([]Lineage{l}, others...)...)
 }
 
-// After returns l as the successor of others.
+// After returns l with others and their ancestors added to its own ancestors.
 func (l Lineage) After(others ...Lineage) Lineage {
 	seen := map[string]bool{"": true, l.Edition: true}
 	next := Lineage{Edition: l.Edition}

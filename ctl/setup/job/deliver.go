@@ -19,17 +19,17 @@ const pollInterval = 250 * time.Millisecond
 // State is a member's progress in a job.
 type State string
 
-// The states of a member.
+// Member states.
 const (
 	Current   State = "current"    // it is using the directory's files
 	Installed State = "installed"  // its host has them, but the member does not respond
 	Started   State = "started"    // its service is running
-	Behind    State = "behind"     // its host has earlier files
+	Behind    State = "behind"     // its host has outdated files
 	Ahead     State = "ahead"      // its host has a change that the directory lacks
 	NotInUse  State = "not_in_use" // its host has the files, but the member was not seen to use them
 	Empty     State = "empty"      // its host has no member
 	Unreached State = "unreached"  // no command could be run on its host
-	Failed    State = "failed"     // its host was reached, but has the files of another member, or has refused a command
+	Failed    State = "failed"     // its host is reachable, but has another member's files or rejected a command
 )
 
 // Outcome is the state of one member.
@@ -64,7 +64,7 @@ func (j *Job) outcomeOf(m bundle.Member) Outcome {
 	return Outcome{Member: m.Name, Host: m.Host(), Via: j.Runner.Ways.To(m.Name).Via}
 }
 
-// States compares the files of each host, as they were read, with the directory.
+// States compares the files that were read from each host with the directory.
 func (j *Job) States() (all []Outcome) {
 	for _, h := range j.targets {
 		o := j.outcomeOf(h.Member)
@@ -231,7 +231,7 @@ func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string
 
 	m, belongs := members.Reporting().Named(o.Member)
 	if !belongs {
-		// A member that has responded a moment ago is expected to do so again.
+		// If the member responded when the job started, its silence now is a failure.
 		_, responded := j.Roster.Reporting().Named(o.Member)
 		if responded || j.needsAll {
 			return NotInUse, "its host has the files, but the member does not respond"

@@ -149,7 +149,7 @@ func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
 		return nil, errors.New("it " + diversion)
 	}
 
-	// The list on a host lacks the members that were added later.
+	// A host's member list omits the members that were added later, so use the directory's.
 	own := j.Dir.Written(bundle.Settings)
 	edited, err := memberlist.Paste(h.files.Files[bundle.Settings], own)
 	if err != nil || !hasMissed {
@@ -223,7 +223,8 @@ func (j *Job) failHarmfulEdits(outcomes []Outcome) {
 	}
 }
 
-// EditWarnings returns a sentence for each host with an edit, for a command that installs the bundles itself.
+// EditWarnings returns a warning for each host with local edits. It is for commands that install bundles
+// without Deliver.
 func (j *Job) EditWarnings() (warnings []string) {
 	for _, h := range j.targets {
 		edited := j.edits(h)

@@ -38,7 +38,7 @@ func Latest(ctx context.Context, runner *reach.Runner, archive []byte) ([]byte, 
 		return nil, err
 	}
 
-	// As in a refresh, an edit stays on its host, unless there are no other files.
+	// As in a refresh, ignore hosts with local edits unless they are the only source.
 	sources := slices.DeleteFunc(append(read, first), func(s setup.Source) bool {
 		return s.Bundle == nil || s.Origin != first.Origin || len(s.Edited()) > 0
 	})

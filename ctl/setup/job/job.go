@@ -39,10 +39,10 @@ type Options struct {
 	Runner *reach.Runner
 	// Connect returns a client for a directory's members that uses the directory's on-disk credentials.
 	Connect func(*setup.Dir) (survey.Cluster, error)
-	// Timeout bounds the wait for the members, which read their files every five seconds.
+	// Timeout is how long to wait for the members, which reload their files every five seconds.
 	Timeout time.Duration
 
-	// DryRun keeps a refresh in memory. Deliver must not be called then.
+	// DryRun prevents a refresh from being written to disk. Deliver must not be called in a dry run.
 	DryRun bool
 	// TakeEdits is the name of a member whose local edits the directory should adopt. Any other edit stays on
 	// its host.
@@ -61,7 +61,7 @@ type Options struct {
 // rotation.Lock.
 type Job struct {
 	Options
-	// Dir is the directory. A refresh replaces it.
+	// Dir is the cluster directory. A refresh replaces it.
 	Dir *setup.Dir
 
 	// Roster lists the cluster's members. If none responded, it is empty and RosterErr holds the reason.
@@ -77,7 +77,7 @@ type Job struct {
 	// lacks, if not nil, describes the part of this job's change that a member has not loaded yet, or returns
 	// an empty string.
 	lacks func(survey.Member) string
-	// needsAll is set if a member that does not respond leaves the job unfinished.
+	// needsAll is set if the job cannot succeed unless every member responds.
 	needsAll bool
 }
 
@@ -86,7 +86,8 @@ type host struct {
 	bundle.Member
 	files setup.Source
 	err   error // why files is empty
-	// incomplete is set if a file was deleted there. Any bundle replaces it.
+	// incomplete is set if one of the bundle's files is missing from the host. Installing a bundle restores
+	// it.
 	incomplete bool
 }
 
@@ -161,7 +162,7 @@ func (j *Job) takeRevocations() error {
 	return j.Dir.Publish()
 }
 
-// read asks for the roster, and reads the hosts of its members that were not read before.
+// read fetches the roster, and reads any of its members' hosts that are not cached yet.
 func (j *Job) read(ctx context.Context) error {
 	cluster, err := j.Connect(j.Dir)
 	if err != nil {
@@ -257,7 +258,7 @@ func lacksSettings(archive []byte) bool {
 	}
 }
 
-// Reached reports whether the files of any host were read.
+// Reached reports whether at least one host's files could be read.
 func (j *Job) Reached() bool {
 	return slices.ContainsFunc(j.targets, func(h *host) bool { return h.err == nil })
 }

@@ -42,8 +42,8 @@ func (j *Job) editKeys(change func(credential.KeyFile) credential.KeyFile) error
 	return j.Dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) { return []byte(change(credential.KeyFileOf(text))), nil })
 }
 
-// IssueKey adds a key with a new secret, which also goes into rotation.KeyFile. If the key exists with these roles, it keeps its secret.
-// The roles are sorted.
+// IssueKey adds an API key with a new secret, and also writes the secret to rotation.KeyFile. If the key
+// already exists with the same roles, it keeps its secret. roles must be sorted.
 func (j *Job) IssueKey(name string, roles []string) error {
 	j.lacks = func(m survey.Member) string {
 		if !accepts(m, name) {
@@ -95,7 +95,7 @@ func (j *Job) handOut(name string, roles []string, secrets map[string]string) er
 	return j.Dir.Publish()
 }
 
-// rolesOf returns the sorted roles of a key.
+// rolesOf returns the named key's roles, sorted.
 func rolesOf(keys credential.KeyFile, name string) []string {
 	for line := range strings.Lines(string(keys)) {
 		if slices.Contains(credential.KeyFile(line).Names(), name) {
@@ -105,7 +105,8 @@ func rolesOf(keys credential.KeyFile, name string) []string {
 	return nil
 }
 
-// RevokeKey removes all secrets of a key. token is the key that this tidalctl sends.
+// RevokeKey removes all of the named key's secrets. It refuses to revoke the operator's key or token, the key
+// that this tidalctl is using.
 func (j *Job) RevokeKey(name, token string, now time.Time) error {
 	j.lacks = func(m survey.Member) string {
 		if accepts(m, name) {
@@ -170,7 +171,7 @@ func (j *Job) hasHad(name string) bool {
 	})
 }
 
-// DiscardKey deletes the files that a revoked key has left in the directory: its secret, and the state of its rotation.
+// DiscardKey deletes a revoked key's leftover files from the directory: its secret and any rotation state.
 func (j *Job) DiscardKey(ctx context.Context, name string) error {
 	if err := j.Dir.Delete(rotation.KeyFile(name)); err != nil {
 		return err

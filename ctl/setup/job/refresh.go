@@ -14,7 +14,8 @@ import (
 // nextSources returns the files to refresh the directory from, or nil if it is up to date. An unnecessary
 // refresh would discard the operator's drafts and an interrupted job's bundles.
 func (j *Job) nextSources() []setup.Source {
-	// An edit may be meant for its host alone, such as fewer keys on a non-voter, so it goes to the others only on request.
+	// A local edit may be deliberate, such as a non-voter with fewer keys, so it is only propagated on
+	// request.
 	var unedited []setup.Source
 	for _, h := range j.targets {
 		if h.err == nil && h.files.Origin != "" && !h.incomplete && len(h.files.Edited()) == 0 {
@@ -34,7 +35,7 @@ func (j *Job) nextSources() []setup.Source {
 	edited := h.files
 	j.TakeEdits = ""
 
-	// The edit replaces the files from which it was made.
+	// The edited files supersede unedited copies of the same edition.
 	others := slices.DeleteFunc(unedited, func(s setup.Source) bool { return s.Edition == edited.Edition })
 	return append([]setup.Source{edited}, others...)
 }

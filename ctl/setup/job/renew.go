@@ -29,7 +29,7 @@ type Renewal struct {
 	Limited *RefusedError
 }
 
-// dueAt returns the time from which a certificate is renewed.
+// dueAt returns when a certificate with the given validity period becomes due for renewal.
 func dueAt(notBefore, notAfter time.Time) time.Time {
 	return notAfter.Add(-notAfter.Sub(notBefore) / dueShare)
 }

@@ -28,7 +28,7 @@ func (e *SettingError) Error() string { return e.Err.Error() }
 // The returned function reverts the change, after which Deliver must be called again. It is nil if the
 // directory already had these values.
 func (j *Job) Configure(settings []Setting, hasCertificate bool) (undo func(), _ error) {
-	// A restart is safe only while all members run.
+	// A rolling restart is only safe if every member is up.
 	j.needsAll = true
 
 	apply := func(text []byte) ([]byte, error) { return applySettings(text, settings) }
@@ -77,7 +77,8 @@ func applySettings(text []byte, settings []Setting) (_ []byte, err error) {
 	return text, nil
 }
 
-// checkRolling refuses a change after which a restarted member could not work with the others, or with this tidalctl.
+// checkRolling rejects a settings change that cannot be applied by a rolling restart, because a restarted
+// member would be cut off from its peers or from this tidalctl.
 func checkRolling(former, next []byte, hasCertificate bool) error {
 	if !maps.Equal(bundle.LayoutOf(former), bundle.LayoutOf(next)) {
 		return &RefusedError{CodeNotRolling, "this changes the members' key or certificate files, so a restarted member may be unable to connect to the others; " +

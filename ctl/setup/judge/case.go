@@ -9,7 +9,7 @@ import (
 // Purpose is what a command is about to do with a bundle.
 type Purpose int
 
-// The purposes.
+// The purposes for which a bundle can be judged.
 const (
 	Update    Purpose = iota // install it on a host of its cluster
 	NewHost                  // install it on a machine that has no files of its cluster
@@ -55,7 +55,7 @@ type Bundle struct {
 	Merged bool
 }
 
-// Host is what a host has installed, and what the bundle would change there.
+// Host describes a host's installed version, and what the bundle would change there.
 type Host struct {
 	Dir string
 	edition.Version
@@ -65,12 +65,12 @@ type Host struct {
 	Gains []credential.Grant
 }
 
-// Reason is the kind of a Refusal.
+// Reason classifies a Refusal.
 type Reason int
 
-// The reasons.
+// Reasons for refusing a bundle.
 const (
-	Older    Reason = iota + 1 // the host has a bundle that was made from this one
+	Older    Reason = iota + 1 // the host has a descendant of this bundle
 	Outdated                   // the bundle lacks a change, and could undo it
 	Unproven                   // a new member would accept more than members that report no edition
 	Rejected                   // the members reject the bundle's operator key, or use a different CA

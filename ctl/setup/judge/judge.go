@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
 
-// Judge returns why a bundle must not be used, or nil if it may.
+// Judge returns a Refusal if c.Bundle must not be used, and nil otherwise.
 func Judge(c Case) *Refusal {
 	if c.isRejected() {
 		return &Refusal{Reason: Rejected, Detail: c.Bundle.Name + " is outdated, or does not belong to the running cluster: " + survey.WhyFailed(c.SurveyErr)}
@@ -26,7 +26,7 @@ func Judge(c Case) *Refusal {
 			return w.behind
 		}
 
-		// A revoked credential stays revoked. No purpose and no flag makes an exception.
+		// A revoked credential stays revoked, whatever the purpose or flags.
 		if w.revives != nil {
 			return w.revives
 		}

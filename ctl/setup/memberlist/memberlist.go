@@ -173,7 +173,8 @@ func edit(text []byte, change func(list *yaml.Node)) ([]byte, error) {
 	return result, nil
 }
 
-// span returns the lines [first, end) of the list with its key. The blank lines and the comments after it belong to what follows.
+// span returns the lines [first, end) that hold the member list and its key, excluding trailing blank lines
+// and comments.
 func span(top *yaml.Node, lines []string) (first, end int) {
 	at := indexOf(top, listKey)
 	if at < 0 {
@@ -212,7 +213,8 @@ func parse(text []byte) (*yaml.Node, error) {
 	return doc.Content[0], nil
 }
 
-// listOf returns the list, which it creates if there is none. The comments after it are not a part of it.
+// listOf returns the member list node in top, creating it if necessary. It strips the node's trailing
+// comments, which stay in the surrounding text.
 func listOf(top *yaml.Node) *yaml.Node {
 	if at := indexOf(top, listKey); at < 0 || len(top.Content[at+1].Content) == 0 {
 		setValue(top, listKey, &yaml.Node{Kind: yaml.SequenceNode})

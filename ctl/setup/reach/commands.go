@@ -17,7 +17,8 @@ func (r *Runner) Archive(ctx context.Context, m bundle.Member) ([]byte, error) {
 	return result.Stdout, err
 }
 
-// Install unpacks a bundle, and returns the warnings of the host. With overwrite, the bundle also replaces files that were edited there.
+// Install installs the bundle in archive on m's host, and returns the host's warnings. With overwrite, it
+// also replaces locally edited files.
 func (r *Runner) Install(ctx context.Context, m bundle.Member, archive []byte, overwrite bool) (warnings []string, _ error) {
 	args := []string{"bundle", "install", "-"}
 	if overwrite {
@@ -28,7 +29,7 @@ func (r *Runner) Install(ctx context.Context, m bundle.Member, archive []byte, o
 	return warningsIn(result), err
 }
 
-// Start unpacks a bundle, starts the service, and returns the warnings of the host.
+// Start installs the bundle in archive on m's host, starts the service, and returns the host's warnings.
 func (r *Runner) Start(ctx context.Context, m bundle.Member, archive []byte) (warnings []string, _ error) {
 	result, err := r.Run(ctx, m, archive, r.Ways.To(m.Name).Tidalctl("start", "-")...)
 	return warningsIn(result), err

@@ -33,7 +33,7 @@ type Result struct {
 // Runner runs commands on the hosts. Ways and Timeout are required. It is safe for concurrent use.
 type Runner struct {
 	Ways Ways
-	// Timeout bounds each command.
+	// Timeout is the time limit for each command.
 	Timeout time.Duration
 	// AskPassword prompts the operator for the sudo password on m's host. It is nil if there is no terminal,
 	// in which case ssh may not prompt either.
@@ -108,7 +108,7 @@ func (r *Runner) Run(ctx context.Context, m bundle.Member, stdin []byte, command
 	return result, errorOf(result, err)
 }
 
-// isOfSudo reports whether sudo itself has failed, and so has not run the command.
+// isOfSudo reports whether result is a failure in sudo itself, meaning that the command never ran.
 func isOfSudo(via []string, result Result) bool {
 	return sudoAt(via) >= 0 && result.Exit == 1 && strings.Contains("\n"+result.Stderr, "\nsudo")
 }

@@ -30,7 +30,7 @@ const (
 	fileVersion = 1
 )
 
-// plainPath matches an absolute path that a remote shell leaves as it is.
+// plainPath matches an absolute path that needs no shell quoting.
 var plainPath = regexp.MustCompile(`^/[\w./+-]*$`)
 
 // Way holds the connection settings for a host. Empty fields use their defaults.
@@ -38,7 +38,7 @@ type Way struct {
 	// Via is a command prefix that runs its arguments on the host. {name} is replaced with the member's name,
 	// and {host} with its host.
 	Via string `json:"via,omitempty"`
-	// Dir is the directory of the member's files on the host.
+	// Dir is the member's configuration directory on the host.
 	Dir string `json:"dir,omitempty"`
 }
 
@@ -124,7 +124,7 @@ func (w Way) Check() error {
 	return nil
 }
 
-// NamesHost reports whether the command differs from member to member.
+// NamesHost reports whether w.Via contains a {host} or {name} placeholder.
 func (w Way) NamesHost() bool {
 	return strings.Contains(w.Via, "{host}") || strings.Contains(w.Via, "{name}")
 }

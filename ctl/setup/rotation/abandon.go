@@ -24,7 +24,8 @@ func (r *Rotation) CheckAbandon() error {
 	return nil
 }
 
-// needsWayBack reports whether the new credential may be in use, so that members must switch to the old one before they drop the new one.
+// needsWayBack reports whether the new credential may already be in use. If so, a rollback must switch back
+// to the old one before removing it.
 func (r *Rotation) needsWayBack() bool {
 	usesNew := func(m survey.Member) bool { return r.state.procedure().usesNew(r, m.Setup) }
 	return r.state.Step > 0 || len(r.members.Where(usesNew)) > 0

@@ -128,7 +128,7 @@ func (r *Rotation) keepFormerSecret(now time.Time) error {
 	})
 }
 
-// writeSecrets replaces the lines of the key with one for each suffix.
+// writeSecrets replaces the rotating key's lines with one line per entry in bySuffix.
 func (r *Rotation) writeSecrets(bySuffix map[string]string) error {
 	draft, err := r.dir.Draft(bundle.APIKeys)
 	if err != nil {
@@ -162,7 +162,7 @@ func apiKeyDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
 		}
 	}
 
-	// Where the fingerprints are unknown, the names with their suffixes still show the step.
+	// If the fingerprints are unknown, the name suffixes still show which step the member has reached.
 	if !maps.EqualFunc(have, want, func(a, b string) bool { return a == b || b == "" }) {
 		return "its key " + r.state.Key + " does not match " + bundle.APIKeys, nil
 	}

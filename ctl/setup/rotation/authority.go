@@ -70,7 +70,7 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 // warnOfLastingTrust warns if certificates signed by the old CA would remain valid under the new one. This is
 // not an error, because it is expected when renewing a CA that is about to expire.
 func (r *Rotation) warnOfLastingTrust() {
-	old, _ := credential.ParseCertificates(r.state.Old) // The state was written from certificates.
+	old, _ := credential.ParseCertificates(r.state.Old) // We encoded these ourselves.
 	next, _ := credential.ParseCertificates(r.state.New)
 
 	// The CAs between an intermediate and its root are in the clients' CA file.
@@ -183,7 +183,7 @@ func (r *Rotation) signsUnder(authorities []byte) bool {
 
 // canSwitchBack reports whether every member can get a valid certificate from the old CA again.
 func (r *Rotation) canSwitchBack() bool {
-	old, _ := credential.ParseCertificates(r.state.Old) // The state was written from certificates.
+	old, _ := credential.ParseCertificates(r.state.Old) // We encoded these ourselves.
 	valid := slices.ContainsFunc(old, func(c *x509.Certificate) bool { return time.Now().Before(c.NotAfter) })
 	canSign := valid && (r.state.Former != nil || r.signsUnder(r.state.Old))
 	return canSign || len(r.formerCertificates(r.state.Old)) == len(r.dir.Members)

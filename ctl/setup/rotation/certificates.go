@@ -70,7 +70,7 @@ func (r *Rotation) drops(name string) bool {
 	return slices.Contains(splitNames(r.state.DropNames), name)
 }
 
-// sharedNames returns the names that all new certificates have.
+// sharedNames returns the SANs for every new certificate, after applying AddNames and DropNames.
 func (r *Rotation) sharedNames() []string {
 	names := slices.DeleteFunc(r.dir.Names(), r.drops)
 	for _, name := range splitNames(r.state.AddNames) {
@@ -90,7 +90,8 @@ func (r *Rotation) namesOf(member string) []string {
 	return bundle.NamesIn(r.dir.Written(setup.CertificateFile(member)))
 }
 
-// newCertificates returns the next certificate of each member. It changes the directory in memory.
+// newCertificates returns a new certificate for each member, keyed by name. It also updates the directory's
+// lifetime and SANs in memory.
 func (r *Rotation) newCertificates(certs string, now time.Time) (map[string][]byte, error) {
 	if r.state.ValidDays > 0 && !r.state.Abandoned {
 		r.dir.LifetimeHours = 24 * int64(r.state.ValidDays)

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// Cluster is what a rotation reads from the members. A *client.Client implements it.
+// Cluster is the part of *client.Client that a rotation uses.
 type Cluster interface {
 	survey.Cluster
 	FleetStatus(ctx context.Context, q client.FleetQuery) (api.FleetStatus, client.Source, error)
@@ -34,10 +34,10 @@ type Lag struct {
 	unknown bool
 }
 
-// Lags are the members that a step waits for.
+// Lags lists the members that have not completed a step.
 type Lags []Lag
 
-// Members returns the names of the members.
+// Members returns the lagging members' names.
 func (lags Lags) Members() (names []string) {
 	for _, lag := range lags {
 		names = append(names, lag.Member)
@@ -79,7 +79,8 @@ func (r *Rotation) orDirectory(members survey.Members, err error) (survey.Member
 	return members, nil
 }
 
-// lagging compares every member of the roster with the directory, which may also list members that have left or not yet joined.
+// lagging returns the members whose credentials differ from the directory's. It iterates over the roster,
+// because the directory may also list members that have left or not yet joined.
 func (r *Rotation) lagging(members survey.Members, differs comparison) (lags Lags, err error) {
 	for _, s := range members {
 		m, listed := r.dir.Member(s.Name)
@@ -173,7 +174,7 @@ func (r *Rotation) warnOfUnfinishedUpgrade(ctx context.Context, c Cluster) {
 		return
 	}
 
-	// The rotation has its own checks of members that do not respond.
+	// Ignore errors here, because unresponsive members are checked separately.
 	s, err := c.UpgradeStatus(ctx)
 	if err == nil && s.Upgrade != nil && !slices.Contains(s.Upgrade.Active, ident.CapSecrets.String()) {
 		r.warn("until the cluster is upgraded and the upgrade is final, a write that a client retries with the other secret counts twice; see tidalctl upgrade status")
@@ -219,8 +220,9 @@ func (r *Rotation) concerns(c credential.Change) bool {
 	return false
 }
 
-// checkMembers refuses a new rotation unless every member has a bundle, responds, and has the old credential. An edit on its host would
-// stop the rotation halfway.
+// checkMembers refuses to start a rotation unless every member has a bundle and reports the old credential. A
+// local edit on one host would otherwise stall the rotation halfway. Unresponsive members are only tolerated
+// in a certificate rotation, or after an expiry.
 func (r *Rotation) checkMembers() error {
 	differs := r.state.procedure().differs
 	if r.renews() {

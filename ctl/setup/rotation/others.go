@@ -28,7 +28,8 @@ func (r *Rotation) OtherChanges() []string {
 	return phrases
 }
 
-// checkOthers finds the other changes, and refuses those that a rotation must not carry.
+// checkOthers collects the unrelated changes in the bundles, and returns an error if any is unsafe to deploy
+// with a rotation.
 func (r *Rotation) checkOthers() (err error) {
 	r.others.uninstalled = r.dir.Uninstalled(r.members).Where(func(c credential.Change) bool { return !r.begun || !r.concerns(c) })
 	if unsafe := r.others.uninstalled.Where(r.mustNotCarry); len(unsafe) > 0 {
@@ -47,12 +48,13 @@ func (r *Rotation) checkOthers() (err error) {
 // mustNotCarry reports whether the operator must install c before rotating. Any other change is safe to
 // carry, because it was requested with "bundle write" from an up-to-date directory.
 func (r *Rotation) mustNotCarry(c credential.Change) bool {
-	// Members that differ in these can refuse each other, so their changes need steps of their own.
+	// Members with different CAs or peer keys may reject each other, so such changes must be rolled out in
+	// steps.
 	if c.Kind == credential.Authority || c.Kind == credential.PeerKey {
 		return true
 	}
 
-	// An earlier run of this rotation may have taken the revocation.
+	// An earlier run of this rotation may have put the revocation in the bundles.
 	if r.begun && revokesKey(c) {
 		return false
 	}
@@ -68,7 +70,8 @@ func revokesKey(c credential.Change) bool {
 	return c.Kind == credential.APIKey && c.Action == credential.Remove
 }
 
-// publishRevocations writes bundles without the grants that the operator has deleted. The current step may already have its bundles.
+// publishRevocations writes new bundles without the grants that the operator has deleted. This cannot be left
+// to the current step, whose bundles may already be written.
 func (r *Rotation) publishRevocations() error {
 	if len(r.others.deleted) == 0 {
 		return nil

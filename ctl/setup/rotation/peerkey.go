@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// maxOldPeerKeys leaves room for the new key among the eight that a member reads.
+// maxOldPeerKeys leaves room for the new key within a member's limit of eight peer keys.
 const maxOldPeerKeys = 7
 
 func peerKeyProcedure() procedure {

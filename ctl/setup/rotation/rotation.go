@@ -64,14 +64,14 @@ type Step struct {
 
 // procedure holds the logic that is specific to one Kind.
 type procedure struct {
-	// prepare checks the request, and fills in the new secrets of the state. It writes nothing.
+	// prepare validates the request and puts the new secrets in the state. It writes nothing.
 	prepare func(r *Rotation, now time.Time) error
 	steps   []Step
 	// differs describes how a member's credential differs from the directory's, or returns an empty string if
 	// they match.
 	differs func(r *Rotation, member string, s api.Setup) (string, error)
 
-	// These are nil for the certificates, whose rotation has no state.
+	// The remaining fields are nil for certificate rotations, which have no state file.
 
 	// parts returns a string for each credential in the state's Old or New. written does the same for the
 	// bundles.
@@ -117,7 +117,7 @@ type RefusedError struct{ Code, Detail string }
 
 func (e *RefusedError) Error() string { return e.Detail }
 
-// The codes of a RefusedError.
+// RefusedError codes.
 const (
 	CodeUnfinished    = "rotation_unfinished"
 	CodeBusy          = "rotation_running"
@@ -131,7 +131,8 @@ const (
 	CodeTooLate       = "rotation_too_far"
 )
 
-// Open returns the unfinished rotation of a credential, or else plans a new one. It writes nothing.
+// Open resumes the unfinished rotation for q's credential, or plans a new one if there is none. It writes
+// nothing.
 func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 	r := &Rotation{dir: dir, state: state{Version: stateVersion, Request: q}}
 	if q.Kind == Certificates {
@@ -199,7 +200,7 @@ func (r *Rotation) CheckContinue() error {
 // Begun reports whether the rotation continues an earlier command.
 func (r *Rotation) Begun() bool { return r.begun }
 
-// Began returns when the new credential was made.
+// Began returns when the new credential was generated.
 func (r *Rotation) Began() time.Time { return r.state.Began }
 
 // Forgotten reports whether the rotation has been idle for at least a day, or for an unknown time. Finishing
@@ -216,7 +217,7 @@ func (r *Rotation) Abandoned() bool { return r.state.Abandoned }
 // Dir returns the directory, as it was last read.
 func (r *Rotation) Dir() *setup.Dir { return r.dir }
 
-// Request returns the request with which the rotation was begun.
+// Request returns the request that started the rotation.
 func (r *Rotation) Request() Request { return r.state.Request }
 
 // Steps returns the rotation's steps, with their rollback titles if it was abandoned.
@@ -237,7 +238,7 @@ func (r *Rotation) Step() int { return r.state.Step }
 // Written reports whether the bundles for the current step have been written.
 func (r *Rotation) Written() bool { return r.state.Written }
 
-// Warnings returns warnings about the certificates that the rotation has checked or written.
+// Warnings returns the warnings collected so far while planning, checking and running the rotation.
 func (r *Rotation) Warnings() []string { return r.warnings }
 
 func (r *Rotation) warn(text string) {
@@ -261,7 +262,7 @@ func (r *Rotation) begin() error {
 	return nil
 }
 
-// write puts the current step into the files and the bundles.
+// write applies the current step to the directory and publishes the bundles.
 func (r *Rotation) write(now time.Time) error {
 	if err := r.reopen(); err != nil {
 		return err
@@ -301,7 +302,8 @@ func (r *Rotation) advance() error {
 	return r.save()
 }
 
-// finish deletes the state, and with it the last copy of the old secret. An earlier release also had a state file for the certificates.
+// finish deletes the state file, and with it the last copy of the old secret. It does this for certificate
+// rotations too, because an earlier release kept a state file for them.
 func (r *Rotation) finish() (err error) {
 	if r.renews() && !r.void {
 		err = r.dir.ConfirmRenewal()

@@ -22,7 +22,7 @@ const (
 // Options configures Run. Cluster and Timeout are required.
 type Options struct {
 	Cluster Cluster
-	// Timeout bounds each wait for the members, which read their files every five seconds.
+	// Timeout is how long each step waits for the members, which reload their files every five seconds.
 	Timeout time.Duration
 	// Install installs a member's bundle on its host. If it is nil, Run returns after writing new bundles,
 	// for the operator to install.
@@ -36,7 +36,7 @@ type Options struct {
 	// Revoking, if not nil, is called before revoking a secret that clients recently used. Returning an error
 	// stops the run.
 	Revoking func(context.Context, survey.Changes) error
-	// Token is the API key that Cluster sends now. It may be nil.
+	// Token, if not nil, returns the API key that Cluster is currently using.
 	Token func() string
 
 	// Waiting is called with the members that a step is waiting for, and Done once every member has completed
@@ -48,11 +48,11 @@ type Options struct {
 // Outcome indicates where a run stopped.
 type Outcome string
 
-// The outcomes of a run without an error.
+// The outcomes of a successful Run.
 const (
 	Finished        Outcome = "finished"
 	Abandoned       Outcome = "abandoned"        // the members have only the old credential again
-	AwaitingBundles Outcome = "awaiting_bundles" // the operator must install the bundles of the current step
+	AwaitingBundles Outcome = "awaiting_bundles" // the operator must install the current step's bundles
 	AwaitingClients Outcome = "awaiting_clients" // the clients must prepare for the next step
 )
 
@@ -61,7 +61,8 @@ type TimeoutError struct{ Lags Lags }
 
 func (e *TimeoutError) Error() string { return e.Lags.String() }
 
-// Lock keeps other rotations out of a directory until the result is closed. The caller takes it before Open, unless it only reads.
+// Lock locks dir against other rotations and jobs until the result is closed. Callers that make changes must
+// acquire it before Open.
 func Lock(dir *setup.Dir) (io.Closer, error) {
 	file, err := os.OpenFile(dir.File(lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -78,8 +79,9 @@ func Lock(dir *setup.Dir) (io.Closer, error) {
 	return file, nil
 }
 
-// Run carries out steps until the rotation is finished or needs the operator. With AwaitingBundles, it returns the members that need
-// their bundles. After an error, a later run continues. The caller must have called CheckStart, and CheckContinue or CheckAbandon.
+// Run executes steps until the rotation finishes or needs the operator. If the outcome is AwaitingBundles, it
+// also returns the members whose bundles must be installed. After an error, a later run resumes where this
+// one stopped. The caller must first call CheckStart, and either CheckContinue or CheckAbandon.
 func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
 	if r.void {
 		return Abandoned, nil, r.finish()
@@ -125,7 +127,7 @@ func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
 	}
 }
 
-// start stores the state with which this run begins.
+// start saves the initial state for this run, reversing the rotation first if o.Abandon is set.
 func (r *Rotation) start(ctx context.Context, o Options) error {
 	if o.Abandon {
 		return r.turnBack(ctx, o, time.Now())
@@ -144,7 +146,7 @@ func (r *Rotation) start(ctx context.Context, o Options) error {
 	return r.begin()
 }
 
-// Attend notes that the operator continues the rotation on purpose, so that it is not Forgotten.
+// Attend records that the operator is deliberately resuming the rotation, which clears Forgotten.
 func (r *Rotation) Attend() { r.state.Forgotten = false }
 
 // needsClients reports whether the next step must wait until the operator confirms that the clients are ready.

@@ -30,7 +30,7 @@ type state struct {
 	Version int `json:"version"`
 	Request
 
-	// Step is the index of the current step. Written is set once the files and the bundles have its changes.
+	// Step is the index of the current step. Written is set once that step's bundles have been published.
 	Step    int  `json:"step"`
 	Written bool `json:"written"`
 
@@ -42,7 +42,8 @@ type state struct {
 	// be unreachable until they have their new certificates.
 	Expired bool `json:"expired,omitempty"`
 
-	// Began is when the new credential was made, and Moved when the last step was written. An earlier release has stored neither.
+	// Began is when the new credential was generated, and Moved is when the latest step was written. State
+	// files from older releases have neither.
 	Began time.Time `json:"began,omitzero"`
 	Moved time.Time `json:"moved,omitzero"`
 	// Forgotten is set if the rotation has been idle for so long that its new credential may itself be due
@@ -67,7 +68,7 @@ func (q Request) stateFile() string {
 	return "rotation-" + string(q.Kind) + ".json"
 }
 
-// readState reads the state file of q. The error wraps fs.ErrNotExist if there is none.
+// readState reads q's state file. The error wraps fs.ErrNotExist if there is none.
 func readState(dir *setup.Dir, q Request) (state, error) {
 	text, err := dir.Read(q.stateFile())
 	if err != nil {
@@ -85,7 +86,7 @@ func readState(dir *setup.Dir, q Request) (state, error) {
 	return s, nil
 }
 
-// parseState reads the text of the state file of q.
+// parseState parses text, and checks that it is a valid state file for q.
 func parseState(text []byte, q Request) (s state, err error) {
 	if json.Unmarshal(text, &s) != nil { // The error could quote a secret.
 		return s, errors.New("the file is corrupt")
@@ -165,13 +166,14 @@ func (r *Rotation) atLastStep() bool { return r.state.Step == len(r.Steps())-1 }
 type Pending struct {
 	Request
 	Began time.Time
-	// Last is set if the bundles of the last step are written, so that only the members can tell whether it is finished.
+	// Last is set if the final step's bundles have been written. Only the members can then confirm whether
+	// the rotation is complete.
 	Last bool
 	// Trusted lists the fingerprints of the CAs that remain after a CA rotation.
 	Trusted []string
 }
 
-// Unfinished returns the rotations that have a state file in a directory. It skips a file that cannot be read.
+// Unfinished returns the rotations that have a state file in dir, skipping unreadable files.
 func Unfinished(dir *setup.Dir) (all []Pending) {
 	for _, q := range requestsIn(dir) {
 		if s, err := readState(dir, q); err == nil {
@@ -182,7 +184,7 @@ func Unfinished(dir *setup.Dir) (all []Pending) {
 	return all
 }
 
-// requestsIn returns the rotations whose state files a directory may have.
+// requestsIn returns a Request for each rotation that may have a state file in dir.
 func requestsIn(dir *setup.Dir) []Request {
 	all := []Request{{Kind: Authority}, {Kind: PeerKey}}
 	entries, _ := os.ReadDir(dir.Path) // The directory was just opened.

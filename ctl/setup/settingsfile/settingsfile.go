@@ -15,7 +15,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// maxDepth is the depth of an entry such as auth.rates.shop. The name of that entry may have dots of its own.
+// maxDepth is the maximum number of components in a key, as in auth.rates.shop. The last component may itself
+// contain dots.
 const maxDepth = 3
 
 // Set returns text with key, such as shards.copies, set to the YAML value.

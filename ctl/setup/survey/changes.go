@@ -12,7 +12,7 @@ import (
 // Recently is how long after its last use a key is assumed to be still needed by a client.
 const Recently = 5 * time.Minute
 
-// Changes are the differences between a bundle and some members.
+// Changes lists the differences between a bundle and a set of members.
 type Changes []credential.Change
 
 // With adds c for member, merging it with the same change for other members.
@@ -33,7 +33,7 @@ func (changes Changes) With(c credential.Change, member string) Changes {
 	return changes
 }
 
-// Where returns the changes for which keep holds.
+// Where returns the changes for which keep returns true.
 func (changes Changes) Where(keep func(credential.Change) bool) Changes {
 	return slices.DeleteFunc(slices.Clone(changes), func(c credential.Change) bool { return !keep(c) })
 }

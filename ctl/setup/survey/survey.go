@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Cluster is what a survey reads. A *client.Client implements it.
+// Cluster is the part of *client.Client that a survey uses.
 type Cluster interface {
 	Status(ctx context.Context) (api.Status, client.Source, error)
 	Setups(ctx context.Context) ([]client.MemberSetup, error)
@@ -24,7 +24,7 @@ type Cluster interface {
 	CheckRestartAt(ctx context.Context, places []client.Place) []client.MemberSetup
 }
 
-// Member is a member of the roster.
+// Member is the survey result for one member.
 type Member struct {
 	Name, Role         string
 	HTTPAddr, GRPCAddr string
@@ -33,10 +33,10 @@ type Member struct {
 	// did not report one.
 	Setup   api.Setup
 	Edition string
-	Err     error // why both are unknown
+	Err     error // why Setup and Edition are unknown
 }
 
-// Host returns the host name or the IP address of the member.
+// Host returns the member's host name or IP address.
 func (m Member) Host() string {
 	host, _, _ := net.SplitHostPort(m.HTTPAddr) // A member that has not reported may have no address.
 	return host
@@ -49,7 +49,7 @@ type Members []Member
 // ErrNoCluster is returned if a survey reaches a member without data.
 var ErrNoCluster = errors.New("the member that responded does not belong to a cluster yet")
 
-// InUse returns the members with the credentials that they use now.
+// InUse returns the members with the credentials that they currently have loaded.
 func InUse(ctx context.Context, c Cluster) (Members, error) {
 	status, err := readStatus(ctx, c)
 	if err != nil {
@@ -122,7 +122,7 @@ func nextSetup(report api.SetupReport) (api.Setup, string) {
 	return next, check.Edition
 }
 
-// Where returns the members that have reported, and for which keep holds.
+// Where returns the members that responded and for which keep returns true.
 func (members Members) Where(keep func(Member) bool) Members {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Err != nil || !keep(m) })
 }
@@ -130,7 +130,7 @@ func (members Members) Where(keep func(Member) bool) Members {
 // Reporting returns the members that have reported.
 func (members Members) Reporting() Members { return members.Where(func(Member) bool { return true }) }
 
-// Names returns the names of the members.
+// Names returns the members' names.
 func (members Members) Names() (names []string) {
 	for _, m := range members {
 		names = append(names, m.Name)
@@ -138,7 +138,7 @@ func (members Members) Names() (names []string) {
 	return names
 }
 
-// Hosts returns the hosts of the members.
+// Hosts returns the members' hosts.
 func (members Members) Hosts() (hosts []string) {
 	for _, m := range members {
 		hosts = append(hosts, m.Host())
@@ -146,7 +146,7 @@ func (members Members) Hosts() (hosts []string) {
 	return hosts
 }
 
-// OnePerEdition returns the first member of each edition that was reported.
+// OnePerEdition returns one representative member for each reported edition.
 func (members Members) OnePerEdition() Members {
 	seen := map[string]bool{"": true}
 	return members.Where(func(m Member) bool {

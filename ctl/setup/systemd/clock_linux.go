@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// monotonicNow reads the clock of systemd's monotonic timestamps.
+// monotonicNow reads CLOCK_MONOTONIC, which systemd uses for its monotonic timestamps.
 func monotonicNow() (time.Duration, bool) {
 	var now unix.Timespec
 	err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)

@@ -41,7 +41,7 @@ func ProcessOf(pid int) (p Process, ok bool) {
 // Has reports whether pid is the unit's main process or one of its descendants, as with a wrapper script.
 func (u Unit) Has(pid int) bool {
 	for pid > 1 && pid != u.PID {
-		p, _ := ProcessOf(pid) // A process that has ended has no parent.
+		p, _ := ProcessOf(pid) // If the process has exited, Parent is 0.
 		pid = p.Parent
 	}
 	return pid > 1

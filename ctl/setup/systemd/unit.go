@@ -42,7 +42,7 @@ type Unit struct {
 	Command []string
 
 	PID int // the main process, or 0 if there is none
-	// Ended is set if the unit was started but has no process, whether or not systemd will restart it.
+	// Ended is set if the unit is inactive, has failed, or is waiting for systemd to restart it.
 	Ended bool
 	// started is the main process's start time on the monotonic clock, or 0 if it is unknown.
 	started time.Duration
@@ -116,7 +116,7 @@ var (
 	escape = regexp.MustCompile(`\\([0-7]{3}|.)`)
 )
 
-// unquotedWords splits a list in which systemctl has quoted the words with special characters.
+// unquotedWords splits a space-separated list from systemctl, and unquotes any quoted words.
 func unquotedWords(list string) []string {
 	words := word.FindAllString(list, -1)
 	for i, w := range words {
@@ -133,7 +133,7 @@ func unquotedWords(list string) []string {
 	return words
 }
 
-// StartedAt returns when the main process began, or false if that is unknown.
+// StartedAt returns when the main process started, or false if that is unknown.
 func (u Unit) StartedAt() (time.Time, bool) {
 	now, ok := monotonicNow()
 	return time.Now().Add(u.started - now), ok && u.started > 0
