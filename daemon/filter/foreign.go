@@ -22,7 +22,7 @@ const (
 	namePattern = `-?[\pL_][\pL\pN_.-]*`
 )
 
-// mistake is syntax that Parse refuses. The first group of the pattern is what the error points at.
+// mistake describes syntax that Parse rejects. The error points to the pattern's first capture group.
 type mistake struct {
 	pattern *regexp.Regexp
 	hint    string
@@ -53,7 +53,7 @@ var (
 		{regexp.MustCompile(`^[^*]*\pL[^*]{2,}(\*)$`), "filters match whole values; search for words with q"},
 		{regexp.MustCompile(`^(\*)\pL[^*]{2,}\*?$`), "filters match whole values; search for words with q"},
 	}
-	// Groups are newer than any stored filter, so more is refused in them.
+	// Checks inside groups can be stricter, because filters that predate groups are unaffected.
 	groupMistakes = []mistake{
 		{regexp.MustCompile(`\S\s+(OR$|or\s)`), "join whole conditions with OR in capitals, and values with |"},
 		{regexp.MustCompile(`\pZ(OR)\pZ+` + namePattern + `[:<>]`), "use ordinary spaces around OR, not non-breaking spaces"},
@@ -70,7 +70,7 @@ var (
 	otherCondition = regexp.MustCompile(`^(` + namePattern + `)(?::[^\s/]|[<>]=?-?\d)`)
 )
 
-// find returns an error for the first of mistakes that t has.
+// find returns an error for the first mistake that matches t. Quoted tokens never match.
 func find(mistakes []mistake, t token) error {
 	if t.quoted {
 		return nil
@@ -85,7 +85,7 @@ func find(mistakes []mistake, t token) error {
 
 func foreignName(t token) error { return find(nameMistakes, t) }
 
-// foreignValue checks the next value or bound of c.
+// foreignValue checks t, the next value or bound of c, for another engine's syntax.
 func foreignValue(t token, c *Condition) error {
 	if t.text == "null" && !t.quoted {
 		return &Error{t.at, `"null" is not understood here`, nullHint(c) + orQuote}
@@ -102,7 +102,7 @@ func foreignValue(t token, c *Condition) error {
 	return nil
 }
 
-// nullHint returns the condition that was meant by c with the value null.
+// nullHint suggests what to write instead of comparing c's attribute with null.
 func nullHint(c *Condition) string {
 	name := c.Attribute
 	if !plainName.MatchString(name) {

@@ -10,7 +10,7 @@ import (
 // IsGroup reports whether c consists of other conditions.
 func (c Condition) IsGroup() bool { return len(c.Either)+len(c.Element) > 0 }
 
-// HasElement reports whether c or one of its alternatives is about one element.
+// HasElement reports whether c or any of its alternatives is an element condition, such as variants{size:L}.
 func (c Condition) HasElement() bool {
 	return len(c.Element) > 0 || slices.ContainsFunc(c.Either, Condition.HasElement)
 }
@@ -71,7 +71,7 @@ func (f Filter) WithoutChoices(path string) (rest, choices Filter) {
 	return rest, choices
 }
 
-// eitherMatcher is Condition.matcher for alternatives.
+// eitherMatcher returns the matcher for an OR group.
 func (c Condition) eitherMatcher() matcher {
 	alternatives := c.Either.matchers()
 	return func(id string, attrs []byte) bool {
@@ -79,13 +79,13 @@ func (c Condition) eitherMatcher() matcher {
 	}
 }
 
-// elementMatcher is Condition.matcher for conditions on one element.
+// elementMatcher returns the matcher for a group of conditions that a single element must satisfy.
 func (c Condition) elementMatcher() matcher {
 	path, flat := Key(c.Attribute), c.Flat().Matcher()
 	onlyNegated := !slices.ContainsFunc(c.Element, func(c Condition) bool { return !c.Not })
 	inner := make([]matcher, len(c.Element))
 	for i, condition := range c.Element {
-		inner[i] = negated(condition.attributeMatcher(), condition.Not) // The id of an element is an attribute like any other.
+		inner[i] = negated(condition.attributeMatcher(), condition.Not) // Inside an element, id is an ordinary attribute.
 	}
 	holdsForElement := allOf(inner)
 
@@ -99,12 +99,13 @@ func (c Condition) elementMatcher() matcher {
 			return found
 		}
 
-		// Nothing can be mixed up. The whole paths also reach keys such as "brand.name", which a table has instead of an object.
+		// With at most one element, the flattened conditions are equivalent. They also match dotted keys such
+		// as "brand.name", which tabular data uses instead of nested objects.
 		return (elements == 1 || !onlyNegated) && flat(id, attrs)
 	}
 }
 
-// eachObject calls do with the objects at path, which is a Key, below value. Arrays stand for their elements.
+// eachObject calls do for each object at path within value, flattening arrays. path must be a Key.
 func eachObject(value, path []byte, do func(object []byte)) {
 	if value[0] == '[' {
 		for v := range entity.Elements(value) {

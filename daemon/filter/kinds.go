@@ -6,10 +6,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// Kinds is a set of kinds of scalars. Members exchange it as a number, so its bits never change.
+// Kinds is a bitmask of scalar kinds. Members exchange it as a number, so the bit assignments must not
+// change.
 type Kinds uint8
 
-// The kinds that conditions tell apart.
+// The kinds that conditions distinguish.
 const (
 	Numbers    Kinds = 1 << iota // including numeric strings
 	Times                        // including dates
@@ -32,10 +33,10 @@ var kindSpans = []struct {
 	{Booleans, value.KindBool.Lowest(), value.KindBool.Highest()},
 }
 
-// Has reports whether the scalar with an abbreviation is of one of the kinds.
+// Has reports whether k includes the kind of the scalar abbreviated as a.
 func (k Kinds) Has(a value.Abbreviation) bool { return k.Overlaps(a, a) }
 
-// Overlaps reports whether a scalar with an abbreviation from low to high can be of one of the kinds.
+// Overlaps reports whether any abbreviation in [low, high] belongs to a kind in k.
 func (k Kinds) Overlaps(low, high value.Abbreviation) bool {
 	for _, span := range kindSpans {
 		if k&span.kind != 0 && low <= span.high && span.low <= high {
@@ -60,7 +61,7 @@ func (c Condition) Kinds() (kinds Kinds) {
 	return kinds
 }
 
-// kindsEqualTo returns the kinds of the scalars that can equal a value of a condition.
+// kindsEqualTo returns the kinds of scalars that can equal literal.
 func kindsEqualTo(literal string) Kinds {
 	switch kind := value.Read(literal).Kind; {
 	case kind == value.KindNumber:
@@ -73,8 +74,8 @@ func kindsEqualTo(literal string) Kinds {
 	return Texts
 }
 
-// beginningOfTime matches an absent bound, and a bound that can be compared with the bytes of a time: a year or its first digits, or a
-// year with a hyphen and anything behind that.
+// beginningOfTime matches the bounds that can meaningfully be compared bytewise with a timestamp: an empty
+// bound, up to four digits of a year, or anything that starts with a year and a hyphen.
 var beginningOfTime = regexp.MustCompile(`^(\d{0,4}$|\d{4}-)`)
 
 func (r Range) kinds() Kinds {

@@ -43,7 +43,7 @@ func negated(holds matcher, not bool) matcher {
 	return func(id string, attrs []byte) bool { return !holds(id, attrs) }
 }
 
-// matcher returns a function that reports whether an item satisfies c, without regard to c.Not.
+// matcher returns a function that reports whether an item satisfies c, ignoring c.Not.
 func (c Condition) matcher() matcher {
 	switch {
 	case c.Within != nil:
@@ -59,7 +59,8 @@ func (c Condition) matcher() matcher {
 	return c.attributeMatcher()
 }
 
-// attributeMatcher is matcher for a condition on the values at a path, whatever its name.
+// attributeMatcher returns a matcher for the values at c.Attribute. Unlike matcher, it does not treat id
+// specially.
 func (c Condition) attributeMatcher() matcher {
 	path := Key(c.Attribute)
 	c.Attribute = ""
@@ -69,16 +70,17 @@ func (c Condition) attributeMatcher() matcher {
 	}
 }
 
-// Values iterates over the strings, numbers and booleans at a path, as JSON that aliases attrs. Dots in the path lead into
-// objects, unless an object has a key that is the whole rest of the path. Arrays stand for their elements, at any depth.
+// Values iterates over the strings, numbers and booleans at path, as JSON that aliases attrs. Dots in path
+// select nested objects, but a key that matches the entire remaining path takes precedence. Arrays are
+// flattened at any depth.
 func Values(attrs []byte, path string) iter.Seq[[]byte] { return ValuesAt(attrs, Key(path)) }
 
-// ValuesAt is Values for the Key of a path, which a caller with many items computes once.
+// ValuesAt is like Values, but takes a precomputed Key, which is cheaper when reading many items.
 func ValuesAt(attrs, key []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) { walk(attrs, key, yield) }
 }
 
-// walk yields the scalars at path, which is a Key, below value. It returns false as soon as yield does.
+// walk yields the scalars at path, a Key, within value. It returns false as soon as yield does.
 func walk(value, path []byte, yield func([]byte) bool) bool {
 	if len(value) > 0 && value[0] == '[' {
 		for v := range entity.Elements(value) {
@@ -93,7 +95,8 @@ func walk(value, path []byte, yield func([]byte) bool) bool {
 		return !ok || scalars(v, yield)
 	}
 
-	// The members that lead further count only if no key is the whole path. They are noted, so that the object is read only once.
+	// Nested members apply only if no key matches the entire path. Collect them along the way to avoid a
+	// second pass.
 	type step struct{ value, rest []byte }
 	steps := make([]step, 0, 1)
 	for key, v := range entity.Members(value) {
@@ -181,5 +184,5 @@ func (c Condition) Test() func(raw []byte) bool {
 	}
 }
 
-// compareInstant takes a copy of v, which would otherwise move to the heap for each value that is tested.
+// compareInstant takes v by value, so that the values being tested do not escape to the heap.
 func compareInstant(instant *value.Value, v value.Value) int { return instant.Compare(&v) }

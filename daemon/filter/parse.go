@@ -8,17 +8,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// maxRanges bounds the ranges of a condition, each of which is compared with every value.
+// maxRanges limits the number of ranges in a condition, since each is compared with every value.
 const maxRanges = 256
 
-// maxAttributeBytes bounds the path of an attribute, which is looked up in every item. It allows for several long names.
+// maxAttributeBytes limits the length of an attribute path, since it is looked up in every item. It is enough
+// for several long names.
 const maxAttributeBytes = 1024
 
 const spaces = " \t\r\n"
 
-// Error reports what is wrong with the text of a filter, and where.
+// Error describes a syntax error in a filter.
 type Error struct {
-	Position   int // in bytes, from 0
+	Position   int // 0-based byte offset
 	Detail     string
 	Suggestion string // what to write instead
 }
@@ -85,14 +86,17 @@ type parser struct {
 	readsGroups bool // otherwise brackets, braces and OR are ordinary text
 
 	within     string // delimiters of the innermost open group, or empty
-	conditions int    // so far
+	conditions int    // number parsed so far
 
-	// A value may end with a bracket that it has not opened, as ":-)" does. See closesMistypedGroup.
+	// stray is a deferred error for an unmatched closing bracket, which is legal in a value such as ":-)".
+	// See closesMistypedGroup.
 	stray    *Error
 	hasGroup bool
-	// These describe the names without quotes so far: variants{size, variants(size and variants size.
+	// These are set once an unquoted name resembles "variants{size", "variants(size" or "variants size",
+	// respectively.
 	hasOpenBrace, hasOpenBracket, hasSpacedName bool
-	// Likewise, a value may end with OR, as "Portland OR" does.
+	// trailingOr is a deferred error for a value such as "Portland OR", which is legal if the filter has no
+	// groups.
 	trailingOr *Error
 }
 
@@ -107,7 +111,7 @@ func (t token) missing() bool { return t.text == "" && !t.quoted }
 
 func (p *parser) skipSpaces() { p.at = len(p.s) - len(strings.TrimLeft(p.s[p.at:], spaces)) }
 
-// take reads prefix and the spaces after it, if it is next.
+// take consumes prefix and any spaces after it, and reports whether it was present.
 func (p *parser) take(prefix string) bool {
 	if !strings.HasPrefix(p.s[p.at:], prefix) {
 		return false
@@ -263,7 +267,8 @@ func (c *Condition) addRange(at int, r Range) error {
 
 func (p *parser) seesEndOfValue() bool { return p.sees(",", "|", "..") }
 
-// token reads a text, with or without quotes, up to where seesEnd is true, up to OR, or up to the end of its group.
+// token reads a quoted or unquoted token. It stops when seesEnd returns true, at an OR, or at the end of the
+// enclosing group.
 func (p *parser) token(seesEnd func() bool) (t token, err error) {
 	t = token{at: p.at, quoted: p.sees(`"`)}
 	depth := 0 // bracket nesting within the token, as in Alien (1979)

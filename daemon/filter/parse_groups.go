@@ -11,7 +11,8 @@ const (
 	elementHint  = "conditions on one element look like variants{size:L|M, stock>0}"
 )
 
-// filter reads the whole text: clauses that are separated by commas, or alternatives without brackets.
+// filter parses the entire input, which is either a comma-separated list of clauses or a single unbracketed
+// OR group.
 func (p *parser) filter() (f Filter, err error) {
 	for {
 		var clause Filter
@@ -38,7 +39,7 @@ func (p *parser) filter() (f Filter, err error) {
 
 var opensBracket = regexp.MustCompile(`^(?:-[ \t\r\n]*)?\(`)
 
-// seesBracket reports whether the bracket that opens alternatives is next, or the minus before it.
+// seesBracket reports whether a bracketed OR group, possibly negated, comes next.
 func (p *parser) seesBracket() bool { return p.readsGroups && opensBracket.MatchString(p.s[p.at:]) }
 
 // unbracketed reads a clause without brackets. It may contain OR only if it is the whole filter, so that
@@ -76,13 +77,13 @@ func (p *parser) bracketed() (Filter, error) {
 		return either(alternatives), nil
 	}
 
-	for i := range alternatives { // By De Morgan's law, that is a list of conditions.
+	for i := range alternatives { // De Morgan's law turns a negated OR into an AND of negations.
 		alternatives[i].Not = !alternatives[i].Not
 	}
 	return alternatives, nil
 }
 
-// either returns the filter that holds if one of the alternatives does.
+// either returns a filter that matches if any of the alternatives does.
 func either(alternatives Filter) Filter {
 	if len(alternatives) == 1 {
 		return alternatives
@@ -110,7 +111,8 @@ func (p *parser) alternatives() (all Filter, err error) {
 	}
 }
 
-// seesOr reports whether the operator OR is next. It stands between spaces, and a condition follows it, so city:Portland OR has none.
+// seesOr reports whether the OR operator comes next. It must be surrounded by spaces and followed by a
+// condition, so the OR in "city:Portland OR" is part of the value.
 func (p *parser) seesOr() bool {
 	rest, ok := strings.CutPrefix(p.s[p.at:], "OR")
 	if !ok || !p.readsGroups || p.at == 0 || !strings.Contains(spaces, p.s[p.at-1:p.at]) {
@@ -125,7 +127,7 @@ func (p *parser) seesOr() bool {
 	return !endsValue
 }
 
-// noteStray notes a text without quotes that ends with OR, or with a bracket which it has not opened.
+// noteStray records a deferred error if the unquoted token t ends with OR or an unmatched closing bracket.
 func (p *parser) noteStray(t token) {
 	if strings.HasSuffix(t.text, " OR") {
 		p.trailingOr = &Error{t.at + len(t.text) - len("OR"), "no condition follows OR", "remove it" + orQuote}
@@ -138,7 +140,7 @@ func (p *parser) noteStray(t token) {
 	}
 }
 
-// noteName notes what makes a name look like the beginning of a mistyped group.
+// noteName records whether name looks like the start of a mistyped group.
 func (p *parser) noteName(name token) {
 	if name.quoted {
 		return
@@ -162,8 +164,8 @@ func (p *parser) closesMistypedGroup() bool {
 	return p.hasGroup || p.hasOpenBracket || lacksOpeningBrace
 }
 
-// seesElement reports whether the brace that opens conditions on one element is next. Braces that close before any operator are part
-// of a name, as in price{eur}>5.
+// seesElement reports whether the opening brace of an element group comes next. Braces that close before any
+// operator are part of the name, as in price{eur}>5.
 func (p *parser) seesElement() bool {
 	if !p.readsGroups || !p.sees("{") {
 		return false

@@ -25,7 +25,7 @@ type Spelling struct {
 // Place describes a location attribute as a list of accepted spellings.
 type Place []Spelling
 
-// Origin is the point from which the distances of items are measured.
+// Origin is a point to measure distances from, together with the attribute that holds each item's location.
 type Origin struct {
 	Point geo.Point `json:"Point"`
 	Place Place     `json:"Place"`
@@ -43,7 +43,7 @@ type NamedPlace struct {
 	Place Place
 }
 
-// usualPairs are the usual names of a latitude and its longitude.
+// usualPairs lists common names for latitude and longitude attributes.
 var usualPairs = [][2]string{{"latitude", "longitude"}, {"lat", "lon"}, {"lat", "lng"}, {"lat", "long"}}
 
 // UsualPlaces returns the location attributes that are detected automatically.
@@ -102,7 +102,7 @@ func (c *Circle) Has(attrs []byte) bool {
 	return hasPlace && distance <= c.Radius
 }
 
-// HasCircle reports whether a condition of f is a Circle.
+// HasCircle reports whether f contains a radius filter.
 func (f Filter) HasCircle() bool {
 	return slices.ContainsFunc(f, func(c Condition) bool { return c.Within != nil })
 }
@@ -152,7 +152,7 @@ func eachPair(value, lat, lon []byte, add func(geo.Point, bool)) {
 		}
 	}
 
-	// As in a filter, keys such as "p.lat" win over an object p.
+	// As in filters, a dotted key such as "p.lat" takes precedence over a nested object p.
 	if diverge {
 		latitude := onlyValue(ValuesAt(value, lat))
 		longitude := onlyValue(ValuesAt(value, lon))
@@ -166,7 +166,8 @@ func eachPair(value, lat, lon []byte, add func(geo.Point, bool)) {
 	}
 }
 
-// pathBelow returns what follows a key in a path, which is nothing or begins with a dot. It returns false if the key is not on the path.
+// pathBelow strips the leading key from path. The remainder is empty or starts with a dot. It returns false
+// if key is neither path nor one of its ancestors.
 func pathBelow(path, key []byte) (rest []byte, ok bool) {
 	rest, ok = bytes.CutPrefix(path, key)
 	if !ok || len(rest) > 0 && rest[0] != '.' {
@@ -175,7 +176,8 @@ func pathBelow(path, key []byte) (rest []byte, ok bool) {
 	return rest, true
 }
 
-// Parent returns the longest path that has both Lat and Lon below it, and the rest of each. parent is empty if there is none.
+// Parent returns the closest common ancestor of s.Lat and s.Lon, or "" if there is none, and both paths
+// relative to it.
 func (s Spelling) Parent() (parent, lat, lon string) {
 	same := 0
 	for same < min(len(s.Lat), len(s.Lon)) && s.Lat[same] == s.Lon[same] {
@@ -224,13 +226,14 @@ func positionOf(array []byte) (geo.Point, bool) {
 // columns truncate only longer values.
 const maxDegreeBytes = 256
 
-// PointOf returns the point whose degrees are two scalars in canonical JSON, or false if there is none.
+// PointOf parses lat and lon, which are canonical JSON scalars in degrees. It returns false if either is
+// invalid.
 func PointOf(lat, lon []byte) (geo.Point, bool) {
 	if max(len(lat), len(lon)) > maxDegreeBytes {
 		return geo.Point{}, false
 	}
 
-	// A table that was split at ", " leaves a space before the longitude.
+	// Splitting "lat, lon" at the comma leaves a space before the longitude.
 	const padding = `" `
 	latitude, isLatitude := value.Number(bytes.Trim(lat, padding))
 	longitude, isLongitude := value.Number(bytes.Trim(lon, padding))

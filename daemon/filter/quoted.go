@@ -13,7 +13,8 @@ const (
 	escapedBytes  = "\"\\/\b\f\n\r\t"
 )
 
-// quotedText reads a text in double quotes and the spaces after it. Control characters need no escape.
+// quotedText reads a double-quoted string and any spaces after it. Unlike JSON, it allows unescaped control
+// characters.
 func (p *parser) quotedText() (string, error) {
 	start := p.at
 	var b strings.Builder
@@ -49,8 +50,8 @@ func (p *parser) escape() rune {
 	return r
 }
 
-// codePoint reads a character that is written as one code unit of UTF-16, or as a pair of surrogates. If it returns false, it may have read a
-// part of the text.
+// codePoint reads a \u escape, or two that form a UTF-16 surrogate pair. It may consume input even when it
+// returns false.
 func (p *parser) codePoint() (rune, bool) {
 	first, ok := p.codeUnit()
 	if !ok || !utf16.IsSurrogate(first) {

@@ -15,17 +15,17 @@ import (
 type Range struct {
 	From string `json:"From"`
 	To   string `json:"To"`
-	// Above leaves out From itself, and Below leaves out To.
+	// Above and Below make From and To exclusive, respectively.
 	Above bool `json:"Above,omitempty"`
 	Below bool `json:"Below,omitempty"`
 }
 
-// interval is a Range whose bounds have been read.
+// interval is a Range with parsed bounds.
 type interval struct {
 	Range
 	from, to value.Value
 	numeric  bool // every bound is a number
-	timely   bool // a bound is a time or a date
+	timely   bool // at least one bound is a timestamp or a date
 }
 
 func (r Range) interval() interval {
@@ -35,7 +35,7 @@ func (r Range) interval() interval {
 	return x
 }
 
-// isReversed reports that the lower bound of x is above the upper one.
+// isReversed reports whether x's lower bound is greater than its upper bound.
 func (x *interval) isReversed() bool {
 	if x.From == "" || x.To == "" {
 		return false
@@ -58,7 +58,7 @@ func isTimeOfDatabase(bound string) bool {
 	return !isRFC3339 && value.Read(bound).Kind == value.KindTime
 }
 
-// compare orders a value and a bound of x.
+// compare compares v with one of x's bounds, following the rules described on Range.
 func (x *interval) compare(v, bound *value.Value) int {
 	asNumbers := x.numeric && v.Kind == value.KindNumber
 	asInstants := v.Kind == value.KindTime && bound.IsInstant()

@@ -9,13 +9,14 @@ import (
 // Sieve evaluates a range condition for most values using only their abbreviations.
 type Sieve struct {
 	spans [value.Kinds][]span
-	whole bool // the spans are all of the condition
+	whole bool // the condition consists only of ranges
 }
 
-// span is what a Range selects among the scalars of one kind.
+// span is a Range restricted to one kind of scalar.
 type span struct{ from, to edge }
 
-// edge is where a bound lies among abbreviations. Those below low surely precede it, and those above high surely follow it.
+// edge locates a bound among abbreviations. Values abbreviated below low are definitely less than the bound,
+// and values above high are definitely greater.
 type edge struct{ low, high value.Abbreviation }
 
 func edgeAt(a value.Abbreviation) edge { return edge{a, a} }
@@ -28,7 +29,7 @@ func (c Condition) Sieve() Sieve {
 	s := Sieve{whole: !c.Any && len(c.Values) == 0}
 	for _, r := range c.Ranges {
 		x := r.interval()
-		for _, k := range []value.Kind{value.KindNumber, value.KindTime, value.KindText} { // No range has a boolean.
+		for _, k := range []value.Kind{value.KindNumber, value.KindTime, value.KindText} { // Booleans never match a range.
 			s.spans[k] = append(s.spans[k], x.spanIn(k))
 		}
 	}
@@ -37,9 +38,9 @@ func (c Condition) Sieve() Sieve {
 
 func (x *interval) spanIn(k value.Kind) span {
 	switch {
-	case k == value.KindNumber && !x.numeric: // Only those in quotes are in the range, by their bytes.
+	case k == value.KindNumber && !x.numeric: // Only quoted numbers can match, and they are compared bytewise.
 		return span{anywhereIn(k), anywhereIn(k)}
-	case k == value.KindText && x.numeric: // Only those that begin with a digit can be.
+	case k == value.KindText && x.numeric: // Only strings that start with a digit can match.
 		digits := edge{value.AbbreviateText("0"), value.AbbreviateText(":")}
 		return span{digits, digits}
 	}
@@ -54,7 +55,7 @@ func (x *interval) spanIn(k value.Kind) span {
 	return s
 }
 
-// edgeOf returns where a bound lies among the scalars of a kind.
+// edgeOf locates bound among the abbreviations of kind k.
 func edgeOf(bound *value.Value, k value.Kind) edge {
 	switch {
 	case k == value.KindText:
@@ -63,7 +64,8 @@ func edgeOf(bound *value.Value, k value.Kind) edge {
 		return edgeAt(bound.Abbreviation())
 	}
 
-	// The bound is compared with the bytes of a time. If it names a day, a month or a year, it is near the beginning of that.
+	// The bound is compared bytewise with timestamps. If it is a day, month or year, it falls near the start
+	// of that period, give or take the timestamp's UTC offset.
 	const firstDay = "0000-01-01"
 	n := min(len(bound.Text), len(firstDay))
 	day := value.Read(bound.Text[:n] + firstDay[n:])

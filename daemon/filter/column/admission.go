@@ -1,7 +1,7 @@
 package column
 
 // These limits determine which of an item's paths get cells. Ordinary attributes should always get them, even
-// alongside a map with thousands of keys, while the keys of such a map should only if many items share them.
+// alongside a map with thousands of keys. The map's keys should get cells only if many items share them.
 const (
 	// maxColumns limits the attribute columns in a place that is not dense. It allows for a catalogue in
 	// which each of a hundred categories has its own attributes.
@@ -20,11 +20,13 @@ const (
 	denseShare   = 3
 	denseColumns = 3072
 
-	// maxItemBytes bounds the values in the cells of an item, and so the work of writing it and of rewriting its place. The first
-	// smallCellBytes of each cell do not count, because the columns of the place bound those.
+	// maxItemBytes limits the total size of an item's cells, and with it the cost of writing the item and
+	// rewriting its place. The first smallCellBytes of each cell are exempt, because the column limits
+	// already bound them.
 	maxItemBytes   = 8 << 10
 	smallCellBytes = 24
-	// maxPathBytes is the length above which a path is not worth hashing. No filter names a longer one, apart from its escapes.
+	// maxPathBytes is the length of the longest path worth hashing. Filters cannot refer to longer paths, not
+	// counting escapes.
 	maxPathBytes = 1024
 
 	// crowdedMembers is the number of keys above which an object is treated as a map. The paths under it are
@@ -34,8 +36,8 @@ const (
 	maxOrdinaryPaths = 512
 )
 
-// inOrderOfAdmission returns the nodes at which the present version has values, with the crowded ones last. The result is valid until
-// the next call.
+// inOrderOfAdmission returns the nodes that have values in the item's new version, crowded nodes last. The
+// result is valid until the next call.
 func (p *paths) inOrderOfAdmission() []int32 {
 	p.order = p.order[:0]
 	for i := 1; i < len(p.nodes); i++ {
@@ -53,14 +55,15 @@ func (p *paths) inOrderOfAdmission() []int32 {
 	return p.order
 }
 
-// admit returns the column of a path that is new in an item, or false if the path gets no cell.
+// admit returns the column for a path at which the item has no cell yet, adding it to the directory if
+// necessary. It returns false if the path is not admitted.
 func (b *builder) admit(at int32, needs *itemNeeds) (ID, bool) {
 	n, d := &b.paths.nodes[at], b.to.directory
 	if n.length > maxPathBytes {
 		return ID{}, false
 	}
 
-	// Most crowded paths occur in no other item, so they are refused before their column is computed.
+	// Most crowded paths occur in only one item, so reject them before computing their column ID.
 	if n.crowded && !b.frequent.note(n.hash) {
 		return ID{}, false
 	}
@@ -82,8 +85,8 @@ func (b *builder) admit(at int32, needs *itemNeeds) (ID, bool) {
 	return column, true
 }
 
-// isDense reports whether the place is dense for the item. It decides that once for each item, because it may compute the columns of all
-// its paths. REQUIRES: inOrderOfAdmission has been called for the item.
+// isDense reports whether the place is dense for the current item. The result is cached in needs, because
+// computing it may hash all of the item's paths. REQUIRES: inOrderOfAdmission has been called for the item.
 func (b *builder) isDense(needs *itemNeeds) bool {
 	if needs.densityKnown {
 		return needs.dense
@@ -113,7 +116,8 @@ func (n *node) columnLimit() int {
 const (
 	// frequentCount is the number of recent items in which a path must occur to count as frequent.
 	frequentCount = 8
-	// The buckets have room for several times the keys of the largest item, so its other keys do not displace a recurring one.
+	// The buckets hold several times as many paths as the largest item has keys, so one item cannot evict a
+	// recurring path.
 	frequentBuckets = 2048
 	bucketPaths     = 8
 )
@@ -127,7 +131,7 @@ type frequentPaths struct {
 
 type pathCount struct{ tag, count uint32 }
 
-// note counts an occurrence of the path with a hash, and reports whether the path is frequent.
+// note counts an occurrence of the path with the given hash, and reports whether the path is frequent.
 func (f *frequentPaths) note(hash uint64) bool {
 	if f.buckets == nil {
 		f.buckets = new([frequentBuckets][bucketPaths]pathCount)

@@ -2,7 +2,7 @@ package column
 
 import "math/bits"
 
-// Bits is a set of the items of a block, by offset.
+// Bits is a bitset of a block's items, indexed by offset.
 type Bits [BlockItems / 64]uint64
 
 // Add adds an item.

@@ -17,7 +17,7 @@ const BlockItems = 1024
 // Special cell values in a Block. Any other cell is the code of the item's only value.
 const (
 	noValue = math.MaxUint32
-	listBit = 1 << 31 // the other bits are the position of a list
+	listBit = 1 << 31 // the remaining bits are an index into Block.lists
 )
 
 // Block is a dictionary-encoded block of a column: a dictionary of scalars in canonical JSON, plus each
@@ -25,9 +25,9 @@ const (
 // strings are truncated (see MayBeCut). The zero Block is empty.
 type Block struct {
 	cells []uint32 // by offset
-	lists []uint32 // each is its length and then its codes
+	lists []uint32 // length-prefixed lists of codes
 
-	text  []byte   // the values, one after the other
+	text  []byte   // the values, concatenated
 	ends  []uint32 // end offset of each value in text
 	short []value.Abbreviation
 
@@ -38,7 +38,7 @@ type Block struct {
 	tails [value.Orders]atomic.Pointer[Tail] // computed on first use
 
 	segments int
-	removed  int // how many times a segment has taken all values from an item
+	removed  int // number of times a segment has cleared an item's cell
 }
 
 // Len returns the size of the dictionary. All codes are below it.
@@ -56,7 +56,7 @@ func (b *Block) Value(code uint32) []byte {
 // Abbreviation returns the abbreviated key of the value for code.
 func (b *Block) Abbreviation(code uint32) value.Abbreviation { return b.short[code] }
 
-// SortAbbreviation returns the result of value.AbbreviateForSort for the value with a code.
+// SortAbbreviation is like Abbreviation, but returns the key computed by value.AbbreviateForSort.
 func (b *Block) SortAbbreviation(code uint32) value.Abbreviation {
 	if b.sorted != nil {
 		return b.sorted[code]
@@ -64,7 +64,7 @@ func (b *Block) SortAbbreviation(code uint32) value.Abbreviation {
 	return b.short[code]
 }
 
-// Codes returns the codes of an item's values, which are distinct as bytes. The caller must not change them.
+// Codes returns the codes of the values of the item at offset. The caller must not modify the result.
 func (b *Block) Codes(offset uint32) []uint32 {
 	if int(offset) >= len(b.cells) || b.cells[offset] == noValue {
 		return nil
@@ -86,7 +86,8 @@ func (b *Block) Having() (items Bits) {
 	return items
 }
 
-// Referring returns the items whose values are too large for the block, and must be derived. Their only code has an empty value.
+// Referring returns the items whose values are too large for the block and must be read from the item itself.
+// Each has a single code, which maps to an empty value.
 func (b *Block) Referring() *Bits { return &b.referring }
 
 // Select returns the items with a value whose code satisfies holds. It calls holds at most once per code, and
@@ -121,7 +122,7 @@ func (b *Block) FindTimes() {
 	}
 }
 
-// decodeBlock returns the block in a record, for readers.
+// decodeBlock decodes record into a Block that is ready for queries.
 func decodeBlock(record []byte) (*Block, error) {
 	b := &Block{}
 	if err := b.extend(record); err != nil {
@@ -145,7 +146,7 @@ func (b *Block) placeVagueDates() {
 	}
 }
 
-// reset empties b, and keeps its memory.
+// reset empties b but keeps its buffers.
 func (b *Block) reset() {
 	*b = Block{cells: b.cells[:0], lists: b.lists[:0], text: b.text[:0], ends: b.ends[:0], short: b.short[:0]}
 }
@@ -196,7 +197,8 @@ func (b *Block) readValues(d *fields.Reader, values, textBytes int) {
 	}
 }
 
-// readItems reads the items of a segment whose first value has the code first.
+// readItems reads a segment's items. Their codes are local to the segment, so it adds first, the block-wide
+// code of the segment's first value.
 func (b *Block) readItems(d *fields.Reader, items int, first uint32) {
 	values := uint64(len(b.ends)) - uint64(first)
 	codeOf := func(own uint64) uint32 {

@@ -10,13 +10,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// Bounds enclose the abbreviations of the values in a block. They may be wider than necessary. The zero Bounds has no values.
+// Bounds is the range of abbreviations in a block, also known as a zone map. It may be wider than necessary.
+// The zero value is empty.
 type Bounds struct{ Low, High value.Abbreviation }
 
-// Unbounded encloses all values.
+// Unbounded covers all values.
 var Unbounded = Bounds{1, math.MaxUint64}
 
-// Empty reports that the block has no values.
+// Empty reports whether b covers no values.
 func (b Bounds) Empty() bool { return b.High == 0 }
 
 func (b Bounds) union(other Bounds) Bounds {
@@ -32,7 +33,7 @@ func (b Bounds) union(other Bounds) Bounds {
 // textsLikeTimes covers the strings that start with a digit.
 var textsLikeTimes = Bounds{value.AbbreviateText("0"), value.AbbreviateText(":")}
 
-// WithTimes widens the bounds of a block by the times that Block.FindTimes may find in it.
+// WithTimes widens b to cover any timestamps that Block.FindTimes may find in the block.
 func (b Bounds) WithTimes() Bounds {
 	if b.High < textsLikeTimes.Low || textsLikeTimes.High < b.Low {
 		return b
@@ -50,7 +51,7 @@ const GroupBlocks = 64
 // Group holds the block bounds from one record.
 type Group [GroupBlocks]Bounds
 
-// Widen makes g include the entries in a record.
+// Widen extends g to cover the entries in record.
 func (g *Group) Widen(record []byte) error {
 	d := fields.MakeReader(record)
 	for d.Len() > 0 {
@@ -68,7 +69,7 @@ func (g *Group) Widen(record []byte) error {
 	return nil
 }
 
-// appendEntry appends the entry of a block, unless its bounds are empty.
+// appendEntry appends block's entry to b, unless bounds is empty.
 func appendEntry(b []byte, block uint32, bounds Bounds) []byte {
 	if bounds.Empty() {
 		return b
@@ -84,7 +85,8 @@ func (k BlockKey) appendGroupKey(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, k.Block/GroupBlocks)
 }
 
-// GroupKeys returns the half-open range of the keys of a column's bounds. entity.NumberIn returns the group of such a key.
+// GroupKeys returns the half-open key range of a column's bounds records. entity.NumberIn extracts the group
+// number from such a key.
 func GroupKeys(c entity.CollectionID, column ID) (lower, upper []byte) {
 	last := BlockKey{c, math.MaxUint32, column}.appendGroupKey(nil)
 	return BlockKey{c, 0, column}.appendGroupKey(nil), append(last, 0)

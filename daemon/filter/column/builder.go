@@ -20,14 +20,14 @@ type changedPlace struct {
 	complete bool
 
 	deletions int
-	full      bool // its last item has been created
+	full      bool // this batch created the item at the last offset
 	replaces  bool // the changes cover all items and replace the stored data
 }
 
 // changedColumn buffers a block's new cells, in order.
 type changedColumn struct {
 	cells   []changedCell
-	updates int // how many of them may replace stored ones
+	updates int // number of cells that may replace stored ones
 }
 
 type changedCell struct {
@@ -39,24 +39,25 @@ func newChangedPlace(at place) *changedPlace {
 	return &changedPlace{place: at, columns: map[ID]*changedColumn{}}
 }
 
-// has reports whether the place has a column. REQUIRES: it has its directory.
+// has reports whether column exists in the place. REQUIRES: p.directory is loaded.
 func (p *changedPlace) has(column ID) bool {
 	return p.columns[column] != nil || p.directory.has(column) // The map is faster.
 }
 
-// builder turns the changes of items into cells. The zero builder is ready.
+// builder converts item changes into cells. The zero value is ready to use.
 type builder struct {
 	paths    paths
 	frequent frequentPaths
 	arena    arena
 
-	// The item that is being changed.
+	// The current item.
 	to      *changedPlace
 	offset  uint32
-	updated bool   // it has had cells before
+	updated bool   // this is an update, so it may replace stored cells
 	version uint64 // entity.Item.Version
 	layouts [versions]layout
-	// rearranged reports that a condition on one element may now hold where it did not, even if no set of values has changed.
+	// rearranged is set if the Layouts cell must be rewritten. Moving values between array elements can
+	// change the result of an element condition without changing any path's set of values.
 	rearranged bool
 
 	// Scratch.
@@ -75,7 +76,7 @@ func (b *builder) begin(to *changedPlace, number uint32, updated bool) {
 	b.updated = updated
 }
 
-// set gives the item a copy of a cell, which is empty if the item has no values in the column.
+// set buffers a copy of cell as the current item's cell in column. An empty cell clears the item's values.
 func (b *builder) set(column ID, cell ...[]byte) {
 	changes := b.to.columns[column]
 	if changes == nil {
@@ -94,7 +95,7 @@ func (b *builder) set(column ID, cell ...[]byte) {
 	}
 }
 
-// create gives a new item its cells. REQUIRES: the place has its directory.
+// create builds the cells for a new item. REQUIRES: to.directory is loaded.
 func (b *builder) create(to *changedPlace, number uint32, id string, item *entity.Item) {
 	b.begin(to, number, false)
 	b.version = item.Version
@@ -122,7 +123,7 @@ func (b *builder) delete(to *changedPlace, number uint32) {
 	b.set(Created)
 }
 
-// setAll sets the cells for the present version of an item that has none.
+// setAll builds all attribute cells for the item's new version, assuming that it has none yet.
 func (b *builder) setAll() {
 	nodes := b.paths.inOrderOfAdmission()
 	var needs itemNeeds
@@ -132,7 +133,7 @@ func (b *builder) setAll() {
 	b.sign(nodes, needs)
 }
 
-// itemNeeds collects what the cells of an item have used, and what they have left out.
+// itemNeeds tracks how much of its size budget an item has used, and whether it needs a signature.
 type itemNeeds struct {
 	bytes  int  // counted towards maxItemBytes
 	spills bool // a changed path has no cell
@@ -141,7 +142,7 @@ type itemNeeds struct {
 	dense, densityKnown bool // see isDense
 }
 
-// setAdmitted sets the cell for a path at which the item has none, if it is admitted.
+// setAdmitted creates the cell for node at if its path is admitted, and otherwise marks the item as spilled.
 func (b *builder) setAdmitted(at int32, needs *itemNeeds) {
 	if needs.bytes < maxItemBytes {
 		if column, ok := b.admit(at, needs); ok {
@@ -152,7 +153,7 @@ func (b *builder) setAdmitted(at int32, needs *itemNeeds) {
 	needs.spills = true
 }
 
-// setValues sets the cell in a column to the present values at a node.
+// setValues sets the item's cell in column to the new values of node at.
 func (b *builder) setValues(column ID, at int32, needs *itemNeeds) {
 	cell, size := b.maker.cellAt(&b.paths, at)
 	b.set(column, cell...)
@@ -160,7 +161,8 @@ func (b *builder) setValues(column ID, at int32, needs *itemNeeds) {
 	needs.refers = needs.refers || isReference(cell)
 }
 
-// sign writes the signature of an item with values at these nodes, if readers derive values that have changed.
+// sign rewrites the item's signature if a changed path was spilled or stored as a reference. nodes lists all
+// paths at which the item has values.
 func (b *builder) sign(nodes []int32, needs itemNeeds) {
 	if needs.spills {
 		b.set(Spilled, []byte("true"))
@@ -172,7 +174,8 @@ func (b *builder) sign(nodes []int32, needs itemNeeds) {
 	}
 }
 
-// compare finds the paths at which two versions of an item differ. It reports whether the present one has lost any of its paths.
+// compare collects the paths at which before and after differ in b.changed. It reports whether any path has
+// lost all its values.
 func (b *builder) compare(before, after *entity.Item) (lost bool) {
 	b.version = after.Version
 	b.paths.split(before.Attrs, after.Attrs)
@@ -204,7 +207,8 @@ func (b *builder) changedColumns() (columns []ID) {
 	return columns
 }
 
-// update changes the cells of an item after compare. REQUIRES: the place has its directory, and all its spilled items if a path is lost.
+// update applies the differences found by compare to the item's cells. REQUIRES: to.directory is loaded, and
+// so is to.spilled if compare reported a lost path.
 func (b *builder) update(to *changedPlace, number uint32) {
 	b.begin(to, number, true)
 	wasSpilled := to.spilled.Has(b.offset)
@@ -212,7 +216,8 @@ func (b *builder) update(to *changedPlace, number uint32) {
 		b.set(Layouts, b.layouts[present].cell...)
 	}
 
-	// The work is bounded by the smaller of two numbers: the changed paths, and the columns in which the item can have cells.
+	// If more paths have changed than the place has columns, it is cheaper to clear every column and rebuild
+	// the item's cells.
 	if len(b.changed) > max(to.directory.len(), crowdedMembers) {
 		for _, column := range to.directory.columns {
 			b.set(column)
@@ -254,7 +259,8 @@ func (b *builder) update(to *changedPlace, number uint32) {
 	b.sign(nodes, needs)
 }
 
-// compareLayouts finds what a change of the item means for its layout. REQUIRES: b.changed is complete.
+// compareLayouts compares the item's old and new layouts, and sets b.rearranged and b.reordered. REQUIRES:
+// b.changed is complete.
 func (b *builder) compareLayouts() {
 	was, is := &b.layouts[former], &b.layouts[present]
 	b.rearranged = !slices.EqualFunc(was.of(&b.paths, former), is.of(&b.paths, present), bytes.Equal)
@@ -271,7 +277,8 @@ func (b *builder) compareLayouts() {
 			b.reordered = append(b.reordered, at)
 		}
 
-		// Likewise if the cell is a reference, or if the path has none.
+		// Readers also cache results for a path that is spilled or stored as a reference, so any reordering
+		// must rewrite the layout.
 		b.rearranged = b.rearranged || !changed && !isSame
 	}
 }

@@ -15,7 +15,8 @@ const (
 	maxCellBytes = 2048
 )
 
-// reference is the cell that sends readers to the item. It has one empty value.
+// reference is a placeholder cell meaning that the values must be read from the item. It consists of one
+// empty value.
 var reference = [][]byte{nil}
 
 func isReference(cell [][]byte) bool { return len(cell) == 1 && len(cell[0]) == 0 }
@@ -66,13 +67,14 @@ func cut(raw []byte) ([]byte, bool) {
 	return beginning, value.Of(beginning).Kind == value.KindText && value.Of(raw).Kind == value.KindText
 }
 
-// cellMaker turns the values of items into cells. The zero cellMaker is ready.
+// cellMaker builds cells from an item's values. The zero value is ready to use.
 type cellMaker struct {
 	distinct valueSet
 	values   [][]byte
 }
 
-// cellAt returns the cell for the present values at a node, and the sum of its sizes. It is valid until the next call.
+// cellAt returns the cell for the new values of node at, and its size in bytes. The cell is valid until the
+// next call.
 func (m *cellMaker) cellAt(p *paths, at int32) (cell [][]byte, size int) {
 	m.distinct.reset()
 	m.values = m.values[:0]

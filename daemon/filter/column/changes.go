@@ -15,11 +15,12 @@ type Changes []byte
 const (
 	changesVersion = 1
 	tagBytes       = 4
-	// maxTags bounds the size of a Changes. An item with more counts as changed in all attributes.
+	// maxTags is the maximum number of columns in a Changes. Beyond that, all attributes are considered
+	// changed.
 	maxTags = 32
 )
 
-// allAttributes stands for the columns of all paths in Changes. Words and IDs are not among them.
+// allAttributes is a wildcard in Changes that matches every column except Words and IDs.
 var allAttributes = ID{15: 4}
 
 // NoChanges returns the Changes of an item that equals its indexed version.

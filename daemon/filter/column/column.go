@@ -52,7 +52,7 @@ var (
 	IDs = ID{15: 1}
 	// Created holds entity.Item.Created as a JSON number.
 	Created = ID{15: 2}
-	// Words is not stored. It stands for the searched texts in Changes.
+	// Words is a pseudo-column that represents the searchable text in Changes. It is not stored.
 	Words = ID{15: 3}
 	// Spilled holds true for each spilled item. The cell is rewritten whenever the item changes at a path
 	// that has no cell.
@@ -64,7 +64,7 @@ var (
 // lastID sorts after every other ID.
 var lastID = ID(bytes.Repeat([]byte{0xff}, len(ID{})))
 
-// Of returns the column of the values that filter.Values finds at a path.
+// Of returns the ID of the column that holds the values at path, as defined by filter.Values.
 func Of(path string) ID { return ofKey(filter.Key(path)) }
 
 func ofKey(key []byte) ID {
@@ -90,14 +90,14 @@ type place struct {
 
 func (p place) key(column ID) BlockKey { return BlockKey{p.collection, p.block, column} }
 
-// keys returns the half-open range of the keys of the place's directory and blocks.
+// keys returns the half-open key range of the place's directory and blocks.
 func (p place) keys() (lower, upper []byte) {
 	next := place{p.collection, p.block + 1}
 	return p.key(directoryID).append(nil), next.key(directoryID).append(nil)
 }
 
-// BlockKey identifies a block. Blocks with the same number are neighbours in the store, so new items are written at the end of
-// their collection, and one scan finds all columns of some items.
+// BlockKey identifies a block. Blocks with the same number are adjacent in the store, so new items are
+// written at the end of their collection's key range, and a single scan reads all columns in a place.
 //
 //	| table and collection | block u32 | column, 16 |
 type BlockKey struct {
@@ -113,7 +113,7 @@ func (k BlockKey) append(b []byte) []byte {
 	return append(b, k.Column[:]...)
 }
 
-// ParseBlockKey returns the parts of the key of a block or a directory, or false for any other key.
+// ParseBlockKey parses a block or directory key. It returns false for any other key.
 func ParseBlockKey(key []byte) (BlockKey, bool) {
 	if len(key) != blockKeyBytes || !entity.IsColumnBlock(key) {
 		return BlockKey{}, false

@@ -15,7 +15,8 @@ import (
 const (
 	// rewriteUpdates is the average number of cell updates between rewrites of a block.
 	rewriteUpdates = BlockItems / 2
-	// segmentUpdates is how many further updates each segment counts for, because a reader has to collect the segments.
+	// segmentUpdates is the fixed cost of appending a segment, measured in cell updates. It accounts for
+	// readers having to merge the segments.
 	segmentUpdates = 3
 	// A place is rewritten once its deleted items reach 1/rewriteShare of its live items, so an empty place
 	// disappears.
@@ -25,7 +26,7 @@ const (
 	maxRewrittenBytes = 16 << 20
 )
 
-// commit is the state of one call of Writer.Commit.
+// commit holds the state for one call to Writer.Commit.
 type commit struct {
 	store *state.Store
 	view  *state.View
@@ -37,7 +38,7 @@ type commit struct {
 	rewritten int                      // bytes
 }
 
-// scratch is the memory that commits reuse.
+// scratch holds buffers and caches that are reused across commits.
 type scratch struct {
 	encoder      encoder
 	stored       Block
@@ -81,7 +82,8 @@ func (c *commit) writePlace(p *changedPlace) error {
 	return nil
 }
 
-// writeBlock appends the changes of one column to its block, or rewrites the block with them.
+// writeBlock appends column's buffered changes to its block, or rewrites the block if it is due for
+// compaction.
 func (c *commit) writeBlock(p *changedPlace, column ID) error {
 	k, changes := p.key(column), p.columns[column]
 	c.key = k.append(c.key[:0])
@@ -105,19 +107,20 @@ func (c *commit) rewriteDue(k BlockKey, updates int) bool {
 	if updates == 0 || c.rewritten >= maxRewrittenBytes {
 		return false
 	}
-	if k.Column.hasSignatures() { // Such a block has the items of only one part.
+	if k.Column.hasSignatures() { // A signature block covers only one part, so it fills with stale cells sooner.
 		updates *= BlockParts
 	}
 
-	// The multiplication spreads consecutive entries and blocks over the high bits.
+	// Fibonacci hashing spreads consecutive log indexes and block numbers evenly over [0, rewriteUpdates).
 	draw := (c.index<<22 + uint64(k.Block)) * 0x9e3779b97f4a7c15 >> 32 * rewriteUpdates >> 32
 	return draw < uint64(updates+segmentUpdates)
 }
 
-// maybeRewritePlace rewrites the blocks of a place without the deleted items, if that is due. It takes the changes that it has written
-// out of p.
+// maybeRewritePlace compacts the place's blocks and drops deleted items, if a rewrite is due. Any changes
+// that it writes are removed from p.
 func (c *commit) maybeRewritePlace(p *changedPlace) error {
-	// Every item has one value in this column, which only its deletion changes.
+	// Every item has a Created cell that changes only on deletion, so this block gives both the live and the
+	// deleted count.
 	created, err := Read(c.view, p.key(Created))
 	if err != nil {
 		return err
@@ -145,7 +148,7 @@ func (c *commit) rewritePlace(p *changedPlace, absent Bits) error {
 		if k.Column == directoryID {
 			return nil
 		}
-		if p.replaces || absent.Len() == BlockItems { // Nothing of the block is left, so it need not be decoded.
+		if p.replaces || absent.Len() == BlockItems { // None of the stored cells survive, so skip decoding them.
 			record = nil
 		}
 		if err := c.decode(record); err != nil {
@@ -177,14 +180,17 @@ func (c *commit) decode(record []byte) error {
 	return c.stored.extend(record)
 }
 
-// rewriteBlock writes c.stored and the changes of its column as one segment, with the last cell of each item that is not dropped. It takes
-// the changes out of p. REQUIRES: the place has its directory.
+// rewriteBlock merges c.stored with column's buffered changes into a single segment, keeping the latest cell
+// of each item not in dropped. It removes the changes from p. REQUIRES: p.directory is loaded.
 func (c *commit) rewriteBlock(p *changedPlace, column ID, dropped Bits) {
 	var cells []changedCell
 	if changes := p.columns[column]; changes != nil {
 		cells = changes.cells
 		delete(p.columns, column)
 	}
+
+	// Walk backwards and mark each offset as dropped, so that an item's latest cell hides both its earlier
+	// changes and its stored cell.
 	for i, cell := range slices.Backward(cells) {
 		if dropped.Has(cell.offset) {
 			cells[i].values = nil
@@ -206,7 +212,7 @@ func (c *commit) rewriteBlock(p *changedPlace, column ID, dropped Bits) {
 	c.noteBounds(k, bounds, true)
 }
 
-// encode makes c.segment from cells and what the encoder has already, and returns its bounds.
+// encode adds cells to the encoder, flushes it into c.segment, and returns the segment's bounds.
 func (c *commit) encode(column ID, cells []changedCell) (bounds Bounds) {
 	for _, cell := range cells {
 		c.encoder.add(column, cell.offset, cell.values)

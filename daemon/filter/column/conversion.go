@@ -12,7 +12,7 @@ import (
 // is none.
 func (w *Writer) Unconverted() (c entity.CollectionID, block uint32, ok bool) {
 	for id, p := range w.status.unconverted {
-		// The block with the lowest number comes first, so small collections do not wait for large ones.
+		// Pick the lowest block number, so that small collections do not wait behind large ones.
 		if !ok || p.current < block || p.current == block && id < c {
 			c, block, ok = id, p.current, true
 		}
@@ -40,8 +40,8 @@ func (w *Writer) noteMissed(c entity.CollectionID, number, current uint32) {
 	}
 }
 
-// Converter makes the cells of blocks that are not converted. It shares nothing with the Writer, so writes can go on meanwhile. It is
-// owned by one goroutine. The zero Converter is ready.
+// Converter builds the cells for unconverted blocks. It shares no state with the Writer, so it can run
+// alongside writes, but is not itself safe for concurrent use. The zero value is ready to use.
 type Converter struct{ builder builder }
 
 // Conversion holds the cells of one place, built from a view.
@@ -66,7 +66,7 @@ func (x *Converter) Read(view *state.View, c entity.CollectionID, block uint32) 
 	return &Conversion{changes: changes, last: !later.First()}, later.Close()
 }
 
-// createAll gives some items of a place their cells.
+// createAll reads the given items from view and builds their cells.
 func (b *builder) createAll(view *state.View, to *changedPlace, items *Bits) error {
 	return eachItem(view, to.place, items, func(number uint32, id string, item *entity.Item) error {
 		b.create(to, number, id, item)

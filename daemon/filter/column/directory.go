@@ -27,7 +27,8 @@ func loadDirectory(store *state.Store, at place) (d *directory, err error) {
 		return decodeDirectory(record)
 	}
 
-	// The place is new, or release 0.4.0 has written it.
+	// The place is new, or was written by release 0.4.0, which stored no directories. Rebuild the list from
+	// the block keys.
 	d = &directory{}
 	view := store.NewView()
 	it := view.Iter(at.keys())
@@ -50,7 +51,7 @@ func decodeDirectory(record []byte) (*directory, error) {
 	return d, nil
 }
 
-// write adds the directory of a place to a batch, if it has changed.
+// write adds d to batch if it has changed.
 func (d *directory) write(batch *state.Batch, at place) {
 	if !d.changed {
 		return
@@ -75,14 +76,14 @@ func (d *directory) has(column ID) bool {
 	return found
 }
 
-// add adds a column that d does not have.
+// add inserts column, which must not already be in d.
 func (d *directory) add(column ID) {
 	at, _ := slices.BinarySearchFunc(d.columns, column, ID.compare)
 	d.columns = slices.Insert(d.columns, at, column)
 	d.changed = true
 }
 
-// remove removes a column, if d has it.
+// remove removes column if it is present.
 func (d *directory) remove(column ID) {
 	if at, found := slices.BinarySearchFunc(d.columns, column, ID.compare); found {
 		d.columns = slices.Delete(d.columns, at, at+1)

@@ -7,12 +7,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 )
 
-// ElementTest is one condition on an element, with the block that has the values of its path.
+// ElementTest pairs a condition on an array element with the block that holds the values to test.
 type ElementTest struct {
-	Path  string // from the top of the item
+	Path  string // full path from the item's root
 	Not   bool
 	Block *Block
-	Held  []bool // by code: the value satisfies the condition, without regard to Not
+	Held  []bool // whether each code's value satisfies the condition, ignoring Not
 }
 
 // Special subjects of a layout entry. Any other value is the index of an ElementTest.
@@ -39,13 +39,13 @@ func (b *Block) SelectElements(path string, parts []ElementTest, items *Bits) (s
 	return selected, undecided
 }
 
-// elementSelection is the state of one call of SelectElements.
+// elementSelection holds the state for one call to SelectElements.
 type elementSelection struct {
 	layouts *Block
 	parts   []ElementTest
 
-	about       []int8 // by code of layouts
-	first       []int  // by part: the first one with the same path
+	about       []int8 // subject of each layout entry, indexed by code
+	first       []int  // for each part, the index of the first part with the same path
 	onlyNegated bool
 
 	pairs [][]byte // the current item's pairs, by first part
@@ -96,6 +96,9 @@ func (s *elementSelection) decide(offset uint32) (holds, sure bool) {
 			s.pairs[about] = s.layouts.Value(code)[layoutKeyBytes:]
 		}
 	}
+
+	// With at most one object, the conditions can be tested on the whole item. A missing count is conclusive
+	// only if the layout is complete.
 	if objects <= 1 {
 		holds = (objects == 1 || !s.onlyNegated) && s.holdForItem(offset)
 		return holds, objects == 1 || !partial
@@ -136,7 +139,8 @@ func (s *elementSelection) decide(offset uint32) (holds, sure bool) {
 	return holds, true
 }
 
-// holdForItem reports whether all parts hold for an item, each for any of its values.
+// holdForItem evaluates the parts against the item as a whole, ignoring which element each value belongs to,
+// and reports whether all of them match.
 func (s *elementSelection) holdForItem(offset uint32) bool {
 	for i := range s.parts {
 		part := &s.parts[i]

@@ -6,10 +6,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// encoder makes the segments of blocks. The values that it is given must stay valid until finish. The zero encoder is empty.
+// encoder builds block segments. Values passed to it must remain valid until finish is called. The zero value
+// is ready to use.
 type encoder struct {
 	dictionary          valueSet
-	values, text, items []byte // as in the segment
+	values, text, items []byte // the segment's encoded sections
 	count               int    // number of items
 	offset              uint32 // offset of the last item
 	bounds              Bounds
@@ -22,7 +23,7 @@ type encoder struct {
 // opaque is the abbreviation for non-JSON values.
 const opaque value.Abbreviation = 1
 
-// add adds an item with its cell in a column, which may be empty.
+// add encodes cell, which may be empty, for the item at offset.
 func (e *encoder) add(column ID, offset uint32, cell [][]byte) {
 	var short value.Abbreviation
 	if column.hasSignatures() || column == Layouts {
@@ -65,6 +66,8 @@ func (e *encoder) code(raw []byte, short value.Abbreviation) uint32 {
 	}
 
 	if len(raw) == 0 {
+		// An empty value is a reference. The item's real values are unknown, so readers must not skip this
+		// block.
 		e.bounds = Unbounded
 	} else if short == 0 {
 		short = value.Abbreviate(raw)

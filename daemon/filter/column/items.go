@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Getter is a store, or a view of it.
+// Getter is implemented by both stores and views.
 type Getter interface {
 	Get(key []byte) (value []byte, ok bool, err error)
 }
@@ -37,13 +37,13 @@ type Source struct {
 	key    []byte // the filter.Key of the path
 }
 
-// SourceOf returns the Source of the values that filter.Values finds at a path.
+// SourceOf returns the Source for the values at path, as defined by filter.Values.
 func SourceOf(path string) Source {
 	key := filter.Key(path)
 	return Source{Column: ofKey(key), key: key}
 }
 
-// Values iterates over the whole values of an item, as scalars in canonical JSON that may alias its attributes.
+// Values iterates over item's untruncated values. They are canonical JSON scalars, and may alias item.Attrs.
 func (s Source) Values(id string, item *entity.Item) iter.Seq[[]byte] {
 	switch s.Column {
 	case IDs:
@@ -85,7 +85,8 @@ func (s Source) Derive(view *state.View, c entity.CollectionID, block uint32, it
 			distinct.add(raw)
 		}
 
-		// The encoder keeps the values that are new to it, and the item is only valid until the next one.
+		// The encoder retains values that it has not seen before. Copy them, since item is only valid during
+		// this call.
 		for i, raw := range distinct.values {
 			if !e.dictionary.has(raw) {
 				distinct.values[i] = copies.copyValue(raw)

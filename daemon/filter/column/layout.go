@@ -20,10 +20,12 @@ import (
 const (
 	layoutKeyBytes = 8 + 2
 
-	// maxObjects bounds the objects at a path, and the values of a path in them. It is what a byte can count.
+	// maxObjects limits both the number of objects at a path and the number of distinct values in a pairs
+	// entry. Counts and indexes are stored in a single byte.
 	maxObjects = 255
-	// maxLayoutEntries and maxLayoutBytes bound the entries for arrays, and maxLoneObjects the others, of which a map may have thousands.
-	// Beyond a limit, all entries of that kind are left out. So a layout does not depend on the order in which its paths were met.
+	// maxLayoutEntries and maxLayoutBytes limit the entries for arrays. maxLoneObjects limits the entries for
+	// single objects, since a map may contain thousands. If a limit is exceeded, all entries of that kind are
+	// dropped, so that the layout does not depend on the order in which paths were visited.
 	maxLayoutEntries = 128
 	maxLayoutBytes   = 8 << 10
 	maxLoneObjects   = 32
@@ -31,7 +33,7 @@ const (
 
 var partialEntry = []byte{0}
 
-// layout makes the layouts of items. The zero layout is ready.
+// layout builds item layouts. The zero value is ready to use.
 type layout struct {
 	cell      [][]byte
 	described []int32 // the nodes that have pairs, ascending
@@ -43,7 +45,8 @@ type layout struct {
 	distinct valueSet
 }
 
-// of returns the layout of a version of an item, which is empty if that has no objects. It is valid until the next call.
+// of returns the layout of the given version of the item in p, which is empty if it has no nested objects.
+// The result is valid until the next call.
 func (l *layout) of(p *paths, version int) [][]byte {
 	l.cell, l.described, l.text = l.cell[:0], l.described[:0], l.text[:0]
 	l.partial = false
@@ -51,7 +54,8 @@ func (l *layout) of(p *paths, version int) [][]byte {
 		return nil
 	}
 
-	// A key with dots can put a value below a path without putting it into one of the objects there.
+	// A dotted key such as "a.b" puts a value under path a but outside any object there, which pairs cannot
+	// express.
 	if p.dotted[version] {
 		l.partial = slices.ContainsFunc(p.nodes, func(n node) bool { return n.object[version] != 0 })
 	} else {
@@ -64,7 +68,7 @@ func (l *layout) of(p *paths, version int) [][]byte {
 	return l.cell
 }
 
-// objectsAt returns the number of objects that a version has at a node.
+// objectsAt returns the number of objects that node at has in the given version.
 func (p *paths) objectsAt(at int32, version int) int32 {
 	return p.objects[p.nodes[at].object[version]].index + 1
 }
@@ -85,7 +89,7 @@ func (l *layout) describeArrays(p *paths, version int) {
 		for group := l.above[at]; group != 0 && p.has(at, version) && l.fits(); group = l.above[group] {
 			if !l.addPairs(p, at, group, version) {
 				l.partial = true
-				break // The objects above have as many pairs.
+				break // The enclosing arrays would need just as many pairs.
 			}
 		}
 
@@ -128,7 +132,8 @@ func (l *layout) addObjects(p *paths, at int32, version int) {
 	l.cell = append(l.cell, l.text[start:])
 }
 
-// addPairs adds the entry for the values of a node in the objects of the node group. It returns false if either are too many.
+// addPairs adds the entry that maps the values of node at to the objects of its ancestor group. It returns
+// false if there are too many values or objects, or the path is too long.
 func (l *layout) addPairs(p *paths, at, group int32, version int) bool {
 	if p.objectsAt(group, version) > maxObjects || p.nodes[at].length > maxPathBytes {
 		return false
@@ -136,7 +141,8 @@ func (l *layout) addPairs(p *paths, at, group int32, version int) bool {
 	start := len(l.text)
 	l.text = appendLayoutKey(l.text, p.column(at), int(p.nodes[group].length))
 
-	// Both lists go backwards through the item, and so does cellMaker when it numbers the values.
+	// The leaf and object lists both run backwards through the item. cellMaker uses the same order, so these
+	// indexes match the cell's.
 	l.distinct.reset()
 	object := &p.objects[p.nodes[group].object[version]]
 	for i, pairs := p.nodes[at].newest[version], 0; i != 0; i, pairs = p.leaves[i].earlier, pairs+1 {

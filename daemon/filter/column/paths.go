@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// The versions of an item that paths can hold at the same time.
+// A paths trie holds an item's old and new versions side by side.
 const (
 	former = iota
 	present
@@ -22,23 +22,23 @@ const (
 // full paths can be far larger, since thousands of them may share one long key. The zero value is ready to
 // use.
 type paths struct {
-	nodes  []node // each after its parent; the first one is the root
-	leaves []leaf // the first one is unused
+	nodes  []node // parents precede their children; index 0 is the root
+	leaves []leaf // index 0 is unused
 
-	objects []object       // the first one is unused
-	dotted  [versions]bool // a key has a dot
+	objects []object       // index 0 is unused
+	dotted  [versions]bool // whether any key contains a dot
 
 	// table is a hash table of node indexes with linear probing. It is at most half full.
 	table []int32
 
-	known *[knownColumns]knownColumn // nil until it is used
+	known *[knownColumns]knownColumn // allocated on first use
 
 	// Scratch.
 	path  []byte
 	order []int32
 }
 
-// node is a path.
+// node represents one path in the trie.
 type node struct {
 	segment []byte // the part after the last dot
 	hash    uint64 // see extendHash
@@ -57,7 +57,7 @@ type leaf struct {
 	earlier int32 // previous leaf with the same path and version, or 0
 }
 
-// object is an object below the top level. Its leaves are those from first up to end.
+// object represents a nested JSON object. Its scalars are leaves[first:end].
 type object struct {
 	first, end int32
 	earlier    int32 // previous object with the same path and version, or 0
@@ -70,14 +70,15 @@ func extendHash(parent uint64, segment []byte) uint64 {
 	return bits.RotateLeft64(parent, 29)*0x9e3779b97f4a7c15 + xxhash.Sum64(segment)
 }
 
-// slotFactor is random, so that no choice of keys fills neighbouring slots of a table (multiply-shift hashing).
+// slotFactor is the multiplier for multiply-shift hashing. It is random so that clients cannot choose keys
+// that cluster in the table.
 var slotFactor = rand.Uint64() | 1
 
-// split replaces the content of p by the attributes of an item, in canonical form. Either version may be nil.
+// split rebuilds p from an item's old and new attributes, which must be canonical JSON. Either may be nil.
 func (p *paths) split(formerAttrs, presentAttrs []byte) {
 	const leastSlots = 64
 
-	// Items of one shape follow each other, so the table begins with the size that the last one has needed.
+	// Consecutive items tend to have the same shape, so size the table for the previous one.
 	p.resizeTable(max(leastSlots, 2<<bits.Len(uint(len(p.nodes)))))
 	p.nodes = append(p.nodes[:0], node{length: -1})
 	p.leaves = append(p.leaves[:0], leaf{})
@@ -88,14 +89,15 @@ func (p *paths) split(formerAttrs, presentAttrs []byte) {
 	p.value(presentAttrs, 0, present)
 }
 
-// release drops the references to the attributes, which would otherwise stay in memory.
+// release drops p's references to the attributes so that they can be garbage collected.
 func (p *paths) release() {
 	clear(p.nodes)
 	clear(p.leaves)
 }
 
-// value adds the scalars of the JSON value at the beginning of text, whose path is the node at. It returns the rest of the text, which
-// is empty if that is malformed. It passes over each byte once, while entity.Members would do so once for each level.
+// value parses the JSON value at the start of text and adds its scalars under node at. It returns the
+// remaining text, or nothing if the value is malformed. It makes a single pass, whereas entity.Members would
+// rescan the bytes at each nesting level.
 func (p *paths) value(text []byte, at int32, version int) (rest []byte) {
 	if len(text) == 0 {
 		return nil
@@ -149,8 +151,8 @@ func (p *paths) object(text []byte, at int32, version int) (rest []byte) {
 		member := p.descend(at, text[2:end-1])
 		p.dotted[version] = p.dotted[version] || p.nodes[member].parent != at
 
-		// A key with dots hides the values that have the same path through the other members of this object. Their keys are prefixes
-		// of this one, so the canonical order has put them first.
+		// A dotted key shadows values that reach the same path through this object's other members. Their
+		// keys are prefixes of this one, so they sort first in canonical JSON and have already been added.
 		for newest := &p.nodes[member].newest[version]; *newest >= firstLeaf; {
 			*newest = p.leaves[*newest].earlier
 		}
@@ -187,7 +189,7 @@ func scalarEnd(text []byte) int {
 	}
 }
 
-// descend returns the node of a key in the object at a node.
+// descend returns the node for key, which may contain dots, under node at.
 func (p *paths) descend(at int32, key []byte) int32 {
 	for {
 		dot := bytes.IndexByte(key, '.')
@@ -199,7 +201,7 @@ func (p *paths) descend(at int32, key []byte) int32 {
 	}
 }
 
-// child returns the node below parent with a segment, and adds it if there is none.
+// child returns parent's child for segment, creating it if necessary.
 func (p *paths) child(parent int32, segment []byte) int32 {
 	hash := extendHash(p.nodes[parent].hash, segment)
 	slot := p.find(hash, parent, segment)
@@ -221,7 +223,7 @@ func (p *paths) child(parent int32, segment []byte) int32 {
 	return added
 }
 
-// find returns the slot of the table that has a node, or the empty one where it belongs.
+// find returns the table slot that holds the given node, or the empty slot where it would be inserted.
 func (p *paths) find(hash uint64, parent int32, segment []byte) *int32 {
 	for at := hash * slotFactor >> 32; ; at++ {
 		slot := &p.table[at&uint64(len(p.table)-1)]
@@ -234,16 +236,17 @@ func (p *paths) find(hash uint64, parent int32, segment []byte) *int32 {
 	}
 }
 
-// resizeTable empties the table. size is a power of two.
+// resizeTable clears the table and resizes it to size, which must be a power of two.
 func (p *paths) resizeTable(size int) {
 	p.table = slices.Grow(p.table[:0], size)[:size]
 	clear(p.table)
 }
 
-// has reports whether a version has a value at a node.
+// has reports whether node at has any values in the given version.
 func (p *paths) has(at int32, version int) bool { return p.nodes[at].newest[version] != 0 }
 
-// differs reports whether the two versions have different sets of scalars at a node. set is scratch.
+// differs reports whether node at has different sets of scalars in the two versions. It uses set as scratch
+// space.
 func (p *paths) differs(at int32, set *valueSet) bool {
 	newest := p.nodes[at].newest
 	if newest[former] == 0 || newest[present] == 0 {
@@ -268,7 +271,8 @@ func (p *paths) hasSameSequence(at int32) bool {
 	return was == 0 && is == 0
 }
 
-// skipCommon returns the last leaves of a node in the former and the present version, without those that both lists end with.
+// skipCommon skips the common suffix of a node's old and new leaf lists, and returns the last remaining leaf
+// of each, or 0.
 func (p *paths) skipCommon(at int32) (was, is int32) {
 	was, is = p.nodes[at].newest[former], p.nodes[at].newest[present]
 	for was != 0 && is != 0 && bytes.Equal(p.leaves[was].raw, p.leaves[is].raw) {
@@ -278,11 +282,12 @@ func (p *paths) skipCommon(at int32) (was, is int32) {
 	return was, is
 }
 
-// includes reports whether the list of leaves that ends with all has every scalar of the list that ends with some.
+// includes reports whether every scalar in the leaf list some also occurs in the list all. Each list is
+// identified by its last leaf.
 func (p *paths) includes(all, some int32, set *valueSet) bool {
 	set.reset()
 	for ; some != 0; some = p.leaves[some].earlier {
-		// The set is filled no further than necessary, because the same order is the usual case.
+		// Fill the set lazily, since the lists are usually in the same order.
 		for wanted := p.leaves[some].raw; !set.has(wanted); all = p.leaves[all].earlier {
 			if all == 0 {
 				return false
@@ -293,17 +298,18 @@ func (p *paths) includes(all, some int32, set *valueSet) bool {
 	return true
 }
 
-// knownColumn is an entry of a direct-mapped cache of the columns of paths. Hashing a path costs as much as the rest of its cell.
+// knownColumn is an entry in a direct-mapped cache from paths to column IDs. Hashing a path costs as much as
+// all the other work on its cell.
 type knownColumn struct {
 	length uint8
 	path   [47]byte
 	column ID
 }
 
-// knownColumns is the size of that cache.
+// knownColumns is the number of entries in the column ID cache.
 const knownColumns = 2048
 
-// column returns the column of a node. That takes time in proportion to the length of its path.
+// column returns the column ID for node at, in time proportional to the length of its path.
 func (p *paths) column(at int32) ID {
 	path := p.pathOf(at)
 	if p.known == nil {
@@ -321,7 +327,7 @@ func (p *paths) column(at int32) ID {
 	return known.column
 }
 
-// pathOf returns the filter.Key of the path of a node. It is valid until the next call.
+// pathOf returns the full path of node at as a filter.Key. The result is valid until the next call.
 func (p *paths) pathOf(at int32) []byte {
 	if n := &p.nodes[at]; n.parent == 0 {
 		return n.segment

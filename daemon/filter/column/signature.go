@@ -49,7 +49,7 @@ func Stamp(signatures *Block, part uint32, items uint64) (stamp uint64) {
 	return stamp
 }
 
-// appendSignature appends the signature of a version of an item, which has values at these nodes.
+// appendSignature appends an item's signature to b. nodes lists the paths at which the item has values.
 func appendSignature(b []byte, version uint64, p *paths, nodes []int32) []byte {
 	const leastBytes = 8
 	b = binary.LittleEndian.AppendUint64(b, version)
@@ -68,7 +68,7 @@ func appendSignature(b []byte, version uint64, p *paths, nodes []int32) []byte {
 	return b
 }
 
-// mayHave reports whether a signature may have the path with a hash.
+// mayHave reports whether signature may contain the path with the given hash.
 func mayHave(signature []byte, hash uint64) bool {
 	if len(signature) <= versionBytes {
 		return false
@@ -84,8 +84,8 @@ func mayHave(signature []byte, hash uint64) bool {
 	return true
 }
 
-// nextProbe returns a bit of a signature, and the hash for the next probe. It maps the hash to the bits without a division, by Lemire's
-// multiplication.
+// nextProbe returns the next bit position to probe in signature, and the hash for the following probe. It
+// uses Lemire's range reduction to avoid a division.
 func nextProbe(hash uint64, signature []byte) (bit, next uint64) {
 	next = hash*0x9e3779b97f4a7c15 + 1
 	bit, _ = bits.Mul64(next, uint64(8*len(signature)))

@@ -30,7 +30,7 @@ const AllBlocks = math.MaxUint32
 // blocks is the number of stored blocks or, with currentBit, the number of current blocks if that is lower.
 type Status struct {
 	void      bool
-	unbounded bool // release 0.4.0 has written the columns
+	unbounded bool // the columns were written by release 0.4.0
 	outdated  bool // no block is current, in any collection
 	// unconverted tracks collections written by an earlier release until all their blocks are current.
 	unconverted map[entity.CollectionID]progress
@@ -47,7 +47,8 @@ const (
 var (
 	// sumOffset is added to the sum in a Status.
 	sumOffset = state.DecodeSum([]byte("columns have layouts and all times")[:32])
-	// boundedOffset is added instead by the builds that bound the columns, and have no layouts.
+	// boundedOffset is the offset written by builds that limited the number of columns but did not store
+	// layouts.
 	boundedOffset = state.DecodeSum([]byte("a bounded number of paths has columns")[:32])
 )
 
@@ -88,8 +89,8 @@ func DecodeStatus(record []byte, d state.Digest) (Status, error) {
 	return s, nil
 }
 
-// loadStatus returns the Status of a view with the digest d. It counts the collections that have too many columns as not converted, and
-// returns them as excessive.
+// loadStatus reads the Status from view, whose digest is d. Collections with too many columns are marked as
+// unconverted and returned in excessive.
 func loadStatus(view *state.View, d state.Digest) (s Status, excessive []entity.CollectionID, err error) {
 	record, _, err := view.Get(entity.ColumnStatusKey())
 	if err != nil {
@@ -107,8 +108,8 @@ func loadStatus(view *state.View, d state.Digest) (s Status, excessive []entity.
 	return s, excessive, err
 }
 
-// findExcessive returns the collections that have more than maxColumns attributes with bounds. It takes one seek for each column, up
-// to that number in each collection.
+// findExcessive returns the collections with more than maxColumns attribute columns. It seeks once per
+// column, and skips the rest of a collection once the limit is exceeded.
 func findExcessive(view *state.View) (excessive []entity.CollectionID, err error) {
 	it := view.Iter(entity.AppendColumnBoundsPrefix(nil, 0), entity.ColumnStatusKey())
 	defer closing.Into(&err, it)
@@ -173,7 +174,7 @@ func (s *Status) Current(c entity.CollectionID) uint32 {
 	return AllBlocks
 }
 
-// set sets the results of Stored and Current.
+// set records the conversion progress of collection c.
 func (s *Status) set(c entity.CollectionID, p progress) {
 	if p.current == AllBlocks {
 		delete(s.unconverted, c)

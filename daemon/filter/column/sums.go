@@ -34,7 +34,8 @@ type Sums struct {
 	layout layout
 }
 
-// countedPaths spares the keys of a map from being hashed twice, only to cancel each other.
+// countedPaths is the maximum number of paths that the first pass counts for an item. Without it, a large
+// map's spilled keys would be hashed twice, only to cancel out.
 const countedPaths = 64
 
 // summedPlace accumulates the contents of a place's blocks.
@@ -62,7 +63,7 @@ func NewSums(view *state.View, pace func(bytes int) error) (*Sums, error) {
 func (s *Sums) Add(key, record []byte) error {
 	k, isBlock := ParseBlockKey(key)
 	at := place{k.Collection, k.Block}
-	if s.current != nil && (!isBlock || at != s.current.place) { // The status follows the last place.
+	if s.current != nil && (!isBlock || at != s.current.place) { // The status key sorts after all blocks, so this also ends the last place.
 		if err := s.endPlace(); err != nil {
 			return err
 		}
@@ -91,14 +92,14 @@ func (s *Sums) Add(key, record []byte) error {
 	return err
 }
 
-// note keeps what is wrong with the pair under key, if anything is.
+// note records wrong as the error for key, unless it is nil or an error has already been recorded.
 func (s *Sums) note(key []byte, wrong error) {
 	if wrong != nil && s.wrong == nil {
 		s.wrong = fmt.Errorf("key %x: %w", key, wrong)
 	}
 }
 
-// addSource adds a pair from which the columns are derived.
+// addSource adds the record if it is one that columns are derived from.
 func (s *Sums) addSource(key, record []byte) error {
 	switch {
 	case entity.IsIndex(key):
@@ -159,7 +160,7 @@ func (s *Sums) addItem(key, record []byte) error {
 	return nil
 }
 
-// hashAt returns the hash of the cell that a node of s.paths would have.
+// hashAt builds the cell for node at in s.paths and returns its hash.
 func (s *Sums) hashAt(id uint64, column ID, at int32) uint64 {
 	cell, _ := s.maker.cellAt(&s.paths, at)
 	return s.hashCell(id, column, cell)
@@ -212,10 +213,14 @@ func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 	return nil
 }
 
-// endPlace rereads the current place's items whose counted paths did not match their cells.
+// endPlace corrects the sum for the current place by rereading the items that are spilled or have more than
+// countedPaths cells.
 func (s *Sums) endPlace() error {
 	p := s.current
 	s.current = nil
+
+	// The first pass may have counted too many paths for a spilled item, and counted none for an item with
+	// many paths.
 	inexact := p.spilled
 	for offset, cells := range p.cells {
 		if cells > countedPaths {
@@ -245,7 +250,7 @@ func (s *Sums) correct(p *summedPlace, offset uint32, item *entity.Item) error {
 	var sum uint64
 	for _, at := range nodes {
 		signed := p.spilled.Has(offset) && mayHave(p.signatures[offset], s.paths.nodes[at].hash)
-		if signed && !counted && unmatched == 0 { // The columns of thousands of keys need not be computed.
+		if signed && !counted && unmatched == 0 { // All cells are accounted for, so avoid hashing the remaining keys.
 			continue
 		}
 
@@ -265,8 +270,8 @@ func (s *Sums) correct(p *summedPlace, offset uint32, item *entity.Item) error {
 	return nil
 }
 
-// Check returns an error if the columns of a collection differ from its items. It cannot tell while some of them are not converted, or
-// may have no number.
+// Check returns an error if any collection's columns do not match its items. Sums are compared only for
+// collections whose blocks are all stored and whose items are all numbered.
 func (s *Sums) Check() error {
 	for c, difference := range s.differences {
 		if difference != 0 && s.numbered[c] && s.status.Stored(c) == AllBlocks {

@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	// Each tail holds 1/tailShare of a block's values.
+	// Each tail holds roughly 1/tailShare of a block's items.
 	tailShare = 32
 	// tailSample is the number of items sampled to choose a tail's threshold. Any threshold is correct, and
 	// sorting all values would cost more than it saves.
 	tailSample = 128
-	// tailsBytes is the memory of the tails of a block.
+	// tailsBytes is the memory used by a block's tails.
 	tailsBytes = value.Orders * (BlockItems/8 + 16)
 )
 

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// valueSet numbers distinct byte strings in the order of their arrival. It does not copy them. A map would allocate a key for each,
-// which is a third of the cost of a new item's columns. The zero valueSet is empty.
+// valueSet numbers distinct byte strings in insertion order, without copying them. A Go map would allocate a
+// key for each, which accounts for a third of the cost of building a new item's columns. The zero value is an
+// empty set.
 type valueSet struct {
 	values [][]byte
 	// table is a hash table of value numbers plus 1, with linear probing. It is at most half full, and unused
@@ -15,12 +16,12 @@ type valueSet struct {
 	table []uint32
 }
 
-// scannedValues is the size of a set up to which a comparison with each value is faster than a hash.
+// scannedValues is the largest set size for which a linear scan is faster than hashing.
 const scannedValues = 4
 
 var tableSeed = maphash.MakeSeed()
 
-// reset empties s, and keeps its memory.
+// reset empties s but keeps its buffers.
 func (s *valueSet) reset() {
 	clear(s.values)
 	s.values = s.values[:0]
@@ -34,7 +35,7 @@ func (s *valueSet) has(raw []byte) bool {
 	return *s.find(raw) != 0
 }
 
-// add returns the number of a value, and whether it is new.
+// add inserts raw if it is not already present, and returns its number.
 func (s *valueSet) add(raw []byte) (number uint32, added bool) {
 	next := uint32(len(s.values))
 	if len(s.table) == 0 {
@@ -58,7 +59,7 @@ func (s *valueSet) scan(raw []byte) int {
 	return slices.IndexFunc(s.values, func(value []byte) bool { return bytes.Equal(value, raw) })
 }
 
-// find returns the slot of the table that has a value, or the empty one where it belongs.
+// find returns the table slot that holds raw, or the empty slot where it would be inserted.
 func (s *valueSet) find(raw []byte) *uint32 {
 	for at := maphash.Bytes(tableSeed, raw); ; at++ {
 		slot := &s.table[at&uint64(len(s.table)-1)]
@@ -79,13 +80,14 @@ func (s *valueSet) grow() {
 	}
 }
 
-// arena copies values. It allocates chunks, because most values have only a few bytes. The zero arena is ready.
+// arena stores copies of values. It allocates in chunks, because most values are only a few bytes long. The
+// zero value is ready to use.
 type arena struct {
 	text  []byte
 	cells [][]byte
 }
 
-// Chunks double up to these sizes, so a few values take little memory.
+// Chunks start small and double up to these sizes.
 const (
 	chunkBytes  = 16 << 10
 	chunkValues = 1024

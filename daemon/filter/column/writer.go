@@ -8,13 +8,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Writer keeps the columns of one store current. It collects the changes of a batch until Commit. It is owned by one goroutine.
+// Writer keeps a store's columns up to date. It buffers each batch's changes until Commit. It is not safe for
+// concurrent use.
 type Writer struct {
-	store *state.Store // in the state before the batch
+	store *state.Store // does not reflect the current batch
 
 	status Status
 	sum    state.Sum // the sum stored with status
-	moved  bool      // status has changed since
+	moved  bool      // status has changed since it was stored
 
 	places  []*changedPlace // in the order of their first change
 	byPlace map[place]*changedPlace
@@ -43,7 +44,7 @@ func LoadWriter(store *state.Store, pos state.Position, indexes map[entity.Colle
 		w.status = Status{}
 		w.moved = true
 		for c, index := range indexes {
-			if index.Next != 1 { // Otherwise no item has had a number.
+			if index.Next != 1 { // Next is 1 if no item has ever been numbered.
 				w.status.set(c, progress{stored: status.Stored(c)})
 			}
 		}
@@ -61,7 +62,8 @@ func LoadWriter(store *state.Store, pos state.Position, indexes map[entity.Colle
 	return w, w.discard(unusable, pos)
 }
 
-// discard deletes ranges of keys in a batch of their own. Without any it commits nothing, because that would wait for a full disk.
+// discard deletes ranges in a separate batch. It skips the commit if there are none, because committing
+// blocks while the disk is full.
 func (w *Writer) discard(ranges []entity.KeyRange, pos state.Position) error {
 	if len(ranges) == 0 {
 		return nil
@@ -117,7 +119,7 @@ func (w *Writer) Update(c entity.CollectionID, number uint32, before, after *ent
 	return changed, nil
 }
 
-// Delete records that an item is deleted.
+// Delete records an item's deletion.
 func (w *Writer) Delete(c entity.CollectionID, number uint32) {
 	if to := w.placeOf(c, number); to != nil {
 		w.builder.delete(to, number)
@@ -176,14 +178,14 @@ func (p *changedPlace) loadSpilled(store *state.Store) error {
 	return nil
 }
 
-// Forget ends the conversion of a collection whose derived keys are deleted.
+// Forget cancels the conversion of collection c when its derived keys are deleted.
 func (w *Writer) Forget(c entity.CollectionID) {
 	w.status.set(c, progress{AllBlocks, AllBlocks})
 	delete(w.missed, c)
 	w.moved = true
 }
 
-// Commit writes the changes into a batch, after which the state is at pos.
+// Commit writes the buffered changes to batch. pos is the state's position once batch has been applied.
 func (w *Writer) Commit(batch *state.Batch, pos state.Position) (err error) {
 	if sum := sumOf(pos.Digest); sum != w.sum || w.moved || len(w.places) > 0 {
 		batch.Set(entity.ColumnStatusKey(), w.status.append(nil, sum))

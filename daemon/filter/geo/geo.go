@@ -6,10 +6,10 @@ package geo
 import "math"
 
 const (
-	// MaxLatitude and MaxLongitude bound the degrees of a point, in both directions.
+	// MaxLatitude and MaxLongitude are the largest absolute values of a coordinate, in degrees.
 	MaxLatitude, MaxLongitude = 90, 180
 
-	// unitsPerDegree makes a unit about a centimetre.
+	// unitsPerDegree gives a resolution of about one centimetre.
 	unitsPerDegree = 1e7
 	radiansPerUnit = math.Pi / 180 / unitsPerDegree
 )
@@ -30,7 +30,7 @@ func PointAt(lat, lon float64) (Point, bool) {
 	return Point{Lat: int32(math.Round(lat * unitsPerDegree)), Lon: int32(math.Round(lon * unitsPerDegree))}, true
 }
 
-// Distance is a length on the surface, in centimetres.
+// Distance is a distance along the earth's surface, in centimetres.
 type Distance int64
 
 const (
@@ -61,8 +61,8 @@ func Between(a, b Point) Distance {
 	return Distance(math.Round(2 * radius * math.Asin(math.Sqrt(min(haversine, 1)))))
 }
 
-// Vector is a point on the unit sphere. The chord between two vectors grows with the distance of their points, and takes no
-// trigonometry. Neither the date line nor the poles are special for it.
+// Vector is a point on the unit sphere. Chord length increases with surface distance, so vectors can be
+// compared without trigonometry, and without special cases for the date line or the poles.
 type Vector struct{ X, Y, Z float32 }
 
 // Vector returns p as a unit vector.
@@ -72,7 +72,7 @@ func (p Point) Vector() Vector {
 	return Vector{X: float32(cosLat * cosLon), Y: float32(cosLat * sinLon), Z: float32(sinLat)}
 }
 
-// SquaredChord returns the square of the straight line between two vectors.
+// SquaredChord returns the squared Euclidean distance between v and o.
 func (v Vector) SquaredChord(o Vector) float32 {
 	x, y, z := v.X-o.X, v.Y-o.Y, v.Z-o.Z
 	return x*x + y*y + z*z

@@ -11,7 +11,7 @@ import (
 // comparisons need not parse the stored values. It is never 0.
 type Abbreviation uint64
 
-// kindShift leaves the top bits of an Abbreviation to the kind of its scalar.
+// kindShift is the position of the Kind, which occupies the top two bits of an Abbreviation.
 const kindShift = 62
 
 // Abbreviate returns the Abbreviation of a scalar in canonical JSON.
@@ -38,6 +38,8 @@ func (k Kind) with(order uint64) Abbreviation {
 func (v *Value) Abbreviation() Abbreviation {
 	switch v.Kind {
 	case KindNumber:
+		// Map the float to an unsigned integer with the same order. Starting from the absolute value makes -0
+		// equal to 0.
 		order := math.Float64bits(math.Abs(v.number)) | 1<<63
 		if v.number < 0 {
 			order = ^order

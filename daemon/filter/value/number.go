@@ -9,7 +9,7 @@ import (
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// parseNumber reads a decimal number. One that is too large for a float64 is infinite.
+// parseNumber parses a decimal number. Values that overflow a float64 become infinite.
 func parseNumber(s string) (float64, bool) {
 	for i := range len(s) {
 		c := s[i]
@@ -24,7 +24,8 @@ func parseNumber(s string) (float64, bool) {
 	return f, err == nil || math.IsInf(f, 0)
 }
 
-// compareNumbers uses the digits where a float64 cannot tell integers apart.
+// compareNumbers compares a and b numerically, falling back to their decimal digits when they are too large
+// for a float64 to distinguish.
 func compareNumbers(a, b *Value) int {
 	if order := cmp.Compare(a.number, b.number); order != 0 || math.Abs(a.number) < 1<<53 {
 		return order
@@ -38,14 +39,15 @@ func compareNumbers(a, b *Value) int {
 	return order
 }
 
-// decimal returns the significant digits of a number other than 0, and how many places precede its point.
+// decimal returns the significant digits of the non-zero number s, and the position of the decimal point
+// relative to the first of them.
 func decimal(s string) (digits string, point int64) {
 	s = strings.ToLower(strings.TrimLeft(s, "+-"))
 	if strings.HasPrefix(s, "inf") {
 		return "", math.MaxInt64
 	}
 	mantissa, exponent, _ := strings.Cut(s, "e")
-	point, _ = strconv.ParseInt(exponent, 10, 32) // 0 if there is none, and the nearest if it is out of range
+	point, _ = strconv.ParseInt(exponent, 10, 32) // 0 if absent, clamped if out of range
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	digits = strings.TrimLeft(whole+fraction, "0")
 	return strings.TrimRight(digits, "0"), point + int64(len(digits)-len(fraction))

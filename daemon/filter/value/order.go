@@ -6,13 +6,14 @@ import (
 	"math"
 )
 
-// Order is a way to sort scalars. Every Order places vague dates, such as 2005-07, among the times.
+// Order is a sort order for scalars. All orders place vague dates, such as 2005-07, among the timestamps.
 type Order uint8
 
 const (
 	// Ascending is the order of Value.Compare.
 	Ascending Order = iota
-	// Descending is its reverse, so texts precede numbers. It suits titles, among which "1917" is at the end.
+	// Descending is the reverse of Ascending, so strings precede numbers. It suits titles, where "1917"
+	// belongs at the end.
 	Descending
 	// HighestFirst is like Descending, but puts timestamps and numbers before other kinds. Placeholders such
 	// as "", "Not yet rated" and false then follow the numbers in both directions.
@@ -22,7 +23,7 @@ const (
 	Orders = 3
 )
 
-// wordsBit is set in the Abbreviation of a text or a boolean, and in no other.
+// wordsBit is set only in the abbreviations of strings and booleans.
 const wordsBit = 1 << 63
 
 // Rank is an Abbreviation's position in an Order. Higher ranks come first, and equal ranks are inconclusive.
@@ -49,13 +50,15 @@ func (o Order) Best(low, high Abbreviation) Rank {
 }
 
 func (o Order) bestWithin(low, high Abbreviation) Rank {
+	// HighestFirst flips the top bit, so in a range that crosses it the best rank lies between the endpoints.
 	if o == HighestFirst && low&wordsBit != high&wordsBit {
 		return math.MaxUint64
 	}
 	return max(o.Rank(low), o.Rank(high))
 }
 
-// Compare returns a negative number if the scalar a comes before b, and 0 for two spellings of one value. Both are canonical JSON.
+// Compare compares the canonical JSON scalars a and b. The result is negative if a sorts first, positive if b
+// does, and 0 if they represent the same value.
 func (o Order) Compare(a, b []byte) int {
 	var order int
 	if isPlainText(a) && isPlainText(b) {

@@ -9,20 +9,21 @@ import (
 // truncate strings.
 const maxTimeBytes = 80
 
-// MaxOffset is more than the offset of any time from UTC.
+// MaxOffset is an upper bound on a timestamp's UTC offset.
 const MaxOffset = 26 * time.Hour
 
-// parseTime reads a date or a time in the order of ISO 8601, as databases and programming languages write it:
+// parseTime parses the ISO 8601-style dates and timestamps that databases and programming languages produce:
 //
 //	2005-07-08                                     midnight in UTC
 //	2005-07-08 09:00:00.25                         MySQL, SQLite, Python; UTC
 //	2005-07-08 09:00:00+05:30                      PostgreSQL, also with +05 and +05:21:10
 //	2005-07-08T09:00:00-0700                       strftime
 //	2005-07-08 09:00:00 UTC                        BigQuery, Ruby
-//	2005-07-08 09:00:00 -0700 PDT                  Go; without the name Git, SQL Server, Snowflake and Shopify
+//	2005-07-08 09:00:00 -0700 PDT                  Go; Git, SQL Server, Snowflake and Shopify omit the name
 //	2005-07-08T09:00-07:00[America/Los_Angeles]    Java
 //
-// Every member must read a text alike, so the name of a zone counts only if it is UTC or follows an offset.
+// All members must parse a string identically, whatever their time zone database, so a zone name is accepted
+// only if it denotes UTC or follows a numeric offset.
 func parseTime(s string) (time.Time, bool) {
 	if len(s) < len(time.DateOnly) || s[4] != '-' || s[7] != '-' {
 		return time.Time{}, false
@@ -31,7 +32,8 @@ func parseTime(s string) (time.Time, bool) {
 		return t, true
 	}
 
-	// The standard library accepts some more forms, such as an hour with one digit, and they have always been times.
+	// The standard library accepts a few more forms, such as a single-digit hour. Keep accepting them for
+	// compatibility.
 	if len(s) < len("2006-01-02T15:04:05Z") || s[10] != 'T' && s[10] != 't' {
 		return time.Time{}, false
 	}
@@ -60,13 +62,13 @@ func scanTime(text string) (_ time.Time, ok bool) {
 	return midnight.Add(clock - offset), !s.bad && s.rest == ""
 }
 
-// timeScanner holds the unread part of a time.
+// timeScanner scans a timestamp. After any syntax error, bad stays set.
 type timeScanner struct {
 	rest string
 	bad  bool
 }
 
-// take reads prefix in any case, if it is next.
+// take consumes prefix, ignoring case, and reports whether it was present.
 func (s *timeScanner) take(prefix string) bool {
 	if len(s.rest) < len(prefix) || !strings.EqualFold(s.rest[:len(prefix)], prefix) {
 		return false
@@ -92,7 +94,7 @@ func (s *timeScanner) field(separator string, digits, limit int) (n int) {
 	return n
 }
 
-// clock reads a time of day, whose seconds are optional.
+// clock reads a time of day with optional seconds.
 func (s *timeScanner) clock() time.Duration {
 	clock := time.Duration(s.field("", 2, 23)) * time.Hour
 	clock += time.Duration(s.field(":", 2, 59)) * time.Minute
@@ -124,7 +126,7 @@ func (s *timeScanner) zone() (offset time.Duration) {
 		return 0
 	}
 
-	// A name after the offset adds nothing to it.
+	// A zone name after the offset is redundant, so skip it.
 	name, spaced := strings.CutPrefix(s.rest, " ")
 	bracketed := strings.HasPrefix(name, "[") && strings.HasSuffix(name, "]")
 	if bracketed || spaced && isZoneName(name) {
@@ -145,7 +147,8 @@ func (s *timeScanner) offset() time.Duration {
 	return offset
 }
 
-// isZoneName reports whether a text is an abbreviation such as CEST, or such as +04 for a zone that has none.
+// isZoneName reports whether text looks like a time zone abbreviation, either alphabetic (CEST) or numeric
+// (+04).
 func isZoneName(text string) bool {
 	return len(text) >= len("UTC") && len(text) <= len("+0530") && strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ+-0123456789") == ""
 }

@@ -17,16 +17,17 @@ import (
 // place it among the timestamps, just before the first one that is not lexically smaller. Invalid dates are
 // included so that seasons and codes of this form keep their order.
 
-// monthForm is the beginning of every vague date, with 0 for any digit.
+// monthForm is the pattern that every vague date starts with, where 0 matches any digit.
 const monthForm = "0000-00"
 
-// AbbreviateForSort is Abbreviate for the comparisons of an Order, in which a vague date is a time.
+// AbbreviateForSort is like Abbreviate, but treats vague dates as timestamps, as an Order does.
 func AbbreviateForSort(raw []byte) Abbreviation {
 	v := ofSort(raw)
 	return v.Abbreviation()
 }
 
-// MayBeVagueDate reports cheaply whether AbbreviateForSort can differ from the Abbreviation a of a scalar.
+// MayBeVagueDate is a cheap test of whether a may abbreviate a vague date. If not, AbbreviateForSort would
+// return a as well.
 func (a Abbreviation) MayBeVagueDate() bool {
 	if a < textsWithDigitFirst.low || textsWithDigitFirst.high < a {
 		return false
@@ -37,7 +38,7 @@ func (a Abbreviation) MayBeVagueDate() bool {
 
 var textsWithDigitFirst = struct{ low, high Abbreviation }{AbbreviateText("0"), AbbreviateText(":")}
 
-// ofSort is Of for the comparisons of an Order.
+// ofSort is like Of, but treats vague dates as timestamps.
 func ofSort(raw []byte) Value {
 	v := Of(raw)
 	if v.Kind != KindText {
@@ -49,7 +50,7 @@ func ofSort(raw []byte) Value {
 	return v
 }
 
-// placeVagueDate returns the time before which a text is sorted, or false if the text is not written like a date.
+// placeVagueDate returns the instant that text sorts just before, or false if text does not look like a date.
 func placeVagueDate(text string) (_ time.Time, ok bool) {
 	const missingDate = "0000-00-00" // MySQL's zero date
 	if len(text) < len(monthForm) || len(text) > maxTimeBytes || strings.HasPrefix(text, missingDate) {
@@ -80,8 +81,8 @@ func placeVagueDate(text string) (_ time.Time, ok bool) {
 	return first.Add(min(inMonth, first.AddDate(0, 1, 0).Sub(first))), true
 }
 
-// vagueClock reads the separator after a date, and an hour that ends the text or precedes a colon. It also reads the minutes and seconds
-// that follow, and ignores the rest.
+// vagueClock reads the separator after a date, an hour, and optional minutes and seconds, ignoring anything
+// after those. The hour must be followed by a colon or the end of the input.
 func (s *timeScanner) vagueClock() time.Duration {
 	if !s.take("T") && !s.take(" ") {
 		s.bad = true
@@ -103,8 +104,8 @@ func (s *timeScanner) vagueClock() time.Duration {
 	return min(clock, 24*time.Hour)
 }
 
-// vagueDatesWithin encloses the results of AbbreviateForSort for the vague dates whose Abbreviation is from low to high. It returns false
-// if there can be none.
+// vagueDatesWithin returns bounds on AbbreviateForSort for the vague dates whose ordinary Abbreviation is in
+// [low, high]. It returns false if the range cannot contain any.
 func vagueDatesWithin(low, high Abbreviation) (earliest, latest Abbreviation, ok bool) {
 	low, high = max(low, textsWithDigitFirst.low), min(high, textsWithDigitFirst.high)
 	if low > high {
@@ -139,7 +140,7 @@ func (a Abbreviation) beginning() (text [len(monthForm)]byte) {
 	return text
 }
 
-// fitsMonthForm reports whether a vague date can begin with a text, which is not longer than monthForm.
+// fitsMonthForm reports whether text can be a prefix of a vague date. text must be no longer than monthForm.
 func fitsMonthForm(text string) bool {
 	for i := range len(text) {
 		fits := text[i] == monthForm[i] || isDigit(text[i]) && isDigit(monthForm[i])

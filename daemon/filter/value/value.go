@@ -13,7 +13,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// Kind is how a scalar is compared. Scalars of different kinds ascend in the order of these constants. Columns store them.
+// Kind determines how a scalar is compared. Different kinds sort in the order of their constants, which are
+// stored in columns and must not change.
 type Kind uint8
 
 // The kinds of scalars.
@@ -27,18 +28,18 @@ const (
 	Kinds = 4
 )
 
-// Value is a scalar or a bound of a filter, read for comparisons.
+// Value is a scalar or filter bound, parsed for comparison.
 type Value struct {
 	Kind   Kind
-	Quoted bool   // it is a JSON string
-	Text   string // without quotes and escapes
+	Quoted bool   // parsed from a JSON string
+	Text   string // unquoted and unescaped
 
 	number float64
 	time   time.Time
-	vague  bool // it precedes its time, see ofSort
+	vague  bool // sorts just before time; see ofSort
 }
 
-// Of reads a scalar in canonical JSON.
+// Of parses a canonical JSON scalar.
 func Of(raw []byte) Value {
 	switch {
 	case len(raw) >= 2 && raw[0] == '"':
@@ -62,7 +63,7 @@ func Read(text string) Value {
 	return Value{Kind: KindText, Text: text}
 }
 
-// ReadBound is Read for the bound of a range, which may also be an infinity such as -Inf.
+// ReadBound parses a range bound. It is like Read, but also accepts infinities such as -Inf.
 func ReadBound(text string) Value {
 	if f, err := strconv.ParseFloat(text, 64); err == nil && math.IsInf(f, 0) {
 		return Value{Kind: KindNumber, Text: text, number: f}
@@ -76,14 +77,14 @@ func Number(raw []byte) (float64, bool) {
 	return v.number, v.Kind == KindNumber && !math.IsInf(v.number, 0)
 }
 
-// IsDate reports whether v is a day without a time of day. It is compared as the beginning of that day in UTC.
+// IsDate reports whether v is a date without a time of day. Dates compare as midnight UTC.
 func (v *Value) IsDate() bool { return v.Kind == KindTime && len(v.Text) == len(time.DateOnly) }
 
-// IsInstant reports whether v is a time with a time of day.
+// IsInstant reports whether v is a timestamp that includes a time of day.
 func (v *Value) IsInstant() bool { return v.Kind == KindTime && !v.IsDate() }
 
-// Compare orders values: first numbers, then times, then other texts by their bytes, then false and true. It returns 0 for two
-// spellings of one number or time.
+// Compare compares v with other. Numbers sort first, then timestamps, other strings in byte order, false and
+// true. Different representations of the same number or instant are equal.
 func (v *Value) Compare(other *Value) int {
 	switch {
 	case v.Kind != other.Kind:
@@ -111,7 +112,7 @@ func compareTimes(a, b *Value) int {
 	return 0
 }
 
-// Compare orders scalars in canonical JSON as an ascending sort does.
+// Compare compares two canonical JSON scalars in ascending sort order.
 func Compare(a, b []byte) int { return Ascending.Compare(a, b) }
 
 // isPlainText reports whether raw is a string without escapes that is neither a number nor a timestamp, and
