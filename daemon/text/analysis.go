@@ -12,7 +12,7 @@ import (
 type Version uint8
 
 const (
-	// Version1 folds accents before it stems, and has one term for each word. It is the zero Version.
+	// Version1 folds accents before stemming, and produces one term per word. It is the zero value.
 	Version1 Version = iota
 	// Version2 stems before folding, indexes surface forms (see Form), and supports more scripts. It requires
 	// the finding capability.
@@ -25,7 +25,7 @@ const (
 	// capability.
 	Version4
 
-	// Latest is the version of new collections.
+	// Latest is the default version for new collections.
 	Latest = Version4
 )
 
@@ -55,13 +55,13 @@ func (a *Analyzer) Fold(word string) string {
 	return string(appendPlain(nil, word))
 }
 
-// token is a word of a text, or a run of characters of a script without spaces.
+// token is a word, or a run of characters in a script written without spaces.
 type token struct {
-	start, end int // bytes
+	start, end int // byte offsets
 	unspaced   bool
 }
 
-// tokens returns the tokens of s in version 2.
+// tokens iterates over the tokens in s, for version 2 and later.
 func tokens(s string) iter.Seq[token] {
 	return func(yield func(token) bool) {
 		start, kind := 0, none
@@ -145,7 +145,7 @@ func Places(s string) iter.Seq2[int, int] {
 	}
 }
 
-// stemmed returns the term of a word in version 2. It is valid until the next use of a.
+// stemmed returns the term for word in version 2 and later. The result is valid until a is next used.
 func (a *Analyzer) stemmed(word string) []byte {
 	if term, ok := a.known.get(word); ok {
 		return term
@@ -167,7 +167,7 @@ func (a *Analyzer) stemmed(word string) []byte {
 	return a.fold
 }
 
-// Term returns the term of a word that is not empty, in version 2.
+// Term returns the index term for word, which must not be empty, in version 2 and later.
 func (a *Analyzer) Term(word string) string { return string(a.stemmed(word)) }
 
 // Variant returns word's alternative term in version 2, or "" if it has none. That is the term for the word

@@ -2,7 +2,7 @@ package text
 
 import "bytes"
 
-// nearEntries is how many entries of a run a skip reads before it searches the offsets instead.
+// nearEntries is the number of entries that Run.skip scans before falling back to a binary search.
 const nearEntries = 4
 
 // ChangesCursor iterates in term order over the combined changes in a set of runs, skipping terms with no net
@@ -13,7 +13,7 @@ const nearEntries = 4
 type ChangesCursor struct {
 	runs   Runs
 	prefix []byte
-	heap   []*runCursor // at the entries after the present term; the lowest term is at the root
+	heap   []*runCursor // min-heap by term, positioned after the current term
 
 	present Changes
 	ended   bool
@@ -23,7 +23,7 @@ type ChangesCursor struct {
 // prefix.
 func (all Runs) Begun(prefix []byte) (*ChangesCursor, error) { return all.cursor(prefix, prefix) }
 
-// cursor returns a cursor over the terms with a prefix, at the first one that is not below from.
+// cursor returns a cursor over the terms that start with prefix, positioned at the first term >= from.
 func (all Runs) cursor(from, prefix []byte) (*ChangesCursor, error) {
 	c := &ChangesCursor{runs: all, prefix: prefix}
 	var places []runCursor
@@ -132,7 +132,7 @@ func (r *Run) skip(rest, term []byte) ([]byte, error) {
 	}
 
 	found, err := r.since(term)
-	if err == nil && len(found) > len(rest) { // The entries do not ascend, and a cursor that moved back might never end.
+	if err == nil && len(found) > len(rest) { // The entries are out of order, and moving backwards could loop forever.
 		return nil, ErrPostings
 	}
 	return found, err

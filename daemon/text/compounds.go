@@ -13,7 +13,7 @@ import (
 // more consecutive parts therefore find the name.
 
 const (
-	// maxParts bounds the parts of a name.
+	// maxParts is the maximum number of parts in a name.
 	maxParts = 16
 	// minPartBytes is the minimum average part length, which excludes random ids such as "aB3dEfG9".
 	minPartBytes = 3
@@ -82,7 +82,7 @@ func (d *Document) addPairs(a *Analyzer, word string, plain []byte, weight int) 
 		term := a.stemmed(pair)
 		d.addBeside(AppendWordTerm(d.texts, term), weight)
 
-		if !bytes.HasPrefix(term, plain[start:end]) { // It must also be found while it is typed.
+		if !bytes.HasPrefix(term, plain[start:end]) { // Autocomplete needs the part that stemming removed.
 			d.addBeside(a.appendSpelling(d.texts, pair, plain[start:end], false), weight)
 		}
 	}

@@ -10,11 +10,11 @@ import (
 type Decoded struct {
 	Numbers []uint32
 	Weights []Weight
-	// Unordered reports that a number is not above the one before it, as in an added head.
+	// Unordered is set if Numbers is not strictly ascending, which can happen when a head is appended.
 	Unordered bool
 }
 
-// Reset empties d, and keeps its memory.
+// Reset empties d but keeps its buffers.
 func (d *Decoded) Reset() { *d = Decoded{Numbers: d.Numbers[:0], Weights: d.Weights[:0]} }
 
 // Add appends a posting.
@@ -57,7 +57,7 @@ func (d *Decoded) appendShortSteps(b []byte, last uint32) (read int, reached uin
 	weights := d.Weights[len(d.Weights):cap(d.Weights)]
 	room := min(len(numbers), len(weights))
 
-	// Both lengths come in any order, so a branch on the length would often be mispredicted.
+	// One- and two-byte deltas are mixed unpredictably, so decode both without branching on the length.
 	n, reached := 0, uint64(last)
 	for ; n < room && read+4 <= len(b); n++ {
 		x := binary.LittleEndian.Uint32(b[read : read+4])

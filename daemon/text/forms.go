@@ -7,13 +7,14 @@ import (
 )
 
 const (
-	// formMark begins the term of a Form. No other term of an Analyzer begins with it.
+	// formMark is the prefix that distinguishes a Form from all other analyzer terms.
 	formMark = '='
 	// MaxJoined is the maximum number of words that are joined into one term.
 	MaxJoined = 6
-	// nameWords is how many words at the beginning of a name are joined with their neighbours across spaces.
+	// nameWords is the number of leading words in a name that are joined with their neighbours even across
+	// spaces.
 	nameWords = 16
-	// emphasis may end within a word of Markdown, as in "**W**ool".
+	// emphasis is Markdown's bold marker, which may appear inside a word, as in "**W**ool".
 	emphasis = "**"
 )
 
@@ -37,7 +38,7 @@ func FormPrefix(folded string) string { return string(formMark) + folded }
 // JoinedPrefix returns the term prefix for all joined Forms whose text is folded.
 func JoinedPrefix(folded string) string { return FormPrefix(folded) + ":j" }
 
-// JoinedTerm returns the term of the Form that joins two folded words.
+// JoinedTerm returns the Form term that joins the folded words first and second.
 func JoinedTerm(first, second string) string {
 	term, _ := Word(Form{Text: []byte(first + second), Covered: len(first)}.appendTerm(nil, 'j'))
 	return string(term)
@@ -74,7 +75,7 @@ func (f Form) appendTerm(b []byte, kind byte) []byte {
 	return append(append(append(b, kindWord, formMark), f.Text...), ':', kind, '0'+byte(f.Covered))
 }
 
-// addBeside is add for a term that does not make the item longer.
+// addBeside is like add, but the term does not count towards the document length.
 func (d *Document) addBeside(texts []byte, count int) {
 	d.add(texts, count)
 	d.length -= uint64(count)
@@ -85,15 +86,15 @@ func (d *Document) addBeside(texts []byte, count int) {
 func (d *Document) addText2(a *Analyzer, s string, weight int) {
 	var (
 		before   token
-		previous []byte // the word before, folded
+		previous []byte // the previous word, folded
 		plain    []byte
-		chain    []byte // the connected words up to the one before, folded
+		chain    []byte // the current run of connected words, folded
 		parts    int    // number of words in chain
-		first    int    // the length of its first part
+		first    int    // length of the first word in chain
 		count    int
 	)
 	endChain := func() {
-		if parts > 2 && parts <= MaxJoined { // two are joined as neighbours
+		if parts > 2 && parts <= MaxJoined { // A chain of two has already been added as a pair.
 			d.addJoined(chain, first, weight)
 		}
 		chain, parts = chain[:0], 0
@@ -103,7 +104,7 @@ func (d *Document) addText2(a *Analyzer, s string, weight int) {
 		count++
 		if t.unspaced {
 			d.addUnspaced(a, word, weight)
-			if before.unspaced && gap == " " { // writers of Korean and Thai disagree about spaces
+			if before.unspaced && gap == " " { // Spacing is inconsistent in Korean and Thai, so index the bigram across the space too.
 				left := s[before.start:before.end]
 				at := characters(left)
 				d.addBeside(AppendWordTerm(d.texts, a.stemmed(left[at[len(at)-2]:]+word[:characters(word)[1]])), weight)

@@ -48,11 +48,12 @@ func IsLaterLanguage(language string) bool { return laterLanguages[language] != 
 // EarlyLanguages returns the Languages that predate analyzer version 4.
 func EarlyLanguages() []string { return slices.DeleteFunc(Languages(), IsLaterLanguage) }
 
-// KeepsInitials reports whether each word that begins with a letter from a to z has a term that begins with the same one.
+// KeepsInitials reports whether stemming always preserves a word's first letter if it is in the range a-z.
 func (a *Analyzer) KeepsInitials() bool { return a.later == nil || !a.later.mutates }
 
-// isSetOffEnding reports whether the word of s in a range of bytes follows the apostrophe after a name or a number. The capital of
-// "Dell'Arte" begins a name of its own, and so does any word after a single letter, as in "l'amour".
+// isSetOffEnding reports whether s[start:end] is a suffix attached to a name or number with an apostrophe. A
+// capitalized word, as in "Dell'Arte", is not a suffix, and neither is a word after a single letter, as in
+// "l'amour".
 func isSetOffEnding(s string, start, end int) bool {
 	owner, isSetOff := strings.CutSuffix(s[:start], "'")
 	if !isSetOff {
@@ -76,7 +77,8 @@ func between(first, last rune) func(rune) rune {
 	}
 }
 
-// replacing returns a function that replaces each letter of from by the one at the same place in to.
+// replacing returns a function that maps each letter in from to the corresponding letter in to, and any other
+// rune to 0.
 func replacing(from, to string) func(rune) rune {
 	written, expected := []rune(from), []rune(to)
 	return func(r rune) rune {
@@ -87,7 +89,8 @@ func replacing(from, to string) func(rune) rune {
 	}
 }
 
-// russianLetter leaves "ё" to the folding, which makes it the "е" that most writers use.
+// russianLetter lower-cases a Russian letter. It returns 0 for "ё", so that folding turns it into the "е"
+// that most people write.
 func russianLetter(r rune) rune {
 	switch {
 	case r >= 'а' && r <= 'я':
@@ -111,7 +114,7 @@ var laterAccents = map[rune]func(base rune) rune{
 	0x327: replacing("cstCST", "çşţÇŞŢ"),
 }
 
-// lowered returns word as the stemmer of l expects it.
+// lowered normalizes word for l's stemmer.
 func (l *laterLanguage) lowered(word string) string {
 	var letters []rune
 	for _, r := range composed(word) {
@@ -126,7 +129,7 @@ func (l *laterLanguage) lowered(word string) string {
 		}
 	}
 
-	// Irish writes the prefix of "n-athair" without its hyphen before a capital: "nAthair".
+	// Irish drops the hyphen after a prefix when a capital follows, so "n-athair" becomes "nAthair".
 	if l.mutates && len(letters) > 2 && strings.ContainsRune("hnt", letters[0]) && strings.ContainsRune("AEIOUÁÉÍÓÚ", letters[1]) {
 		letters = letters[1:]
 	}
@@ -142,7 +145,7 @@ func (l *laterLanguage) lowered(word string) string {
 	return string(lower)
 }
 
-// laterTerm replaces a.fold, which is the folded word, by its term.
+// laterTerm stems word into a.fold, which must hold the folded word on entry.
 func (a *Analyzer) laterTerm(word string) {
 	if len(a.fold) == 0 || slices.ContainsFunc(a.fold, isDigit) {
 		return

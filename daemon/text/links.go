@@ -113,8 +113,8 @@ func firstAddress(field string) (start int, found bool) {
 	return 0, false
 }
 
-// endOfLink returns where the link ends that begins at start. That is the end of the field, unless a bracket or other markup encloses the
-// link, or a script without spaces follows it.
+// endOfLink returns the end offset of the link at field[start:]. A link extends to the end of the field,
+// unless it is enclosed in brackets or other markup, or is followed by text in a script without spaces.
 func endOfLink(field string, start int, paths *pathFinder) int {
 	link := field[start:]
 	isEnclosed := start > 0 && (field[start-1] == '(' || field[start-1] == '[')
@@ -125,11 +125,11 @@ func endOfLink(field string, start int, paths *pathFinder) int {
 		hasBracket = hasBracket || r == '['
 		isMarkup := isEnclosed && r == ')' || r == ']' && !hasBracket || strings.HasPrefix(link[i:], "[/") || strings.HasPrefix(link[i:], "**")
 
-		// A sentence has no spaces either, and may have a slash and end in the name of a file.
+		// A sentence in such a script can look like a path if it contains a slash and ends with a file name.
 		hasSlash = hasSlash || r == '/'
 		isFile = isFile && (hasSlash || !isIdeograph(r))
 
-		// Such a script is also found in paths, but there it follows a slash or another sign, or is in the name of a file.
+		// Paths can contain such scripts too, but only after a slash or other punctuation, or in a file name.
 		followsWord := before < utf8.RuneSelf && (isASCIILetter(byte(before)) || '0' <= before && before <= '9')
 		isProse := isIdeograph(r) && (start > 0 || followsWord && !isFile)
 		if isMarkup || isProse {
@@ -186,11 +186,11 @@ func isPartOfWord(r rune) bool {
 // field.
 type pathFinder struct {
 	hasRead bool
-	query   int // the length of the question mark and of what follows it
+	query   int // length of the query string, including the question mark
 	name    int // length from the slash before the file name, or 0 if there is none
 }
 
-// endsInFile reports whether link has a slash and then the name of a file, before any question mark.
+// endsInFile reports whether link ends with a slash and a file name, ignoring any query string.
 func (f *pathFinder) endsInFile(link string) bool {
 	if !f.hasRead || len(link) < f.query {
 		f.read(link)
@@ -211,7 +211,7 @@ func (f *pathFinder) read(link string) {
 	}
 }
 
-// isPathOfFile is endsInFile, but reports false for a sentence in a script without spaces.
+// isPathOfFile is like endsInFile, but rejects sentences in scripts without spaces.
 func (f *pathFinder) isPathOfFile(link string) bool {
 	first, _, _ := strings.Cut(link, "/")
 	return f.endsInFile(link) && !strings.ContainsFunc(first, isIdeograph)

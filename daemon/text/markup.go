@@ -15,8 +15,9 @@ import (
 // An HTML parser would not work, because most strings are not HTML and it would treat "List<String>" and
 // "a<b" as tags.
 
-// joiner stands for an inline tag between two letters. Like a hyphen, it makes them two words and also one: a reader sees one word in
-// "<b>W</b>ool", and two in "<span>soft</span><span>warm</span>" if a style sheet says so.
+// joiner replaces an inline tag between two letters. Like a hyphen, it causes the parts to be indexed both
+// separately and joined: "<b>W</b>ool" renders as one word, but "<span>soft</span><span>warm</span>" may
+// render as two, depending on the style sheet.
 const joiner = "\u200c"
 
 // Common HTML elements. Inline elements do not break the line.
@@ -25,11 +26,11 @@ var (
 		"time tt u var wbr", " ")
 	blockElements = strings.Split("article aside blockquote body br caption center col dd details div dl dt figcaption figure footer h1 h2 h3 "+
 		"h4 h5 h6 head header hr html iframe img input li link meta ol p pre section source summary table tbody td th thead tr ul video", " ")
-	// wordElements have names that are also words. Such a name in brackets is the subject of a text that has no end tag, as in "The
-	// <table> Element".
+	// wordElements lists elements whose names are also ordinary words. In text without end tags, such a tag
+	// is probably being discussed, as in "The <table> Element".
 	wordElements = strings.Split("article aside body caption cite code details figure footer head header html iframe input link mark meta "+
 		"section source span summary table time video", " ")
-	// titleElements style a title, beside the inline ones.
+	// titleElements lists the block elements that may be used to style a title.
 	titleElements = strings.Split("br h1 h2 h3 h4 h5 h6 p", " ")
 	// hiddenElements have content that is not displayed.
 	hiddenElements = []string{"script", "style"}
@@ -47,7 +48,7 @@ func (o Origins) Of(start, end int) (ranges [][2]int) {
 
 	for _, from := range o[start:end] {
 		switch last := len(ranges) - 1; {
-		case from[0] == from[1]: // It stands for a tag.
+		case from[0] == from[1]: // This byte is a placeholder for a tag.
 		case last >= 0 && int(from[0]) <= ranges[last][1]:
 			ranges[last][1] = int(from[1])
 		default:
@@ -103,7 +104,7 @@ func WithoutEntities(s string) string {
 	return string(r.visible)
 }
 
-// markupReader makes one pass over a text.
+// markupReader extracts the visible text from a string in a single pass.
 type markupReader struct {
 	source    string
 	keepsTags bool
@@ -114,7 +115,7 @@ type markupReader struct {
 	origins        Origins
 	hasTags        bool
 	hasEscapedTags bool
-	afterInline    bool // Only inline tags have come since the last visible character.
+	afterInline    bool // the last thing read was an inline tag
 }
 
 func (r *markupReader) run() {
@@ -138,7 +139,8 @@ func (r *markupReader) run() {
 			r.show(characters, at, at+n)
 			at += n
 		} else if strings.HasPrefix(s[at:], "<!--") && !r.hidesComment(at <= lastCommentEnd) {
-			// This is decided before tagAt looks for the end, or the rest of the text would be read for each comment.
+			// Check this before calling tagAt, which would scan the rest of the text for every unterminated
+			// comment.
 			r.show(s[at:at+1], at, at+1)
 			at++
 		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && r.isMarkup(at, at+n, name) {
@@ -166,12 +168,12 @@ func (r *markupReader) isMarkup(from, to int, name string) bool {
 		return true
 	}
 
-	// A tag that styles words touches them.
+	// A styling tag is adjacent to the words that it styles.
 	standsAlone := (from == 0 || r.source[from-1] == ' ') && (to == len(r.source) || r.source[to] == ' ')
 	return !standsAlone && (slices.Contains(inlineElements, name) || slices.Contains(titleElements, name))
 }
 
-// show appends characters that come from a range of the source.
+// show appends characters to the visible text, with source[from:to] as their origin.
 func (r *markupReader) show(characters string, from, to int) {
 	if r.afterInline && len(r.visible) > 0 {
 		_, size := utf8.DecodeLastRune(r.visible)
@@ -208,7 +210,7 @@ func (r *markupReader) hide(name string) {
 	}
 }
 
-// standIn appends characters that the source does not have.
+// standIn appends placeholder characters that have no origin in the source.
 func (r *markupReader) standIn(characters string) {
 	r.visible = append(r.visible, characters...)
 	if r.Traces {
@@ -222,7 +224,7 @@ func entityAt(s string) (characters string, length int) {
 	if s[0] != '&' {
 		return "", 0
 	}
-	// Text that was escaped twice has "&amp;bull;".
+	// Handle double-escaped entities such as "&amp;bull;".
 	if rest, twice := strings.CutPrefix(s, escapedAmpersand); twice && !strings.HasPrefix(rest, escapedAmpersand[1:]) {
 		if characters, n := entityAt("&" + rest[:min(len(rest), longestEntity)]); n > 0 {
 			return characters, len(escapedAmpersand) + n - 1
@@ -240,7 +242,8 @@ func entityAt(s string) (characters string, length int) {
 		return "", 0
 	}
 
-	// The function also decodes a known beginning of an unknown name, and leaves the rest.
+	// UnescapeString also decodes a known prefix of an unknown name. A leftover semicolon reveals such a
+	// partial match.
 	characters = html.UnescapeString(s[:end])
 	if characters == s[:end] || len(characters) > 1 && strings.HasSuffix(characters, ";") {
 		return "", 0
@@ -283,13 +286,14 @@ func tagAt(s string, hasEndTags bool) (name string, length int) {
 	case isBare && !hasEndTags && slices.Contains(wordElements, name):
 	case isClosed && (hasEndTags || hasValues || isKnown && (isBare || strings.Contains(attributes, "="))):
 		return name, length + 1
-	case length == len(s) && isKnown && hasValues: // An export has cut the text off within the tag.
+	case length == len(s) && isKnown && hasValues: // The text was truncated inside the tag.
 		return name, length
 	}
 	return "", 0
 }
 
-// attributesAt returns what precedes the bracket that closes a tag. It gives up at the next opening one, so no byte is read twice.
+// attributesAt returns the text before the ">" that closes a tag. It gives up at the next "<", which keeps
+// the overall scan linear.
 func attributesAt(s string) (attributes string, isClosed bool) {
 	if next := strings.IndexByte(s, '<'); next >= 0 {
 		s = s[:next]
@@ -311,7 +315,8 @@ func attributesAt(s string) (attributes string, isClosed bool) {
 	return attributes, isClosed
 }
 
-// hiddenContent returns how many bytes of rest, which follows a tag, are a script or a style sheet.
+// hiddenContent returns the length of the script or style sheet at the start of rest, the text after tag, or
+// 0 if tag does not open one.
 func hiddenContent(tag, name, rest string) int {
 	if !slices.Contains(hiddenElements, name) || tag[1] == '/' || strings.HasSuffix(tag, "/>") {
 		return 0

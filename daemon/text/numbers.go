@@ -9,7 +9,7 @@ import (
 // analyzer version 4, and must not change.
 
 const (
-	// The length of a long number ranges from a local to an international phone number.
+	// These lengths cover both local and international phone numbers.
 	minNumberDigits, maxNumberDigits = 7, 17
 	// maxGroups is the maximum number of groups. More suggest a table.
 	maxGroups = 8
@@ -26,16 +26,17 @@ const (
 	isbnDigits = 10
 )
 
-// Number is a long number in groups.
+// Number is a long number written in groups of digits.
 type Number struct {
 	Start  int      // byte offset in the text
-	Groups []string // two or more, each of which is a word
+	Groups []string // at least two, each tokenized as a separate word
 }
 
 // Digits returns the folded number without its separators.
 func (n Number) Digits() string { return lowerASCII(strings.Join(n.Groups, "")) }
 
-// Numbers iterates over the long numbers in s. Each is valid until the next one. Versions before 4 have none.
+// Numbers iterates over the long numbers in s. Each is valid only until the next iteration. It yields nothing
+// before version 4.
 func (a *Analyzer) Numbers(s string) iter.Seq[Number] {
 	return func(yield func(Number) bool) {
 		if a.version < Version4 {
@@ -56,13 +57,14 @@ func (a *Analyzer) Numbers(s string) iter.Seq[Number] {
 	}
 }
 
-// appendGroups appends the groups of digits that follow each other from a place on, and returns the end of the last one.
+// appendGroups appends the consecutive digit groups in s[at:] to groups, and returns the end offset of the
+// last one.
 func appendGroups(groups []string, s string, at int) (_ []string, end int) {
 	end = at
 	for afterDot, digits := false, 0; ; {
 		group := groupAt(s[at:])
 		digits += len(group)
-		if group == "" || !isDigit(group[len(group)-1]) && digits > isbnDigits { // Such an x begins an extension.
+		if group == "" || !isDigit(group[len(group)-1]) && digits > isbnDigits { // Too long for an ISBN, so the x marks a phone extension.
 			return groups, end
 		}
 		groups = append(groups, group)
@@ -83,7 +85,8 @@ func appendGroups(groups []string, s string, at int) (_ []string, end int) {
 	}
 }
 
-// groupAt returns the word at the beginning of s if it consists of digits, apart from the X that may end an ISBN.
+// groupAt returns the first word of s if it consists of digits and an optional ISBN check character X.
+// Otherwise it returns "".
 func groupAt(s string) string {
 	n := 0
 	for n < len(s) && isDigit(s[n]) {
@@ -104,13 +107,13 @@ func groupAt(s string) string {
 // isLastWord reports whether rest, the text after an x, shows that the x is not a multiplication sign.
 func isLastWord(rest string) bool { return !strings.HasPrefix(rest, " ") || rest == " " }
 
-// isBeforeDot reports whether s begins with digits, a dot and a further digit.
+// isBeforeDot reports whether the leading digits of s are followed by a dot and another digit.
 func isBeforeDot(s string) bool {
 	rest := strings.TrimLeft(s, "0123456789")
 	return len(rest) > 1 && rest[0] == '.' && isDigit(rest[1])
 }
 
-// separatorAt returns what separates two groups at the beginning of s, which may be empty.
+// separatorAt returns the group separator at the start of s, or "" if there is none.
 func separatorAt(s string) string {
 	if strings.HasPrefix(s, ".") {
 		return "."

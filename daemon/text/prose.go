@@ -20,7 +20,8 @@ type Seen struct {
 	code [][2]int // the ranges of Text that are code, in order
 }
 
-// Prose strips the tags from s and decodes its entities, leaving code unchanged. It runs in linear time.
+// Prose strips the tags from s and decodes its entities, in linear time. Markdown and BBCode code is kept
+// verbatim, except for entities that encode a letter within a word.
 func (how Reading) Prose(s string) Seen {
 	has := func(c byte) bool { return strings.IndexByte(s, c) >= 0 }
 	mayHaveLinksInCode := (has('`') || has('\n') || strings.Contains(s, "[/")) && mayHaveLinks(s)
@@ -43,16 +44,17 @@ func (how Reading) Prose(s string) Seen {
 	return Seen{Text: visible, Origins: r.origins, code: r.code}
 }
 
-// layoutTags are common in descriptions, and rare in texts about HTML.
+// layoutTags are common in formatted descriptions, but rare in articles about HTML.
 var layoutTags = []string{"<br", "<BR", "</p>", "</li>", "</b>", "</strong>", "</span>"}
 
-// isLaidOut reports whether the tags in a text that had them escaped are its markup, and not its subject.
+// isLaidOut reports whether the tags revealed by unescaping are real markup, rather than examples in an
+// article about HTML.
 func isLaidOut(unescaped string) bool {
 	isElement := strings.HasPrefix(strings.TrimLeft(unescaped, spaces), "<") && strings.Contains(unescaped, "</")
 	return isElement || slices.ContainsFunc(layoutTags, func(tag string) bool { return strings.Contains(unescaped, tag) })
 }
 
-// spaces are the white space of HTML and Markdown.
+// spaces lists the whitespace characters in HTML and Markdown.
 const spaces = " \t\r\n"
 
 // proseReader makes one pass over a string. Its read methods take an offset in the source and return the
@@ -64,10 +66,10 @@ type proseReader struct {
 	elements    map[string]element // elements with an end tag, by tag.key; nil until a tag is read
 	depth       int                // how many elements are open
 	tagEnd      int                // offset after the last stripped tag
-	codeElement string             // the key of the open element whose content is code
-	codeStart   int                // in the visible text
+	codeElement string             // key of the open <code> or <pre> element, if any
+	codeStart   int                // where its content starts in the visible text
 
-	lacksForumEnd bool // No forumCodeEnd follows.
+	lacksForumEnd bool // the remaining text has no forumCodeEnd, so do not search again
 }
 
 func readProse(from markupReader) *proseReader {
@@ -105,7 +107,7 @@ func endOfPlain(s string, at int) int {
 	return at
 }
 
-// keep shows a range of the source as it is, and returns its end.
+// keep copies source[from:to] to the visible text and returns to.
 func (r *proseReader) keep(from, to int) int {
 	if from < to {
 		r.show(r.source[from:to], from, to)
@@ -119,7 +121,7 @@ func (r *proseReader) readEntity(at int) int {
 		return r.keep(at, at+1)
 	}
 
-	// Elsewhere, "&amp;copy;" is a text that was escaped twice. In code, it shows how to write the entity.
+	// "&amp;copy;" is normally double-escaped, but in code it is an example of how to write the entity.
 	const ampersand = "&amp;"
 	if r.codeElement != "" && strings.HasPrefix(r.source[at:], ampersand) {
 		characters, n = "&", len(ampersand)
@@ -129,14 +131,16 @@ func (r *proseReader) readEntity(at int) int {
 	return at + n
 }
 
-// readBracket reads a tag with any content that it hides, a comment, or the bracket alone.
+// readBracket handles a "<". It consumes a tag and any hidden content, a comment, or just the literal
+// character.
 func (r *proseReader) readBracket(at int) int {
 	rest := r.source[at:]
 	if before := r.byteAt(at - 1); before == '\\' {
 		return r.keep(at, at+1)
 	}
 	if n := declarationAt(rest); n > 0 && !r.Title {
-		// A sentence about comments does not end paragraphs later, at what may be an arrow.
+		// Prose that mentions "<!--" must not be stripped up to a "-->" several paragraphs later, which may
+		// just be an arrow.
 		isSubject := r.isInSentence(at, at+len("<!--")) && hasBlankLine(rest[:n])
 		if isSubject {
 			return r.keep(at, at+1)
@@ -168,7 +172,7 @@ func hasBlankLine(s string) bool {
 	return strings.Contains(s, "\n\n") || strings.Contains(s, "\n\r\n")
 }
 
-// follow notes which elements are open after a tag that was hidden.
+// follow updates the set of open elements after t has been stripped.
 func (r *proseReader) follow(t tag, at int) {
 	e := r.elements[t.key]
 	switch {
@@ -238,7 +242,7 @@ func declarationAt(s string) int {
 	return len("<") + len(content) + len(">")
 }
 
-// scriptAfter returns how many bytes after a tag are a script or a style sheet.
+// scriptAfter returns the length of the script or style sheet that t opens, or 0 if it does not open one.
 func (r *proseReader) scriptAfter(t tag, at int) int {
 	isClosed := !t.isEnd && !t.isEmpty && r.elements[t.key].lastEnd > at
 	if !isClosed || !slices.Contains(hiddenElements, t.name) || r.Title || r.isInSentence(at, at+t.length) {

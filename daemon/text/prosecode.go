@@ -14,7 +14,7 @@ const (
 	// maxSpanTicks limits the backticks that can open an inline code span. The rest of a paragraph is scanned
 	// unsuccessfully at most once per length.
 	maxSpanTicks = 4
-	// codeIndent is the indentation of a block of code without fences.
+	// codeIndent is the indentation that marks an indented code block.
 	codeIndent = "    "
 )
 
@@ -37,8 +37,8 @@ func (r *proseReader) readBlock(at int) int {
 	return at
 }
 
-// fenceIn returns the backticks or tildes with which the first line of s opens or closes a block, what precedes them, and the rest of the
-// line. The fence is empty if the line has none.
+// fenceIn splits the first line of s into a margin, a code fence of backticks or tildes, and an info string.
+// All are empty if the line is not a fence.
 func fenceIn(s string) (margin, fence, info string) {
 	start := 0
 	for start < len(s) && (isDigit(s[start]) || strings.IndexByte(" \t>-*+.", s[start]) >= 0) { // A block may be in a quotation or a list.
@@ -58,7 +58,7 @@ func fenceIn(s string) (margin, fence, info string) {
 	return s[:start], fence, info
 }
 
-// runAt returns how often the first byte of s is repeated at its beginning.
+// runAt returns the length of the run of identical bytes at the start of s.
 func runAt(s string) (n int) {
 	for n < len(s) && s[n] == s[0] {
 		n++
@@ -105,7 +105,7 @@ func (r *proseReader) indentedAt(at int) int {
 		return 0
 	}
 	first := strings.TrimLeft(rest[:lengthOfLine(rest)], spaces)
-	if first == "" || strings.HasPrefix(first, "- ") || strings.HasPrefix(first, "* ") { // The items of an inner list are prose.
+	if first == "" || strings.HasPrefix(first, "- ") || strings.HasPrefix(first, "* ") { // This is a nested list item, not code.
 		return 0
 	}
 
@@ -127,7 +127,8 @@ func (r *proseReader) indentedAt(at int) int {
 	return indentedLines(rest)
 }
 
-// indentedLines returns the length of the indented lines at the beginning of s, with the blank ones between them.
+// indentedLines returns the length of the indented lines at the start of s, including any blank lines between
+// them.
 func indentedLines(s string) (length int) {
 	for at := 0; at < len(s); {
 		line := s[at : at+lengthOfLine(s[at:])]
@@ -158,7 +159,7 @@ func (r *proseReader) readBackticks(at int) int {
 	return r.keepCode(at, at+n)
 }
 
-// forumCodeEnd closes code in BBCode, in any case.
+// forumCodeEnd closes a BBCode code block. It is matched case-insensitively.
 const forumCodeEnd = "[/code]"
 
 // readForumCode reads a BBCode [code] or [code=php] block, or just the bracket if there is none.
@@ -213,7 +214,8 @@ func spanAt(s string, ticks int) int {
 	return 0
 }
 
-// keepCode is keep for code. It decodes only the entities that are letters of a word, in case the text is HTML after all.
+// keepCode is like keep, but marks the range as code. It still decodes entities that encode a letter within a
+// word, in case the text is really HTML.
 func (r *proseReader) keepCode(from, to int) int {
 	start := len(r.visible)
 	for at := from; at < to; at++ {

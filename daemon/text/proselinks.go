@@ -33,7 +33,7 @@ func mayHaveLinks(s string) bool {
 	return strings.IndexByte(s, '/') >= 0 || strings.Contains(s, "](") || strings.Contains(s, "ww.") || strings.Contains(s, "WW.")
 }
 
-// isNoSentence reports whether s is a list of links, or has no space at all.
+// isNoSentence reports whether s is a list of links or contains no whitespace.
 func isNoSentence(s string) bool {
 	first := s[:lengthBefore(s, spaces)]
 	if strings.Contains(first, "](") {
@@ -70,7 +70,7 @@ func endOfField(s string, at int) (end, size int) {
 	return at, 0
 }
 
-// blankLinksInField is blankLinks for a text without spaces.
+// blankLinksInField is like blankLinks, for a single field without spaces.
 func blankLinksInField(out []byte, field string) {
 	var paths pathFinder
 	for at := 0; at < len(field); {
@@ -84,7 +84,8 @@ func blankLinksInField(out []byte, field string) {
 	}
 }
 
-// nextLink returns the first range of a field that may be a link, and whether it is one. The range is the rest of the field if there is none.
+// nextLink returns the range of the first candidate link in field, and whether it really is a link. If there
+// is no candidate, the range covers all of field.
 func nextLink(field string, paths *pathFinder) (start, end int, isLink bool) {
 	if start, found := firstAddress(field); found {
 		end := endOfLink(field, start, paths)

@@ -9,9 +9,9 @@ import (
 // "a<b and c>d". It is part of analyzer version 4, and must not change.
 
 var (
-	// breakElements need no end tag, and are seldom the subject of a text.
+	// breakElements need no end tag and are rarely mentioned in prose.
 	breakElements = strings.Split("br hr li p wbr", " ")
-	// flagAttributes have no value.
+	// flagAttributes lists boolean attributes, which need no value.
 	flagAttributes = strings.Split("allowfullscreen async autofocus autoplay checked controls crossorigin defer disabled download hidden "+
 		"itemscope loop multiple muted noshade nowrap open playsinline readonly required reversed scoped selected setup", " ")
 	// flagPrefixes are the prefixes of other attributes that need no value.
@@ -29,13 +29,13 @@ type tag struct {
 	length int
 
 	isEnd   bool
-	isEmpty bool // It ends in "/>".
-	isCut   bool // The text ends within it.
+	isEmpty bool // self-closing
+	isCut   bool // truncated by the end of the text
 
 	values, quoted int  // number of attributes with a value, and with a quoted value
 	strays         int  // see maxStrays
-	beginsWithWord bool // A stray word precedes all values.
-	quotesBracket  bool // A value has a closing bracket.
+	beginsWithWord bool // a stray word precedes the first value
+	quotesBracket  bool // a quoted value contains ">"
 }
 
 func (t *tag) isKnown() bool {
@@ -48,7 +48,7 @@ type element struct {
 	open    int
 }
 
-// endedElements returns the elements of which s has an end tag.
+// endedElements returns the elements that have an end tag in s.
 func endedElements(s string) map[string]element {
 	all := map[string]element{}
 	for at := 0; ; at += len("</") {
@@ -65,7 +65,7 @@ func endedElements(s string) map[string]element {
 	}
 }
 
-// nameAt returns the name of an element at the beginning of s, which may be empty.
+// nameAt returns the element name at the start of s, or "" if there is none.
 func nameAt(s string) string {
 	if s == "" || !isASCIILetter(s[0]) || isDigit(s[0]) {
 		return ""
@@ -97,7 +97,8 @@ func lowerASCII(s string) string {
 	}, s)
 }
 
-// parseTag reads the tag at the beginning of s. It gives up at the next opening bracket, so no byte is read twice.
+// parseTag parses the tag at the start of s. It gives up at the next "<", which keeps the overall scan
+// linear.
 func parseTag(s string) (t tag, ok bool) {
 	own, _, hasNext := strings.Cut(s[1:], "<")
 	rest, isEnd := strings.CutPrefix(own, "/")
@@ -114,7 +115,7 @@ func parseTag(s string) (t tag, ok bool) {
 		gap := rest[:len(rest)-len(next)]
 		t.length = len("<") + len(own) - len(next)
 		switch {
-		case strings.Count(gap, "\n") > 1: // A paragraph ends.
+		case strings.Count(gap, "\n") > 1: // A tag cannot span paragraphs.
 			return t, false
 		case next == "":
 			t.isCut = true
@@ -127,7 +128,7 @@ func parseTag(s string) (t tag, ok bool) {
 
 		var isOpen bool
 		rest, isOpen = t.readAttribute(next)
-		if isOpen { // What follows the quote may be prose.
+		if isOpen { // The text after an unclosed quote may be prose, so keep it.
 			t.length = len("<") + len(own) - len(rest)
 			t.isCut = true
 			return t, !hasNext
@@ -136,8 +137,8 @@ func parseTag(s string) (t tag, ok bool) {
 	return t, false
 }
 
-// readAttribute counts the attribute at the beginning of s, and returns what follows it. If its quote is not closed and no bracket follows,
-// it returns what follows the quote, and true.
+// readAttribute counts the attribute at the start of s and returns the remaining text. If its quote is
+// unclosed and no ">" follows on that line, isOpen is true and rest starts after the opening quote.
 func (t *tag) readAttribute(s string) (rest string, isOpen bool) {
 	name := s[:1+lengthBefore(s[1:], spaces+"=>/")]
 	rest = s[len(name):]
@@ -162,7 +163,7 @@ func (t *tag) readAttribute(s string) (rest string, isOpen bool) {
 	return rest, false
 }
 
-// readQuoted is readAttribute for a value that follows its opening quote.
+// readQuoted reads a quoted value for readAttribute. s starts after the opening quote.
 func (t *tag) readQuoted(s, quote string) (rest string, isOpen bool) {
 	if value, rest, isClosed := strings.Cut(s, quote); isClosed {
 		t.quotesBracket = t.quotesBracket || strings.Contains(value, ">")
@@ -176,7 +177,8 @@ func (t *tag) readQuoted(s, quote string) (rest string, isOpen bool) {
 	return s, true
 }
 
-// quoteAt returns the quote that opens a value at the beginning of s, which may be empty. Exports sometimes leave their own escapes in.
+// quoteAt returns the opening quote at the start of s, or "" if there is none. It also accepts the doubled
+// and backslash-escaped quotes that exports sometimes leave behind.
 func quoteAt(s string) string {
 	isDoubled := len(s) > 2 && strings.HasPrefix(s, `""`) && strings.IndexByte(spaces+"/>", s[2]) < 0
 	switch {
@@ -193,7 +195,7 @@ func isFlag(name string) bool {
 		slices.ContainsFunc(flagPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// lengthBefore returns how many bytes of s precede the first of some characters.
+// lengthBefore is like strings.IndexAny, but returns len(s) if there is no match.
 func lengthBefore(s, characters string) int {
 	if at := strings.IndexAny(s, characters); at >= 0 {
 		return at
@@ -206,7 +208,7 @@ func (r *proseReader) isMarkupTag(t tag, at int) bool {
 	e, end := r.elements[t.key], at+t.length
 	isPaired := e.lastEnd > at
 	switch {
-	case r.byteAt(at-1) == '`' && r.byteAt(end) == '`': // A stray backtick before it has kept it out of its code.
+	case r.byteAt(at-1) == '`' && r.byteAt(end) == '`': // Inline code that was missed because of an earlier stray backtick.
 		return false
 	case t.isCut:
 		return !t.isEnd && t.isKnown() && t.quoted > 0 && t.strays == 0
@@ -230,7 +232,8 @@ func (r *proseReader) isMarkupTag(t tag, at int) bool {
 	return r.opensContent(t, at)
 }
 
-// opensContent reports whether a start tag without values and without an end tag is markup, as in HTML that an export has cut off.
+// opensContent reports whether t, a start tag with no attribute values and no end tag, is markup anyway, as
+// in truncated HTML.
 func (r *proseReader) opensContent(t tag, at int) bool {
 	if !t.isKnown() || t.key != t.name || slices.Contains(hiddenElements, t.name) {
 		return false
@@ -249,7 +252,8 @@ func (r *proseReader) opensContent(t tag, at int) bool {
 	return (hasOwnLine || touchesWord) && (r.hasTags || !slices.Contains(wordElements, t.name))
 }
 
-// stylesTitle is isMarkupTag for a title, which may be about HTML.
+// stylesTitle reports whether t should be stripped from a title. The rules are stricter than for prose,
+// because a title may be about HTML.
 func (r *proseReader) stylesTitle(t tag, at int, isPaired bool) bool {
 	isSpace := func(at int) bool { return strings.IndexByte(spaces, r.byteAt(at)) >= 0 }
 	standsAlone := isSpace(at-1) && isSpace(at+t.length)
@@ -262,7 +266,8 @@ func (r *proseReader) stylesTitle(t tag, at int, isPaired bool) bool {
 	return styles && isComplete && !standsAlone
 }
 
-// isInSentence reports whether a range of the source takes the place of a word, as in "Paste the <script> tag".
+// isInSentence reports whether source[from:to] is used as a word in a sentence, as in "Paste the <script>
+// tag".
 func (r *proseReader) isInSentence(from, to int) bool {
 	before := r.byteAt(from - 2)
 	followsWord := r.byteAt(from-1) == ' ' && (isASCIILetter(before) || before == ',' || before >= 0x80)

@@ -35,7 +35,8 @@ func role(r rune) class {
 	return letter
 }
 
-// attached reports whether r is a vowel, a tone or a final consonant that forms one character with what precedes it.
+// attached reports whether r is a vowel sign, tone mark or final consonant that combines with the preceding
+// character.
 func attached(r rune) bool {
 	return r == 0xe31 || r >= 0xe34 && r <= 0xe3a || r >= 0xe47 && r <= 0xe4e || // Thai
 		r == 0xeb1 || r >= 0xeb4 && r <= 0xebc || r >= 0xec8 && r <= 0xece || // Lao
@@ -45,7 +46,8 @@ func attached(r rune) bool {
 		r == 0x3099 || r == 0x309a || r == 0xff9e || r == 0xff9f // kana
 }
 
-// optional reports whether r, a character of a word, is one that writers usually leave out.
+// optional reports whether r is a mark that is usually omitted in writing, such as a Hebrew or Arabic vowel
+// point.
 func optional(r rune) bool {
 	return r == 0xad || r == 0x200d || r == 0x2060 ||
 		r >= 0x591 && r <= 0x5c7 || // Hebrew
@@ -76,14 +78,14 @@ func appendPlain(b []byte, word string) []byte {
 		}
 		switch {
 		case optional(r):
-		case r >= 0xff01 && r <= 0xff5e: // full width, also the signs of C++
+		case r >= 0xff01 && r <= 0xff5e: // full-width ASCII, including the plus signs in C++
 			folded = appendFolded(folded, string(r-0xfee0))
 		default:
 			folded = appendFolded(folded, string(r))
 		}
 	}
 	start := len(b)
-	for _, r := range composed(string(folded)) { // half-width kana have become two characters
+	for _, r := range composed(string(folded)) { // Folding leaves voiced half-width kana as two runes, so compose again.
 		before := len(b)
 		b = appendVariant(b, r)
 		if len(b)-start > maxWordBytes {
@@ -93,7 +95,7 @@ func appendPlain(b []byte, word string) []byte {
 	return b
 }
 
-// appendVariant appends the letters that stand for r, which is folded.
+// appendVariant appends the canonical form of r, which must already be folded.
 func appendVariant(b []byte, r rune) []byte {
 	switch {
 	case r < 0x591:
@@ -126,7 +128,8 @@ func appendVariant(b []byte, r rune) []byte {
 	return utf8.AppendRune(b, r)
 }
 
-// lowered returns word as stemmers expect it: in lower case, with the accents of Latin-1, which has the letters of EarlyLanguages.
+// lowered normalizes word for the EarlyLanguages stemmers. It lower-cases it and keeps only Latin-1 accents,
+// which cover those languages.
 func lowered(word string) string {
 	var letters []rune
 	for _, r := range composed(word) {
@@ -148,7 +151,7 @@ func lowered(word string) string {
 	return string(letters)
 }
 
-// accented returns the letter of Latin-1 that is written as base and an accent; base if there is none.
+// accented composes base and accent into a Latin-1 letter, or returns base if there is no such letter.
 func accented(base, accent rune) rune {
 	var bases, letters string
 	switch accent {
@@ -173,7 +176,8 @@ func accented(base, accent rune) rune {
 	return base
 }
 
-// connects reports whether gap, the text between two words, makes them parts of one: "Spider-Man", "L'Aurel", "AC/DC".
+// connects reports whether gap, the text between two words, joins them into a compound such as "Spider-Man",
+// "L'Aurel" or "AC/DC".
 func connects(gap string) bool {
 	r, n := utf8.DecodeRuneInString(gap)
 	return n > 0 && n == len(gap) && strings.ContainsRune("-'./_&*`´·‐‑–‘’ʻʼ׳״־－＇．／\u200c", r)
@@ -185,7 +189,7 @@ func Unspaced(word string) bool {
 	return r >= utf8.RuneSelf && role(r) == ideograph
 }
 
-// HasDigit reports whether a word that Analyzer.Fold has returned contains a digit.
+// HasDigit reports whether folded, a result of Analyzer.Fold, contains a digit.
 func HasDigit(folded string) bool { return strings.ContainsAny(folded, "0123456789") }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }

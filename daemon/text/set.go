@@ -6,20 +6,20 @@ import (
 	"slices"
 )
 
-// Set is a set of items, as a bitmap of their numbers. Two sets that are combined must have the same length.
+// Set is a bitmap of item numbers. Operations on two sets require them to have the same length.
 type Set []uint64
 
 // NewSet returns an empty set for items with numbers below next.
 func NewSet(next uint32) Set { return make(Set, next/64+1) }
 
-// Add adds an item, unless it is beyond the bound of s.
+// Add adds number to s. It ignores numbers that are out of range.
 func (s Set) Add(number uint32) {
 	if i := number / 64; int(i) < len(s) {
 		s[i] |= 1 << (number % 64)
 	}
 }
 
-// Delete removes an item, unless it is beyond the bound of s.
+// Delete removes number from s. It ignores numbers that are out of range.
 func (s Set) Delete(number uint32) {
 	if i := number / 64; int(i) < len(s) {
 		s[i] &^= 1 << (number % 64)
@@ -56,7 +56,7 @@ func (s Set) Remove(o Set) {
 	}
 }
 
-// SetDifference makes s the items of a that are not in b.
+// SetDifference sets s to a minus b.
 func (s Set) SetDifference(a, b Set) {
 	a, b = a[:len(s)], b[:len(s)]
 	for i := range s {
@@ -66,7 +66,7 @@ func (s Set) SetDifference(a, b Set) {
 
 // Len returns the number of items in s.
 func (s Set) Len() (n int) {
-	for ; len(s) >= 4; s = s[4:] { // Four at a time take half as long.
+	for ; len(s) >= 4; s = s[4:] { // Unrolling makes this twice as fast.
 		n += bits.OnesCount64(s[0]) + bits.OnesCount64(s[1]) + bits.OnesCount64(s[2]) + bits.OnesCount64(s[3])
 	}
 	for _, word := range s {
@@ -75,12 +75,12 @@ func (s Set) Len() (n int) {
 	return n
 }
 
-// IsEmpty reports whether s has no item.
+// IsEmpty reports whether s is empty.
 func (s Set) IsEmpty() bool {
 	return !slices.ContainsFunc(s, func(word uint64) bool { return word != 0 })
 }
 
-// Meets reports whether an item is in both s and o.
+// Meets reports whether s and o intersect.
 func (s Set) Meets(o Set) bool {
 	o = o[:len(s)]
 	for i := range s {
@@ -91,7 +91,7 @@ func (s Set) Meets(o Set) bool {
 	return false
 }
 
-// Within reports whether all items of s are in o.
+// Within reports whether s is a subset of o.
 func (s Set) Within(o Set) bool {
 	o = o[:len(s)]
 	for i := range s {
@@ -102,7 +102,7 @@ func (s Set) Within(o Set) bool {
 	return true
 }
 
-// All iterates over the items in ascending order. The caller may delete the item that it is given.
+// All iterates over the items in ascending order. It is safe to delete the current item during iteration.
 func (s Set) All() iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		for i, word := range s {

@@ -2,7 +2,7 @@ package text
 
 import "unicode/utf8"
 
-// maxTypos is the highest result of Typos.
+// maxTypos is the maximum number of typos allowed in any word.
 const maxTypos = 2
 
 // Typos returns the number of typos allowed in a word of n letters.
@@ -25,7 +25,7 @@ type Speller struct {
 	ascii [utf8.RuneSelf]uint64 // see places
 	most  int
 	rows  []spellerRow // row i is for the first i letters of the last term
-	have  int          // the last row that is computed
+	have  int          // index of the last computed row
 	dead  bool         // no prefix of word is close enough in that row
 }
 

@@ -10,7 +10,7 @@ import (
 // parser, which is free to gain new formats.
 
 const (
-	// The lengths of "2024-01", and of the longest time that JavaScript writes.
+	// These are the lengths of "2024-01" and of JavaScript's longest date format.
 	minTimeBytes, maxTimeBytes = 7, 80
 	// minTimeDigits is the number of digits in "May 1, 2024".
 	minTimeDigits = 5
@@ -35,7 +35,7 @@ func IsTime(s string) bool {
 	if len(s) < minTimeBytes || len(s) > maxTimeBytes || countDigits(s) < minTimeDigits {
 		return false
 	}
-	s = strings.ReplaceAll(strings.Trim(s, " "), "\u202f", " ") // JavaScript writes that space before AM.
+	s = strings.ReplaceAll(strings.Trim(s, " "), "\u202f", " ") // JavaScript puts a narrow no-break space before AM and PM.
 	if !isASCII(s) || mayBeVersion(s) {
 		return false
 	}
@@ -44,7 +44,8 @@ func IsTime(s string) bool {
 	return t.isYearFirst() || t.isYearLast() || t.isInWords() || t.isCompact() || t.isClock() || isMonth(s)
 }
 
-// mayBeVersion reports whether s is like 2024.1.2. Programs write a date with two digits for its month and its day.
+// mayBeVersion reports whether s looks like a version number such as 2024.1.2. A machine-formatted date would
+// zero-pad the month and day.
 func mayBeVersion(s string) bool {
 	if strings.Trim(s, "0123456789.") != "" {
 		return false
@@ -76,13 +77,14 @@ func isMonth(s string) bool {
 // copy. The others consume a prefix and report whether it matched.
 type timeReader struct{ rest string }
 
-// isYearFirst reports whether the text is like 2024-01-15.
+// isYearFirst matches dates such as 2024-01-15.
 func (t timeReader) isYearFirst() bool {
 	isDate := t.take(neverDates...) || t.year() && t.dateSign() && t.number(1, 2, 1, 12) && t.dateSign() && t.day()
 	return isDate && (t.rest == "" || t.endsInClock())
 }
 
-// isYearLast reports whether the text is like 15.01.2024 or 1/15/2024. A short year needs a time of day, because 10/12/14 may be sizes.
+// isYearLast matches dates such as 15.01.2024 and 1/15/2024. A two-digit year requires a time of day, because
+// 10/12/14 could be a list of sizes.
 func (t timeReader) isYearLast() bool {
 	hasDayAndMonth := t.day() && t.dateSign() && t.day() && t.dateSign()
 	if !hasDayAndMonth {
@@ -94,7 +96,8 @@ func (t timeReader) isYearLast() bool {
 	return t.digits(2) && t.endsInClock()
 }
 
-// isInWords reports whether the text is like "Mon, 15 Jan 2024", "January 15th, 2024" or "Mon Jan 15 10:00:00 +0000 2024".
+// isInWords matches dates such as "Mon, 15 Jan 2024", "January 15th, 2024" and "Mon Jan 15 10:00:00 +0000
+// 2024".
 func (t timeReader) isInWords() bool {
 	if t.take(weekdayNames...) && !t.gap() {
 		return false
@@ -118,12 +121,13 @@ func (t timeReader) isInWords() bool {
 	return t.clock() && t.take(" ") && t.year() && t.endsInZone()
 }
 
-// isCompact reports whether the text is like 20240115T100000Z.
+// isCompact matches timestamps such as 20240115T100000Z.
 func (t timeReader) isCompact() bool {
 	return t.digits(len("20240115")) && t.take("t") && t.digits(len("100000")) && t.endsInZone()
 }
 
-// isClock reports whether the text is like 10:00:00. Without its seconds it may be a ratio, a scale or a verse.
+// isClock matches times such as 10:00:00. Seconds are required, because 10:00 could be a ratio, a scale or a
+// verse.
 func (t timeReader) isClock() bool {
 	hasSeconds := len(t.rest) >= len("10:00:00") && t.rest[2] == ':' && t.rest[5] == ':'
 	return hasSeconds && t.clock() && t.rest == ""
@@ -187,7 +191,7 @@ func (t *timeReader) take(texts ...string) bool {
 	return i >= 0
 }
 
-// number consumes an integer with fewest to most digits and a value from lowest to highest.
+// number consumes an integer whose digit count is in [fewest, most] and whose value is in [lowest, highest].
 func (t *timeReader) number(fewest, most, lowest, highest int) bool {
 	digits, value := 0, 0
 	for digits < len(t.rest) && digits <= most && isDigit(t.rest[digits]) {

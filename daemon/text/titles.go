@@ -8,7 +8,8 @@ import (
 // This file defines the terms that record an item's exact title and spellings. It is part of analyzer version
 // 3, and must not change.
 
-// spellingMark begins the term for a word of a name that is its own stem, and so has no Form. No other term of an Analyzer does.
+// spellingMark prefixes the exact-spelling term for a word in a name when the word is its own stem and so has
+// no Form. No other analyzer term starts with it.
 const spellingMark = '!'
 
 // hash64 is an FNV-1a hash.
@@ -20,23 +21,25 @@ func (h hash64) with(b byte) hash64 { return (h ^ hash64(b)) * 1099511628211 }
 
 // Title is the indexed representation of a whole title. It is zero for a string without words.
 type Title struct {
-	// Key is the same for texts with the same letters and digits, whatever their case, accents, spaces and punctuation are.
+	// Key is a hash of the title's letters and digits. It ignores case, accents, spaces and punctuation,
+	// except that a separator between two digits is significant.
 	Key string
 	// Writing is stored as the posting's weight. It distinguishes titles with the same Key but different
 	// accents or punctuation, with a 1 in 128 chance of a collision.
 	Writing Weight
 }
 
-// hyphenBit is set in the Writing of a text in which a hyphen begins a word, as in "Tee -XL".
+// hyphenBit is set in Title.Writing if a word starts with a hyphen, as in "Tee -XL".
 const hyphenBit Weight = 1 << 7
 
-// Hyphenates reports whether a hyphen begins a word of a title with this Title.Writing.
+// Hyphenates reports whether the title with the given Title.Writing contains a word that starts with a
+// hyphen.
 func Hyphenates(writing Weight) bool { return writing&hyphenBit != 0 }
 
 // AppendTitleTerm appends the index term for a Title.Key.
 func AppendTitleTerm(b []byte, key string) []byte { return append(append(b, kindTitle), key...) }
 
-// TitleOf returns the Title of a visible text.
+// TitleOf returns the Title for s, which must already be stripped of markup.
 func TitleOf(s string) (t Title) {
 	letters, writing := emptyHash, emptyHash
 	var plain []byte
@@ -71,7 +74,8 @@ func TitleOf(s string) (t Title) {
 	return t
 }
 
-// withSigns adds the signs between two words to a hash. It leaves out spaces, and the typographic signs that few people type.
+// withSigns adds the punctuation in gap to h. It skips spaces and typographic punctuation that few people
+// type, and treats a curly apostrophe as a straight one.
 func withSigns(h hash64, gap string) hash64 {
 	for _, r := range gap {
 		switch {
@@ -84,10 +88,11 @@ func withSigns(h hash64, gap string) hash64 {
 	return h
 }
 
-// unaccented is the kind of the Form of a word without accents.
+// unaccented is the Form kind for a word without accents.
 const unaccented = 'w'
 
-// accentsOf returns unaccented or, if Latin letters of a word have accents, a capital letter that depends on which of them do.
+// accentsOf hashes the positions of word's accented Latin letters into a capital letter. It returns
+// unaccented if there are none.
 func accentsOf(word string) byte {
 	if isASCII(word) {
 		return unaccented
@@ -109,7 +114,7 @@ func accentsOf(word string) byte {
 	if places == 0 {
 		return unaccented
 	}
-	return 'A' + byte(places%23) // No two of the first eleven powers of two leave the same remainder.
+	return 'A' + byte(places%23) // The first eleven powers of two are distinct modulo 23, so single accents rarely collide.
 }
 
 // Spelling returns the term for word's exact spelling, ignoring case, or "" if there is none. If the word is
@@ -155,7 +160,7 @@ func IsSpelling(term []byte) bool {
 	return len(term) > 1 && term[0] == kindWord && term[1] == spellingMark
 }
 
-// IsStem reports whether a term of the index is the ordinary term of a word.
+// IsStem reports whether the index term is an ordinary word term, rather than a Form or an exact spelling.
 func IsStem(term []byte) bool {
 	return len(term) > 1 && term[0] == kindWord && term[1] != formMark && term[1] != spellingMark
 }
