@@ -2,10 +2,11 @@ package recommend
 
 import "math"
 
-// A panel is built in bulk. Most of millions of users do not fit, and keeping the queues and the lists in order while they pass
-// through would cost several times as much as reading them.
+// This file bulk-loads a panel. With millions of users, most do not fit, and maintaining the queues and
+// posting lists for each of them would cost several times as much as reading them.
 
-// collect adds a user to a panel that is not indexed yet. It drops the last users from time to time, which bounds the memory.
+// collect adds a user to a panel that is not indexed yet. It periodically drops the lowest-ranked users to
+// bound memory use.
 func (p *Panel) collect(h History) {
 	m, ok := p.admit(h)
 	if !ok {
@@ -19,7 +20,7 @@ func (p *Panel) collect(h History) {
 	}
 }
 
-// cutCollected drops the collected users who fit neither inside nor in the reserve.
+// cutCollected drops the collected users who fit in neither the panel nor its reserve.
 func (p *Panel) cutCollected() {
 	kept, entries := selectFirst(p.users, p.limits.Entries+p.limits.reserve(), itself)
 	if kept == len(p.users) {
@@ -32,7 +33,7 @@ func (p *Panel) cutCollected() {
 	p.collected = entries
 }
 
-// Index makes the panel ready for requests. It is called once.
+// Index prepares the panel to serve requests. It must be called exactly once.
 func (p *Panel) Index() {
 	p.cutCollected()
 	p.users = append(make([]member, 0, withRoom(len(p.users))), p.users...)
@@ -60,7 +61,8 @@ func itself(m *member) *member { return m }
 // linear time.
 func selectFirst[T any](all []T, room int, memberOf func(*T) *member) (count, entries int) {
 	for rest := all; len(rest) > 0; {
-		// The middle one is a good pivot for users in random order, and for those that an earlier call has left.
+		// The middle element is a good pivot whether the input is random or was partitioned by an earlier
+		// call.
 		last := len(rest) - 1
 		rest[last/2], rest[last] = rest[last], rest[last/2]
 		pivot := memberOf(&rest[last])

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// candidates are the users of the given items, from whom the neighbours are chosen.
+// candidates collects the users interested in the given items. The neighbours are chosen from them.
 type candidates struct {
 	keys  ordinals
 	all   []neighbour // by ordinal
@@ -39,12 +39,13 @@ func (c *candidates) share(key uint64, time uint32, k int, weight uint32) *neigh
 	return x
 }
 
-// finalists returns the maxNeighbours candidates with the highest ranks, and all who tie with the last of them, in any order.
+// finalists returns the top maxNeighbours candidates plus any who tie for last place, in no particular order.
 func (c *candidates) finalists() []neighbour {
 	if len(c.all) <= maxNeighbours {
 		return c.all
 	}
 
+	// Invert the ranks so that moveLowest selects the highest.
 	c.ranks = resized(c.ranks, len(c.all))
 	for i := range c.all {
 		c.ranks[i] = ^c.all[i].rank()
@@ -62,7 +63,8 @@ func (c *candidates) finalists() []neighbour {
 	return c.all[:kept]
 }
 
-// breakTies returns the first maxNeighbours of the finalists, in any order. It sorts only those who have the lowest rank.
+// breakTies narrows finalists to maxNeighbours, in no particular order. Only the users tied for last place
+// need sorting.
 func breakTies(finalists []neighbour) []neighbour {
 	if len(finalists) <= maxNeighbours {
 		return finalists

@@ -8,11 +8,12 @@ import (
 
 // index is an inverted index from items to their users in the panel.
 type index struct {
-	// Numbers and aliases are both dense, and a request looks up thousands, which a map would make its largest cost.
+	// Numbers and aliases are both dense, so they index slices. A request looks up thousands of items, and
+	// map lookups would dominate its cost.
 	numbered, aliased itemTable
 
-	lists [][]posting // the first user is at the end, where new ones arrive; lists[0] is empty
-	free  []uint32    // positions in lists
+	lists [][]posting // in ascending rank order, so new postings go at the end; lists[0] is empty
+	free  []uint32    // unused indexes in lists
 }
 
 // itemTable indexes either the numbered items or the aliased ones.
@@ -25,7 +26,7 @@ type itemTable struct {
 
 const manyUsers = math.MaxUint8
 
-// posting is a user of an item.
+// posting records one user's interest in an item.
 //
 //	| rank 33 bits | slot 31 bits |
 type posting uint64
@@ -37,7 +38,7 @@ func makePosting(slot uint32, items int, x Interest) posting {
 func (x posting) slot() uint32 { return uint32(x) & (1<<31 - 1) }
 func (x posting) time() uint32 { return uint32(x >> 31) }
 
-// comparePostings is the order of a list.
+// comparePostings orders a posting list by ascending rank, then descending user hash.
 func (p *Panel) comparePostings(a, b posting) int {
 	if a>>31 != b>>31 {
 		return cmp.Compare(a, b)
@@ -45,7 +46,7 @@ func (p *Panel) comparePostings(a, b posting) int {
 	return cmp.Compare(p.users[b.slot()].User, p.users[a.slot()].User)
 }
 
-// element returns an element of a slice, which it lengthens if necessary.
+// element returns a pointer to (*all)[at], growing the slice if necessary.
 func element[T any](all *[]T, at uint32) *T {
 	if lacking := int(at) + 1 - len(*all); lacking > 0 {
 		*all = append(*all, make([]T, lacking)...)
@@ -53,7 +54,7 @@ func element[T any](all *[]T, at uint32) *T {
 	return &(*all)[at]
 }
 
-// lookUp is element for readers. The result is 0 beyond the end of the slice.
+// lookUp returns all[at], or 0 if at is out of range.
 func lookUp[T uint8 | uint32](all []T, at uint32) T {
 	if int(at) >= len(all) {
 		return 0
@@ -69,19 +70,19 @@ func (x *index) tableOf(item uint32) (*itemTable, uint32) {
 	return &x.aliased, item - FirstAlias
 }
 
-// position returns where the position of an item's list is stored.
+// position returns a pointer to item's index in x.lists, growing the table if necessary.
 func (x *index) position(item uint32) *uint32 {
 	table, at := x.tableOf(item)
 	return element(&table.positions, at)
 }
 
-// usersOf returns the list of an item.
+// usersOf returns item's posting list.
 func (x *index) usersOf(item uint32) []posting {
 	table, at := x.tableOf(item)
 	return x.lists[lookUp(table.positions, at)]
 }
 
-// countOf returns the length of an item's list, or manyUsers if it is longer.
+// countOf returns the length of item's posting list, capped at manyUsers.
 func (x *index) countOf(item uint32) uint8 {
 	table, at := x.tableOf(item)
 	return lookUp(table.counts, at)
@@ -95,14 +96,14 @@ func (x *index) setCount(item uint32, users int) {
 func (t *itemTable) bytes() int { return 4*cap(t.positions) + cap(t.counts) }
 
 func (x *index) bytes(entries int) int64 {
-	const listBytes, postingBytes = 24, 10 // with unused capacity
+	const listBytes, postingBytes = 24, 10 // including unused capacity
 	tables := x.numbered.bytes() + x.aliased.bytes() + 4*cap(x.free)
 	return int64(listBytes*cap(x.lists) + postingBytes*entries + tables)
 }
 
-// build fills an empty index with users, whose slots are their places in the slice.
+// build fills an empty index from users, which is indexed by slot.
 func (x *index) build(p *Panel, users []member) {
-	// At first, the positions count the users of each item, so that each list is allocated once.
+	// The first pass borrows positions to count each item's users, so that every list is allocated only once.
 	lists := 1
 	for i := range users {
 		for _, interest := range users[i].Items {
@@ -138,12 +139,14 @@ func (x *index) build(p *Panel, users []member) {
 	}
 }
 
-// withRoom returns the capacity for a large slice of this length, so that the first updates do not copy it.
+// withRoom adds headroom to length, so that the first few appends to a large slice do not copy it.
 func withRoom(length int) int { return length + length/16 }
 
 // replace updates a user's postings from was to now, which usually differ by one item.
 func (x *index) replace(p *Panel, slot uint32, was, now []Interest) {
 	for i, j := 0, 0; i < len(was) || j < len(now); {
+		// A posting's rank depends on whether the user has more than one item, so an unchanged interest is
+		// reindexed when that changes.
 		switch {
 		case i < len(was) && j < len(now) && was[i] == now[j] && (len(was) > 1) == (len(now) > 1):
 			i, j = i+1, j+1
@@ -188,7 +191,7 @@ func (x *index) remove(p *Panel, item uint32, user posting) {
 	}
 
 	at, _ := slices.BinarySearchFunc(list, user, p.comparePostings)
-	if at < len(list)/2 { // Most users leave because they are the oldest ones.
+	if at < len(list)/2 { // Shift the shorter side. Evicted users are usually the oldest, at the front.
 		copy(list[1:], list[:at])
 		list = list[1:]
 	} else {

@@ -16,10 +16,10 @@ func moveLowest(values []uint64, count int) {
 		}
 
 		a, b, c := values[0], values[len(values)/2], values[len(values)-1]
-		pivot := max(min(a, b), min(max(a, b), c)) // their median
+		pivot := max(min(a, b), min(max(a, b), c)) // median of three
 		low := partition(values, pivot)
 		if low == len(values) && pivot > 0 {
-			// No value is above the pivot, so only those that equal it can be split off.
+			// The pivot is the maximum, so split off the values equal to it to make progress.
 			low = partition(values, pivot-1)
 			count = min(count, low)
 		} else if low == len(values) {
@@ -35,8 +35,8 @@ func moveLowest(values []uint64, count int) {
 	}
 }
 
-// partition moves the values up to a bound to the beginning, and returns their number. It swaps every value, because a branch would be
-// mispredicted for half of them.
+// partition moves the values <= bound to the front and returns their count. It is a branchless Lomuto
+// partition, since a branch would be mispredicted half the time.
 func partition(values []uint64, bound uint64) int {
 	low := 0
 	for i, value := range values {

@@ -21,7 +21,7 @@ const Steps = 3
 
 // Request is a query to one panel.
 type Request struct {
-	Given []Given // the newest first
+	Given []Given // newest first
 	// Requester, if not nil, is excluded from the neighbours.
 	Requester *User
 	// Like requests items related to the given ones, regardless of time. Otherwise recent interests count
@@ -32,10 +32,10 @@ type Request struct {
 	Own []uint32
 }
 
-// Given is an item of a Request.
+// Given is a seed item in a Request.
 type Given struct {
 	Item uint32 // its number or its alias
-	At   int64  // orders the items of all shards: the highest value comes first
+	At   int64  // sort key across shards, highest first
 	ID   string // for explanations, which omit the item if it is empty
 }
 
@@ -52,16 +52,18 @@ type Match struct {
 	At    int64  `json:"at"`
 	ID    string `json:"id,omitempty"`
 	Count uint32 `json:"count"` // total number of users
-	// Newest has a record for each of the first perItem users, little-endian.
+	// Newest lists the item's top perItem users, excluding the requester, as little-endian records.
 	//
 	//	| user u64 | time u32 |
 	Newest []byte `json:"newest,omitempty"`
 }
 
-// Neighbours are the users that have most in common with a request. The zero value is before the first step.
+// Neighbours holds the users whose interests overlap most with a request. The zero value is ready for the
+// first step.
 type Neighbours struct {
 	Step int `json:"step"` // number of completed steps
-	// Users has a record for each neighbour, little-endian. Bit k of shared is set if the neighbour is among the users of given item k.
+	// Users holds one little-endian record per neighbour. Bit k of shared is set if the neighbour was matched
+	// through given item k.
 	//
 	//	| user u64 | overlap u32 | anchor u32 | shared u32 |
 	Users   []byte   `json:"users,omitempty"`
@@ -75,10 +77,10 @@ type Neighbours struct {
 
 const matchBytes, neighbourBytes = 12, 20
 
-// neighbour is a record of Neighbours.Users.
+// neighbour is a decoded record from Neighbours.Users.
 type neighbour struct {
 	user    User
-	overlap uint32 // the sum of the weights of the shared items
+	overlap uint32 // total weight of the shared items
 	anchor  uint32 // the time of their interest in the newest shared item
 	shared  uint32
 	slot    uint32 // used only with a single panel; not serialized
@@ -127,7 +129,7 @@ func (p *Panel) match(given Given, requester *User) Match {
 	return Match{At: given.At, ID: given.ID, Count: uint32(len(list)), Newest: records}
 }
 
-// itemsOf returns the interests of a user who is inside the panel.
+// itemsOf returns user's interests, or nil if the user is unknown or in the reserve.
 func (p *Panel) itemsOf(user User) []Interest {
 	slot, known := p.slots[user]
 	if !known || p.reserve.has(slot) {
@@ -136,7 +138,7 @@ func (p *Panel) itemsOf(user User) []Interest {
 	return p.users[slot].Items
 }
 
-// Add completes a step with the parts of all panels.
+// Add completes a step by merging the parts from all panels.
 func (n *Neighbours) Add(parts ...Part) {
 	var matches []Match
 	if n.Step == 1 {
@@ -219,7 +221,7 @@ func (p *Panel) votersAlone(request Request, n *Neighbours) *Ranking {
 	return r
 }
 
-// votersOf returns a ranking that has the neighbours as its voters. REQUIRES: n has taken two steps.
+// votersOf returns a ranking with the neighbours as its voters. REQUIRES: n has completed two steps.
 func (p *Panel) votersOf(n *Neighbours) *Ranking {
 	r := newRanking()
 	for i := range min(len(n.Sizes), n.Len()) {
@@ -239,12 +241,12 @@ func (n *Neighbours) addGiven(id string, users uint32) uint32 {
 	return weight
 }
 
-// compareNeighbours orders users by overlap, by the newest anchor, and by hash.
+// compareNeighbours orders users by descending overlap, then newest anchor, then hash.
 func compareNeighbours(a, b neighbour) int {
 	return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(a.user, b.user))
 }
 
-// setUsers sets the records of the neighbours.
+// setUsers encodes users into n.Users.
 func (n *Neighbours) setUsers(users []neighbour) {
 	order := binary.LittleEndian
 	n.Users = make([]byte, 0, len(users)*neighbourBytes)
@@ -254,7 +256,7 @@ func (n *Neighbours) setUsers(users []neighbour) {
 	}
 }
 
-// Because returns the ids of the first given items among the result of Ranking.Reasons: at most MaxReasons.
+// Because converts reasons, a result of Ranking.Reasons, into at most MaxReasons item ids.
 func (n *Neighbours) Because(reasons []int) (ids []string) {
 	for _, k := range reasons {
 		if uint(k) < uint(len(n.ids)) && n.ids[k] != "" && len(ids) < MaxReasons {

@@ -12,12 +12,12 @@ type numberSet struct {
 	present rankedBits // bit n/64 is set for each number n; empty if all words are stored
 }
 
-// rankedBits is a bitmap that can count the bits before a given one.
+// rankedBits is a bitmap that supports constant-time rank queries.
 type rankedBits []rankedWord
 
 type rankedWord struct {
 	bits   uint64
-	before uint32 // the number of bits in earlier words
+	before uint32 // number of set bits in earlier words
 }
 
 // fill builds s from numbers, which may repeat and must not exceed highest, and returns its size. It replaces
@@ -40,7 +40,8 @@ func (s *numberSet) fill(numbers []uint32, highest uint32) int {
 	return size
 }
 
-// closeGaps fills present, and replaces each number by its bit in the words that are stored. It returns the last bit of those.
+// closeGaps fills s.present and renumbers numbers as if the empty words had been removed. It returns the
+// highest bit position in the compacted bitmap.
 func (s *numberSet) closeGaps(numbers []uint32, highest uint32) uint32 {
 	present := s.present.emptied(highest / 64)
 	for _, n := range numbers {
@@ -68,7 +69,7 @@ func (s *numberSet) find(n uint32) uint32 {
 	return s.words.rank(n)
 }
 
-// emptied returns a bitmap in the memory of b that has only bit 0, and room for the bits up to highest.
+// emptied returns a bitmap large enough for bit highest, with only bit 0 set. It reuses b's storage.
 func (b rankedBits) emptied(highest uint32) rankedBits {
 	b = resized(b, int(highest/64)+1)
 	clear(b)
@@ -78,7 +79,7 @@ func (b rankedBits) emptied(highest uint32) rankedBits {
 
 func (b rankedBits) add(bit uint32) { b[bit/64].bits |= 1 << (bit % 64) }
 
-// count prepares b for rank, and returns the number of its bits.
+// count builds the rank index and returns the number of set bits.
 func (b rankedBits) count() int {
 	total := 0
 	for i := range b {
@@ -92,7 +93,7 @@ func (b rankedBits) has(bit uint32) bool {
 	return int(bit/64) < len(b) && b[bit/64].bits&(1<<(bit%64)) != 0
 }
 
-// rank returns how many bits before this one are set.
+// rank returns the number of set bits below bit.
 func (b rankedBits) rank(bit uint32) uint32 {
 	word := &b[bit/64]
 	return word.before + uint32(bits.OnesCount64(word.bits&(1<<(bit%64)-1)))

@@ -21,7 +21,7 @@ func (o *ordinals) reset(room int) {
 	clear(o.slots)
 }
 
-// slot returns the slot that has a key, or the free one for it.
+// slot returns the slot that holds key, or the empty slot where it would be inserted.
 func (o *ordinals) slot(key uint64) *uint32 {
 	for at := uint32(key) * 0x9e3779b1 >> o.shift; ; at++ {
 		if slot := &o.slots[at&uint32(len(o.slots)-1)]; *slot == 0 || o.keys[*slot-1] == key {
@@ -30,7 +30,8 @@ func (o *ordinals) slot(key uint64) *uint32 {
 	}
 }
 
-// add returns the ordinal of a key. There must be room for it if it is new.
+// add returns key's ordinal, assigning one if necessary. The table never grows beyond the size passed to
+// reset.
 func (o *ordinals) add(key uint64) int {
 	slot := o.slot(key)
 	if *slot == 0 {

@@ -13,7 +13,7 @@ type Limits struct {
 	Least int
 }
 
-// reserve returns the number of entries that a panel keeps beyond those that count.
+// reserve returns the number of spare entries that a panel keeps in addition to l.Entries.
 func (l Limits) reserve() int { return l.Entries/8 + MaxKept }
 
 // Panel is the in-memory sample for collaborative filtering: the most recently active users, up to a limit on
@@ -22,7 +22,7 @@ type Panel struct {
 	limits Limits
 	users  []member // by slot
 	slots  map[User]uint32
-	free   []uint32 // slots
+	free   []uint32 // unused slots
 
 	// inside holds the users that are used for scoring. reserve holds the next in line, who fill the space
 	// freed by deletions.
@@ -37,11 +37,12 @@ type Panel struct {
 	index   index
 	numbers []uint32 // item numbers by alias - FirstAlias; 0 if there is no such item
 
-	latest      uint32 // the time of the newest interest inside
+	latest      uint32 // time of the newest interest, excluding the reserve
 	latestEnded bool   // latest may be too high
 }
 
-// member is a user of a Panel. Its items are replaced and never changed, so a Ranking can keep them.
+// member is a user in a Panel. Its Items slice is replaced rather than modified, so a Ranking can safely
+// retain it.
 type member struct {
 	History
 	time  uint32 // time of the newest interest
@@ -50,7 +51,8 @@ type member struct {
 
 func (m *member) rank() uint64 { return rankOf(len(m.Items), m.time) }
 
-// rankOf orders users, and the users of an item. The highest rank comes first, and then the lowest hash.
+// rankOf returns the sort key for users, both in the panel and in posting lists. Users with several interests
+// outrank users with one, and then more recent users rank higher. Callers break ties by lowest hash.
 func rankOf(items int, time uint32) uint64 {
 	if items > 1 {
 		return 1<<32 | uint64(time)
@@ -65,7 +67,7 @@ func (m *member) compare(other *member) int {
 	return cmp.Compare(m.User, other.User)
 }
 
-// NewPanel returns an empty panel. Give it each user once with Update, and then call Index.
+// NewPanel returns an empty panel. To load it, pass each user to Update once and then call Index.
 func NewPanel(limits Limits) *Panel {
 	p := &Panel{limits: limits}
 	p.inside, p.reserve = queue{panel: p, sign: -1}, queue{panel: p, sign: 1}
@@ -108,10 +110,11 @@ func (p *Panel) number(item uint32) uint32 {
 	return lookUp(p.numbers, item-FirstAlias)
 }
 
-// Exhausted reports that the panel has used up its reserve, so that it may lack users for whom it has room.
+// Exhausted reports whether the reserve has run out after users were dropped, in which case the panel may be
+// missing users who would now fit.
 func (p *Panel) Exhausted() bool { return p.floor != nil && p.reserve.Len() == 0 }
 
-// Entries returns the number of interests that count.
+// Entries returns the number of interests used for scoring, which excludes the reserve.
 func (p *Panel) Entries() int { return p.inside.entries }
 
 // MostEntryBytes is the worst-case memory per entry, when every user and item has only two. Typical usage is
@@ -120,7 +123,7 @@ const MostEntryBytes = 112
 
 // Bytes returns the panel's approximate memory usage.
 func (p *Panel) Bytes() int64 {
-	const userBytes, entryBytes = 48 + 30, 9 // with their parts of the map and of a queue, and with unused capacity
+	const userBytes, entryBytes = 48 + 30, 9 // including map and queue overhead and unused capacity
 	entries := p.inside.entries + p.reserve.entries
 	return int64(userBytes*len(p.users)+entryBytes*entries+4*cap(p.numbers)) + p.index.bytes(p.inside.entries)
 }
@@ -137,7 +140,7 @@ func (p *Panel) admit(h History) (member, bool) {
 
 func (p *Panel) set(h History) {
 	next, stays := p.admit(h)
-	var was []Interest // in the index
+	var was []Interest // the user's currently indexed interests
 	slot, known := p.slots[h.User]
 	if known {
 		was = p.leave(slot)
@@ -156,7 +159,7 @@ func (p *Panel) set(h History) {
 	}
 }
 
-// balance moves users between the queues, until inside has the first ones that fit.
+// balance moves users between the queues until p.inside holds the highest-ranked users that fit.
 func (p *Panel) balance() {
 	move := func(slot uint32, reserved bool) {
 		was := p.leave(slot)
@@ -184,7 +187,8 @@ func (p *Panel) cutReserve(entries int) {
 	p.reserve.reset(slots[:kept])
 }
 
-// allocate returns the position of an unused element of all: a free one, or else a new one.
+// allocate returns the index of an unused element in all, taking it from the free list if possible and
+// appending one otherwise.
 func allocate[T any](all *[]T, free *[]uint32) uint32 {
 	if last := len(*free) - 1; last >= 0 {
 		position := (*free)[last]
@@ -248,12 +252,12 @@ func (p *Panel) findLatest() {
 // queue is a heap of users.
 type queue struct {
 	panel   *Panel
-	sign    int // 1 puts the first user at the root, -1 the last
+	sign    int // 1 puts the highest-ranked user at the root, -1 the lowest
 	slots   []uint32
 	entries int
 }
 
-// reset makes q a heap of these users.
+// reset rebuilds the heap from slots.
 func (q *queue) reset(slots []uint32) {
 	q.slots = slots
 	q.entries = 0

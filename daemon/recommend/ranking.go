@@ -14,11 +14,12 @@ type Ranking struct {
 	best    uint64 // highest unscaled score, excluding Request.Own
 	scored  numberSet
 	tallies []tally // by index in scored; element 0 collects unresolved aliases
-	// order has the key of each item, see orderKey. A feed needs only the first of thousands, so they are sorted on demand.
+	// order holds each item's orderKey. It is sorted lazily, because a feed needs only the top few of
+	// thousands of items.
 	order  []uint64
-	sorted int // how many keys are in their final places
+	sorted int // length of the sorted prefix of order
 
-	// These have an element for each interest of each voter.
+	// Parallel slices covering all voters' interests.
 	interests []Interest
 	places    []uint32 // the item's index in scored
 
@@ -43,7 +44,8 @@ type voter struct {
 	latest   uint32 // 0 if the age of an interest is ignored
 }
 
-// vote returns what the voter adds to the score of one of their items. It is below 2^49.
+// vote returns v's contribution to the score of x's item. It decays with x's age and with its distance in
+// time from v.anchor, and is always below 2^49.
 func (v *voter) vote(x Interest) uint64 {
 	apart, age := int64(max(x.Time, v.anchor)-min(x.Time, v.anchor)), int64(max(v.latest, x.Time)-x.Time)
 	return uint64(int64(v.strength / math.Sqrt(math.Sqrt(float64(day+apart))*float64(day+age))))
@@ -52,7 +54,7 @@ func (v *voter) vote(x Interest) uint64 {
 // Scored is an item with its score.
 type Scored struct {
 	Number uint32
-	Score  uint64 // at most One, which the best item has
+	Score  uint64 // scaled so that the best item scores One
 	Users  int    // neighbours who are interested in it
 }
 
@@ -94,10 +96,10 @@ func (p *Panel) Rank(request Request, n *Neighbours) *Ranking {
 	return r
 }
 
-// score sums the votes for each item. The scores are not scaled yet, and r has no order.
+// score sums the votes for each item, without scaling or ordering the results.
 //
-// Each step is a loop of its own, with hardly a branch that depends on the items. The processor can then overlap the square roots and
-// the cache misses of many items.
+// Each phase is a separate loop with almost no data-dependent branches, which lets the CPU overlap the square
+// roots and cache misses of many items.
 func (r *Ranking) score(p *Panel, request Request, n *Neighbours) {
 	r.weights = n.Weights
 	for i := range r.voters {
@@ -144,6 +146,8 @@ func (r *Ranking) sumVotes() {
 		v.addVotes(r.tallies, places)
 		places = places[len(v.items):]
 	}
+
+	// Discard the votes for unresolved aliases. Find returns this tally for any item that has no score.
 	r.tallies[0] = tally{}
 }
 
@@ -152,7 +156,7 @@ func (v *voter) addVotes(tallies []tally, places []uint32) {
 	var vote uint64
 	var time uint32
 	for i, x := range v.items {
-		// The items of one order, or of one request with many signals, have the same time and so the same vote.
+		// Items from one purchase or one batch of signals share a timestamp, so the vote can be reused.
 		if x.Time != time || i == 0 {
 			vote = v.vote(x)
 			time = x.Time
@@ -175,7 +179,7 @@ var commonnessOfFew = func() (table [manyUsers + 1]float64) {
 	return table
 }()
 
-// weighByRarity lowers the scores of the items that have many users, and finds the best score.
+// weighByRarity discounts popular items and records the highest score in r.best.
 func (r *Ranking) weighByRarity(x *index) {
 	tallies := r.tallies[1:]
 	for i := range tallies {
@@ -197,7 +201,7 @@ func (r *Ranking) weighByRarity(x *index) {
 	r.best = best
 }
 
-// scale makes the scores relative to the best one, and gives each item its key in the order.
+// scale normalizes the scores relative to best and fills r.order.
 func (r *Ranking) scale(p *Panel, best float64) {
 	tallies := r.tallies[1:]
 	order := resized(r.order, len(tallies))
@@ -214,7 +218,8 @@ func (r *Ranking) scale(p *Panel, best float64) {
 	r.sorted = 0
 }
 
-// orderKey returns a value that ascends in the order of a ranking, and has the number in its low half.
+// orderKey returns a key that sorts by descending score, then ascending number. Its low 32 bits are the
+// number.
 func orderKey(score uint64, number uint32) uint64 { return (One-score)<<32 | uint64(number) }
 
 // Len returns the number of items.
@@ -230,7 +235,7 @@ func (r *Ranking) Len() int {
 func (r *Ranking) At(place int) Scored {
 	const leastSorted = 64 // usually enough for a page
 	if place >= r.sorted {
-		// Each round sorts four times as many items as the one before it, so there are few rounds.
+		// Grow the sorted prefix fourfold each time to keep the number of passes small.
 		end := min(max(4*place, leastSorted), len(r.order))
 		moveLowest(r.order[r.sorted:], end-r.sorted)
 		slices.Sort(r.order[r.sorted:end])
@@ -247,7 +252,7 @@ func (r *Ranking) All() iter.Seq[Scored] {
 	}
 }
 
-// Find returns the item with a number. It has no users and no score if no neighbour is interested in it.
+// Find looks up an item by number. Score and Users are 0 if no neighbour is interested in it.
 func (r *Ranking) Find(number uint32) Scored {
 	if r == nil {
 		return Scored{Number: number}
