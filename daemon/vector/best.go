@@ -17,14 +17,14 @@ func (x Estimated) precedes(y Estimated) bool {
 	return x.Estimate > y.Estimate || x.Estimate == y.Estimate && x.Number < y.Number
 }
 
-// Best keeps the items with the highest estimates and, among equal ones, the lowest numbers. The order in which they are added
-// does not matter.
+// Best is a bounded heap that keeps the items with the highest estimates. Ties go to the lower number, so the
+// result does not depend on insertion order.
 type Best struct {
 	heap []Estimated // once full, the worst item is at the root
-	last Estimated   // an item must precede it
+	last Estimated   // the item to beat
 }
 
-// NewBest returns a Best that keeps at most limit items, which is at least 1.
+// NewBest returns a Best that keeps up to limit items. limit must be at least 1.
 func NewBest(limit int) *Best {
 	return &Best{heap: make([]Estimated, 0, limit), last: Estimated{Estimate: math.MinInt64}}
 }
@@ -51,7 +51,7 @@ func (b *Best) Add(x Estimated) {
 	b.last = b.heap[0]
 }
 
-// sink puts x at position i of the heap, or below it.
+// sink sifts x down from position i of the heap.
 func (b *Best) sink(i int, x Estimated) {
 	h := b.heap
 	for child := 2*i + 1; child < len(h); i, child = child, 2*child+1 {
@@ -66,7 +66,7 @@ func (b *Best) sink(i int, x Estimated) {
 	h[i] = x
 }
 
-// Sorted returns the items, the best one first. b must not be used afterwards.
+// Sorted returns the items, best first. b must not be used afterwards.
 func (b *Best) Sorted() []Estimated {
 	slices.SortFunc(b.heap, func(x, y Estimated) int {
 		if x.Estimate != y.Estimate {

@@ -24,12 +24,12 @@ type Centres struct {
 
 	dimension int
 	tried     int    // number of groups searched when assigning a code
-	ends      []int  // for each group, the list after its last one; ascending
-	groups    []byte // the code of the mean of each group
+	ends      []int  // exclusive end of each group's range of lists; ascending
+	groups    []byte // each group's mean, as a code
 	codes     []byte // one per centroid
 }
 
-// The encoding of Centres, little-endian. Its version also stands for the rules of Assigner and Nearest.
+// The little-endian encoding of Centres. The version also covers the behaviour of Assigner and Nearest.
 //
 //	| 1 u8 | dimension u16 | probes u16 | codes u32 | fit i32 | tried u16 | groups u16 | end u16 … | group's code … | code … |
 const (
@@ -49,7 +49,7 @@ func (c *Centres) Append(b []byte) []byte {
 	return append(append(b, c.groups...), c.codes...)
 }
 
-// DecodeCentres reads what Append wrote, and returns an error for anything else. The result shares the memory of b.
+// DecodeCentres decodes and validates the output of Append. The result aliases b.
 func DecodeCentres(b []byte) (*Centres, error) {
 	if len(b) < centresHeader || b[0] != centresVersion {
 		return nil, fmt.Errorf("centres of %d bytes, or of another version than %d", len(b), centresVersion)
@@ -85,7 +85,8 @@ func (c *Centres) Dimension() int { return c.dimension }
 // Lists returns the number of lists, from 1 to 65,535.
 func (c *Centres) Lists() int { return c.ends[len(c.ends)-1] }
 
-// Nearest returns the n lists whose centres are nearest to q, the nearest one first. n is from 1 to Lists.
+// Nearest returns the n lists whose centroids are closest to q, nearest first. n must be between 1 and
+// c.Lists().
 func (c *Centres) Nearest(q *Query, n int) []uint32 {
 	best, size := NewBest(n), q.codeBytes()
 	var buffer [BlockItems]int64
@@ -113,12 +114,12 @@ type Assigner struct {
 	tried         []int   // scratch for the nearest groups
 }
 
-// NewAssigner returns an Assigner to the lists of c.
+// NewAssigner returns an Assigner for c.
 func (c *Centres) NewAssigner() *Assigner {
 	return &Assigner{c: c, q: codeQuery(c.dimension), groups: make([]int64, len(c.ends))}
 }
 
-// List returns the list for code, which belongs to the nearest centroid in the nearest groups.
+// List assigns code to the list with the nearest centroid, searching only the nearest groups.
 func (a *Assigner) List(code []byte) int {
 	list, _ := a.nearest(code)
 	return list
@@ -145,8 +146,9 @@ func (a *Assigner) nearest(code []byte) (list int, estimate int64) {
 	return list, estimate
 }
 
-// firstHighest returns the positions of the n highest estimates, the highest one first, and ascending among equal ones. It
-// overwrites the memory of positions. n is small, and at least 1.
+// firstHighest returns the indexes of the n highest estimates, highest first, with ties in index order. It
+// reuses positions for the result. n must be at least 1, and should be small because this is an insertion
+// sort.
 func firstHighest(positions []int, estimates []int64, n int) []int {
 	positions = positions[:0]
 	for i, estimate := range estimates {
@@ -165,7 +167,7 @@ func firstHighest(positions []int, estimates []int64, n int) []int {
 	return positions
 }
 
-// highest returns the position of the first of the highest estimates.
+// highest returns the index of the highest estimate, preferring the first on a tie.
 func highest(estimates []int64) (at int) {
 	most := estimates[0]
 	for i, estimate := range estimates {

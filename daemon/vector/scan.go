@@ -44,20 +44,21 @@ func (q *Query) Estimates(out []int64, codes []byte) {
 
 func (q *Query) codeBytes() int { return 8*q.bits*q.words + scaleBytes }
 
-// weightAt returns the position of a dimension in Query.weights. Within a chunk they are ordered by the bit that they have
-// in a byte of a plane, and then by that byte, so that a mask and a multiplication handle one bit of all bytes.
+// weightAt returns the index of dimension in Query.weights. Each chunk is transposed, ordered first by bit
+// position and then by byte, so that one mask and one multiplication process the same bit in every byte of a
+// plane.
 func weightAt(dimension int) int {
 	within := dimension % chunkDimensions
 	return dimension - within + within%8*chunkBytes + within/8
 }
 
-// Angles compares one vector with many others exactly.
+// Angles computes exact cosine similarities between one vector and many others.
 type Angles struct {
 	numbers []float64
 	length  float64
 }
 
-// NewAngles returns the Angles to v.
+// NewAngles returns an Angles that compares vectors with v.
 func NewAngles(v []byte) Angles {
 	a := Angles{numbers: make([]float64, len(v)/floatBytes), length: math.Sqrt(Dot(v, v))}
 	for i := range a.numbers {

@@ -2,16 +2,17 @@ package vector
 
 import "golang.org/x/sys/cpu"
 
-// mostChunks keeps the kernel's sums within 16 bits: a chunk of a code with one plane adds at most 480 to each. Codes with
-// two planes have at most two chunks.
+// mostChunks keeps the kernel's 16-bit accumulators from overflowing. Each chunk of a one-plane code adds at
+// most 480, and two-plane codes have at most two chunks.
 const mostChunks = 64
 
-// accelerated sets the first elements of out as Estimates does, and returns their number. It is 0 without AVX2.
+// accelerated computes as many leading elements of out as it can with AVX2, and returns their count. It
+// returns 0 if AVX2 is unavailable.
 func (q *Query) accelerated(out []int64, codes []byte) int {
 	chunks, size := len(q.weights)/chunkDimensions, q.codeBytes()
 	high := (q.bits - 1) * 8 * q.words
-	// Planes that are shorter than a chunk are read together with what follows, which has the weight 0. So the last code
-	// may be too close to the end.
+	// The kernel reads whole chunks, so it overruns shorter planes. The extra bytes have zero weight, but
+	// must still lie within codes, so codes too near the end are left to the caller.
 	reach := max(size, high+chunks*chunkBytes)
 	if !cpu.X86.HasAVX2 || chunks > mostChunks || len(out) == 0 || len(codes) < reach {
 		return 0

@@ -1,17 +1,17 @@
 package vector
 
-// mostWords keeps the kernel's sums within 16 bits: two words of a code with one plane add at most 240 to each. Codes with two
-// planes have at most eight words in each.
+// mostWords keeps the kernel's 16-bit accumulators from overflowing. Each pair of words in a one-plane code
+// adds at most 240, and two-plane codes have at most eight words per plane.
 const mostWords = 512
 
-// accelerated sets the first elements of out as Estimates does, and returns their number. It is 0 for up to 64 dimensions, whose
-// planes are shorter than a register. Every arm64 processor has NEON.
+// accelerated computes as many leading elements of out as it can with NEON, which every arm64 CPU supports,
+// and returns their count. It returns 0 for 64 dimensions or fewer, where a plane is smaller than a register.
 func (q *Query) accelerated(out []int64, codes []byte) int {
 	n := min(len(out), len(codes)/q.codeBytes())
 	if n == 0 || q.words < 2 || q.words > mostWords {
 		return 0
 	}
-	// The product of the levels is highest if all bits of the code and the query agree.
+	// The dot product of the quantized levels peaks when the code and the query agree in every bit.
 	highest := (1<<q.bits - 1) * (1<<queryPlanes - 1) * 64 * q.words
 	estimatesNEON(&out[0], &codes[0], n, q.bits, &q.planes[0], 8*q.words, int64(highest))
 	return n

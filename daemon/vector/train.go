@@ -21,7 +21,7 @@ const (
 	rounds      = 6
 	groupRounds = 4
 
-	// FitOne is the fit of codes that are their own centres.
+	// FitOne is a perfect fit, in which every code equals its centroid.
 	FitOne = 1000
 )
 
@@ -32,8 +32,9 @@ func ListsFor(codes, dimension int) (lists, sample int) {
 	return lists, lists * samplePerList
 }
 
-// Train runs k-means to find one centroid for each of lists. sample must hold at least that many concatenated
-// codes, in random order. The caller sets the result's exported fields. Train fails only if ctx is done.
+// Train runs k-means to compute centroids for the given number of lists. sample must hold at least that many
+// concatenated codes, in random order. The caller sets the result's exported fields. Train fails only if ctx
+// is done.
 func Train(ctx context.Context, sample []byte, dimension, lists int) (*Centres, error) {
 	size := CodeBytes(dimension)
 	c := &Centres{dimension: dimension, codes: slices.Clone(sample[:lists*size])}
@@ -52,7 +53,7 @@ func Train(ctx context.Context, sample []byte, dimension, lists int) (*Centres, 
 	return c, nil
 }
 
-// arrange divides the centres into groups, by k-means as well, and puts them in the order of their groups.
+// arrange clusters the centroids themselves with k-means, and reorders them so that each group is contiguous.
 func (c *Centres) arrange() {
 	size, q := CodeBytes(c.dimension), codeQuery(c.dimension)
 	centres := slices.Collect(slices.Chunk(c.codes, size))
@@ -84,10 +85,10 @@ func (c *Centres) arrange() {
 	c.tried = min(mostTried, (len(c.ends)+triedShare-1)/triedShare)
 }
 
-// means sums up the codes of each of several clusters.
+// means accumulates per-cluster sums of codes for the k-means update step.
 type means struct {
 	dimension int
-	sums      [][]int32 // in the order of weightAt
+	sums      [][]int32 // indexed by cluster, then by weightAt
 }
 
 func newMeans(dimension, clusters int) means {
@@ -95,7 +96,7 @@ func newMeans(dimension, clusters int) means {
 	return means{dimension, slices.Collect(slices.Chunk(make([]int32, clusters*n), n))}
 }
 
-// add adds the code that was set in q.
+// add adds q's current code to cluster.
 func (m means) add(cluster int, q *Query) {
 	sum := m.sums[cluster][:len(q.weights)]
 	for i, weight := range q.weights {
@@ -145,7 +146,7 @@ type trialSearch struct {
 
 const (
 	trialNeighbours = 10
-	// trialMisses is the share of the neighbours that may lie outside of the probed lists, in thousandths.
+	// trialMisses is the number of neighbours per thousand that may lie outside the probed lists.
 	trialMisses = 15
 	// leastProbes is a safety margin for queries that differ from the collection's own vectors.
 	leastProbes = 16

@@ -1,4 +1,4 @@
-// Package vectortest makes embeddings for tests and benchmarks.
+// Package vectortest generates synthetic embeddings for tests and benchmarks.
 package vectortest
 
 import (
@@ -17,7 +17,7 @@ const (
 // subspace with a decaying spectrum, plus noise.
 type Space struct{ axes, centres [][]float32 }
 
-// NewSpace returns the space of a dimension, which is the same in every run.
+// NewSpace returns a deterministic Space with the given dimension.
 func NewSpace(dimension int) Space {
 	r := rand.New(rand.NewPCG(3, 4))
 	var s Space
@@ -38,7 +38,7 @@ func NewSpace(dimension int) Space {
 func (s Space) Vector(n int) []float32 {
 	r := rand.New(rand.NewPCG(5, uint64(n)))
 	latent := normal(r, latentDimension)
-	cluster := int(10*math.Pow((clusters+10)/10.0, r.Float64())) - 10 // by Zipf's law
+	cluster := int(10*math.Pow((clusters+10)/10.0, r.Float64())) - 10 // Zipf-distributed
 	for i, x := range s.centres[min(cluster, clusters-1)] {
 		latent[i] += x
 	}
@@ -77,7 +77,7 @@ func Dot(a, b []float32) (sum float32) {
 	return sum
 }
 
-// Unclustered returns the nth of vectors that are spread evenly over all directions.
+// Unclustered returns the nth vector in a sequence whose directions are uniformly distributed.
 func Unclustered(dimension, n int) []float32 {
 	return normal(rand.New(rand.NewPCG(6, uint64(n))), dimension)
 }
