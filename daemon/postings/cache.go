@@ -14,11 +14,11 @@ const (
 	// entryBytes is the approximate size of an entry, excluding its prefix and the data that its value refers
 	// to.
 	entryBytes = 256
-	// stampedBytes is the length of the longest prefix that has a stamp of its own.
+	// stampedBytes is the maximum length of a stamped prefix. Longer prefixes are truncated to it.
 	stampedBytes = 32
-	// maxStamps bounds cache.stamps. An item of 30 words sets about 200 of them.
+	// maxStamps limits the size of cache.stamps. A 30-word item sets about 200 stamps.
 	maxStamps = 1 << 16
-	// bytesPerStamp also bounds them, by the store's share of the budget.
+	// bytesPerStamp scales the number of stamps to the store's share of the memory budget.
 	bytesPerStamp = 1024
 )
 
@@ -29,14 +29,15 @@ const (
 type cache struct {
 	// account guards the other fields. Commits need it, so it is never held while reading the store.
 	account *memory.Account
-	stamps  []uint64 // revisions, by the hash of a collection and a prefix; a collision only makes an entry be read again
-	floor   uint64   // the revision at which any term may have changed last
+	stamps  []uint64 // revisions, indexed by hash of collection and prefix; a collision only causes a cache miss
+	floor   uint64   // last revision that invalidated all terms
 	entries map[entryKey]*entry
 	runs    map[runKey]*entry
 
 	revision     uint64 // revision of the last commit
 	dictionaries map[dictionaryKey]*dictionary
-	// listing is a lock for the tasks that list dictionaries. The memory of a listing counts for no budget until it is finished.
+	// listing serializes the tasks that build dictionaries, because their memory is not charged to the budget
+	// until they finish.
 	listing chan struct{}
 }
 
@@ -59,15 +60,16 @@ func newCache(account *memory.Account, revision uint64) *cache {
 	}
 }
 
-// appendBlocksName appends the name under which the blocks of a term have a stamp of their own. No term begins with its first byte.
+// appendBlocksName appends the pseudo-term used to stamp term's blocks separately from its head. No real term
+// starts with 0xff.
 func appendBlocksName(b, term []byte) []byte { return append(append(b, 0xff), term...) }
 
-// stamp returns the stamp of the prefix with a hash. REQUIRES: account held.
+// stamp returns the stamp for the prefix whose hash is h. REQUIRES: account held.
 func (c *cache) stamp(h uint64) *uint64 {
 	return &c.stamps[h*0x9e3779b97f4a7c15>>32&uint64(len(c.stamps)-1)]
 }
 
-// stampOf is stamp for a caller that has no hash. REQUIRES: account held.
+// stampOf returns the stamp for prefix. REQUIRES: account held.
 func (c *cache) stampOf(collection entity.CollectionID, prefix []byte) *uint64 {
 	return c.stamp(hashTerm(collection, prefix[:min(len(prefix), stampedBytes)]))
 }
@@ -89,7 +91,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		case entity.PartPostings:
 			c.touch(revision, collection, term)
 			noted = c.noteRecord(collection, term, w.Op, noted)
-		case entity.PartOlder: // The record of the term is written too.
+		case entity.PartOlder: // The same commit writes the term's record, which stamps its prefixes.
 			*c.stampOf(collection, appendBlocksName(name[:0], term)) = revision
 		case entity.PartRuns:
 			c.touchRun(revision, collection, w)
@@ -97,7 +99,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	}
 
 	for _, d := range noted {
-		if d.entry.Bytes() > 0 { // Otherwise a deleted range has dropped it.
+		if d.entry.Bytes() > 0 { // Skip dictionaries that a range deletion has dropped.
 			d.commit(revision)
 		}
 	}
@@ -117,7 +119,8 @@ func (c *cache) dropWithin(revision uint64, w state.Write) {
 	}
 }
 
-// overlaps reports whether a deleted range may contain postings. Other tables lie within their bounds too.
+// overlaps reports whether the range that w deletes may contain postings. Checking PostingsBounds is not
+// enough, because it also spans other tables.
 func overlaps(w state.Write) bool {
 	if !w.DeletesWithin(entity.PostingsBounds()) {
 		return false
@@ -129,8 +132,8 @@ func overlaps(w state.Write) bool {
 	return w.Key[0] != w.Value[0]
 }
 
-// touchRun stamps the terms of a new run. A run is deleted, and the record of entity.Merging changes, only for terms whose records
-// have been written by then. REQUIRES: account held.
+// touchRun stamps the terms in a new run. Deleting a run or updating entity.Merging needs no per-term stamps,
+// because the affected terms' records have already been written by then. REQUIRES: account held.
 func (c *cache) touchRun(revision uint64, collection entity.CollectionID, w state.Write) {
 	c.touch(revision, collection, nil)
 	if w.Op == state.OpDelete {
@@ -144,7 +147,7 @@ func (c *cache) touchRun(revision uint64, collection entity.CollectionID, w stat
 	if err == nil {
 		err = run.EachTerm(func(term []byte) { c.touch(revision, collection, term) })
 	}
-	if err != nil { // the next reader reports it
+	if err != nil { // Invalidate everything, and let the next reader report the error.
 		c.floor = revision
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// The kinds of the entries that this package makes.
+// The kinds of cache entries that this package creates.
 const (
 	kindRuns      = "runs"
 	kindHead      = "head"
@@ -54,7 +54,8 @@ func Remember[T any](r *Cached, kind string, prefix []byte, compute func() (valu
 	return value, err
 }
 
-// Recall returns a value that was given to Keep, if no term that begins with prefix differs between the two views; otherwise nil.
+// Recall returns the value cached by Keep. It returns nil if there is none, or if a term that starts with
+// prefix may differ between r's view and the view that cached it.
 func (r *Cached) Recall(kind string, prefix []byte) any {
 	if r.whole != nil {
 		return nil
@@ -87,7 +88,7 @@ func (r *Cached) reader() (*Reader, error) {
 	return r.plain, nil
 }
 
-// Head is Reader.Head.
+// Head is a cached version of Reader.Head.
 func (r *Cached) Head(term []byte) (text.Head, error) {
 	if r.whole != nil {
 		return r.confine(term)

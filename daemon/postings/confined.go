@@ -9,7 +9,8 @@ func (r *Cached) Confined(items text.Set) *Cached {
 	return &Cached{view: r.view, collection: r.collection, cache: r.cache, whole: r, items: items, heads: map[string]text.Head{}}
 }
 
-// confine returns the head that a term has among r.items. It contains all their postings.
+// confine returns term's head restricted to r.items. The result holds all its postings inline, without
+// blocks.
 func (r *Cached) confine(term []byte) (text.Head, error) {
 	if h, ok := r.heads[string(term)]; ok {
 		return h, r.view.Err()
@@ -21,7 +22,7 @@ func (r *Cached) confine(term []byte) (text.Head, error) {
 	return r.narrow(term, h)
 }
 
-// narrow is confine for a caller that has the head of the term in the whole index.
+// narrow is like confine, but takes h, the term's unrestricted head.
 func (r *Cached) narrow(term []byte, h text.Head) (text.Head, error) {
 	all, err := r.whole.List(term, h)
 	if err != nil {
@@ -37,7 +38,8 @@ func (r *Cached) narrow(term []byte, h text.Head) (text.Head, error) {
 	return h, nil
 }
 
-// confinedTerms is Terms among r.items. It takes the heads from the walk, because a lookup would search all runs for each term.
+// confinedTerms implements Terms for a confined reader. It uses the heads from the walk, because looking up
+// each term would search every run.
 func (r *Cached) confinedTerms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
 	return r.whole.Terms(prefix, func(term []byte, head func() (text.Head, error)) (bool, error) {
 		h, err := head()
@@ -53,7 +55,8 @@ func (r *Cached) confinedTerms(prefix []byte, do func(term []byte, head func() (
 	})
 }
 
-// shows reports whether one of r.items has the term with this head in the whole index. The newest postings usually decide that.
+// shows reports whether any of r.items contains term, whose unrestricted head is h. The newest postings
+// usually settle that without reading any blocks.
 func (r *Cached) shows(term []byte, h text.Head) (shown bool, _ error) {
 	newest, err := h.Remaining(h.Newest)
 	if err == nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// stepBytes is the amount of the store that a task can list in the time of one on-disk walk step, which
-	// usually reads a block.
+	// stepBytes is the number of stored bytes that a listing task can scan for the cost of one on-disk walk
+	// step, which usually reads a block.
 	stepBytes = 4096
 	// A dictionary is dropped once commits have written more than leastEdits of its terms, and more than
 	// 1/editShare of them.
@@ -35,11 +35,11 @@ const (
 type dictionary struct {
 	entry memory.Entry
 
-	walked  int  // the steps of walks in the store
-	started bool // The task has been started, and commits note their writes.
+	walked  int  // total steps taken by on-disk walks
+	started bool // the task has started, so commits must record their edits
 
 	listing *listing // nil until the task finishes, or if there are too many terms
-	edits   []edit   // ascending, one for each term; a commit replaces the slice
+	edits   []edit   // sorted, one per term; copy-on-write
 	since   uint64   // The listing plus edits is valid from this revision on.
 
 	committing []edit // edits of the current commit
@@ -76,8 +76,8 @@ func mergeEdits(earlier, later []edit) []edit {
 	return append(merged, earlier...)
 }
 
-// noteRecord gives the write of the record of a term to its dictionary, and appends that to noted if it had no write of this commit yet.
-// REQUIRES: account held.
+// noteRecord records a write to term's record in its dictionary. It appends the dictionary to noted on its
+// first write in this commit. REQUIRES: account held.
 func (c *cache) noteRecord(collection entity.CollectionID, term []byte, op state.Op, noted []*dictionary) []*dictionary {
 	if len(c.dictionaries) == 0 {
 		return noted
@@ -94,9 +94,10 @@ func (c *cache) noteRecord(collection entity.CollectionID, term []byte, op state
 	return noted
 }
 
-// commit makes the edits of a commit a part of d. REQUIRES: account held.
+// commit merges the current commit's edits into d, and drops d if too many have accumulated. REQUIRES:
+// account held.
 func (d *dictionary) commit(revision uint64) {
-	// A batch writes the record of a term only once, see Writer.Merge.
+	// There are no duplicates, because a batch writes each term's record only once. See Writer.Merge.
 	slices.SortFunc(d.committing, compareEdits)
 	d.edits = mergeEdits(d.edits, d.committing)
 	d.committing = nil
@@ -113,7 +114,7 @@ func (d *dictionary) commit(revision uint64) {
 	d.resize()
 }
 
-// resize updates the entry of d, which may evict it. REQUIRES: account held.
+// resize updates d's memory accounting, which may evict it. REQUIRES: account held.
 func (d *dictionary) resize() {
 	size := entryBytes + editBytes*len(d.edits)
 	if d.listing != nil {
@@ -184,18 +185,19 @@ func (c *cache) startListing(keys []dictionaryKey, tasks state.Tasks) {
 		defer func() { <-c.listing }()
 
 		for key, d := range started {
-			// A commit is announced before a view can show it, so the view may be a moment too old.
+			// Commits are announced before they become visible, so the view may lack a commit whose edits
+			// were not recorded.
 			if view.Revision() < began {
 				c.finishListing(key, d, nil, false)
 				continue
 			}
-			l, err := readListing(view, key, int(c.account.Largest()/2)) // The rest is for the edits.
+			l, err := readListing(view, key, int(c.account.Largest()/2)) // Leave half for the edits.
 			c.finishListing(key, d, l, err == nil)
 		}
 	})
 }
 
-// finishListing gives d its listing. Without ok it drops d, so that a later walk starts another task.
+// finishListing stores l in d. If ok is false, it drops d instead, so that a later walk can retry.
 func (c *cache) finishListing(key dictionaryKey, d *dictionary, l *listing, ok bool) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -238,11 +240,11 @@ func (r *Cached) Warm() error {
 		if initial == nil {
 			return 0, true, nil
 		}
-		if text.IsSpelling(term) { // They are only ever looked up.
+		if text.IsSpelling(term) { // Spellings are looked up directly, never walked.
 			return len(initial), true, nil
 		}
 		size, err := r.view.Size(recordBounds(r.collection, initial))
-		if listed := size / 2; size >= warmedBytes && listed <= room { // A listing has no postings.
+		if listed := size / 2; size >= warmedBytes && listed <= room { // A listing omits the postings, so assume half the stored size.
 			keys = append(keys, dictionaryKey{r.collection, string(initial)})
 			room -= listed
 		}

@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// listedPerBlock is how many terms of a listing can be skipped in one step.
+// listedPerBlock is the number of terms in a listing block, which a cursor can skip in one step.
 const listedPerBlock = 32
 
 // listing is a sorted, front-coded term list: each term stores only the suffix that differs from the previous
 // term. That takes about 9 bytes per term and forms a trie in preorder, so a walk can skip a branch without
 // examining its terms. It is immutable once finished.
 type listing struct {
-	shared   []uint8 // for each term, how many bytes it has in common with the one before it
+	shared   []uint8 // length of each term's common prefix with the previous term
 	lengths  []uint8 // length of each suffix
 	suffixes []byte
 	blocks   []listedBlock
@@ -27,7 +27,8 @@ type listedBlock struct {
 	leastShared uint8
 }
 
-// add adds a term that follows all others. It reports false for one that is too long, which no word is.
+// add appends term, which must sort after all previous terms. It returns false if term is too long, which
+// never happens for a word.
 func (l *listing) add(term []byte) bool {
 	if len(term) > math.MaxUint8 {
 		return false
@@ -48,7 +49,7 @@ func (l *listing) add(term []byte) bool {
 	return true
 }
 
-// finished returns l without the spare capacity that it has from growing.
+// finished returns a copy of l without spare capacity.
 func (l *listing) finished() *listing {
 	return &listing{shared: slices.Clone(l.shared), lengths: slices.Clone(l.lengths), suffixes: slices.Clone(l.suffixes), blocks: slices.Clone(l.blocks)}
 }
@@ -63,10 +64,10 @@ type listingCursor struct {
 	term    []byte // valid until the cursor moves
 	ended   bool
 
-	following, offset int // the next term, and where its suffix begins
+	following, offset int // index of the next term, and offset of its suffix
 }
 
-// seek returns a cursor at the first term that is not below a prefix. It descends the trie, and skips each branch that comes earlier.
+// seek returns a cursor at the first term >= prefix. It descends the trie, skipping earlier branches.
 func (l *listing) seek(prefix []byte) *listingCursor {
 	c := &listingCursor{listing: l}
 	for c.next(); !c.ended && bytes.Compare(c.term, prefix) < 0; {
@@ -92,8 +93,8 @@ func (c *listingCursor) next() {
 	c.offset = end
 }
 
-// skip moves to the next term that does not begin with the first n bytes of this one. All terms on the way share at least those bytes, so
-// the term that it stops at can be completed from this one.
+// skip advances to the next term that does not share the current term's first n bytes. The skipped terms need
+// no decoding, because the target's shared prefix is shorter than n and so is already in c.term.
 func (c *listingCursor) skip(n int) {
 	l, at, offset := c.listing, c.following, c.offset
 	for at < len(l.shared) && int(l.shared[at]) >= n {

@@ -28,7 +28,8 @@ func appendNewest(d *text.Decoded, h text.Head) error {
 	return d.Append(remaining)
 }
 
-// older returns the postings in the blocks of a term. A new item changes only the head, so they stay in memory while items are added.
+// older returns the postings in term's blocks. Adding an item usually changes only the head, so they stay
+// cached while items are being added.
 func (r *Cached) older(term []byte, h text.Head) (list.List, error) {
 	stored, err := Remember(r, kindBlocks, appendBlocksName(nil, term), func() (list.List, int, error) {
 		l, err := list.Build(func(d *text.Decoded) error { return eachBlock(r.view, r.collection, term, h.Upto, d.Append) })
@@ -64,7 +65,7 @@ type Term struct {
 func (r *Cached) Union(terms []Term) (list.United, error) {
 	kind, prefix := []byte(kindUnion), terms[0].Word
 	for _, t := range terms {
-		kind = text.AppendWordTerm(kind, t.Word) // Each begins with a byte that no word has.
+		kind = text.AppendWordTerm(kind, t.Word) // The leading kind byte never occurs in a word, so it acts as a separator.
 		prefix = prefix[:commonLength(prefix, t.Word)]
 	}
 

@@ -10,8 +10,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// This file shares the runs among the readers of a store. Each run is an entry of its own: together they may be larger than an entry may
-// be, and while a backlog is merged, each commit changes which runs there are, but never a run.
+// This file caches runs for all of a store's readers. Each run has a separate entry, for two reasons:
+// together they may exceed the maximum entry size, and while a backlog is being merged, every commit changes
+// the set of runs but not their contents.
 
 type runKey struct {
 	collection entity.CollectionID
@@ -21,7 +22,7 @@ type runKey struct {
 // runSpan identifies the runs in a view.
 type runSpan struct {
 	merging entity.Merging
-	count   int // from merging.First on
+	count   int // starting at merging.First
 }
 
 func readRunSpan(view *state.View, c entity.CollectionID) (span runSpan, err error) {
@@ -76,7 +77,8 @@ func (r *Cached) storedRuns() (_ storedRuns, err error) {
 	return stored, nil
 }
 
-// recallRuns fills records with the runs from first on that are in memory, for a view with this revision. It reports whether all are.
+// recallRuns fills records with the cached runs that are valid at revision, starting at first. It reports
+// whether all were found.
 func (c *cache) recallRuns(revision uint64, first runKey, records [][]byte) (all bool) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -119,7 +121,7 @@ func (c *cache) shareRun(revision uint64, key runKey, record []byte) []byte {
 	return record
 }
 
-// dropRun removes a run from memory, if it is there. REQUIRES: account held.
+// dropRun evicts a run if it is cached. REQUIRES: account held.
 func (c *cache) dropRun(key runKey) {
 	if e := c.runs[key]; e != nil {
 		e.Drop()

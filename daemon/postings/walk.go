@@ -15,14 +15,15 @@ import (
 const (
 	// checkedSteps is the number of terms that an in-memory walk visits between checks for cancellation.
 	checkedSteps = 1024
-	// termsPerStep is how many neighbouring terms of the store cost as much as one skip.
+	// termsPerStep is the number of consecutive stored terms that can be read for the cost of one seek.
 	termsPerStep = 64
 )
 
-// Visitor is called for the terms of a walk, see Reader.Walk.
+// Visitor is called for each term in a walk. See Reader.Walk.
 type Visitor = func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)
 
-// Terms is Reader.Terms. It reads the heads from the store, so callers Remember what they make of them.
+// Terms is like Reader.Terms. It does not cache the heads that it reads, so callers should cache their own
+// results with Remember.
 func (r *Cached) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
 	if r.whole != nil {
 		return r.confinedTerms(prefix, do)
@@ -33,7 +34,7 @@ func (r *Cached) Terms(prefix []byte, do func(term []byte, head func() (text.Hea
 	})
 }
 
-// Walk is Reader.Walk, and visits exactly the same terms. It takes them from memory if their dictionary is there.
+// Walk visits the same terms as Reader.Walk, but uses the in-memory dictionary if it is loaded.
 func (r *Cached) Walk(prefix []byte, visit Visitor) (err error) {
 	if r.whole != nil {
 		return r.whole.Walk(prefix, visit)
@@ -66,7 +67,7 @@ func (r *Cached) walkStore(key dictionaryKey, prefix []byte, visit Visitor) erro
 	if err != nil {
 		return err
 	}
-	terms, skips := 0, 1 // The first term must be sought too.
+	terms, skips := 0, 1 // Count the initial seek.
 	err = plain.Walk(prefix, func(term []byte, head func() (text.Head, error)) (int, bool, error) {
 		skip, more, err := visit(term, head)
 		terms++
@@ -77,7 +78,7 @@ func (r *Cached) walkStore(key dictionaryKey, prefix []byte, visit Visitor) erro
 		return err
 	}
 
-	// The size is a read too, so it is looked up only when the walks have doubled.
+	// Looking up the size also costs a read, so do it only when the step count crosses a power of two.
 	steps := skips + terms/termsPerStep
 	walked := r.cache.noteWalk(key, steps)
 	if walked == 0 || bits.Len(uint(walked)) == bits.Len(uint(walked-steps)) {
@@ -90,14 +91,14 @@ func (r *Cached) walkStore(key dictionaryKey, prefix []byte, visit Visitor) erro
 	return err
 }
 
-// withPrefix returns the edits of the terms that begin with prefix.
+// withPrefix returns the edits whose terms start with prefix.
 func withPrefix(edits []edit, prefix []byte) []edit {
 	first, _ := slices.BinarySearchFunc(edits, edit{term: prefix}, compareEdits)
 	edits = edits[first:]
 	return edits[:leading(edits, prefix)]
 }
 
-// leading returns how many of the first edits are of terms that begin with prefix.
+// leading returns the number of leading edits whose terms start with prefix.
 func leading(edits []edit, prefix []byte) int {
 	if len(edits) == 0 || !bytes.HasPrefix(edits[0].term, prefix) {
 		return 0
@@ -105,12 +106,12 @@ func leading(edits []edit, prefix []byte) int {
 	return sort.Search(len(edits), func(i int) bool { return !bytes.HasPrefix(edits[i].term, prefix) })
 }
 
-// memoryWalk visits the terms of a listing that begin with a prefix, as edits and runs have changed them.
+// memoryWalk visits the terms that start with a prefix by merging a listing, its edits and the runs.
 type memoryWalk struct {
 	reader *Cached
 	prefix []byte
 
-	// None of these is before the present term.
+	// All three sources are positioned at or after the current term.
 	listed *listingCursor
 	edits  []edit
 	inRuns *text.ChangesCursor
@@ -141,14 +142,14 @@ func (w *memoryWalk) run(visit Visitor) error {
 	return nil
 }
 
-// next makes the lowest of the remaining terms the present one, and reports whether there is one.
+// next moves to the lowest remaining term, and reports whether there is one.
 func (w *memoryWalk) next() bool {
 	recorded, ok := w.nextRecorded()
 	w.term, w.hasRecord, w.changes = firstOf(recorded, ok, w.inRuns.Changes())
 	return w.hasRecord || w.changes != nil
 }
 
-// nextRecorded returns the lowest of the remaining terms that has a record, if there is one.
+// nextRecorded returns the lowest remaining term that has a stored record, if any.
 func (w *memoryWalk) nextRecorded() (term []byte, ok bool) {
 	for {
 		hasListed := !w.listed.ended && bytes.HasPrefix(w.listed.term, w.prefix)
@@ -183,7 +184,7 @@ func (w *memoryWalk) pass(skip int) error {
 		return w.inRuns.Next()
 	}
 
-	// The listing moves last, because the term may be in its memory.
+	// Advance the listing last, because w.term may alias its buffer.
 	beginning := w.term[:skip]
 	w.edits = w.edits[leading(w.edits, beginning):]
 	if next := w.inRuns.Changes(); next != nil && bytes.HasPrefix(next.Term, beginning) {
@@ -198,7 +199,7 @@ func (w *memoryWalk) pass(skip int) error {
 	return nil
 }
 
-// head returns the head of the present term. Records are read in order.
+// head returns the current term's head. Terms are visited in key order, so one iterator serves all lookups.
 func (w *memoryWalk) head() (text.Head, error) {
 	r, term := w.reader, w.term
 	if !w.hasRecord {
@@ -220,7 +221,7 @@ func (w *memoryWalk) head() (text.Head, error) {
 	return withChanges(h, w.changes), err
 }
 
-// Close ends the walk.
+// Close releases the walk's iterator.
 func (w *memoryWalk) Close() error {
 	if w.records == nil {
 		return nil

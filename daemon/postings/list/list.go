@@ -17,7 +17,7 @@ const (
 	// A segment is a bitmap if it contains at least 1/denseShare of the items. At that density, a bitmap with
 	// its ranks and ceilings is about as large as an array.
 	denseShare = 24
-	// blockPostings is how many postings of an array share a ceiling.
+	// blockPostings is the number of array postings that share a ceiling.
 	blockPostings = 32
 	// segmentBytes is the size of a segment, excluding its slices.
 	segmentBytes = 128
@@ -36,7 +36,7 @@ type segment struct {
 	numbers []uint32 // nil for a bitmap
 
 	bitmap text.Set
-	ranks  []uint32 // for each word of the bitmap, how many items precede it
+	ranks  []uint32 // number of items before each bitmap word
 
 	// ceilings holds the text.Weight.Cover of each block, which is one bitmap word or blockPostings array
 	// entries. This is the block-max index of S. Ding and T. Suel (2011), stored as weights so that it is
@@ -106,7 +106,7 @@ func cover(weights []text.Weight) text.Weight {
 	return ceiling
 }
 
-// Join returns a list of the items of l and o, which have none in common. It copies no postings.
+// Join returns the union of l and o, which must be disjoint. It does not copy any postings.
 func (l List) Join(o List) List { return List{slices.Concat(l.segments, o.segments)} }
 
 // Len returns the number of items.
@@ -185,7 +185,7 @@ func rankOf(set text.Set, ranks []uint32, number uint32) uint32 {
 	return ranks[number/64] + uint32(bits.OnesCount64(set[number/64]&(1<<(number%64)-1)))
 }
 
-// AddTo adds the items to a set, as far as they are within its bound.
+// AddTo adds l's items to set, ignoring any that are out of its range.
 func (l List) AddTo(set text.Set) {
 	for _, s := range l.segments {
 		words := min(len(set), len(s.bitmap))
@@ -196,7 +196,8 @@ func (l List) AddTo(set text.Set) {
 	}
 }
 
-// Each calls do for each item that is in the set among, or for all items if that is nil. They ascend within each list that was joined.
+// Each calls do for each of l's items that is in among, or for all of them if among is nil. Items are visited
+// in ascending order within each joined list, but not across them.
 func (l List) Each(among text.Set, do func(number uint32, w text.Weight)) {
 	for _, s := range l.segments {
 		for at, number := range s.numbers {
@@ -236,7 +237,7 @@ func (l List) Without(removed []text.Posting) List {
 	for _, number := range gone {
 		isGone.Add(number)
 	}
-	rest, _ := Build(func(d *text.Decoded) error { // It returns no error of its own.
+	rest, _ := Build(func(d *text.Decoded) error { // Build fails only if the callback does.
 		l.Each(nil, func(number uint32, w text.Weight) {
 			if !isGone.Has(number) {
 				d.Add(number, w)

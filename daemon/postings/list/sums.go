@@ -12,11 +12,11 @@ import (
 // search.
 const searchSteps = 64
 
-// sums adds up scores term at a time, for the items of one set. It has a cell for each of them, so its memory and its time follow the
-// size of that set, and the postings of other items cost next to nothing.
+// sums holds the accumulators for term-at-a-time scoring of a set of items. There is one cell per item, so
+// time and memory scale with the size of the set, and other items' postings cost almost nothing.
 type sums struct {
 	among   text.Set
-	ranks   []uint32 // for each word of among that has items, how many items precede it
+	ranks   []uint32 // number of items before each non-empty word of among
 	numbers []uint32 // the items, ascending
 	cells   []cell   // parallel to numbers
 }
@@ -31,7 +31,7 @@ type cell struct {
 
 var idleSums = sync.Pool{New: func() any { return new(sums) }}
 
-// addUp returns the sums of at most MaxWords words for the items of a set. The caller must release them.
+// addUp sums the scores of up to MaxWords words for each item in among. The caller must release the result.
 func addUp(words []Word, among text.Set) *sums {
 	s := idleSums.Get().(*sums)
 	s.begin(among)
@@ -67,7 +67,8 @@ func (s *sums) begin(among text.Set) {
 	*s = sums{among: among, ranks: ranks, numbers: numbers, cells: cells}
 }
 
-// add adds the scores of a segment for the word with a tag, see cell.latest. The shorter of the two lists leads.
+// add accumulates a segment's scores for the word identified by tag (see cell.latest). It iterates over
+// whichever side is cheaper and probes the other.
 func (s *sums) add(from *segment, scores *[256]uint32, tag uint32) {
 	fewItems := len(s.numbers) < len(from.bitmap) || len(s.numbers)*searchSteps < len(from.numbers)
 	switch {
@@ -102,6 +103,8 @@ func (s *sums) addBitmap(from *segment, scores *[256]uint32, tag uint32) {
 // raise records score for the word identified by tag, unless another of its clauses scored higher. Tags must
 // be ascending.
 func (c *cell) raise(tag, score uint32) {
+	// A new word's tag exceeds c.latest, so max resets the best score to 0 without a branch. The tags cancel
+	// out in the subtraction.
 	before := max(c.latest, tag)
 	c.latest = max(before, tag|score)
 	c.sum += c.latest - before

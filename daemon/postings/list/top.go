@@ -10,22 +10,22 @@ import (
 // Scored is an item with its score.
 type Scored struct{ Number, Score uint32 }
 
-// key orders items: one with a higher key has a higher score, or the same score and a lower number.
+// key packs an item into a sort key. Higher scores have higher keys, and ties go to the lower number.
 func key(number, score uint32) uint64 { return uint64(score)<<32 | uint64(^number) }
 
-// Top finds the items with the highest scores, and among equal ones those with the lowest numbers.
+// Top is a top-k collector. Ties go to the lower item number.
 //
-// It collects items until it has twice its limit, and then keeps the better half. That is cheaper than a heap, and the last of that half
-// is a threshold that later items must pass.
+// It buffers items until it has twice its limit, and then keeps the better half, which is cheaper than
+// maintaining a heap. The worst item kept becomes the threshold that later items must beat.
 type Top struct {
 	limit     int
 	keys      []uint64
 	threshold uint64
 }
 
-// NewTop returns a Top for at most limit items, which is at least 1.
+// NewTop returns a Top that keeps up to limit items. limit must be at least 1.
 func NewTop(limit int) *Top {
-	const usual = 256 // A larger limit may never be reached.
+	const usual = 256 // Do not preallocate for a large limit that may never be reached.
 	return &Top{limit: limit, keys: make([]uint64, 0, 2*min(limit, usual))}
 }
 
@@ -44,7 +44,7 @@ func (t *Top) trim() {
 	}
 }
 
-// Best returns the items that are left of those that were offered, the best one first.
+// Best returns the top items offered so far, best first.
 func (t *Top) Best() []Scored {
 	t.trim()
 	slices.Sort(t.keys)
@@ -55,7 +55,8 @@ func (t *Top) Best() []Scored {
 	return best
 }
 
-// OfferSums offers each item of a set with the sum of its scores for at most MaxWords words. No item may be offered twice.
+// OfferSums offers each item in among, scored by its sum over up to MaxWords words. No item may be offered
+// twice.
 func (t *Top) OfferSums(words []Word, among text.Set) {
 	s := addUp(words, among)
 	defer s.release()
@@ -66,8 +67,8 @@ func (t *Top) OfferSums(words []Word, among text.Set) {
 	}
 }
 
-// OfferWord offers the items of a set that have a word, each with its score for that word. It skips the blocks whose ceiling cannot pass
-// the threshold, which soon are nearly all. No item may be offered twice.
+// OfferWord offers each item in among that matches word. It uses block-max pruning to skip blocks whose
+// ceiling cannot beat the threshold, which soon applies to nearly all of them. No item may be offered twice.
 func (t *Top) OfferWord(word Word, among text.Set) {
 	for i, c := range word {
 		offer := func(number, score uint32) {
@@ -88,12 +89,12 @@ func (t *Top) OfferWord(word Word, among text.Set) {
 	}
 }
 
-// scanArray calls offer for the items of a set whose scores pass the threshold.
+// scanArray calls offer for each item in the array segment s that is in among and beats the threshold.
 func (t *Top) scanArray(s *segment, scores *[256]uint32, among text.Set, offer func(number, score uint32)) {
 	for block, ceiling := range s.ceilings {
 		first := block * blockPostings
 		if key(0, scores[ceiling]) <= t.threshold || key(s.numbers[first], scores[ceiling]) <= t.threshold {
-			continue // The first test spares most blocks the load of their number.
+			continue // The first test rejects most blocks without loading s.numbers.
 		}
 
 		weights := s.weights[first:min(first+blockPostings, len(s.weights))]
@@ -106,7 +107,7 @@ func (t *Top) scanArray(s *segment, scores *[256]uint32, among text.Set, offer f
 	}
 }
 
-// scanBitmap is scanArray for a bitmap.
+// scanBitmap is like scanArray, for a bitmap segment.
 func (t *Top) scanBitmap(s *segment, scores *[256]uint32, among text.Set, offer func(number, score uint32)) {
 	for i, ceiling := range s.ceilings[:min(len(s.ceilings), len(among))] {
 		first := uint32(i * 64)
@@ -125,8 +126,8 @@ func (t *Top) scanBitmap(s *segment, scores *[256]uint32, among text.Set, offer 
 	}
 }
 
-// selectHighest moves the n highest of distinct keys to the front, and returns the lowest of those. It is quickselect, which falls back
-// to a sort after too many rounds.
+// selectHighest moves the n highest keys to the front and returns the lowest of them. The keys must be
+// distinct. It uses quickselect, and falls back to sorting after too many rounds.
 func selectHighest(keys []uint64, n int) uint64 {
 	for rounds := 2 * bits.Len(uint(len(keys))); len(keys) > 8 && rounds > 0; rounds-- {
 		last := len(keys) - 1

@@ -17,7 +17,7 @@ type United struct {
 	short    List // the items that also have a weight with a shorter length
 }
 
-// Clauses returns the clauses that give the items these scores.
+// Clauses returns u as a Word that is scored with the given table.
 func (u United) Clauses(scores *[256]uint32) Word {
 	word := Word{{List: u.frequent, Scores: scores}}
 	if u.short.Len() > 0 {
@@ -57,14 +57,15 @@ func Union(lists []List) (u United) {
 	*items = append((*items)[:0], make(text.Set, last/64+1)...)
 	frequent.AddTo(*items)
 
-	// A cell has the sum of both scores, and the second one by itself.
+	// Each cell holds the sum of the two scores as well as the second one, so both can be recovered in a
+	// single pass.
 	s := addUp([]Word{frequent, short}, *items)
 	defer s.release()
 	weights := func(c cell) (frequent, short text.Weight) {
 		return text.Weight(c.sum - c.latest), text.Weight(c.latest)
 	}
 
-	// Build returns no error of its own.
+	// Build fails only if the callback does.
 	u.frequent, _ = Build(func(d *text.Decoded) error {
 		d.Numbers = append(d.Numbers, s.numbers...)
 		for _, c := range s.cells {

@@ -2,26 +2,28 @@ package list
 
 import "github.com/tidaldb/tidal/daemon/text"
 
-// scoreBits is how many bits the score of a word may have.
+// scoreBits is the maximum width of one word's score.
 const scoreBits = 25
 
 // MaxWords is the maximum number of words whose scores can be summed.
 const MaxWords = 1<<(32-scoreBits) - 1
 
-// Clause is a list with the score that each weight gives an item.
+// Clause pairs a posting list with a table that maps weights to scores.
 //
-// The scores are from 1 to 2^25 − 1. None may fall with the frequency of a weight or rise with its length, as with text.Stats.Scores.
+// Scores must be between 1 and 2^25 − 1. They must not decrease with term frequency or increase with
+// document length, since pruning relies on that. text.Stats.Scores returns such a table.
 type Clause struct {
 	List   List
 	Scores *[256]uint32
-	// AddsNoItem reports that other clauses of the word have all its items.
+	// AddsNoItem is set if the word's other clauses already cover all items in List.
 	AddsNoItem bool
 }
 
-// Word is the clauses that match one word of a text. An item gets the highest of their scores, as in Lucene's disjunction-max query.
+// Word holds the clauses that match one query word. An item gets the highest of their scores, as in Lucene's
+// disjunction-max query.
 type Word []Clause
 
-// AddTo adds the items that have the word to a set.
+// AddTo adds the items that match w to set.
 func (w Word) AddTo(set text.Set) {
 	for _, c := range w {
 		if !c.AddsNoItem {
@@ -40,7 +42,8 @@ func (w Word) Score(number uint32) (score uint32) {
 	return score
 }
 
-// isBest reports whether clause i, which gives an item a score, is the first one that gives it its highest.
+// isBest reports whether clause i, which gives the item score, is its highest-scoring clause. Exactly one
+// clause qualifies, so an item that matches several is offered only once.
 func (w Word) isBest(i int, number, score uint32) bool {
 	for j, c := range w {
 		if j == i {
