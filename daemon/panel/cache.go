@@ -18,23 +18,26 @@ import (
 )
 
 const (
-	// updateDelay is how long changes are collected. A user who sends many signals is then updated once.
+	// updateDelay is how long changes are batched, so that a burst of signals from one user causes a single
+	// update.
 	updateDelay = 500 * time.Millisecond
-	// While changes keep coming, the task pauses in proportion to the time that its last update took. It takes 1/pauseFactor of a core
-	// as long as pauses of usualPause suffice for that, and then 1/leastPauseFactor. Beyond longestPause, few users are updated twice, so
-	// a longer pause would save little.
+	// Under a steady stream of changes, the task pauses in proportion to the duration of its last update. It
+	// uses 1/pauseFactor of a core until that would require pausing for longer than usualPause, and then up
+	// to 1/leastPauseFactor. Pauses are capped at longestPause, since waiting longer would coalesce few
+	// additional updates.
 	pauseFactor      = 50
 	usualPause       = 4 * time.Second
 	leastPauseFactor = 10
 	longestPause     = 15 * time.Second
 
-	// maxChanges bounds watch.log. A panel that is further behind is built again.
+	// maxChanges limits the length of watch.log. A panel that falls further behind is rebuilt.
 	maxChanges = 1 << 20
-	// urgentChanges end a pause. The rest of the log is for the changes that arrive during the update.
+	// urgentChanges is the log length that cuts a pause short. It leaves space for changes that arrive during
+	// the update.
 	urgentChanges = maxChanges / 4
 
-	// A reader builds a panel from at most smallBytes of histories, and reads at most smallChanges users for a panel of at most
-	// smallEntries. Each takes milliseconds.
+	// Readers do work inline if it takes only milliseconds: building a panel from up to smallBytes of
+	// histories, or applying up to smallChanges changes to a panel of up to smallEntries.
 	smallBytes   = 2 << 20
 	smallEntries = 200_000
 	smallChanges = 4096
@@ -43,14 +46,14 @@ const (
 // cache holds the panels of one store.
 type cache struct {
 	tasks   state.Tasks
-	aliases byte // their table
+	aliases byte // key prefix of the alias table
 
 	// account guards the other fields and the watches. Commits need it, so it is never held while reading the
 	// store.
 	account  *memory.Account
 	revision uint64 // revision of the last commit
 	watches  map[entity.CollectionID]*watch
-	retired  map[entity.CollectionID]bool // the collections whose watches were dropped for lack of readers
+	retired  map[entity.CollectionID]bool // collections whose watches were dropped for being idle
 }
 
 // watch holds a collection's panel and the changes that have not been applied to it yet.
@@ -70,10 +73,10 @@ type watch struct {
 	panel    *recommend.Panel // nil until built
 	revision uint64           // the panel's revision; before it is built, the earliest usable one
 	applied  uint64           // last log index in that revision; 0 until built
-	log      []change         // the changes after revision that the panel lacks, in order
-	erased   uint64           // the revision of the last deletion of a user; 0 once removeDeleted has reached it
-	large    bool             // the work is left to the task
-	started  bool             // the task waits or runs
+	log      []change         // unapplied changes since revision, in order
+	erased   uint64           // revision of the latest user deletion; 0 once removeDeleted has applied it
+	large    bool             // too large for readers to maintain inline
+	started  bool             // the task is scheduled or running
 	resumes  time.Time        // the end of the task's pause
 	lastUse  time.Time        // by a reader, or by warming
 	failed   error            // the task's error, returned to the next reader
@@ -112,7 +115,8 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	}
 }
 
-// dropWithin drops the watches of the collections that may have interactions or aliases in a deleted range.
+// dropWithin drops the watch of every collection whose interactions or aliases may lie in the range that
+// write deletes.
 func (c *cache) dropWithin(write state.Write) {
 	for id, w := range c.watches {
 		if write.DeletesWithin(entity.InteractionsBounds(id, 0, math.MaxUint32)) ||
@@ -122,7 +126,8 @@ func (c *cache) dropWithin(write state.Write) {
 	}
 }
 
-// watchOf returns the watch of a collection, and begins one if there is none with this shape.
+// watchOf returns the watch for collection id, creating a new one if there is none or its shape differs from
+// s.
 func (c *cache) watchOf(id entity.CollectionID, s shape) *watch {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -145,10 +150,11 @@ func (c *cache) watchOf(id entity.CollectionID, s shape) *watch {
 	return w
 }
 
-// kept reports whether commits note their changes in w. REQUIRES: account held.
+// kept reports whether w is still in the cache and so still receives changes. REQUIRES: account held.
 func (w *watch) kept() bool { return w.cache.watches[w.collection] == w }
 
-// note adds changes to the log of w, which may be nil. REQUIRES: account held.
+// note appends changes to w's log and schedules an update. It does nothing if w is nil. REQUIRES: account
+// held.
 func (w *watch) note(changes ...change) {
 	if w == nil {
 		return
@@ -166,7 +172,8 @@ func (w *watch) note(changes ...change) {
 	w.start(updateDelay)
 }
 
-// start starts the task, unless it is started already. REQUIRES: account held.
+// start schedules the task to run after delay, unless it is already scheduled or running. REQUIRES: account
+// held.
 func (w *watch) start(delay time.Duration) {
 	if !w.started && w.kept() {
 		w.started = true
@@ -206,8 +213,9 @@ func (w *watch) panelFor(view *state.View, o Options) (*recommend.Panel, error) 
 	return p, w.removeDeleted(view, p)
 }
 
-// removeDeleted brings only the deleted users up to a view, and leaves the others to the task. Their changes leave the log, so that an
-// update from an earlier view does not bring them back. REQUIRES: making held.
+// removeDeleted applies only the user deletions visible in view, leaving other changes to the task. It
+// removes those users' changes from the log, so that an update from an older view cannot resurrect them.
+// REQUIRES: making held.
 func (w *watch) removeDeleted(view *state.View, p *recommend.Panel) error {
 	account := w.cache.account
 	account.Lock()
@@ -240,7 +248,8 @@ func (w *watch) update(view *state.View, p *recommend.Panel, changes []change) e
 	return update(view, w.collection, w.shape, changes, p, &w.changing)
 }
 
-// advance brings the panel up to a view, or builds it if it is small. REQUIRES: making held.
+// advance brings the panel up to date with view. If there is no panel yet, it builds a small one inline and
+// leaves a large one to the task. REQUIRES: making held.
 func (w *watch) advance(view *state.View) (*recommend.Panel, error) {
 	account := w.cache.account
 	account.Lock()
@@ -268,8 +277,8 @@ func (w *watch) advance(view *state.View) (*recommend.Panel, error) {
 	return p, err
 }
 
-// keep notes that a panel reflects a view. It does nothing if w lacks the changes after that. REQUIRES: account held, and
-// that the panel does not change.
+// keep installs p as the panel for view's revision. It does nothing if view is older than w.revision, because
+// the log lacks the changes in between. REQUIRES: account held, and p is not being modified.
 func (w *watch) keep(p *recommend.Panel, view *state.View) {
 	revision := view.Revision()
 	if revision < w.revision {
@@ -287,7 +296,8 @@ func (w *watch) keep(p *recommend.Panel, view *state.View) {
 	}
 }
 
-// work is the background task. It starts itself again while there is work left, also during a pause, which the log may end early.
+// work is the background task. It reschedules itself while work remains, and keeps polling during a pause in
+// case the log reaches urgentChanges.
 func (w *watch) work(view *state.View) {
 	account := w.cache.account
 	account.Lock()
@@ -306,7 +316,7 @@ func (w *watch) work(view *state.View) {
 
 	var built *recommend.Panel
 	var err error
-	if builds { // Readers must not wait for this.
+	if builds { // Build without holding w.making, so that readers do not block.
 		built, err = build(view, w.collection, w.shape, math.MaxInt)
 	}
 	w.making <- struct{}{}

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// change is what a commit has done to the history of a user, or to a block of aliases.
+// change describes a commit's effect on one user's history or one alias block.
 type change struct {
 	revision uint64
 	user     entity.User
@@ -25,18 +25,18 @@ const changeBytes = 40
 type changeKind uint8
 
 const (
-	rewritten  changeKind = iota // Only the store has the result.
+	rewritten  changeKind = iota // The history must be reread from the store.
 	deleted                      // The user was deleted.
 	interested                   // The user has shown interest in an item.
 	saw                          // The user has merely seen an item.
 	renumbered                   // A block of aliases was written.
 )
 
-// mostArrivals is the number of arrivals up to which a write is noted signal by signal. Beyond it, one read of the history costs about
-// as much, and takes less room in the log.
+// mostArrivals is the maximum number of arrivals in a write that are logged individually. For more, rereading
+// the history costs about the same and takes only one log entry.
 const mostArrivals = 4
 
-// appendChanges appends what a write of a commit does to the history of a user.
+// appendChanges appends the changes that write makes to a user's history.
 func appendChanges(all []change, revision uint64, write state.Write) []change {
 	whole := change{revision: revision, user: entity.InteractionsUser(write.Key), kind: rewritten}
 	if write.Op == state.OpDelete {
@@ -62,8 +62,8 @@ func appendChanges(all []change, revision uint64, write state.Write) []change {
 	return all
 }
 
-// byUser iterates over the changes of each user, in the order of their commits. The users ascend, because iterators find ascending keys
-// several times as fast as others. A slice is valid until the next one.
+// byUser groups changes by user, keeping each user's changes in commit order. Users are yielded in ascending
+// order, which makes store lookups several times faster. Each slice is valid only until the next iteration.
 func byUser(changes []change) iter.Seq[[]change] {
 	type place struct {
 		user  recommend.User
@@ -120,7 +120,7 @@ func follows(h recommend.History, changes []change) bool {
 // follows(h, changes).
 func extended(h recommend.History, changes []change, kept int) (recommend.History, bool) {
 	var room [8]recommend.Interest
-	news := room[:0] // the latest first
+	news := room[:0] // newest first
 	for _, x := range slices.Backward(changes) {
 		if x.kind == interested && len(news) < kept && !has(news, x.item) {
 			news = append(news, interestOf(x.item, x.at))
@@ -151,7 +151,7 @@ func has(interests []recommend.Interest, item uint32) bool {
 	return false
 }
 
-// interestOf returns the entry of a panel for an interest at a Unix time in milliseconds.
+// interestOf returns the panel entry for an interest in item. at is in Unix milliseconds.
 func interestOf(item uint32, at int64) recommend.Interest {
 	return recommend.Interest{Item: item, Time: uint32(min(at/1000, math.MaxUint32))}
 }

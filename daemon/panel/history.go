@@ -14,7 +14,7 @@ import (
 // Requester holds the requesting user's history in a view.
 type Requester struct {
 	User recommend.User
-	// Items holds the numbers of all items that the user has sent a signal for.
+	// Items holds the numbers of all items in the user's retained history, whatever the signal's meaning.
 	Items []uint32
 	// Interests and Dislikes hold the user's latest interests and dislikes among numbered items, up to
 	// recommend.MaxGiven.
@@ -22,10 +22,10 @@ type Requester struct {
 
 	view    *state.View
 	c       entity.CollectionID
-	aliases map[uint32][]byte // the blocks that were read
+	aliases map[uint32][]byte // cached alias blocks
 }
 
-// Given is an item of a request, without its id.
+// Given is a request's seed item together with its number. Its ID is not filled in.
 type Given struct {
 	recommend.Given
 	Number uint32
@@ -60,7 +60,7 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 	return p, err
 }
 
-// generationsOf returns the stored generations of the interactions of a collection, the current one first.
+// generationsOf returns c's stored interaction generations, newest first.
 func generationsOf(view *state.View, c entity.CollectionID) ([]uint32, error) {
 	record, ok, err := view.Get(entity.GenerationsKey(c))
 	if err != nil || !ok {
@@ -73,7 +73,7 @@ func generationsOf(view *state.View, c entity.CollectionID) ([]uint32, error) {
 // history holds one user's interactions in the current and previous generations.
 type history [2]entity.Interactions
 
-// historyOf reads the interactions of a user.
+// historyOf reads user's interactions.
 func (p *Requester) historyOf(user entity.User) (h history, err error) {
 	generations, err := generationsOf(p.view, p.c)
 	if err != nil {
@@ -91,7 +91,7 @@ func (p *Requester) historyOf(user entity.User) (h history, err error) {
 	return h, nil
 }
 
-// all returns the numbers of all items of h, each once.
+// all returns the distinct item numbers in h.
 func (p *Requester) all(h history) (items []uint32, err error) {
 	var known numbers
 	for _, r := range h {
@@ -108,7 +108,8 @@ func (p *Requester) all(h history) (items []uint32, err error) {
 	return items, nil
 }
 
-// latest returns the latest items that have this meaning and a number, at most recommend.MaxGiven.
+// latest returns up to recommend.MaxGiven of the most recent items with the given meaning, skipping any that
+// have no number.
 func (p *Requester) latest(h history, meaning entity.Meaning) (all []Given, err error) {
 	interactions, _ := h.appendLatest(nil, meaning, recommend.MaxKept)
 	for _, x := range interactions {
@@ -123,8 +124,9 @@ func (p *Requester) latest(h history, meaning entity.Meaning) (all []Given, err 
 	return all, nil
 }
 
-// appendLatest appends up to most of the latest interactions with the given meaning. If an item is both liked
-// and disliked, the later signal wins. passed is the number of interests and dislikes examined.
+// appendLatest appends the latest interactions with the given meaning to all. most limits their number. If an
+// item is both liked and disliked, the later signal wins. passed is the number of interests and dislikes
+// examined.
 func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, most int) (_ []entity.Interaction, passed int) {
 	var known *numbers // nil with a single record, which has no duplicates
 	if !h[0].Empty() && !h[1].Empty() {
@@ -151,8 +153,9 @@ func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, 
 	return all, passed
 }
 
-// through returns the time of the latest interest or dislike in Unix milliseconds. It is 0 if the current record has no times, because
-// the next arrival gives times to all its interactions.
+// through returns the time of the latest interest or dislike, in Unix milliseconds. It returns 0 if the
+// current record has no timestamps, because the next arrival will assign them and the history must then be
+// reread.
 func (h history) through() (at int64) {
 	if !h[0].Empty() && h[0].First().At == 0 {
 		return 0

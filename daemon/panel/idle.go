@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// idleAfter is how long a panel is kept current without a reader. The reader that comes after that waits for a build, which takes
-	// seconds for millions of users. So the time is longer than the period of a daily or a weekly job.
+	// idleAfter is how long an unused panel is kept up to date. The next reader must then wait for a rebuild,
+	// which takes seconds for millions of users, so it is long enough that daily and weekly jobs are
+	// unaffected.
 	idleAfter = 8 * 24 * time.Hour
 	// longestWait is the maximum time that a reader waits for a retired panel to be rebuilt.
 	longestWait = 5 * time.Second
 )
 
-// retireIfIdle drops w if it has long had no reader, and reports whether it did. Commits then note nothing. REQUIRES: account held.
+// retireIfIdle drops w if it has been unused for idleAfter, so that commits stop logging changes for it. It
+// reports whether it did. REQUIRES: account held.
 func (w *watch) retireIfIdle() bool {
 	if !w.kept() || time.Since(w.lastUse) < idleAfter {
 		return false
@@ -40,7 +42,7 @@ func (w *watch) awaitPanel(view *state.View, o Options) (*recommend.Panel, error
 	waiting, cancel := context.WithTimeout(w.rebuilding, limit)
 	defer cancel()
 
-	// A turn gives back its core while it waits for a lock.
+	// Express the wait as a lock, because Turn.Lock yields the reader's core while it blocks.
 	gate := make(chan struct{}, 1)
 	gate <- struct{}{}
 	context.AfterFunc(waiting, func() { <-gate })

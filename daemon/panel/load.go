@@ -15,8 +15,10 @@ import (
 // updateUsers is the number of users updated per batch. Readers are blocked during a batch.
 const updateUsers = 128
 
-// mostPassed bounds the interests and dislikes of a history up to the last interest that a panel keeps of it. A full record loses only
-// those beyond the first entity.MaxInteractions / 2. Within this bound, later signals therefore cannot trim a kept interest.
+// mostPassed limits how deep in a history, counting interests and dislikes, the panel's oldest interest may
+// lie for incremental updates to be safe. Trimming a full record always spares the newest
+// entity.MaxInteractions/2 of them, so within this limit later signals cannot trim an interest that the panel
+// holds.
 const mostPassed = entity.MaxInteractions / 4
 
 var errLarge = errors.New("the histories exceed the limit")
@@ -31,7 +33,7 @@ type loader struct {
 	key         []byte // scratch
 }
 
-// withLoader calls do with a loader of a collection.
+// withLoader calls do with a loader for collection c, and then closes it.
 func withLoader(view *state.View, c entity.CollectionID, s shape, do func(*loader) error) (err error) {
 	l := &loader{shape: s, collection: c}
 	l.generations, err = generationsOf(view, c)
@@ -56,7 +58,7 @@ func shortened(user entity.User) recommend.User {
 	return recommend.User(binary.BigEndian.Uint64(user[:]))
 }
 
-// interests returns what a panel keeps of a history.
+// interests reduces h to the recent interests that a panel stores.
 func (l *loader) interests(user entity.User, h history) recommend.History {
 	out := recommend.History{User: shortened(user)}
 	var passed int
@@ -92,7 +94,8 @@ func build(view *state.View, c entity.CollectionID, s shape, mostBytes int) (*re
 	return p, nil
 }
 
-// scan gives all users to p.
+// scan adds every user to p, merging the generations in key order. It returns errLarge after reading more
+// than mostBytes.
 func (l *loader) scan(p *recommend.Panel, mostBytes int) error {
 	var valid [len(history{})]bool
 	for i, it := range l.iterators {
@@ -138,7 +141,7 @@ func (l *loader) scan(p *recommend.Panel, mostBytes int) error {
 	return nil
 }
 
-// setNumbers gives a block of aliases to p. A block of zeros is not stored.
+// setNumbers loads an alias block into p. A missing block is treated as all zeros.
 func setNumbers(p *recommend.Panel, block uint32, numbers []byte) {
 	for i := range uint32(entity.AliasBlockItems) {
 		number := uint32(0)
@@ -149,8 +152,8 @@ func setNumbers(p *recommend.Panel, block uint32, numbers []byte) {
 	}
 }
 
-// update applies changes to p, and reads from a view what does not follow from them. It holds changing whenever it changes the panel,
-// each time briefly. REQUIRES: no other goroutine changes p.
+// update applies changes to p, rereading histories from view where the changes alone are not enough. It holds
+// changing briefly for each batch of modifications. REQUIRES: no other goroutine modifies p.
 func update(view *state.View, c entity.CollectionID, s shape, changes []change, p *recommend.Panel, changing sync.Locker) error {
 	if err := updateAliases(view, c, changes, p, changing); err != nil {
 		return fmt.Errorf("read the aliases of items: %w", err)
@@ -185,7 +188,7 @@ func update(view *state.View, c entity.CollectionID, s shape, changes []change, 
 	})
 }
 
-// updateAliases is the part of update for the blocks of aliases.
+// updateAliases reloads the alias blocks that changes refers to.
 func updateAliases(view *state.View, c entity.CollectionID, changes []change, p *recommend.Panel, changing sync.Locker) error {
 	done := map[uint32]bool{}
 	for _, x := range changes {
@@ -205,7 +208,8 @@ func updateAliases(view *state.View, c entity.CollectionID, changes []change, p 
 	return nil
 }
 
-// after returns the history of a user after their changes. Without differs, p has that history already.
+// after returns a user's history once changes have been applied. If differs is false, p is already up to
+// date.
 func (l *loader) after(p *recommend.Panel, changes []change) (_ recommend.History, differs bool, err error) {
 	user := changes[0].user
 	if h, known := p.History(shortened(user)); known && follows(h, changes) {
