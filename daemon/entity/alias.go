@@ -31,7 +31,8 @@ func AliasKey(c CollectionID, alias uint32) []byte {
 	return binary.BigEndian.AppendUint32(AliasCountKey(c), alias)
 }
 
-// AliasBlockKey returns the key of a block. It differs from every AliasKey, because block is below FirstAlias.
+// AliasBlockKey returns the key of an alias block. It cannot collide with an AliasKey, because block is below
+// FirstAlias.
 func AliasBlockKey(c CollectionID, block uint32) []byte { return AliasKey(c, block) }
 
 // AliasPlace returns the block and byte offset at which alias's item number is stored.

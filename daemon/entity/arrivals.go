@@ -8,14 +8,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// An arrival is an interaction at the end of a user's record, which was appended without reading the record. The ordered part before
-// the arrivals may have either version, or be missing.
+// An arrival is an interaction that was appended to a user's record as a blind write. The ordered part that
+// precedes the arrivals may be in either format version, or absent.
 //
 //	record  | ordered part | arrival … |
 //	arrival | 0 u32 | interaction | time u48 |
 //
-// No item has the number 0, so the first one marks the end of the ordered part. The time is for the interactions of an ordered part
-// that has none.
+// Item numbers are never 0, so the first 0 marks the end of the ordered part. If the ordered part has no
+// timestamps, its interactions are assigned the first arrival's time field.
 const (
 	// ArrivalBytes is the size of an arrival.
 	ArrivalBytes = numberBytes + timedBytes + timeBytes
@@ -41,7 +41,7 @@ func ReadArrival(b []byte) (Interaction, bool) {
 	return x, x.Item != 0
 }
 
-// SplitArrivals returns the two parts of a record. It checks neither of them.
+// SplitArrivals splits record b into its ordered part and its arrivals, without validating either.
 func SplitArrivals(b []byte) (ordered, arrivals []byte) {
 	if len(b) == 0 || b[0] == 0 {
 		return nil, b
@@ -75,7 +75,8 @@ func MergeArrivals(b []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The interactions that stay are collected at the end of the result, and move forward as the new ones are put among them.
+	// Merge in place: copy the surviving interactions to the end of the buffer, then move them forward while
+	// interleaving the new ones.
 	gap := 1 + len(news.all)*timedBytes
 	merged := news.appendUnreplaced(make([]byte, gap, gap+len(olds)), olds)
 	rest := Interactions{merged[gap:], timedBytes}
@@ -115,7 +116,7 @@ func (l *latest) index(item uint32) int {
 	return slices.IndexFunc(l.all, func(x Interaction) bool { return x.Item == item })
 }
 
-// read adds arrivals, and returns the time in the first one.
+// read decodes arrivals into l and returns the first arrival's time field.
 func (l *latest) read(arrivals []byte) (began int64, err error) {
 	l.all = make([]Interaction, 0, len(arrivals)/ArrivalBytes)
 	for a := range slices.Chunk(arrivals, ArrivalBytes) {
@@ -168,8 +169,8 @@ func withTimes(ordered []byte, began int64) (all []byte, err error) {
 	return all, nil
 }
 
-// trim removes, in place, the interactions beyond MaxInteractions: the oldest ones. But items that were merely seen take at most half
-// of a full record from the others, so that impressions do not push out what a user likes.
+// trim drops the oldest interactions in place until MaxInteractions remain. Seen interactions are dropped
+// first while they fill more than half the record, so that impressions do not push out a user's interests.
 func trim(all []byte) []byte {
 	const most = MaxInteractions * timedBytes
 	if len(all) <= most {

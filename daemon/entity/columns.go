@@ -32,7 +32,7 @@ func ColumnRanges(c CollectionID) []KeyRange {
 // ColumnStatusKey returns the key of the record that tracks which columns are complete.
 func ColumnStatusKey() []byte { return []byte{tableColumnStatus} }
 
-// AllColumnBounds returns the half-open range of the keys of all three tables.
+// AllColumnBounds returns the half-open key range that covers all three column tables.
 func AllColumnBounds() (lower, upper []byte) {
 	return []byte{tableColumnBlocks}, []byte{tableColumnStatus + 1}
 }

@@ -9,41 +9,45 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// Decay joins the time scales of a collection before and after the last change of its half-life. A mass depends on time only through
-// its tick, so shifting all later ticks by a constant lets every stored mass keep its score at the change and fade at the new rate,
-// and no row is rewritten. The zero Decay belongs to a collection whose half-life has not changed since its first signal.
+// Decay keeps a collection's time scale continuous across half-life changes. A mass depends on time only
+// through its tick, so shifting all later ticks by a constant lets every stored mass keep its score at the
+// moment of the change and then decay at the new rate, without rewriting any rows. It is zero if neither the
+// half-life nor the retention has changed since the collection's first signal.
 type Decay struct {
 	Changed int64 // Unix ms at which both half-lives give the same scores; 1 if only the retention changed
-	Shift   Tick  // added to the ticks of the present half-life
+	Shift   Tick  // added to ticks computed with the current half-life
 
 	// Generation is the interaction generation that was restarted at log time Began, in Unix milliseconds.
 	Generation uint32
 	Began      int64
 }
 
-// maxShift keeps RecentSpeed times any tick far from an overflow.
+// maxShift ensures that multiplying a tick by RecentSpeed cannot overflow.
 const maxShift = 1 << 56
 
-// Tick returns the tick of a Unix time in milliseconds.
+// Tick converts Unix milliseconds to a tick on c's time scale.
 func (c *Collection) Tick(ms int64) Tick { return MakeTick(ms, c.HalfLife) + c.Decay.Shift }
 
-// Generation returns the generation of interactions at a log time in Unix milliseconds.
+// Generation returns the interaction generation at log time ms, in Unix milliseconds.
 func (c *Collection) Generation(ms int64) uint32 {
 	length, since := c.generationMillis(), max(ms, 0)-c.Decay.Began
 	n := since / length
+
+	// Round down rather than towards zero for times before Began.
 	if since%length < 0 {
 		n--
 	}
 	return uint32(min(max(int64(c.Decay.Generation)+n, 0), math.MaxUint32))
 }
 
-// GenerationBegin returns the first log time of a generation of interactions.
+// GenerationBegin returns the log time at which an interaction generation starts.
 func (c *Collection) GenerationBegin(generation uint32) int64 {
 	return max(c.Decay.Began+(int64(generation)-int64(c.Decay.Generation))*c.generationMillis(), 0)
 }
 
-// TrendsAt returns the moment at which trends are evaluated if the latest signal has the given Unix time in milliseconds. It is never
-// before a change of the half-life, because the present time scale does not describe the time before that.
+// TrendsAt returns the moment at which to evaluate trends, given the latest signal's time in Unix
+// milliseconds. The result never precedes the last half-life change, because the current time scale is not
+// valid before it.
 func (c *Collection) TrendsAt(latest int64) Moment {
 	if c.Decay.Changed != 0 {
 		latest = max(latest, c.Decay.Changed)
@@ -59,9 +63,9 @@ func (s *Schema) Reweighs(want *Schema) bool {
 	})
 }
 
-// Reweigh is Declare, but also changes the half-life and the weights of a replicated collection that is in use. Stored signals keep the
-// score that they have at the time at, and fade with the new half-life from then on. now is the time of the log. Both are positive
-// Unix milliseconds.
+// Reweigh is like Declare, but can also change the half-life and weights of a replicated collection that is
+// in use. Stored signals keep their score as of time at, and decay with the new half-life from then on. now
+// is the log time. Both must be positive Unix milliseconds.
 func (c *Collection) Reweigh(want Schema, at, now int64) (changed bool, err error) {
 	if !c.InUse || !c.Reweighs(&want) {
 		return c.Declare(want)
@@ -100,7 +104,7 @@ func (x Decay) append(b []byte) []byte {
 	return binary.AppendVarint(binary.AppendUvarint(b, uint64(x.Generation)), x.Began)
 }
 
-// readDecay reads a Decay that is not zero. Errors are left in d.
+// readDecay decodes a non-zero Decay. Errors are recorded in d.
 func readDecay(d *fields.Reader) Decay {
 	x := Decay{Changed: d.Varint(), Shift: Tick(d.Varint()), Generation: readUvarint32(d), Began: d.Varint()}
 	if x.Changed == 0 || x.Shift > maxShift || x.Shift < -maxShift {

@@ -7,15 +7,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// A collection is deleted in two phases. The record that deletes it replaces its schema by a tombstone, which frees the name and
-// makes its keys unreachable, because ids are never reused. A sweep then removes the keys in bounded steps. Both tables need the
-// capability manage.
+// A collection is deleted in two phases. The deletion record replaces its schema with a tombstone, which
+// frees the name and, since ids are never reused, makes its keys unreachable. A sweep then removes the keys
+// in bounded steps. Both tables require the manage capability.
 const (
 	tableTombstone = 0x2c
 	tableSweep     = 0x2d
 )
 
-// Place is the position of a record in the log: its entry, and its number there as in Void.
+// Place is a record's position in the log: the entry's index and the record's number within the entry, as in
+// Void.
 type Place struct{ Index, Record uint64 }
 
 // After reports whether p comes later in the log than o.
@@ -23,23 +24,24 @@ func (p Place) After(o Place) bool {
 	return p.Index > o.Index || p.Index == o.Index && p.Record > o.Record
 }
 
-// TombstoneKey returns the key of the tombstone of a deleted collection.
+// TombstoneKey returns the key of a deleted collection's tombstone.
 func TombstoneKey(c CollectionID) []byte {
 	return appendPrefix(nil, tableTombstone, c)
 }
 
-// TombstoneBounds returns the half-open range of the keys of all tombstones, which sort by id.
+// TombstoneBounds returns the half-open key range of all collection tombstones, which sort by id.
 func TombstoneBounds() (lower, upper []byte) {
 	return bounds(tableTombstone)
 }
 
-// SweepKey returns the key that exists while a deleted collection has keys left. Its value is the key at which the sweep continues.
-// An empty value means that the sweep has not begun, so the derived keys still exist.
+// SweepKey returns the key of a deleted collection's sweep cursor, which exists until all its keys have been
+// removed. The value is the key to resume from. It is empty until the sweep starts, in which case the derived
+// keys still exist.
 func SweepKey(c CollectionID) []byte {
 	return appendPrefix(nil, tableSweep, c)
 }
 
-// SweepBounds returns the half-open range of the keys of all sweeps.
+// SweepBounds returns the half-open key range of all sweep cursors.
 func SweepBounds() (lower, upper []byte) { return bounds(tableSweep) }
 
 // The tombstone record. Only a sharded collection keeps its schema, because a lagging shard replica still has
@@ -83,7 +85,8 @@ func rangesOf(c CollectionID, tables ...byte) []KeyRange {
 	return all
 }
 
-// PrimaryRanges returns the ranges of a collection's keys that are part of the digest and grow with its data, ascending.
+// PrimaryRanges returns c's key ranges that are part of the digest and grow with its data, in ascending
+// order.
 func PrimaryRanges(c CollectionID) []KeyRange {
 	return rangesOf(c, tableItem, tableRow, tableEmbedding, tableHardNeg, tablePending, tableInteractions, tableAlias, tableSource)
 }
@@ -95,10 +98,11 @@ func DerivedRanges(c CollectionID) []KeyRange {
 	return append(ranges, KeyRange{lower, upper})
 }
 
-// SingleKeys returns the keys of a collection's data that are in neither kind of range. They are part of the digest.
+// SingleKeys returns c's data keys that lie outside PrimaryRanges and DerivedRanges. They are part of the
+// digest.
 func SingleKeys(c CollectionID) [][]byte {
 	return [][]byte{IndexKey(c), GenerationsKey(c), CentresKey(c)}
 }
 
-// MaxCollectionID is the last id that a collection can get.
+// MaxCollectionID is the highest collection id.
 const MaxCollectionID CollectionID = math.MaxUint32

@@ -18,7 +18,7 @@ func DeletedUserKey(user User) []byte { return append([]byte{tableDeletedUser}, 
 // DeletedUserBounds returns the half-open key range of all user tombstones. lower is their common prefix.
 func DeletedUserBounds() (lower, upper []byte) { return bounds(tableDeletedUser) }
 
-// ParseDeletedUserKey returns the user in the key of a tombstone, or false for any other key.
+// ParseDeletedUserKey extracts the user from a tombstone key. It returns false for any other key.
 func ParseDeletedUserKey(key []byte) (User, bool) {
 	if len(key) != 1+len(User{}) || key[0] != tableDeletedUser {
 		return User{}, false
@@ -26,8 +26,8 @@ func ParseDeletedUserKey(key []byte) (User, bool) {
 	return User(key[1:]), true
 }
 
-// DeletedUser is the tombstone of a user, which keeps earlier writes from storing the user again. It never expires, because a
-// backup of any age can be restored.
+// DeletedUser is a user's tombstone, which prevents older writes from resurrecting the user. It never
+// expires, because a backup of any age can be restored.
 type DeletedUser struct {
 	// Salted reports that the key was hashed with the cluster's salt rather than the zero Salt. A deletion
 	// does not create a salt, because a cluster that has one can no longer import another cluster's
@@ -36,14 +36,15 @@ type DeletedUser struct {
 	Deletions []Deletion
 }
 
-// Deletion is the last deletion of a user in a collection.
+// Deletion records when a user was last deleted from a collection.
 type Deletion struct {
-	// Collection is a name and not an id, so that the deletion also holds for a restored collection. Empty means all collections.
+	// Collection is a name rather than an id, so that the deletion still applies after a restore. Empty means
+	// all collections.
 	Collection string
 	Stamp      ident.Stamp
 }
 
-// implies reports whether other adds nothing to d.
+// implies reports whether d makes other redundant.
 func (d Deletion) implies(other Deletion) bool {
 	covers := d.Collection == "" || d.Collection == other.Collection
 	return covers && d.Stamp >= other.Stamp
@@ -54,7 +55,7 @@ func (d Deletion) HoldsIn(c *Collection) bool {
 	return d.Collection == "" || d.Collection == c.Name || d.Collection == c.Origin
 }
 
-// Add records a deletion, and drops those that it implies.
+// Add records d and drops any deletions that it makes redundant.
 func (u *DeletedUser) Add(d Deletion) {
 	if slices.ContainsFunc(u.Deletions, func(have Deletion) bool { return have.implies(d) }) {
 		return
@@ -73,7 +74,7 @@ func (u DeletedUser) In(c *Collection) (last ident.Stamp) {
 	return last
 }
 
-// TombstoneHashes returns the hashes under which a cluster with the salt s may have a tombstone of the user with this id.
+// TombstoneHashes returns the hashes under which user id's tombstone may be stored in a cluster with salt s.
 func (s Salt) TombstoneHashes(id string) []User { return []User{s.User(id), Salt{}.User(id)} }
 
 // The record of a user's tombstone.
@@ -82,7 +83,7 @@ func (s Salt) TombstoneHashes(id string) []User { return []User{s.User(id), Salt
 //	deletion | collection text | stamp u64 |
 const deletedUserVersion = 1
 
-// Encode returns the record of u.
+// Encode returns u's stored representation.
 func (u DeletedUser) Encode() []byte {
 	b := fields.AppendBool([]byte{deletedUserVersion}, u.Salted)
 	for _, d := range u.Deletions {
@@ -92,7 +93,8 @@ func (u DeletedUser) Encode() []byte {
 	return b
 }
 
-// DecodeDeletedUser reads what Encode wrote. It shares no memory with b. Other bytes give a *FormatError.
+// DecodeDeletedUser decodes the output of Encode. The result does not alias b. Errors are of type
+// *FormatError.
 func DecodeDeletedUser(b []byte) (DeletedUser, error) {
 	d := fields.MakeReader(b)
 	d.Version(deletedUserVersion, deletedUserVersion)

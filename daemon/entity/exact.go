@@ -1,7 +1,7 @@
 package entity
 
-// momentSlack is how far the time of a total can be from its mass. It is rounded to a millisecond, which is 66 ticks of the shortest
-// half-life, and then to a tick.
+// momentSlack bounds the rounding error in a total's time. The time is rounded first to a millisecond, which
+// is 66 ticks at the shortest half-life, and then to a tick.
 const momentSlack Tick = 64
 
 // shifted returns m · 2^(t/65536). It is exact for whole half-lives.
@@ -14,8 +14,8 @@ func (m Mass) shifted(t Tick) Mass {
 	return s
 }
 
-// Mantissa returns the digits of m that Moment rounds away, for Refine in another cluster; 0 for the zero mass. They do not depend on
-// earlier changes of the half-life.
+// Mantissa returns m's full-precision mantissa, or 0 for the zero mass. Another cluster can pass it to Refine
+// to undo the rounding in Moment. It is independent of past half-life changes.
 func (c *Collection) Mantissa(m Mass) uint64 { return m.shifted(-c.Decay.Shift).Mant }
 
 // Refine restores the exact mass from its rounded value and a result of Mantissa. If the two are

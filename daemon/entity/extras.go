@@ -7,8 +7,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// extra is an optional setting of a Schema. Extras end the record of a collection, in the state and in the log, so a new
-// setting needs a new tag and no new format. They need the capability finding.
+// extra is an optional Schema setting. Extras are stored at the end of a collection's record, in both the
+// state and the log, so a new setting needs only a new tag rather than a new format. They require the finding
+// capability.
 //
 //	| count uvarint | extra … |, by ascending tag
 //	extra | tag uvarint | length uvarint | value |
@@ -50,7 +51,7 @@ func (s *Schema) Extras() []byte {
 	return append(binary.AppendUvarint(nil, count), b...)
 }
 
-// ReadExtras reads what Extras returned, which was not nil. Errors are left in d.
+// ReadExtras decodes a non-nil result of Extras into s. Errors are recorded in d.
 func (s *Schema) ReadExtras(d *fields.Reader) {
 	count, last := d.Count(1), uint64(0)
 	if count == 0 {
@@ -70,9 +71,9 @@ func (s *Schema) ReadExtras(d *fields.Reader) {
 	}
 }
 
-// copyExtras gives s the optional settings of from, which is valid.
+// copyExtras copies the optional settings of from, which must be valid, into s.
 func (s *Schema) copyExtras(from *Schema) {
 	for _, x := range extras {
-		_ = x.decode(s, x.encode(from)) // what a valid schema encodes can be decoded
+		_ = x.decode(s, x.encode(from)) // A valid schema always round-trips.
 	}
 }

@@ -15,11 +15,11 @@ type Meaning uint8
 // Meaning values. They are stored in records, so they must not change.
 const (
 	Interest Meaning = 0 // the user wants more of the same
-	Seen     Meaning = 1 // nothing more is known
+	Seen     Meaning = 1 // an impression that implies no preference
 	Dislike  Meaning = 2 // the user wants less of the same
 )
 
-// Name returns the name of m in the API; Interest, which is the default, has none.
+// Name returns m's name in the API, or "" for the default, Interest.
 func (m Meaning) Name() string {
 	switch m {
 	case Seen:
@@ -30,7 +30,7 @@ func (m Meaning) Name() string {
 	return ""
 }
 
-// ParseMeaning returns the meaning with this name, which is not empty.
+// ParseMeaning returns the Meaning with the given name. It returns false if name is unknown or empty.
 func ParseMeaning(name string) (m Meaning, ok bool) {
 	for _, m := range []Meaning{Seen, Dislike} {
 		if m.Name() == name {

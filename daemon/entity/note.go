@@ -8,16 +8,16 @@ import "github.com/tidaldb/tidal/daemon/fields"
 //
 //	| detail text … |  one for each rejection in the record, in order
 
-// NoteKey returns the key of the note of the receipt or source under key.
+// NoteKey returns the note key for the receipt or source stored under key.
 func NoteKey(key []byte) []byte { return append([]byte{tableNote}, key...) }
 
-// NoteBounds returns the half-open range of the notes of the records in [lower, upper).
+// NoteBounds returns the half-open range of note keys for the records in [lower, upper).
 func NoteBounds(lower, upper []byte) ([]byte, []byte) { return NoteKey(lower), NoteKey(upper) }
 
-// Details points to the details of the refusals in one record.
+// Details holds pointers to the rejection messages in one record.
 type Details []*string
 
-// Details returns the details of the refusals of r.
+// Details returns pointers to r's rejection messages.
 func (r *Receipt) Details() (d Details) {
 	for i := range r.Refused {
 		d = append(d, &r.Refused[i].Detail)
@@ -25,7 +25,7 @@ func (r *Receipt) Details() (d Details) {
 	return d
 }
 
-// Details returns the details of the latest refusals of s.
+// Details returns pointers to the messages of s's latest rejections.
 func (s *Source) Details() (d Details) {
 	for i := range s.Latest {
 		d = append(d, &s.Latest[i].Detail)
@@ -33,7 +33,7 @@ func (s *Source) Details() (d Details) {
 	return d
 }
 
-// Extract empties the details, and returns them as a note. The note of no details is empty.
+// Extract clears the messages and returns them encoded as a note, which is empty if d is.
 func (d Details) Extract() (note []byte) {
 	for _, detail := range d {
 		note = appendText(note, *detail)

@@ -28,7 +28,7 @@ func (s *Schema) UsersForLike() int { return cmp.Or(s.LikeMinUsers, DefaultLikeM
 // NeedsCatalog reports whether s has settings that require the catalog capability.
 func (s *Schema) NeedsCatalog() bool { return s.PanelEntries != 0 || s.LikeMinUsers != 0 }
 
-// countExtra stores a setting that is a number from least to most.
+// countExtra returns the extra for an integer setting in the range [least, most].
 //
 //	| number uvarint |
 func countExtra(tag uint64, least, most uint64, field func(*Schema) *int) extra {

@@ -13,14 +13,15 @@ const (
 	MaxRetention = MaxHalfLife
 )
 
-// DefaultRetention returns the retention of a new collection: a year. It is never shorter than what a collection with this
-// half-life had before the capability lasting, so that its backups and copies keep all their histories.
+// DefaultRetention returns the retention for a new collection, which is at least a year. It is never shorter
+// than the retention that halfLife implied before the lasting capability, so restoring or copying an older
+// collection loses no history.
 func DefaultRetention(halfLife time.Duration) time.Duration {
 	const year = 365 * 24 * time.Hour
 	return max(year, GenerationHalfLives*min(halfLife, MaxRetention/GenerationHalfLives))
 }
 
-// generationMillis returns the length of a generation of interactions.
+// generationMillis returns the length of an interaction generation in milliseconds.
 func (s *Schema) generationMillis() int64 {
 	if s.Retention != 0 {
 		return s.Retention.Milliseconds()
@@ -35,7 +36,7 @@ func (c *Collection) BeginGeneration(generation uint32, now int64) {
 	c.Decay.Generation, c.Decay.Began = generation, now
 }
 
-// retentionExtra stores Schema.Retention. It needs the capability lasting.
+// retentionExtra stores Schema.Retention. It requires the lasting capability.
 //
 //	| milliseconds uvarint |
 var retentionExtra = extra{
@@ -47,7 +48,7 @@ var retentionExtra = extra{
 		return binary.AppendUvarint(nil, uint64(s.Retention.Milliseconds()))
 	},
 	decode: func(s *Schema, value []byte) error {
-		if len(value) == 0 { // A declaration without a retention keeps the present one.
+		if len(value) == 0 { // A declaration that omits the retention leaves it unchanged.
 			return nil
 		}
 		d := fields.MakeReader(value)

@@ -6,17 +6,17 @@ import "bytes"
 // the path, so large values are skipped using the SIMD routines in package bytes.
 
 const (
-	// stretchBytes is how many bytes are passed over at once if they cannot change the nesting.
+	// stretchBytes is the number of bytes skipped at a time when they cannot change the nesting depth.
 	stretchBytes = 256
-	// shortBytes is the length up to which a value is read byte by byte, which is faster than any call.
+	// shortBytes is the length up to which a simple byte loop is faster than a function call.
 	shortBytes = 32
 	// comparedMembers is the object size at which a binary search for a key becomes faster than a linear
 	// scan.
 	comparedMembers = 16
 )
 
-// Member returns the value of an object's member. key is encoded by AppendString, but lacks the quotes. The value aliases object, and is
-// not empty.
+// Member looks up key in object. key must be escaped as by AppendString, without the quotes. If found, the
+// value is non-empty and aliases object.
 func Member(object, key []byte) (value []byte, ok bool) {
 	compared, end := 0, 0
 	for k, v := range Members(object) {
@@ -66,8 +66,8 @@ func searchMember(rest, key []byte) (value []byte, ok bool) {
 	return nil, false
 }
 
-// endsBetweenMembers reports whether a text that begins between two members of an object also ends there, rather than in a string or in
-// another object.
+// endsBetweenMembers reports whether text, which starts between two members of an object, also ends at that
+// object's top level rather than inside a string or a nested object.
 func endsBetweenMembers(text []byte) bool {
 	n := nesting{opener: '{', closer: '}', depth: 1}
 	n.advance(text)
@@ -101,7 +101,8 @@ func stringEnd(b []byte) int {
 	const denseBytes = 4
 	isDense := true
 	for end := 1; end < len(b); {
-		// Most strings are short, and in JSON within JSON one escaped quote is soon followed by the next.
+		// Scan byte by byte while a quote is likely to be near. Most strings are short, and embedded JSON is
+		// dense with escaped quotes.
 		for short := min(len(b), end+shortBytes); isDense && end < short; end++ {
 			switch b[end] {
 			case '"':
@@ -142,7 +143,8 @@ func containerEnd(b []byte, closer byte) int {
 	return n.at
 }
 
-// nesting follows one kind of brackets through a text. The other kind is balanced between them, so it does not matter.
+// nesting tracks the nesting depth of either braces or square brackets. The other kind is always balanced in
+// between, so it can be ignored.
 type nesting struct {
 	opener, closer byte
 
@@ -164,14 +166,16 @@ func (n *nesting) advance(text []byte) {
 	}
 }
 
-// isPlain reports whether a stretch has neither brackets nor escapes, so that only the number of its quotes matters.
+// isPlain reports whether stretch contains no tracked brackets or escapes, in which case counting its quotes
+// is enough.
 func (n *nesting) isPlain(stretch []byte) bool {
 	return bytes.IndexByte(stretch, n.closer) < 0 && bytes.IndexByte(stretch, n.opener) < 0 && bytes.IndexByte(stretch, '\\') < 0
 }
 
-// step is advance, byte by byte. It ends beyond the text if that ends within an escape.
+// step is the byte-by-byte version of advance. If text ends in the middle of an escape, n.at is left past its
+// end.
 func (n *nesting) step(text []byte) {
-	at, depth, quoted := n.at, n.depth, n.quoted // The compiler keeps these in registers.
+	at, depth, quoted := n.at, n.depth, n.quoted // Local copies can stay in registers.
 	for ; at < len(text) && depth > 0; at++ {
 		if quoted {
 			for ; at < len(text) && text[at] != '"'; at++ {

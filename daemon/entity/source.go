@@ -6,12 +6,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// Limits of sources. They determine the state, so all members must use the same ones.
+// Source limits. They affect the replicated state, so they must be the same on all members.
 const (
 	MaxSources = 10_000 // per collection, until the log uses the applied capability
 
-	// A source stores at most MaxSourceRefusals refusals, all within its last SourceRefusalLines lines: those are the lines
-	// whose responses a client may have lost.
+	// A source keeps up to MaxSourceRefusals rejections from its last SourceRefusalLines lines, which covers
+	// the responses that a client may have lost.
 	MaxSourceRefusals  = 256
 	SourceRefusalLines = 32_768
 )
@@ -21,31 +21,31 @@ func SourceKey(c CollectionID, name string) []byte {
 	return append(appendPrefix(nil, tableSource, c), name...)
 }
 
-// SourceBounds returns the half-open range of the keys of a collection's sources.
+// SourceBounds returns the half-open key range of c's sources.
 func SourceBounds(c CollectionID) (lower, upper []byte) {
 	return SourceKey(c, ""), after(tableSource, c)
 }
 
-// SourceName returns the name in the key of a source.
+// SourceName extracts the name from a source key.
 func SourceName(key []byte) string { return string(key[1+4:]) }
 
 // SourcePosition records how much of a source has been loaded. A source that does not exist is at the zero
 // position.
 type SourcePosition struct {
-	Lines uint64 // applied or refused
+	Lines uint64 // applied or rejected
 	Mark  string // the client's own marker for these lines
 }
 
-// Source is a sequence of lines that a client loads in parts, each exactly once.
+// Source tracks a stream of lines that a client loads in batches, with exactly-once semantics.
 type Source struct {
 	Index uint64 // log index of the last advance
 	At    int64  // the time of that entry, Unix ms
 	SourcePosition
-	Refused uint64        // number of refused lines
-	Latest  []LineRefusal // the last of them, ascending
+	Refused uint64        // number of rejected lines
+	Latest  []LineRefusal // the most recent rejections, in line order
 }
 
-// LineRefusal reports why a line of a source was refused. Lines count from 1.
+// LineRefusal records why a source line was rejected. Line numbers start at 1.
 type LineRefusal struct {
 	Line   uint64
 	Code   string
@@ -69,7 +69,7 @@ func (s *Source) Advance(to SourcePosition, refused []LineRefusal) {
 //	refusal | line uvarint | code text | detail text |
 const sourceVersion = 1
 
-// Encode returns the record of s.
+// Encode returns the stored representation of s.
 func (s *Source) Encode() []byte {
 	b := binary.AppendVarint(binary.AppendUvarint([]byte{sourceVersion}, s.Index), s.At)
 	b = binary.AppendUvarint(appendText(binary.AppendUvarint(b, s.Lines), s.Mark), s.Refused)
@@ -79,7 +79,7 @@ func (s *Source) Encode() []byte {
 	return b
 }
 
-// DecodeSource reads what Encode wrote. It shares no memory with b. Other bytes give a *FormatError.
+// DecodeSource decodes the output of Encode. The result does not alias b. Errors are of type *FormatError.
 func DecodeSource(b []byte) (Source, error) {
 	d := fields.MakeReader(b)
 	d.Version(sourceVersion, sourceVersion)

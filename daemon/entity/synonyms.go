@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Limits of Synonyms.
+// Synonym limits.
 const (
 	MaxSynonyms       = 1000     // entries
 	MaxSynonymTargets = 16       // per entry
@@ -25,7 +25,7 @@ const (
 // synonyms separated by tabs. The empty string means none.
 type Synonyms string
 
-// MakeSynonyms returns the Synonyms with these entries, or an error that names the entry and the limit.
+// MakeSynonyms validates and encodes entries.
 func MakeSynonyms(entries map[string][]string) (Synonyms, error) {
 	if len(entries) > MaxSynonyms {
 		return "", fmt.Errorf("%d entries, limit %d", len(entries), MaxSynonyms)
@@ -67,7 +67,8 @@ func (s Synonyms) validate() error {
 	return nil
 }
 
-// All iterates over the entries: words, which are not empty, and their synonyms, which are valid until the next entry.
+// All iterates over each entry's words, which are never empty, and its synonyms. The slice is reused between
+// iterations.
 func (s Synonyms) All() iter.Seq2[string, []string] {
 	return func(yield func(string, []string) bool) {
 		var others []string

@@ -11,20 +11,20 @@ import (
 const (
 	// maxTextDepth is the maximum nesting depth of a searchable string.
 	maxTextDepth = 32
-	// titleWeight is the weight of a title, unless the settings name the fields.
+	// titleWeight is a title's weight when the settings do not list the searched fields.
 	titleWeight = 3
 	// If an item has no title, up to maxStandIns strings of at most maxStandInBytes are used instead.
 	maxStandIns, maxStandInBytes = 8, 200
 )
 
-// Analyzer returns a new Analyzer for the texts of c.
+// Analyzer returns a new Analyzer for c's language and analyzer version.
 func (c *Collection) Analyzer() *text.Analyzer {
 	return text.NewAnalyzerOf(c.Searched().Language, c.Analysis)
 }
 
 // TextSource describes where in an item a string came from.
 type TextSource struct {
-	Weight int  // how often each of its words counts
+	Weight int  // term frequency multiplier
 	Title  bool // in analyzer version 3 and later
 
 	attribute []byte
@@ -63,9 +63,10 @@ func (c *Collection) TextsWithin(attrs []byte, bytes int, beyond func(stored []b
 	}
 }
 
-// AddTexts adds the Texts of an item to a document. a is an Analyzer of c.
+// AddTexts adds the searchable strings in attrs to d. a must come from c.Analyzer.
 func (c *Collection) AddTexts(d *text.Document, a *text.Analyzer, attrs []byte) {
-	// If an item has no title attribute, every string that looks like a title is indexed as one.
+	// Hold back up to maxStandIns title-like strings until all attributes have been seen. They stand in for
+	// the title if the item has none.
 	var standIns [maxStandIns]struct {
 		text   string
 		weight int
@@ -93,7 +94,8 @@ func (c *Collection) AddTexts(d *text.Document, a *text.Analyzer, attrs []byte) 
 	}
 }
 
-// mayStandIn reports whether a text is short, and either has several words or is some kind of name.
+// mayStandIn reports whether s can stand in for a missing title. It must be short, and either contain several
+// words or come from an attribute whose name ends with one of titleWords.
 func mayStandIn(s string, name []byte) bool {
 	if len(s) > maxStandInBytes {
 		return false
@@ -126,7 +128,7 @@ type textWalk struct {
 	beyond func(stored []byte)
 }
 
-// sourceOf returns the source of the texts in an attribute, or at a path that is a searched field.
+// sourceOf returns the TextSource for path, which is a top-level attribute or a searched field.
 func (w *textWalk) sourceOf(path []byte) TextSource {
 	from, knowsTitles := TextSource{Weight: 1, attribute: path, name: path}, w.collection.Analysis >= text.Version3
 	if len(w.settings.Fields) > 0 {
@@ -160,7 +162,7 @@ func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 		for name, member := range Members(value) {
 			path, from := path, from
 			from.isField = false
-			if len(w.settings.Fields) > 0 && len(path) <= MaxIDBytes { // no field has a longer name
+			if len(w.settings.Fields) > 0 && len(path) <= MaxIDBytes { // Longer paths cannot be searched fields.
 				path = append(append(path, '.'), name...)
 				if own := w.sourceOf(path); own.isField {
 					from.Weight, from.Title, from.isField = own.Weight, own.Title || from.Title, true

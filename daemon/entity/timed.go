@@ -6,12 +6,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// With the capability finding, the record of a user's interactions has their times and meanings.
+// With the finding capability, a user's interaction record includes timestamps and meanings.
 //
 //	| 2 u8 | interaction … |
 //	interaction | number or alias u32 | 4 × time in Unix milliseconds + meaning u48 |
 //
-// Little-endian; the latest interaction comes first. Arrivals may follow, see AppendArrival.
+// Values are little-endian, and interactions are ordered newest first. Arrivals may follow (see
+// AppendArrival).
 const (
 	interactionsTimed = 2
 
@@ -32,7 +33,8 @@ type Interactions struct {
 	size int // bytes per interaction
 }
 
-// ReadInteractions checks a record, and merges its arrivals. The result may be a part of b. Other bytes give a *FormatError.
+// ReadInteractions validates record b and merges its arrivals. The result may alias b. Errors are of type
+// *FormatError.
 func ReadInteractions(b []byte) (Interactions, error) {
 	b, err := MergeArrivals(b)
 	if err != nil {
@@ -41,7 +43,7 @@ func ReadInteractions(b []byte) (Interactions, error) {
 	return readOrdered(b)
 }
 
-// readOrdered is ReadInteractions for a record without arrivals.
+// readOrdered validates a record that has no arrivals.
 func readOrdered(b []byte) (Interactions, error) {
 	d := fields.MakeReader(b)
 	size := numberBytes
@@ -58,10 +60,10 @@ func readOrdered(b []byte) (Interactions, error) {
 	return Interactions{all, size}, nil
 }
 
-// Empty reports whether r has no interaction.
+// Empty reports whether r has no interactions.
 func (r Interactions) Empty() bool { return len(r.all) == 0 }
 
-// First returns the latest interaction of r, which is not empty.
+// First returns the newest interaction in r, which must not be empty.
 func (r Interactions) First() Interaction {
 	x := Interaction{Item: binary.LittleEndian.Uint32(r.all)}
 	if r.size == timedBytes {

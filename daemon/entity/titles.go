@@ -39,7 +39,7 @@ func namesTitle(name []byte) bool {
 // text.Fold.
 var laterTitles = strings.Split("baslik denumire nume teideal titlu заголовок название наименование العنوان عنوان தலைப்பு", " ")
 
-// namesLaterTitle reports whether the name of an attribute is one of laterTitles, in any case.
+// namesLaterTitle reports whether the attribute name is one of laterTitles, ignoring case and accents.
 func namesLaterTitle(name []byte) bool {
 	// This runs for every attribute of every item, so avoid folding most names.
 	mayBe := func(title string) bool {
@@ -52,7 +52,7 @@ func namesLaterTitle(name []byte) bool {
 // such as version 2024.10.12.
 var codeEndings = strings.Split("version versions number model code", " ")
 
-// namesCode reports whether the name of an attribute ends in one of codeEndings, in any case.
+// namesCode reports whether the attribute name ends with one of codeEndings, ignoring case.
 func namesCode(name []byte) bool {
 	return slices.ContainsFunc(codeEndings, func(ending string) bool {
 		if len(name) < len(ending) {
@@ -62,12 +62,13 @@ func namesCode(name []byte) bool {
 	})
 }
 
-// qualified is a name that ends with one of titleWords.
+// qualified is an attribute name split into a qualifier and one of titleWords, such as "product" and "name".
 type qualified struct{ of, word string }
 
 // titleQualifier splits a name that ends with one of titleWords. It ignores case, accents, characters other
 // than a to z, and a trailing language code.
 func titleQualifier(name []byte) (_ qualified, ok bool) {
+	// Strip a language suffix such as "_de", but not "_id": title_id is an identifier, not a title.
 	if n := len(name); n > 3 && (name[n-3] == '_' || name[n-3] == '-') && (name[n-2]|0x20 != 'i' || name[n-1]|0x20 != 'd') {
 		name = name[:n-3]
 	}

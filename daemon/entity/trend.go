@@ -15,11 +15,11 @@ const (
 // Recent is the sum of an item's signals, decayed with the collection's half-life divided by RecentSpeed. The
 // zero Recent has no signals.
 type Recent struct {
-	Mass   Mass  // at RecentSpeed times the ticks of the collection
+	Mass   Mass  // computed with the collection's ticks multiplied by RecentSpeed
 	Latest int64 // time of the latest signal, Unix ms
 }
 
-// ObserveRecent adds a signal to r, given the arguments of Mass for a single signal.
+// ObserveRecent adds one signal to r. typ, milli and at have the same meaning as for Mass.
 func (c *Collection) ObserveRecent(r *Recent, typ int, milli uint64, at int64) {
 	m := MakeMass(milli*c.Types[typ].Milli, RecentSpeed*c.Tick(at))
 	if m == (Mass{}) {
@@ -34,7 +34,7 @@ func (c *Collection) ObserveRecent(r *Recent, typ int, milli uint64, at int64) {
 // Trend compares an item's recent signals with the level that its history predicts.
 type Trend struct {
 	Recent   float64 `json:"Recent"`   // signal score with the short half-life
-	Expected float64 `json:"Expected"` // the most that counts as steady
+	Expected float64 `json:"Expected"` // highest value of Recent that is not a trend
 }
 
 // Score returns the amount by which Recent exceeds Expected, relative to the random variation for that many
@@ -55,9 +55,10 @@ const TrendFall = RecentSpeed - 0.5
 // score is positive.
 func (t Trend) Lifetime() float64 { return math.Log2(t.Recent/t.Expected) / (RecentSpeed - 1) }
 
-// Moment evaluates trends at one time. Unlike Mass.Score it uses only operations that IEEE 754 rounds correctly, and none that a
-// compiler may fuse, so its results are the same on every architecture and can determine an order.
-type Moment struct{ signals, recent Mass } // the masses of a score of 1
+// Moment evaluates trends at a point in time. Unlike Mass.Score, it uses only correctly rounded IEEE 754
+// operations that the compiler cannot fuse, so its results are identical on every architecture and safe to
+// sort by.
+type Moment struct{ signals, recent Mass } // the masses that correspond to a score of 1
 
 func momentOf(t Tick) Moment {
 	return Moment{MakeMass(massUnits, t), MakeMass(massUnits, RecentSpeed*t)}
