@@ -27,7 +27,7 @@ type logEnd struct {
 	until     time.Time
 }
 
-// logEnd finds the end of the log with a linearizable read, so a member that is cut off returns an error.
+// logEnd finds the end of the log with a linearizable read, so it fails on a partitioned member.
 func (d *Data) logEnd(ctx context.Context) (logEnd, error) {
 	until := time.UnixMilli(d.opts.TimeReached().UnixMilli()).UTC()
 	r, err := d.opts.Replica()
@@ -100,7 +100,7 @@ func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes 
 	s.ClusterID, s.Member, s.Version, s.History, s.Until = m.Cluster.String(), m.Name, m.Version, end.history, end.until
 	if s.Index == e.Last {
 		s.Term, stamp = end.Applied.Term, end.Stamp
-	} else { // The next entry may have the same millisecond, but no earlier one.
+	} else { // The next entry may fall in the same millisecond, so only the previous one is known to be complete.
 		s.Until = time.UnixMilli(min(max(stamp.Millis()-1, 0), end.until.UnixMilli())).UTC()
 	}
 	if stamp != 0 {
@@ -113,13 +113,14 @@ func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes 
 	return s, d.sameHistory(end)
 }
 
-// logFile is SnapshotFile for a snapshot that logAfter has returned.
+// logFile implements SnapshotFile for a snapshot returned by logAfter.
 func (d *Data) logFile(ctx context.Context, id string, e snapshot.Entries) (size int64, write func(io.Writer) error, err error) {
 	from, err := d.logSource(e)
 	if err != nil {
 		return 0, nil, err
 	}
-	// The file is usually the one that was listed last. Its size is known then, without reading the entries once more.
+	// The request is usually for the most recently listed file, whose size is known without rereading the
+	// entries.
 	s := d.listedLog.Load()
 	if s == nil || s.ID != id || s.Files[0].Name != e.Name() {
 		made, err := e.Snapshot(ctx, from)

@@ -41,7 +41,8 @@ type copiesBehindError struct {
 
 func (e *copiesBehindError) Unwrap() error { return e.error }
 
-// areOnlyBehind reports whether each shard that has not responded has a holder that is neither silent nor stuck.
+// areOnlyBehind reports whether every unavailable shard has a holder that is neither unresponsive nor stuck,
+// and so should eventually catch up.
 func (s *scatter) areOnlyBehind() bool {
 	for _, number := range s.unavailable() {
 		if holders := s.owner.holders(s.placement, number, 0); len(holders) == 0 || holders[0].doubtful() {
@@ -98,7 +99,7 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 			isWaiting = true
 			// The leader need not confirm each attempt.
 			how.Linearizable, how.MaxLag, how.MinIndex = false, 0, max(how.MinIndex, ref.AppliedIndex, ref.fresh)
-			continue // The next attempt notes the backlog, which must not grow meanwhile.
+			continue // Retry immediately, to record the backlog before it grows.
 		}
 		if !sleepBefore(ctx, began, pause) {
 			return ref, missing, err

@@ -24,12 +24,13 @@ const (
 	skipCursorVersion  = 1
 	shownCursorVersion = 3 // needs ident.CapLasting, because any member may get the next request
 	cursorHeader       = 1 + 8
-	// maxPosition keeps the sum of a position and a limit within a 32-bit int.
+	// maxPosition ensures that a position plus a limit fits in a 32-bit int.
 	maxPosition = math.MaxInt32 / 2
 )
 
-// cursor is a position in a ranked or sorted list. The list has one part per shard, or a single part if it is
-// not sharded.
+// cursor is a position in a ranked or sorted list. In a sharded collection, the list normally has one part
+// per shard. It has a single part in a replicated collection, and for vector, similar-items and diversity
+// queries.
 type cursor struct {
 	shown query.Shown // Its seed is the hash of the request.
 	// skips holds, for each part, the number of items before the page, not counting those in shown.
@@ -152,7 +153,7 @@ func appendHashes(b []byte, hashes []uint32) []byte {
 	return b
 }
 
-// readHashes reads the count hashes that appendHashes has written. Errors are left in d.
+// readHashes decodes count hashes written by appendHashes. Errors are recorded in d.
 func readHashes(d *fields.Reader, count int) (hashes []uint32) {
 	var current byte
 	done := 0

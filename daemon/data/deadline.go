@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// defaultDeadline is the default of ShardOptions.Deadline.
+	// defaultDeadline is the default value of ShardOptions.Deadline.
 	defaultDeadline = time.Second
 
-	// readRoundTrips is how many round trips a read may take: three for a new connection, and one for each of its rounds. A round
-	// gets only a part of the time that is left, so there are some to spare.
+	// readRoundTrips is the number of round trips budgeted for a read: three to set up a connection and one
+	// per round, plus slack because each round gets only part of the remaining time.
 	readRoundTrips = 12
 )
 
-// deadline returns the timeout for reading the shards in p. A timeout configured by the operator is a
-// guarantee to clients, and is never extended.
+// deadline returns the timeout for reading the shards in p. A timeout equal to the default is extended for
+// distant replicas. Any other value is the operator's guarantee to clients, and is used as is.
 func (s *Shards) deadline(p shard.Placement) time.Duration {
 	if s.Deadline != defaultDeadline || s.Distance == nil {
 		return s.Deadline

@@ -43,7 +43,8 @@ func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *
 	return d.deleteMatches(ctx, list)
 }
 
-// deleteIDs writes a record for every id, because signals and an embedding can exist without their item. The read only counts.
+// deleteIDs writes a deletion for every id, because signals and embeddings can exist without their item. It
+// reads the items only to count them.
 func (d *Data) deleteIDs(ctx context.Context, list ListRequest, req DeletionRequest) (api.Deletion, *proxy.Written, error) {
 	found, ref, err := d.Items(ctx, list)
 	if err != nil {
@@ -65,7 +66,7 @@ func (d *Data) deleteIDs(ctx context.Context, list ListRequest, req DeletionRequ
 	return out, &res, err
 }
 
-// DeletionsAtOnce returns how many items one write should delete, see space.Disk.ItemsAtOnce.
+// DeletionsAtOnce returns the maximum number of items to delete in one write. See space.Disk.ItemsAtOnce.
 func (d *Data) DeletionsAtOnce() int {
 	if d.opts.Disk == nil {
 		return api.MaxRecords
@@ -73,7 +74,8 @@ func (d *Data) DeletionsAtOnce() int {
 	return int(d.opts.Disk().ItemsAtOnce())
 }
 
-// Replaced estimates the bytes of the stored items that a valid write deletes or replaces. It is 0 if this member has no replica.
+// Replaced estimates the size of the stored items that write, which must be valid, deletes or replaces. It
+// returns 0 if this member has no replica.
 func (d *Data) Replaced(write []byte) int {
 	r, err := d.opts.Replica()
 	if err != nil {
@@ -82,7 +84,8 @@ func (d *Data) Replaced(write []byte) int {
 	return apply.Replaced(r.View, write)
 }
 
-// deleteMatches deletes the items of one page of a list that still match when their records are queued.
+// deleteMatches deletes one page of the items that match list. It skips any that are written between the read
+// and the deletion, since they may no longer match.
 func (d *Data) deleteMatches(ctx context.Context, list ListRequest) (api.Deletion, *proxy.Written, error) {
 	w, err := d.watch(ctx, watched{collection: list.Collection})
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 // look older. Heartbeats prove nothing, because they may have been delayed.
 
 const (
-	// renewEvery is how often a member with bounded reads renews its confirmation, and renewFor how long after the last such read.
+	// A member renews its confirmation at intervals of renewEvery, until renewFor has passed since its last
+	// bounded staleness read.
 	renewEvery = time.Second
 	renewFor   = 10 * time.Minute
 )
@@ -29,7 +30,8 @@ type confirmation struct {
 	index   uint64
 }
 
-// age returns the time since c began. The monotonic clock stops while a machine is suspended, so the wall clock may add to it.
+// age returns the time since c.began by the monotonic or the wall clock, whichever is greater, because the
+// monotonic clock stops while a machine is suspended.
 func (c *confirmation) age() time.Duration {
 	return max(time.Since(c.began), time.Since(c.began.Round(0)))
 }
@@ -63,7 +65,7 @@ func (d *Data) awaitFresh(ctx context.Context, r Replica, maxLag time.Duration) 
 	return index, err
 }
 
-// confirm makes a linearizable read, stores its confirmation, and returns its index.
+// confirm performs a linearizable read, records the confirmation, and returns its index.
 func (f *freshness) confirm(ctx context.Context, r Replica) (uint64, error) {
 	began := time.Now()
 	index, err := r.ReadIndex(ctx)
@@ -73,12 +75,12 @@ func (f *freshness) confirm(ctx context.Context, r Replica) (uint64, error) {
 	if err := r.WaitApplied(ctx, index); err != nil {
 		return 0, err
 	}
-	f.latest.Store(&confirmation{r, began, index}) // If it replaces a newer one, that only costs a round trip.
+	f.latest.Store(&confirmation{r, began, index}) // Overwriting a newer confirmation costs at most an extra round trip.
 	return index, nil
 }
 
-// KeepFresh renews the confirmation while there are reads with a MaxLag, so that they need no round trip. It sends nothing
-// without them, and returns when ctx ends.
+// KeepFresh renews the confirmation in the background so that reads with a MaxLag need no round trip. It goes
+// idle when there are no such reads, and returns when ctx is done.
 func (d *Data) KeepFresh(ctx context.Context) {
 	f := &d.freshness
 	var until time.Time
@@ -91,7 +93,7 @@ func (d *Data) KeepFresh(ctx context.Context) {
 		case <-due:
 		}
 		if r, err := d.opts.Replica(); err == nil {
-			_, _ = f.confirm(ctx, r) // After a failure the confirmation ages, and reads report that.
+			_, _ = f.confirm(ctx, r) // On failure the old confirmation expires, and reads report the error.
 		}
 		if f.used.Swap(false) {
 			until = time.Now().Add(renewFor)

@@ -12,14 +12,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// gathering is the state of one call of Shards.gather. Only the goroutine of that call uses it.
+// gathering holds the state for one call to Shards.gather. It is confined to the calling goroutine.
 type gathering struct {
 	q       ShardQuery
-	unasked map[int][]candidate // by shard, in the order in which they are asked
+	unasked map[int][]candidate // each shard's untried holders, best first
 	got     map[int]ShardPart   // best response for each shard so far
 }
 
-// request asks a member for some of its shards.
+// request is a query to one member for some of its shards.
 type request struct {
 	member membership.Member
 	tops   []ShardTop
@@ -85,13 +85,13 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, pr
 	return g.got
 }
 
-// settled reports whether a shard has a part that reflects q.Hope.
+// settled reports whether the given shard has returned a part that has reached q.Hope.
 func (g *gathering) settled(number int) bool {
 	part, ok := g.got[number]
 	return ok && part.Applied >= g.q.Hope
 }
 
-// unsettled returns the shards for which another response could be of use.
+// unsettled returns the shards that still lack an up-to-date response.
 func (g *gathering) unsettled() []ShardTop {
 	return slices.DeleteFunc(slices.Clone(g.q.Tops), func(top ShardTop) bool { return g.settled(top.Shard) })
 }
@@ -113,7 +113,8 @@ func (g *gathering) receive(parts []ShardPart) []ShardTop {
 	})
 }
 
-// nextRequests takes the next holder of each shard in tops, and returns one request for each of these members.
+// nextRequests picks the next holder for each shard in tops, and groups the shards into one request per
+// member.
 func (g *gathering) nextRequests(tops []ShardTop) (requests []request) {
 	for _, top := range tops {
 		unasked := g.unasked[top.Shard]
@@ -121,7 +122,8 @@ func (g *gathering) nextRequests(tops []ShardTop) (requests []request) {
 			continue
 		}
 
-		// A doubtful holder is unlikely to improve on a part that is behind, and may use up the time of the read.
+		// A doubtful holder is unlikely to improve on a stale response, and waiting for it could use up the
+		// deadline.
 		next := unasked[0]
 		if _, ok := g.got[top.Shard]; ok && next.doubtful() {
 			continue

@@ -11,12 +11,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// HistoryRequest asks for a page of what a collection stores about a user.
+// HistoryRequest requests a page of the data that a collection stores about a user.
 type HistoryRequest struct {
 	Collection, User string
 	Limit            int // applies to interactions and hidden items separately; at least 1
 	Read
-	Page Page // without Offset and Fields
+	Page Page // Offset and Fields are ignored
 }
 
 // History returns a user's interactions and hidden items. It fails in the same cases as Items.
@@ -35,7 +35,8 @@ func (d *Data) History(ctx context.Context, req HistoryRequest) (api.UserHistory
 	return out, ref, err
 }
 
-// historyPage returns the page that follows skip interactions and the hidden item after.
+// historyPage builds a page from all, skipping the first skip interactions. after is the id of the last
+// hidden item on the previous page.
 func historyPage(req HistoryRequest, all query.History, skip int, after string) api.UserHistory {
 	out := api.UserHistory{User: req.User, Collection: req.Collection, Interactions: []api.UserInteraction{}, Hidden: []api.HiddenItem{}}
 	slices.SortFunc(all.Interactions, func(a, b query.Interaction) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.Item, b.Item)) })

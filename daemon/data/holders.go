@@ -11,7 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// rank orders the holders of a shard by how likely they are to return a current part soon. The lowest is asked first.
+// rank orders a shard's holders by how likely they are to respond quickly with current data. Lower ranks are
+// tried first.
 type rank int
 
 const (
@@ -29,7 +30,8 @@ type candidate struct {
 	rank rank
 }
 
-// doubtful reports whether the member is worth asking only for a shard that would otherwise be missing.
+// doubtful reports whether c should be tried only as a last resort, when the shard would otherwise be
+// missing.
 func (c candidate) doubtful() bool { return c.rank >= rankStuck }
 
 // rankOf ranks a holder by its progress and by its report on the replica, which may be nil.

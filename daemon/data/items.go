@@ -26,7 +26,7 @@ const (
 	listBytes  = 4 << 20     // attribute bytes at which a page ends
 )
 
-// Selection chooses items by their attributes, or by their ids. Members exchange it as JSON.
+// Selection selects items by filter or by id. Members exchange it as JSON.
 type Selection struct {
 	Filter filter.Filter `json:"filter,omitempty"`
 	IDs    []string      `json:"ids,omitempty"` // ascending; empty means any
@@ -47,8 +47,8 @@ func (s Selection) matcher() func(key, value []byte) (api.ListedItem, bool, erro
 	}
 }
 
-// read is change.ReadPage for the selected items of c. If the page has More, its last pair is the last one that was examined, and
-// need not be selected.
+// read is like change.ReadPage, but returns only the selected items in c. If page.More is set, the last pair
+// marks where the scan stopped, and is included even if it is not selected.
 func (s Selection) read(view *state.View, c entity.Collection, keys change.Range, limit, room int) (page change.Page, err error) {
 	if len(s.IDs) == 0 && len(s.Filter) > 0 {
 		ids, few, err := query.IDsOf(view, c, s.Filter, limit)
@@ -90,13 +90,13 @@ func (s Selection) read(view *state.View, c entity.Collection, keys change.Range
 	return page, it.Error()
 }
 
-// ListRequest asks for a page of the items of a collection, in the order of their ids.
+// ListRequest requests a page of a collection's items in id order.
 type ListRequest struct {
 	Collection string
 	Selection
 	Limit int // at least 1
 	Read
-	Page Page // without Offset
+	Page Page // Offset is ignored
 }
 
 // Items returns a page of items. Its cursor holds an id, so paging returns every item that exists throughout
@@ -114,7 +114,8 @@ func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, re
 	return out, ref, err
 }
 
-// listItems fills a page. read returns the first pairs of a range from each store that has items, about limit in total.
+// listItems fills a page for req. read must return the first key-value pairs in keys from each store, about
+// limit in total.
 func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Range, limit int) ([]change.Page, error)) (api.ItemList, error) {
 	out := api.ItemList{Items: []api.ListedItem{}}
 	_, after, err := decodeIDCursor(req.Page.Next, req.Page.List)
@@ -133,7 +134,7 @@ func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Ran
 		} else if len(req.IDs) > 0 {
 			return out, nil
 		}
-		pages, err := read(keys, req.Limit-len(out.Items)+1) // one item beyond the page shows whether another page follows
+		pages, err := read(keys, req.Limit-len(out.Items)+1) // Read one extra item to detect a next page.
 		if err != nil {
 			return out, err
 		}

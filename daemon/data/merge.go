@@ -12,7 +12,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
-// mergeBytes is the size at which a write of merged items ends. It is below listBytes, so one page has the items of a write.
+// mergeBytes limits the size of the existing items merged in one write. It is below listBytes, so a single
+// page covers them all.
 const mergeBytes = 512 << 10
 
 // merger merges the patches of one write.

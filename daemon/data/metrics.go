@@ -67,7 +67,7 @@ func (m *metrics) searched(degraded bool, err error, took time.Duration) {
 	}
 }
 
-// gathered counts a round in which got of the wanted shards responded.
+// gathered records a round of shard reads, given how many shards were queried and how many responded.
 func (m *metrics) gathered(wanted, got int, took time.Duration) {
 	m.shardsRead.Add(float64(got))
 	m.shardsMissing.Add(float64(wanted - got))

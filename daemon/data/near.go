@@ -157,7 +157,7 @@ func (p *partSet) measure(item *query.Ranked) {
 	}
 }
 
-// byDistance is query.Sort.Comparer for the order query.Closest.
+// byDistance returns the comparison function for query.Closest. It caches each item's distance from origin.
 func byDistance(origin *filter.Origin) func(a, b query.Ranked) int {
 	known := map[string]geo.Distance{}
 	distanceOf := func(item query.Ranked) geo.Distance {

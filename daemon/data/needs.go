@@ -65,8 +65,8 @@ func (n needs) unmet(parts []*query.Survey) (names []string) {
 	return slices.Compact(names)
 }
 
-// expect notes the needs of a request, before its page is read. Shards then return their surveys with their first items, which saves a
-// round.
+// expect records r's needs before its page is read, so that shards can piggyback their surveys on their first
+// results and save a round.
 func (p *partSet) expect(r *query.SearchRequest) {
 	p.needs = needsOf(&p.scope, r)
 	if p.shards != nil && len(p.needs.all) > 0 {
@@ -94,7 +94,7 @@ func attrsOfHit(h *query.Hit) []byte { return h.Attrs }
 
 func attrsOfRanked(r *query.Ranked) []byte { return r.Attrs }
 
-// needsFor returns the needs to send with a query. It returns none once the shards of the query have returned their surveys.
+// needsFor returns the needs to send with q, or nil once all of q's shards have returned their surveys.
 func (s *scatter) needsFor(q *ShardQuery) []query.Need {
 	if s.needs == nil || q.Search == nil && q.Feed == nil {
 		return nil

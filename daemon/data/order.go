@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// hit is an item that a shard has returned.
+// hit is a result from one shard.
 type hit struct {
 	query.Hit
 	tie tie
@@ -31,8 +31,9 @@ func (t tie) compare(other tie) int {
 	)
 }
 
-// appendHit appends the next item of a shard to its list. A shard breaks ties by number, which follows age only roughly. The merge
-// must keep the order of each shard, or it would depend on where a page ends, so no item precedes an equal one before it.
+// appendHit appends h to a shard's result list. Shards break ties by item number, which only roughly follows
+// age. The merge must preserve each shard's order, or results would depend on page boundaries, so h's
+// tie-breaker is clamped to sort after a tied predecessor.
 func appendHit(list []hit, h query.Hit) []hit {
 	t := tie{words: h.Order, created: h.Created, id: h.ID}
 	if len(list) > 0 {
@@ -50,7 +51,7 @@ func appendHit(list []hit, h query.Hit) []hit {
 // leads reports whether a hit is one of the best matches.
 func leads(h query.Hit) bool { return h.Full || h.Leads }
 
-// The following functions are the orders in which the hits of several shards are merged.
+// The comparison functions below merge hits from several shards.
 
 func byText(a, b hit) int {
 	if leads(a.Hit) != leads(b.Hit) {

@@ -21,14 +21,14 @@ type Page struct {
 type window struct {
 	Page
 	from   cursor   // where the page begins
-	shards *scatter // nil if not sharded
+	shards *scatter // nil unless the cursor tracks each shard separately
 	limit  int
 	// depth is the maximum number of unshown items in a list whose items depend on each other, and which
 	// every page therefore recomputes from the start. It is 0 for other lists.
 	depth int
-	drop  int // number of items that are read and precede the page
-	// diverse reports that the limit also bounds how many items are examined. A page that drops nothing then reads no item beyond
-	// its limit, and has a cursor whenever it is full.
+	drop  int // number of items to read and discard before the page
+	// diverse is set for a diversity query, where the limit also determines how many items are examined. If
+	// drop is 0, no extra item is read, and a full page always gets a cursor.
 	diverse bool
 }
 
@@ -67,7 +67,8 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 	return w, nil
 }
 
-// shown returns the items of earlier pages. Without any it is zero, which members of all versions understand.
+// shown returns the items shown on earlier pages. If there are none it returns the zero value, which members
+// of every version accept.
 func (w window) shown() query.Shown {
 	if w.from.shown.Len() == 0 {
 		return query.Shown{}
@@ -75,8 +76,8 @@ func (w window) shown() query.Shown {
 	return w.from.shown
 }
 
-// reads returns how many items to read, and how many of the first ones need no documents. One item beyond the page shows whether
-// another page follows.
+// reads returns the number of items to read, and how many leading items can be read without their documents.
+// It normally includes one extra item to detect a next page.
 func (w window) reads() (limit, skip int) {
 	switch {
 	case w.limit <= 0:
@@ -122,11 +123,12 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 	return page, next, short
 }
 
-// after returns the cursor that follows ids, the dropped items and the page, or "" if the list ends there.
+// after returns the next page's cursor, or "" if the list cannot continue. ids lists the dropped items
+// followed by the current page.
 func (w window) after(ids []string) string {
 	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts)}
 	if w.shards == nil {
-		c.skips[0] = 0 // The ids begin with the skipped items.
+		c.skips[0] = 0 // ids already includes the skipped items.
 	}
 
 	skipped := w.drop
@@ -154,24 +156,25 @@ func (w window) after(ids []string) string {
 	if w.diverse {
 		return ""
 	}
-	for part, count := range c.counts { // More hashes would not fit into a URL.
+	for part, count := range c.counts { // More hashes would not fit in a URL, so fall back to positions.
 		c.skips[part] += count
 	}
 	c.counts = nil
 	return c.encode()
 }
 
-// searchPage returns the page of a search, and the cursor of the next one. search returns the first hits of the list.
+// searchPage uses search to read one page of results for r, and returns it with the next page's cursor.
 func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) (query.SearchResult, string, error) {
 	depth := 0
 	if len(r.Vector) > 0 {
-		// A longer list compares more embeddings exactly, and may begin differently, so the limit of a later page does not extend it.
+		// A deeper search rescores more embeddings exactly, which can change the top results. Later pages
+		// therefore use a fixed depth, regardless of their limit.
 		if r.Depth == 0 && (page.Offset > 0 || page.Next != "") {
 			r.Depth = query.FusedItems
 		}
 		r.Depth = r.ListDepth()
 		depth = r.Depth
-		if r.Text != "" { // two lists are merged
+		if r.Text != "" { // Hybrid search fuses two lists.
 			depth *= 2
 		}
 	}
@@ -201,7 +204,7 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 	return found, next, nil
 }
 
-// feedPage returns the page of a feed, and the cursor of the next one.
+// feedPage returns one page of a feed and the next page's cursor.
 func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err := p.checkLike(req.Like); err != nil {
 		return query.Ranking{}, "", err
@@ -251,7 +254,7 @@ func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (paramete
 	return parameters
 }
 
-// sortedFeed is Feed for a request with Sort. Such a feed is a search without words.
+// sortedFeed implements Feed for a request with Sort, by running it as a search with no query text.
 func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
 	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, isFeed: true, Near: req.Near, SearchRequest: query.SearchRequest{
 		Collection: req.Collection, Filter: req.Filter, User: req.User, Unseen: req.User != "" && !req.Seen, Limit: req.Limit,
@@ -291,7 +294,7 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 		compare = byDistance(r.Sort[0].Origin)
 	}
 	out := searchList(x, r, func(a, b hit) int {
-		// In a stepwise search the grades decide, because its matches may be items with and without all words.
+		// A stepwise search can mix full and partial matches, so it is ordered by Words instead.
 		if a.Full != b.Full && !r.Stepwise {
 			if a.Full {
 				return -1

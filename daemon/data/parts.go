@@ -19,18 +19,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// plan describes one read of the items of a collection.
+// plan describes one read of a collection's items.
 type plan struct {
 	collection string
 	Read
 	filter     filter.Filter      // the request's filter
-	waiting    outbox.Pending     // the writes with ack=local that the read includes, see Data.waiting
+	waiting    outbox.Pending     // pending ack=local writes to include; see Data.waiting
 	needs      ident.Capabilities // required for any collection
 	shardsNeed ident.Capabilities // required if the collection is sharded
-	partial    bool               // the result may lack shards, and items that are not indexed yet
+	partial    bool               // the result may omit shards and unindexed items
 	current    bool               // a shard without an up-to-date replica counts as missing
 	awaited    uint64             // with current: the index that a replica must reach; 0 means this member's applied index
-	queued     bool               // the read is charged to the budget of its request, see Data.inTurn
+	queued     bool               // charge the read to its request's budget; see Data.inTurn
 }
 
 // partSet represents the stores that hold a collection's items during one read. A replicated collection has a
@@ -40,21 +40,19 @@ type partSet struct {
 	c     entity.Collection
 	now   int64 // log time, in Unix milliseconds
 	scope Scope
-	// lasting reports that the log uses ident.CapLasting, so all members support its cursors and shard
-	// queries.
+	// lasting is set if the log uses ident.CapLasting, so all members support its cursors and shard queries.
 	lasting bool
-	// weighted reports that the log uses ident.CapTitles, so all members weigh the words of a search alike.
+	// weighted is set if the log uses ident.CapTitles, so all members weight query words the same way.
 	weighted bool
-	// refined reports that the log uses ident.CapAnalyses, so all members support
-	// query.SearchRequest.Refined.
+	// refined is set if the log uses ident.CapAnalyses, so all members support query.SearchRequest.Refined.
 	refined bool
-	// grouped reports that the log uses ident.CapGroups, so all members support rank.SortKey.HighestFirst.
+	// grouped is set if the log uses ident.CapGroups, so all members support rank.SortKey.HighestFirst.
 	grouped bool
 	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
 	ignored []string
 	// needs holds the request's needs. See expect.
 	needs needs
-	// hasWaited reports that all pending items were written after the read had arrived.
+	// hasWaited is set once every item that was pending when the read arrived has been indexed.
 	hasWaited bool
 
 	// origin is the point that distances are measured from, or nil if the request has none.
@@ -100,7 +98,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		if err != nil {
 			return err
 		}
-		if p.c.Sharded { // the view is closed before any other member is asked
+		if p.c.Sharded { // Query the shards later, so that no view is held across network calls.
 			p.older = d.checkFeatures(view, ident.CapFinding)
 			if _, missing := errors.AsType[*membership.CapabilityMissingError](p.older); p.older != nil && !missing {
 				return p.older
@@ -175,7 +173,8 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 	return api.ItemAnswer{}, nil
 }
 
-// feed returns the first items of a feed. The caller discards the first skip of them, so they may lack their documents.
+// feed returns a feed's top items. The first skip items may lack their documents, since the caller discards
+// them.
 func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 	req.refined = p.refined
 	req.noWords = p.scope.hidesTexts(&p.c)
@@ -200,7 +199,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 	return out, err
 }
 
-// search returns the first hits of a search.
+// search returns the top hits for r.
 func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err error) {
 	if r.HasWords() {
 		if err := p.scope.checkTexts(&p.c); err != nil {
@@ -230,7 +229,7 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 	return found, err
 }
 
-// history returns what all parts store about a user, in no order.
+// history collects a user's history from all parts, in no particular order.
 func (p *partSet) history(r query.HistoryRequest) (all query.History, err error) {
 	if p.shards == nil {
 		return query.HistoryOf(p.view, p.c, r)

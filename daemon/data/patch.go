@@ -18,7 +18,8 @@ import (
 // PatchRequest describes a read-modify-write of an item's attributes, or a conditional write of a record.
 type PatchRequest struct {
 	Collection, ID string
-	// Change returns the new attributes, in canonical form like the present ones. It may be called several times.
+	// Change computes the new attributes from the current ones. Both are canonical JSON. It may be called
+	// more than once.
 	Change func(attrs []byte) ([]byte, error)
 	// Record is written instead if Change is nil. Collection and ID must then come from TargetOf, and the
 	// target need not exist.
@@ -130,8 +131,8 @@ func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wa
 	return wait, err
 }
 
-// current returns the version of the target of req, and its attributes if it is an item. The version is 0 if the target does not
-// exist, which is an error only for req.Change.
+// current returns the version of req's target and, for an item, its attributes. A missing target has version
+// 0, and is an error only if req.Change is set.
 func (d *Data) current(ctx context.Context, req PatchRequest, read Read) (version uint64, attrs []byte, err error) {
 	if req.ID == settingsID {
 		c, _, err := d.Collection(ctx, req.Collection, read)

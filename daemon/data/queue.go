@@ -13,12 +13,13 @@ import (
 // largest pages.
 const responseBytes = 256 << 20
 
-// Open returns a context with the budget of a request that enters this member. The caller closes it when the response is sent.
+// Open creates the budget for an incoming request and attaches it to ctx. The caller must close the budget
+// after sending the response.
 func (d *Data) Open(ctx context.Context) (context.Context, *budget.Budget) {
 	return d.pool.Open(ctx, auth.KeyName(ctx))
 }
 
-// errNoCore makes a read release its view.
+// errNoCore aborts a read so that it releases its view before waiting for a core.
 var errNoCore = errors.New("no core is free")
 
 // inTurn runs read under admission control. read must wait for the state it needs and pass its view to admit

@@ -38,7 +38,7 @@ func rankShards(x *scatter, req FeedRequest) query.Ranking {
 	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
 }
 
-// hasInteractions reports whether the shards of a collection store the histories of users. No member is then too old for
+// hasInteractions reports whether c's shards store user histories, which implies that all members support
 // ShardQuery.Overlap.
 func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0 && !c.NoInteractions }
 
@@ -84,14 +84,14 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 	}
 
 	r.Without, r.Boosts, r.NoWords = req.Without, req.Boosts, req.noWords
-	r.Resembling, _ = query.FindResembling(shardStores{x}, r.ResembleRequest()) // The scatter notes its failures itself.
+	r.Resembling, _ = query.FindResembling(shardStores{x}, r.ResembleRequest()) // Failures are recorded in x.
 	if len(r.Resembling) == 0 {
 		return out
 	}
 	return recommendShards(x, *r, req, byRating)
 }
 
-// recommendShards ranks the items of all shards for a result of findNeighbours.
+// recommendShards ranks items across all shards using r, a result of findNeighbours.
 func recommendShards(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) query.Ranking {
 	out := feedList(x, r, req, order)
 	out.Order = query.ByUser
@@ -103,7 +103,7 @@ func recommendShards(x *scatter, r query.FeedRequest, req FeedRequest, order fun
 	return out
 }
 
-// feedList returns what all shards return for r in one order, with the limit and diversity of req.
+// feedList runs r on all shards, merges the results by order, and applies req's limit and diversity.
 func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
 	r.Without, r.Shown, r.Boosts = req.Without, req.shown, req.Boosts
 	voted := map[int]*int{} // by shard

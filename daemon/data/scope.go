@@ -62,7 +62,7 @@ func (p *partSet) checkLike(ids []string) error {
 		return err
 	}
 	have, err := p.inScope(ids)
-	if err != nil || p.shards != nil && len(p.shards.missing) > 0 { // such a feed is empty
+	if err != nil || p.shards != nil && len(p.shards.missing) > 0 { // The feed will be empty anyway.
 		return err
 	}
 	if p.shards != nil {
@@ -73,7 +73,7 @@ func (p *partSet) checkLike(ids []string) error {
 	return query.CheckExist(ids, func(id string) bool { return have[id] })
 }
 
-// hideReasons removes the items that the scope hides from the explanations of a feed.
+// hideReasons removes out-of-scope items from a feed's explanations.
 func (p *partSet) hideReasons(items []query.Ranked) error {
 	var ids []string
 	for _, item := range items {

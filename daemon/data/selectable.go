@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// searcher returns the first hits of a search.
+// searcher runs a search and returns its top hits.
 type searcher = func(query.SearchRequest) (query.SearchResult, error)
 
 // selectable wraps search to compute disjunctive (multi-select) facets and bounds, which show what choosing

@@ -59,7 +59,7 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 		return err
 	}
 	replicated := *ref
-	missing := map[int]bool{} // A shard that did not respond for one collection does not delay the next ones.
+	missing := map[int]bool{} // Shared across collections, so that an unresponsive shard causes only one timeout.
 	for i, c := range sharded {
 		x := s.over(ctx, p, s.query(c, read, replicated))
 		x.missing, x.partial = missing, true
@@ -77,13 +77,14 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 	return nil
 }
 
-// bytes sums the collection's size over one replica of each available shard.
+// bytes sums the collection's size over one replica of each available shard. It returns nil if a replica does
+// not report its size.
 func (s *scatter) bytes() *uint64 {
 	var sum uint64
 	if tops := s.responding(s.all(0)); len(tops) > 0 {
 		for _, part := range s.read(ShardQuery{Size: true, Tops: tops}) {
 			if part.Bytes == nil {
-				return nil // the member is older
+				return nil // The member runs an older release.
 			}
 			sum += *part.Bytes
 		}
@@ -91,7 +92,7 @@ func (s *scatter) bytes() *uint64 {
 	return &sum
 }
 
-// bytesOf estimates the disk space of a collection in one store.
+// bytesOf estimates the disk space that collection c uses in one store.
 func bytesOf(view *state.View, c entity.CollectionID) (*uint64, error) {
 	var sum uint64
 	for _, r := range slices.Concat(entity.PrimaryRanges(c), entity.DerivedRanges(c)) {

@@ -14,12 +14,12 @@ import (
 // collection. A shard on an earlier release would ignore them.
 const capSteering = ident.CapAnalyses
 
-// steers reports whether q has a part that needs capSteering.
+// steers reports whether q requires capSteering.
 func (q *ShardQuery) steers() bool {
 	return q.Places != nil || q.Search != nil && q.Search.Steers() || q.Feed != nil && q.Feed.Steers()
 }
 
-// hasScore reports whether the order of a list with these keys depends on scores.
+// hasScore reports whether sorting by keys depends on scores.
 func hasScore(keys query.Sort) bool { return len(keys) == 0 || keys.HasScore() || keys.Trending() }
 
 // steer prepares r's boosts, personalization and geo search for the parts. near may be nil. It fails in the
@@ -77,7 +77,7 @@ func boostExplanation(f query.Factors, boosts []query.Boost) *api.BoostExplanati
 	return e
 }
 
-// explainFactors adds the factors of hits, if they have any, to their results.
+// explainFactors adds each hit's boost and personalization factors, if any, to its result's explanation.
 func explainFactors(results []api.SearchItem, hits []query.Hit, boosts []query.Boost) {
 	for i, h := range hits {
 		if h.Factors == (query.Factors{}) {
@@ -115,7 +115,7 @@ func sumOfVoted(shards map[int]*int) *int {
 	return &sum
 }
 
-// shardStores implements query.Stores. It returns no errors, because the scatter notes them.
+// shardStores implements query.Stores. Its methods never return errors, because the scatter records failures.
 type shardStores struct{ *scatter }
 
 func (s shardStores) Resemble(r query.ResembleRequest) (parts []query.ResemblePart, _ error) {

@@ -6,7 +6,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// trendingShards returns the order by trends at the time of the latest signal in any shard, so that their scores are comparable.
+// trendingShards returns a trending sort pinned to the time of the latest signal in any shard, so that scores
+// are comparable across shards.
 func trendingShards(x *scatter) query.Sort {
 	key := query.Trending
 	for _, part := range x.ask(ShardQuery{Latest: true}, x.all(0)) {
@@ -15,7 +16,7 @@ func trendingShards(x *scatter) query.Sort {
 	return query.Sort{key}
 }
 
-// explainTrend adds the trend of a hit, if it has one, to its result.
+// explainTrend adds trend, which may be nil, to out's explanation.
 func explainTrend(out *api.SearchItem, trend *entity.Trend) {
 	if trend == nil {
 		return

@@ -27,17 +27,19 @@ import (
 // sharded collections, and change feeds must be able to determine from the log alone whether a record took
 // effect. As a result, the log needs no new record type.
 
-// maxWatchedWrites bounds the ids that the watch of a whole collection stores. Beyond it, every item counts as written.
+// maxWatchedWrites limits the ids tracked by a collection-wide watch. Once it is exceeded, every item is
+// assumed to have been written.
 const maxWatchedWrites = 100_000
 
 // watched identifies an item, or all items in a collection if id is empty.
 type watched struct{ collection, id string }
 
-// settingsID stands for the settings of a collection where an item's id is expected. It is not UTF-8, so no item has it.
+// settingsID is a pseudo-id for a collection's settings. It is invalid UTF-8, so it cannot collide with an
+// item id.
 const settingsID = "\xff"
 
-// TargetOf is r.Subject, except that a record which declares, changes or deletes a collection has an id that stands for the
-// settings of the collection.
+// TargetOf is like r.Subject, but returns a pseudo-id for the collection's settings if the record declares,
+// changes or deletes a collection.
 func TargetOf(r command.Records) (collection, id string) {
 	switch r.Kind() {
 	case command.RecordCollection, command.RecordSharded:
@@ -50,17 +52,17 @@ func TargetOf(r command.Records) (collection, id string) {
 	return r.Subject()
 }
 
-// watch records which of the watched items were written since it began.
+// watch records which of the watched items have been written since it started.
 type watch struct {
 	of      watched
 	barrier ident.EntryID
 
-	mu      sync.Mutex // for writers, which share watches.mu
+	mu      sync.Mutex // serializes writers, which hold only a read lock on watches.mu
 	written map[string]bool
 	all     bool
 }
 
-// note records a write to an item or, without an id, to all of them.
+// note records a write to item id, or to all items if id is empty.
 func (w *watch) note(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -72,13 +74,13 @@ func (w *watch) note(id string) {
 
 // watches holds a member's active watches. The zero value is ready to use.
 type watches struct {
-	// mu is held while a write is noted and queued, so that no write is queued between the two. Only conditional writes and
-	// changes of the map hold it exclusively.
+	// mu makes recording and queueing a write atomic with respect to conditional writes. Unconditional writes
+	// take the read lock. Conditional writes and changes to active take the write lock.
 	mu     sync.RWMutex
 	active map[watched]map[*watch]bool
 }
 
-// begin queues a write that has no condition.
+// begin queues an unconditional write.
 func (ws *watches) begin(r Replica, write []byte, ack consensus.Ack) (func(context.Context) (replica.Result, error), error) {
 	ws.mu.RLock()
 	defer ws.mu.RUnlock()
@@ -86,7 +88,7 @@ func (ws *watches) begin(r Replica, write []byte, ack consensus.Ack) (func(conte
 	return r.Begin(write, ack)
 }
 
-// note reports a write to the watches of its items. REQUIRES: ws.mu is held.
+// note records write in every watch that it affects. REQUIRES: ws.mu is held.
 func (ws *watches) note(write []byte) {
 	if len(ws.active) == 0 {
 		return
@@ -141,7 +143,7 @@ func (d *Data) watch(ctx context.Context, of watched) (*watch, error) {
 	res, err := d.Write(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{}), Ack: api.AckQuorum})
 	if err != nil {
 		d.watches.remove(w)
-		if _, unknown := errors.AsType[*replica.UnknownOutcomeError](err); unknown { // the outcome of a barrier does not matter
+		if _, unknown := errors.AsType[*replica.UnknownOutcomeError](err); unknown { // The barrier changes nothing, so report a plain timeout.
 			err = readTimeout(start)
 		}
 		return nil, err
@@ -150,7 +152,7 @@ func (d *Data) watch(ctx context.Context, of watched) (*watch, error) {
 	return w, nil
 }
 
-// errWritten reports that a conditional write was not queued, because what it depends on was written meanwhile.
+// errWritten means that a conditional write was not queued because of a conflicting write.
 var errWritten = errors.New("the items were written meanwhile")
 
 // beginUnwritten is like Begin, for a write with one record for each of ids that has not been written since w
