@@ -42,7 +42,8 @@ func (m *Mapping) checkAbsent(r *table.Reader) (warnings []string, _ error) {
 	return warnings, nil
 }
 
-// hasRoleFor reports whether a name is the column of a role, or among its alternatives. Otherwise a flag has given it a type.
+// hasRoleFor reports whether name is a role's column or one of its fallbacks, as opposed to a column that
+// appears only in a type flag.
 func (m *Mapping) hasRoleFor(name string) bool {
 	for _, list := range m.Columns {
 		if slices.Contains(alternativesIn(list), name) {
@@ -64,7 +65,8 @@ func (m *Mapping) noColumn(role Role, name string) error {
 	return columnError("--%s: there is no column %q; the file has %s", role.flag(), name, m.listing)
 }
 
-// finish ends the first pass over a file. It adds the warnings that need all rows. The error is a *ColumnError.
+// finish completes the first pass over the file, adding the warnings that depend on all rows. Errors are of
+// type *ColumnError.
 func (f *File) finish() error {
 	warnings, err := f.checkAbsent(f.reader)
 	f.Warnings = append(f.Warnings, warnings...)

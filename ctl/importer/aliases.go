@@ -13,14 +13,16 @@ import (
 // Like the encoding of a line, these names must never change.
 
 const (
-	// aliasedRows is the number of rows that leave aliases. With two, a file is still found when one of them is edited.
+	// aliasedRows is the number of rows whose aliases are stored. With two, a file is still recognized after
+	// either has been edited.
 	aliasedRows = 2
 	// lastProbe is the last row that can have an alias.
 	lastProbe = 1 << 16
 )
 
-// isProbe reports whether row n, counted from 1 with refused rows, can have an alias: 1 to 8, 12, 16, 24, 32, 48 and so on. Each
-// costs requests, and the later ones serve files whose first rows were all refused.
+// isProbe reports whether row n can have an alias. Rows are numbered from 1, including rejected ones. Each
+// probe costs requests, so they thin out exponentially: 1 to 8, 12, 16, 24, 32, 48 and so on. The later ones
+// cover files whose first rows were all rejected.
 func isProbe(n uint64) bool {
 	return n <= 8 || n <= lastProbe && n>>bits.TrailingZeros64(n) <= 3
 }

@@ -14,16 +14,17 @@ import (
 
 // The values of Choices.Repeats.
 const (
-	// RepeatsVariants makes each row continue the row before it if both have the same id.
+	// RepeatsVariants treats adjacent rows with the same id as variants of one item.
 	RepeatsVariants = "variants"
-	// RepeatsLast makes each row an item, so the last row of an id counts.
+	// RepeatsLast treats each row as a whole item, so the last row with a given id wins.
 	RepeatsLast = "last"
 )
 
-// shape is a set of attributes. It has one rune for each, so that rows with the same attributes can share it.
+// shape is a set of attributes, encoded as a string with one rune per attribute so that it can be interned.
 type shape string
 
-// firstRune stands for the first attribute of a file. No surrogate follows it.
+// firstRune represents a file's first attribute. It is above the surrogate range, so the runes after it are
+// valid in strings.
 const firstRune = 0x10000
 
 func (s shape) has(attribute rune) bool { return strings.ContainsRune(string(s), attribute) }
@@ -38,24 +39,25 @@ func (s shape) without(other shape) shape {
 	}, string(s)))
 }
 
-// entry is an item of a file.
+// entry describes one item in a file.
 type entry struct {
 	line  int
 	shape unique.Handle[shape]
 }
 
-// Catalog summarizes a whole file of items or embeddings. It stores the id of each item, and none of its values.
+// Catalog summarizes a whole file of items or embeddings. It stores each item's id and which attributes it
+// has, rather than the rows themselves.
 type Catalog struct {
 	// Rows counts all rows. Refused counts those that cannot be imported, and FirstRefused is the first of them.
 	Rows, Refused uint64
 	FirstRefused  *table.RowError
-	// Continued counts the rows that continue the item above them, and Repeated the other rows with an id of an earlier row.
-	// Their Value is the id.
+	// Continued counts continuation rows, which extend the item above them. Repeated counts other rows with a
+	// duplicate id. In both, Value is the id.
 	Continued, Repeated Tally
 
 	mapping *Mapping
 	items   map[string]entry
-	runes   map[string]rune // by the name of the attribute
+	runes   map[string]rune // by attribute name
 	kinds   Stock
 
 	// varying holds the variant columns: the ones that continuation rows fill, plus varied, which earlier
@@ -65,22 +67,23 @@ type Catalog struct {
 	// several.
 	merged map[string][]byte
 
-	// Rows are numbered from 1, with the refused ones, because rows of JSON can share a line.
+	// These maps are keyed by row number rather than line, because JSON rows can share a line. Rows are
+	// numbered from 1, including rejected ones.
 	lastRow map[uint64]uint64 // last row of each multi-row item, by its first row
 	strays  map[uint64]string // reasons for rows that are rejected only because of other rows
 
-	overrides map[string][]override // by id, in the order of their rows
+	overrides map[string][]override // by id, in row order
 }
 
-// head is the row that began the latest item.
+// head is the first row of the current item.
 type head struct {
 	id                 string
 	row                uint64
 	entry                   // Its shape covers only this row.
-	refused, continued bool // The row is refused, or a further row has continued it.
+	refused, continued bool // whether the row was rejected, and whether it has continuation rows
 }
 
-// Catalog reads all rows of a file of items or embeddings.
+// Catalog reads and summarizes an entire file of items or embeddings.
 func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
@@ -116,7 +119,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	}
 }
 
-// shapeOf returns the attributes of a row, and counts the kinds of their values.
+// shapeOf returns row's set of attributes, and tallies their value types in c.kinds.
 func (c *Catalog) shapeOf(row table.Row) unique.Handle[shape] {
 	var s strings.Builder
 	for _, f := range row.Fields {
@@ -135,7 +138,8 @@ func (c *Catalog) runeOf(attribute string) rune {
 	return c.runes[attribute]
 }
 
-// add decides whether a row begins an item or continues the one above it. It returns a reason if it can do neither.
+// add records row as either a new item or a continuation of the item above. If it can be neither, add returns
+// the reason for rejecting it.
 func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 	choices, given := &c.mapping.choices, now.shape.Value()
 	earlier, repeated := c.items[now.id]
@@ -174,10 +178,11 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 	return reason
 }
 
-// Len returns the number of different ids that are imported.
+// Len returns the number of distinct ids to import.
 func (c *Catalog) Len() uint64 { return uint64(len(c.items)) }
 
-// count returns the items that have or lack an attribute. Value is the id of the first.
+// count tallies the items that have attribute or, if has is false, that lack it. Value is the first such
+// item's id.
 func (c *Catalog) count(attribute string, has bool) (t Tally) {
 	for id, e := range c.items {
 		if e.shape.Value().has(c.runes[attribute]) == has {
@@ -190,7 +195,8 @@ func (c *Catalog) count(attribute string, has bool) (t Tally) {
 	return t
 }
 
-// Warnings returns sentences about the rows that are not one item each, and about items that look like parts of others.
+// Warnings returns warnings about continuation rows, duplicate ids, and items that look like variants of
+// other items.
 func (c *Catalog) Warnings() (warnings []string) {
 	warn := func(t Tally, noun, format string, args ...any) {
 		if t.Count > 0 {

@@ -18,7 +18,7 @@ import (
 // Kind is the type of data in a file's rows.
 type Kind string
 
-// The kinds, as the command line names them.
+// Kind values, as written on the command line.
 const (
 	Items      Kind = "items"
 	Signals    Kind = "signals"
@@ -28,7 +28,7 @@ const (
 // Role is the meaning of a column. The flag --ROLE-column assigns it.
 type Role string
 
-// The roles.
+// Column roles.
 const (
 	ID     Role = "id"
 	Item   Role = "item"
@@ -42,7 +42,7 @@ const (
 
 func (r Role) flag() string { return string(r) + "-column" }
 
-// Roles returns the roles of the columns of a kind. The first is required.
+// Roles returns the column roles for a file of kind k. The first is required.
 func (k Kind) Roles() []Role {
 	switch k {
 	case Items:
@@ -66,7 +66,7 @@ func usualNames(k Kind, role Role) [][]string {
 		if k == Embeddings {
 			return usualNames(k, ID)
 		}
-		// In a file of events, "id" is the id of the event.
+		// In an event file, "id" identifies the event rather than the item.
 		return [][]string{item, product, strings.Fields("product movie film article book song track video")}
 	case User:
 		return [][]string{
@@ -91,27 +91,30 @@ func usualNames(k Kind, role Role) [][]string {
 // Choices holds the options that the user set with flags.
 type Choices struct {
 	Collection string
-	// FormerName is the name that earlier imports of signals have used for a collection that was restored under another one. Their
-	// digests cover the name, so the lines keep it, and must be sent through WithoutFormerName.
+	// FormerName is the collection's original name, if it was restored under a new one. The digests of
+	// earlier signal imports include that name, so lines are encoded with it and must be sent through
+	// WithoutFormerName.
 	FormerName string
-	// Columns names the columns of some roles. An empty name means that no column has the role.
+	// Columns assigns columns to roles explicitly. An empty name disables the role.
 	Columns map[Role]string
 	// Signal is the type of all signals. If it is set, no signal or rating column is used.
 	Signal string
-	// DislikeUpTo is the highest rating that is a dislike. If it is nil, it follows from the highest rating of the file.
+	// DislikeUpTo is the highest rating that counts as a dislike. If nil, it is inferred from the file's
+	// highest rating.
 	DislikeUpTo *float64
 
-	// Repeats is RepeatsVariants or RepeatsLast. If it is empty, a row continues the item above it if it has its id, and leaves
-	// one of its attributes empty.
+	// Repeats is RepeatsVariants, RepeatsLast or empty. By default, a row continues the item above it if it
+	// has the same id and leaves at least one of that item's attributes empty.
 	Repeats string
 	// Merge keeps attributes that are missing from the file, and DeleteMissing deletes items that are missing
 	// from it.
 	Merge, DeleteMissing bool
 
-	// ClearEmpty are the columns whose empty cells remove the attribute in a merge.
+	// ClearEmpty lists the columns in which an empty cell removes the attribute during a merge.
 	ClearEmpty []string
 
-	// NotSetIsID reads "(not set)" as an id, as earlier releases did. Only then does a file continue their import of it.
+	// NotSetIsID treats "(not set)" as an ordinary id, as earlier releases did. It is needed to resume an
+	// import that they started.
 	NotSetIsID bool
 
 	// Earlier holds the decisions made for earlier files. They apply unless a flag overrides them.
@@ -134,20 +137,20 @@ type Mapping struct {
 	Columns map[Role]string
 	// Components lists the columns of a vector that is stored with one dimension per column.
 	Components []string
-	// Unused are the columns that are not imported.
+	// Unused lists the columns that are not imported.
 	Unused []string
-	// Warnings are sentences about choices between columns.
+	// Warnings describes column choices that the user may want to override.
 	Warnings []string
 
 	choices Choices
-	present []string // the columns of the look-ahead, and the paths of its first row
-	listing string   // present, for messages
+	present []string // columns seen in the look-ahead, plus nested paths in the first row
+	listing string   // present, formatted for messages
 	columns []string // set for a delimited file, where a missing value is an empty cell
-	cleared []string // Choices.ClearEmpty, as the file names them
+	cleared []string // Choices.ClearEmpty, as spelled in the file
 }
 
-// Map finds the columns of r and sets their types. Call it before the first row is read. If no column or more than one
-// fits a role, the error is a *ColumnError.
+// Map assigns roles to r's columns and sets their types. It must be called before any rows are read. It
+// returns a *ColumnError if a required column is missing or several columns fit the same role.
 func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	m := &Mapping{Kind: kind, Columns: map[Role]string{}, choices: choices}
 	var free []string
@@ -166,7 +169,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		free = slices.DeleteFunc(free, func(s string) bool { return s == name })
 	}
 
-	// Flags come first, so that a column is not also taken for the role of its name.
+	// Apply flags first, so that an explicitly assigned column is not also matched to another role by name.
 	for _, role := range kind.Roles() {
 		if given := choices.Columns[role]; given != "" {
 			name, ok := r.Expect(given)
@@ -235,7 +238,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	if err := m.setTypes(r); err != nil {
 		return nil, err
 	}
-	for _, name := range m.Columns { // Their cells are used, although they are skipped.
+	for _, name := range m.Columns { // A role's source columns are marked as skipped, but should not be reported as unused.
 		sources := r.Sources(name)
 		m.Unused = slices.DeleteFunc(m.Unused, func(unused string) bool { return slices.Contains(sources, unused) })
 	}
@@ -258,20 +261,22 @@ func usualColumns(r *table.Reader, free []string, kind Kind, role Role) []string
 	return fitting(free, names)
 }
 
-// hasRowsOfVariants reports whether a file has a handle in rows without a title, as shops write the further variants of a product.
-// Shopify's export of products counts even if each of its first products has only one.
+// hasRowsOfVariants reports whether some rows have a handle but no title, which is how shops export a
+// product's additional variants. A Shopify product export is recognized even if its first products have only
+// one variant each.
 func hasRowsOfVariants(r *table.Reader) bool {
 	titles, handles := r.Filled("title"), max(r.Filled("handle"), r.Filled("url handle"))
 	_, hasOptions := r.Find("option1 name")
 	return titles > 0 && (handles > titles || hasOptions && r.Filled("url handle") > 0)
 }
 
-// hasAny reports whether the look-ahead has one of the names in a list of fallback columns.
+// hasAny reports whether any of the fallback columns in list appears in the look-ahead.
 func hasAny(r *table.Reader, list string) bool {
 	return slices.ContainsFunc(alternativesIn(list), func(name string) bool { return r.Filled(name) > 0 || r.HasPath(name) })
 }
 
-// checkFirstElement warns of a path to the first product of events that have several.
+// checkFirstElement warns if the item path selects only the first element of an array that sometimes has
+// more.
 func (m *Mapping) checkFirstElement(r *table.Reader) {
 	for path := range strings.SplitSeq(m.Columns[Item], ",") {
 		path = strings.NewReplacer("[", ".", "]", "").Replace(strings.TrimSpace(path))
@@ -321,23 +326,24 @@ func (m *Mapping) WithoutUsers(s *Survey) string {
 
 func (m *Mapping) has(role Role) bool { return m.Columns[role] != "" }
 
-// decided reports whether a role has its column, or cannot have one.
+// decided reports whether role has been assigned a column or ruled out.
 func (m *Mapping) decided(role Role) bool {
 	_, given := m.choices.Columns[role]
 	typed := m.choices.Signal != "" || m.has(Signal) || m.has(Rating)
 	return given || m.has(role) || typed && (role == Signal || role == Rating)
 }
 
-// idColumn returns the column with the id of the item.
+// idColumn returns the column that holds the item id.
 func (m *Mapping) idColumn() string { return cmp.Or(m.Columns[ID], m.Columns[Item]) }
 
-// mayHaveRating reports whether one of the columns is a rating by its name, and no flag says otherwise.
+// mayHaveRating reports whether any of columns is named like a rating, and --rating-column was not set.
 func (m *Mapping) mayHaveRating(columns []string) bool {
 	_, given := m.choices.Columns[Rating]
 	return !given && fitting(columns, usualNames(m.Kind, Rating)) != nil
 }
 
-// setTypes makes r read each column as its role requires. Ids are text, so that 1 and 007 keep their spelling in every file.
+// setTypes sets each column's type in r according to its role. Ids are read as strings, so that values such
+// as 007 are preserved exactly in every file.
 func (m *Mapping) setTypes(r *table.Reader) error {
 	types := map[string]table.Type{}
 	for _, name := range m.Unused {
@@ -383,7 +389,7 @@ func fitting(columns []string, groups [][]string) (fit []string) {
 	return fit
 }
 
-// bare returns a name in lower case and without separators: movieId, movie_id and "Movie ID" are the same.
+// bare lower-cases name and strips its separators, so that movieId, movie_id and "Movie ID" compare equal.
 func bare(name string) string {
 	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune(" _-.@", r) {
@@ -393,8 +399,8 @@ func bare(name string) string {
 	}, strings.ToLower(name))
 }
 
-// components returns the largest set of columns whose names differ only in a number at the end, in the order of those
-// numbers. It returns nil if no set has two columns.
+// components returns the largest set of columns whose names differ only in a numeric suffix, sorted by that
+// suffix. It returns nil if there are no two such columns.
 func components(columns []string) (largest []string) {
 	sets := map[string][]string{}
 	for _, c := range columns {
@@ -414,7 +420,7 @@ func components(columns []string) (largest []string) {
 	return largest
 }
 
-// quoted lists names for a message.
+// quoted formats names as a quoted list for a message, truncating it if it is long.
 func quoted(names []string) string {
 	const most = 20
 	var list []string
@@ -427,7 +433,7 @@ func quoted(names []string) string {
 	return strings.Join(list, ", ")
 }
 
-// firstMissing returns the first name of a list of fallback columns that r lacks, or else the whole list.
+// firstMissing returns the first fallback column in list that r lacks, or list itself if none is missing.
 func firstMissing(r *table.Reader, list string) string {
 	for _, name := range alternativesIn(list) {
 		if _, ok := r.Find(name); !ok {

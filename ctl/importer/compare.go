@@ -14,7 +14,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Comparison is the effect of a file of items on the items of a collection that were passed to Add.
+// Comparison describes how importing a file would affect a collection's existing items, which are passed to
+// Add.
 type Comparison struct {
 	// Existing counts the file's items that are already in the collection, and Losing counts how many of them
 	// lose an attribute.
@@ -26,20 +27,22 @@ type Comparison struct {
 
 	file  *Catalog
 	stock Stock
-	// outdated counts the items whose variants a merge leaves as they are, although it changes the attributes in stale.
+	// outdated counts the items in which a merge changes an attribute but not its copies in the variants.
+	// stale holds those attributes.
 	outdated uint64
 	stale    map[string]bool
-	// replaced counts the items whose variants a merge replaces. The old ones have the attributes in lost, and the rows do not.
+	// replaced counts the items whose variants a merge replaces. lost holds the attributes that only the old
+	// variants have.
 	replaced uint64
 	lost     map[string]bool
 	// unvaried holds the attributes that the file puts in variants, but that other items have only at the top
 	// level.
 	unvaried map[string]bool
-	// uncleared counts, by attribute, the items that keep it in a merge although their cell is empty.
+	// uncleared counts, for each attribute, the items that keep their value in a merge despite an empty cell.
 	uncleared map[string]uint64
 }
 
-// Compare returns the comparison of c with a collection that has no items yet.
+// Compare returns an empty Comparison for c.
 func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
@@ -47,7 +50,7 @@ func (c *Catalog) Compare() *Comparison {
 	}
 }
 
-// IDs returns the ids of the file that are greater than after, in no order.
+// IDs iterates over the file's ids that are greater than after, in no particular order.
 func (c *Catalog) IDs(after string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for id := range c.items {
@@ -58,7 +61,7 @@ func (c *Catalog) IDs(after string) iter.Seq[string] {
 	}
 }
 
-// Add compares an item of the collection with the file. Call it at most once for an id.
+// Add compares an existing item with the file. It must be called at most once per id.
 func (c *Comparison) Add(id string, attrs []byte) {
 	choices := &c.file.mapping.choices
 	e, listed := c.file.items[id]
@@ -66,7 +69,7 @@ func (c *Comparison) Add(id string, attrs []byte) {
 		if choices.DeleteMissing {
 			c.Missing = append(c.Missing, id)
 		}
-		if c.stock.items < api.MaxListLimit { // A sample shows what is usual.
+		if c.stock.items < api.MaxListLimit { // A sample is enough to find the typical attributes.
 			c.noteUnvaried(c.stock.Add(attrs))
 		}
 		return
@@ -97,7 +100,8 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	}
 }
 
-// noteUnvaried notes the attributes of an item outside of the file that a filter on variants will not find.
+// noteUnvaried examines an existing item that is not in the file, and records the attributes that a filter on
+// variants would miss.
 func (c *Comparison) noteUnvaried(values map[string]json.RawMessage) {
 	varied := variantNames(values[variantsName])
 	for name, varies := range c.file.varying {
@@ -107,7 +111,8 @@ func (c *Comparison) noteUnvaried(values map[string]json.RawMessage) {
 	}
 }
 
-// noteReplaced notes what the variants of an item lose when the rows of a merge replace them. Nothing says which row is which variant.
+// noteReplaced records the attributes that are lost when a merge replaces an item's variants. Variants cannot
+// be merged individually, because there is no way to match them to rows.
 func (c *Comparison) noteReplaced(variants []byte, given shape) {
 	names := variantNames(variants)
 	if len(names) > 0 {
@@ -120,15 +125,16 @@ func (c *Comparison) noteReplaced(variants []byte, given shape) {
 	}
 }
 
-// compareVariants prepares the merge of a single row into an item with variants. If it has several, it notes the given attributes that
-// they have too.
+// compareVariants prepares to merge a single row into an item that has variants. A lone variant is saved so
+// that it can be updated too. Multiple variants are left unchanged, so it records which of their attributes
+// become stale.
 func (c *Comparison) compareVariants(id string, text []byte, given shape) {
 	var variants []map[string]json.RawMessage
 	if json.Unmarshal(text, &variants) != nil || len(variants) == 0 || c.file.kinds.Has(variantsName) {
 		return
 	}
 	if len(variants) == 1 {
-		c.file.merged[id], _ = json.Marshal(variants[0]) // Its values are valid.
+		c.file.merged[id], _ = json.Marshal(variants[0]) // It was just unmarshalled, so this cannot fail.
 		return
 	}
 
@@ -146,7 +152,7 @@ func (c *Comparison) compareVariants(id string, text []byte, given shape) {
 	}
 }
 
-// loss returns a sentence about the attributes that existing items lose, or "" if they lose none.
+// loss returns a warning about the attributes that existing items would lose, or "" if there are none.
 func (c *Comparison) loss() string {
 	const most = 10
 	names := slices.SortedFunc(maps.Keys(c.Dropped), func(a, b string) int { return cmp.Or(cmp.Compare(c.Dropped[b], c.Dropped[a]), cmp.Compare(a, b)) })
@@ -214,7 +220,7 @@ func (c *Comparison) Warnings() (warnings []string) {
 	return warnings
 }
 
-// Deletions returns the lines of POST /ingest that delete the missing items.
+// Deletions returns the POST /ingest lines that delete the missing items.
 func (c *Comparison) Deletions() iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		start := append(appendQuoted([]byte(`{"kind":"delete","collection":`), c.file.mapping.choices.Collection), `,"item":`...)

@@ -12,19 +12,19 @@ import (
 	"github.com/tidaldb/tidal/ctl/load"
 )
 
-// File is one pass over the rows of a file.
+// File reads a file's rows in a single pass.
 type File struct {
 	*Mapping
 	reader *table.Reader
-	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
+	ahead  []readRow // Rows buffered by Sample that next has yet to return.
 	cells  []string  // The last row's cells, if it came from ahead.
 
-	itemless  uint64 // The events that read and Survey have left out.
-	hasNotSet bool   // A row has notSet for its item or its user.
+	itemless  uint64 // The number of events skipped for having no item.
+	hasNotSet bool   // Some row's item or user is notSet.
 
 	catalog        *Catalog    // If nil, rows are not grouped.
-	group          []table.Row // The rows of an item so far, if it has several.
-	rows, groupEnd uint64      // The numbers of the last row that nextItem has read, and of the last row of the group.
+	group          []table.Row // The rows read so far for a multi-row item.
+	rows, groupEnd uint64      // Row numbers: the last one read by nextItem, and the last one in the group.
 }
 
 type readRow struct {
@@ -50,33 +50,35 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 	return &File{Mapping: m, reader: r}, nil
 }
 
-// isExportHeader reports whether a row is the first line of an export. It ignores other fields, because the header can gain some.
+// isExportHeader reports whether row is the header line of a tidalctl export. It ignores unknown fields,
+// since later releases may add some.
 func isExportHeader(row map[string]string) bool {
 	_, hasID := row["id"]
 	_, err := time.Parse(time.RFC3339, row["at"])
 	return row["kind"] == "export" && row["version"] != "" && err == nil && !hasID
 }
 
-// Form reports how the file is read.
+// Form describes the file's format and columns.
 func (f *File) Form() table.Description { return f.reader.Describe() }
 
-// KeepTypes gives columns the types of their earlier values, see table.Reader.KeepType. Call it before the first row is read.
+// KeepTypes sets column types to match previously imported values (see table.Reader.KeepType). It must be
+// called before any rows are read.
 func (f *File) KeepTypes(types map[string]table.Type) {
 	for name, t := range types {
 		f.reader.KeepType(name, t)
 	}
 }
 
-// SawWrappers reports whether the first rows have values of MongoDB's Extended JSON.
+// SawWrappers reports whether the first rows contain MongoDB Extended JSON values.
 func (f *File) SawWrappers() bool { return f.reader.SawWrappers() }
 
-// WrapperPaths is table.Reader.WrapperPaths.
+// WrapperPaths calls table.Reader.WrapperPaths.
 func (f *File) WrapperPaths() []string { return f.reader.WrapperPaths() }
 
-// KeepWrappers is table.Reader.KeepWrappers. Call it before the first row is read.
+// KeepWrappers calls table.Reader.KeepWrappers. It must be called before any rows are read.
 func (f *File) KeepWrappers() { f.reader.KeepWrappers() }
 
-// HasNotSet reports whether Choices.NotSetIsID would change a row that was read so far.
+// HasNotSet reports whether Choices.NotSetIsID would affect any row read so far.
 func (f *File) HasNotSet() bool { return f.hasNotSet }
 
 func (f *File) next() (table.Row, error) {
@@ -89,7 +91,8 @@ func (f *File) next() (table.Row, error) {
 	return r.row, r.err
 }
 
-// read returns the next row of the file. Where events list their items in an array, it leaves out those without any, such as page views.
+// read returns the file's next row. If events list their items in an array, it skips events that have none,
+// such as page views.
 func (f *File) read() (table.Row, error) {
 	for {
 		row, err := f.reader.Next()
@@ -111,11 +114,11 @@ func (f *File) lastCells() []string {
 	return f.reader.Cells()
 }
 
-// sampleReach is the number of rows in which Sample looks for good ones.
+// sampleReach is the maximum number of rows that Sample examines.
 const sampleReach = 100
 
-// Sample returns up to n of the first rows that can be imported. It does not consume them. Call it once, before the other
-// methods that read rows.
+// Sample returns up to n importable rows from the start of the file, without consuming them. It may be called
+// only once, before any other method that reads rows.
 func (f *File) Sample(n int) (rows []table.Row, _ error) {
 	for len(rows) < n && len(f.ahead) < sampleReach {
 		row, err := f.read()
@@ -137,13 +140,13 @@ func (f *File) Sample(n int) (rows []table.Row, _ error) {
 	return rows, nil
 }
 
-// Lines returns the rows as lines of POST /ingest?attrs=nested, and passes those that cannot be imported to refuse. A line
-// depends on the values of its row and not on their spelling, so every saved form of a file has the same lines.
+// Lines converts the rows into lines for POST /ingest?attrs=nested, passing invalid rows to refuse. Values
+// are normalized, so the same data produces the same lines in any file format.
 func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Line, error] {
 	return f.lines(types, refuse, func() {})
 }
 
-// lines is Lines, and calls skipped for each row that is refused or left out.
+// lines is like Lines, but also calls skipped for each row that is rejected or omitted.
 func (f *File) lines(types Types, refuse func(Refusal) error, skipped func()) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		e := newEncoder(f.Mapping, types)
@@ -176,7 +179,7 @@ func (f *File) lines(types Types, refuse func(Refusal) error, skipped func()) it
 	}
 }
 
-// Signals returns the rows of a file of signals that Lines does not refuse. Their times are zero if the file has none.
+// Signals iterates over the signals that Lines would accept. Their timestamps are zero if the file has none.
 func (f *File) Signals(types Types) iter.Seq2[client.Signal, error] {
 	return func(yield func(client.Signal, error) bool) {
 		e := newEncoder(f.Mapping, types)
@@ -195,7 +198,7 @@ func (f *File) Signals(types Types) iter.Seq2[client.Signal, error] {
 				return
 			}
 
-			ev, _ := f.event(row) // It has a line.
+			ev, _ := f.event(row) // e.line has already validated the row.
 			signal, weight := types.of(ev)
 			if !yield(client.Signal{Item: string(ev.item), Type: signal, User: string(ev.user), Weight: weight, Time: ev.at}, nil) {
 				return

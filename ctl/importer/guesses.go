@@ -13,14 +13,15 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// maxGuessBytes bounds the value of a stored guess, so that all of them fit into one note.
+// maxGuessBytes limits the size of a stored guess's value, so that all guesses fit in one note.
 const maxGuessBytes = 128
 
 // Guesses holds the decisions made for a collection's files of one kind, by table.Guess.Key. A value is empty
 // if earlier files disagreed, so a later file cannot inherit it.
 type Guesses map[string]string
 
-// guessesJob names the note with the guesses. Like the keys in it, the name must not change.
+// guessesJob identifies the note that stores the guesses. Its name and keys are persisted, and must not
+// change.
 func guessesJob(collection string, kind Kind) load.Job {
 	return load.Job{Collection: collection, Source: "import-guesses-" + string(kind)}
 }
@@ -28,7 +29,7 @@ func guessesJob(collection string, kind Kind) load.Job {
 // StoredGuesses returns the guesses from earlier imports.
 func StoredGuesses(ctx context.Context, c *client.Client, collection string, kind Kind) (g Guesses, _ error) {
 	text, err := load.Note(ctx, c, guessesJob(collection, kind))
-	_ = json.Unmarshal([]byte(text), &g) // Without a note there are none.
+	_ = json.Unmarshal([]byte(text), &g) // A missing note means no guesses.
 	return g, err
 }
 
@@ -38,8 +39,8 @@ func (g Guesses) Store(ctx context.Context, c *client.Client, collection string,
 	return load.SetNote(ctx, c, guessesJob(collection, kind), string(text))
 }
 
-// With returns the guesses after a further file, and a warning for each guess about it that contradicts g. A flag replaces a
-// guess without a warning.
+// With merges a new file's guesses into a copy of g, and returns a warning for each one that contradicts g. A
+// value set by a flag replaces the earlier guess silently.
 func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 	next = Guesses{}
 	maps.Copy(next, g)
@@ -55,7 +56,7 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 				warnings = append(warnings, fmt.Sprintf("this file is read with --%s %s, but the collection's earlier files were read with --%[1]s %[3]s; pass the correct one",
 					guess.Flag, words.Quote(guess.Value), words.Quote(earlier)))
 			}
-			if guess.Scope != "" { // These guesses decide later files that are ambiguous.
+			if guess.Scope != "" { // The files disagree, so a later ambiguous file must not inherit either value.
 				next[key] = ""
 			}
 		}
@@ -63,11 +64,12 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 	return next, slices.Compact(warnings)
 }
 
-// Guesses returns the decisions about a file that has been read. s is nil unless it has signals.
+// Guesses returns the decisions made while reading f. s must be nil unless f contains signals.
 func (f *File) Guesses(s *Survey, types Types) []table.Guess {
 	guesses := f.reader.Guesses()
 	for i, role := range f.Kind.Roles() {
-		// Another column for the item or the user would give other ids. The other roles follow from their names.
+		// Always record the item and user columns, since a different choice would produce different ids.
+		// Other roles can be detected by name again.
 		if name, given := f.choices.Columns[role]; given && name != "" || f.has(role) && (i == 0 || role == User) {
 			guesses = append(guesses, table.Guess{Flag: role.flag(), Value: f.Columns[role], Given: given})
 		}

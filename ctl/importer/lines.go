@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// event is a row of signals. Its slices belong to the row.
+// event is a parsed row from a signals file. Its slices alias the row.
 type event struct {
 	item, user, signal []byte
 	rating             float64
@@ -27,7 +27,7 @@ func refuseRow(row table.Row, format string, args ...any) error {
 	return &table.RowError{Line: row.Line, Raw: string(row.Raw), Reason: fmt.Sprintf(format, args...)}
 }
 
-// required returns the field of a role, or a *table.RowError if the row has none.
+// required returns row's field for role, or a *table.RowError if it is missing.
 func (m *Mapping) required(row table.Row, role Role) (*table.Field, error) {
 	f := row.Field(m.Columns[role])
 	if f == nil || len(f.Text) == 0 {
@@ -39,7 +39,7 @@ func (m *Mapping) required(row table.Row, role Role) (*table.Field, error) {
 	return f, nil
 }
 
-// name returns the text of a required id or signal type.
+// name returns the value of a required id or signal type field.
 func (m *Mapping) name(row table.Row, role Role) ([]byte, error) {
 	f, err := m.required(row, role)
 	if err != nil {
@@ -51,7 +51,7 @@ func (m *Mapping) name(row table.Row, role Role) ([]byte, error) {
 	return f.Text, nil
 }
 
-// number returns a required number.
+// number parses a required numeric field.
 func (m *Mapping) number(row table.Row, role Role) (float64, error) {
 	f, err := m.required(row, role)
 	if err != nil {
@@ -73,7 +73,7 @@ func (m *Mapping) filled(row table.Row, role Role) bool {
 	return f != nil && len(f.Text) > 0 && !m.isNotSet(f, role)
 }
 
-// notSet is what Google Analytics writes for an id that an event lacks. Other placeholders, such as NA, can be real ids.
+// notSet is Google Analytics' placeholder for a missing id. Other placeholders, such as NA, can be real ids.
 const notSet = "(not set)"
 
 func (m *Mapping) isNotSet(f *table.Field, role Role) bool {
@@ -81,7 +81,7 @@ func (m *Mapping) isNotSet(f *table.Field, role Role) bool {
 	return isID && f != nil && string(f.Text) == notSet && !m.choices.NotSetIsID
 }
 
-// event reads a row of signals. The error is a *table.RowError.
+// event parses a row from a signals file. Errors are of type *table.RowError.
 func (m *Mapping) event(row table.Row) (e event, err error) {
 	if m.isNotSet(row.Field(m.Columns[Item]), Item) {
 		return e, &table.RowError{Line: row.Line, Raw: string(row.Raw), Reason: "the event has no item", LeftOut: true}
@@ -103,7 +103,7 @@ func (m *Mapping) event(row table.Row) (e event, err error) {
 			err = refuseRow(row, "the weight (column %s) is %v, expected %v to %d", m.Columns[Weight], e.weight, api.MinWeight, int(api.MaxWeight))
 		}
 	}
-	// A row without its time would count as of today, and outweigh the rest of an old file.
+	// Require the timestamp. A row without one would be dated now, and outweigh the rest of an old file.
 	if err == nil && m.has(Time) {
 		var f *table.Field
 		f, err = m.required(row, Time)
@@ -120,12 +120,12 @@ func (m *Mapping) check(row table.Row) error {
 	return err
 }
 
-// encoder writes lines into one buffer.
+// encoder converts rows into ingest lines, reusing a single buffer.
 type encoder struct {
 	*Mapping
 	types Types
 	buf   []byte
-	start int // the length of the beginning that all lines share
+	start int // length of the prefix that all lines share
 }
 
 func newEncoder(m *Mapping, types Types) *encoder {
@@ -138,13 +138,14 @@ func lineStart(kind, collection string) []byte {
 	return appendQuoted([]byte(`{"kind":"`+kind+`","collection":`), collection)
 }
 
-// WithoutFormerName returns lines of signals without the collection, so that they go to the collection of their source. The text
-// that it replaces cannot occur within a string, where quotes are escaped.
+// WithoutFormerName strips the collection field from signal lines, so that they default to their source's
+// collection. A plain text replacement is safe because the pattern contains unescaped quotes, and so cannot
+// occur inside a JSON string.
 func (c *Choices) WithoutFormerName(lines []byte) []byte {
 	return bytes.ReplaceAll(lines, lineStart(api.KindSignal, c.FormerName), []byte(`{"kind":"signal"`))
 }
 
-// line returns the line of a row, which is valid until the next call. The error is a *table.RowError.
+// line encodes row. The result is valid until the next call. Errors are of type *table.RowError.
 func (e *encoder) line(row table.Row) (line []byte, err error) {
 	line = e.buf[:e.start]
 	switch e.Kind {
@@ -171,7 +172,7 @@ func (e *encoder) appendItem(b []byte, row table.Row) ([]byte, error) {
 	return appendObject(b, row, func(name string) bool { return name != idColumn }), nil
 }
 
-// appendObject appends a JSON object with the fields whose names are wanted.
+// appendObject appends row as a JSON object, keeping only the fields that wanted accepts.
 func appendObject(b []byte, row table.Row, wanted func(name string) bool) []byte {
 	b = append(b, '{')
 	empty := len(b)
@@ -248,13 +249,15 @@ func (m *Mapping) appendVector(b []byte, row table.Row) ([]byte, error) {
 	return append(b, ']'), nil
 }
 
-// appendQuoted appends a JSON string. Its only error is invalid UTF-8, which it replaces, and which the reader does not return.
+// appendQuoted appends s as a JSON string. The only possible error is invalid UTF-8, which table.Reader never
+// returns.
 func appendQuoted[T string | []byte](b []byte, s T) []byte {
 	b, _ = jsontext.AppendQuote(b, s)
 	return b
 }
 
-// Preview reads up to n of the first lines, and returns them as JSON objects without the kind and the collection.
+// Preview returns up to n lines from the start of the file, as JSON objects without the kind and collection
+// fields.
 func (f *File) Preview(types Types, n int) (lines []string, _ error) {
 	start := newEncoder(f.Mapping, types).start
 	for line, err := range f.Lines(types, func(Refusal) error { return nil }) {

@@ -13,21 +13,22 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// An element of a list is short, which sets it apart from a part of a sentence.
+// These limits distinguish list elements from clauses in a sentence.
 const (
 	maxElementWords = 4
 	maxElementBytes = 60
 )
 
 var (
-	// barCell matches a cell such as Drama|Crime. A bar between spaces is usual in titles.
+	// barCell matches a cell such as Drama|Crime. It ignores a bar next to a space, which is common in
+	// titles.
 	barCell = regexp.MustCompile(`[^\s|]\|[^\s|]`)
 	// arrayCell matches a JSON, Python or PostgreSQL array.
 	arrayCell = regexp.MustCompile(`^\[\s*(["'].*["']|[-\d][-\d.,\s]*,[-\d.,\s]*)\s*\]$|^\{(?:[^{}:]*,[^{}:]*|"[^"]*")\}$`)
 	// listName matches the bare name of a column that usually has several values.
 	listName = regexp.MustCompile(`(?:tags|genres?|categories|keywords|labels|topics|colou?rs|sizes|materials|skills|^cast|^actors|` +
 		`languages|countries|platforms|allergens|amenities)$`)
-	// markup matches a text whose commas and semicolons belong to HTML, CSS, JSON or a URL.
+	// markup matches text whose commas and semicolons are part of HTML, CSS, JSON or a URL.
 	markup = regexp.MustCompile(`&#?\w+;|[<>{}\[\]=]|://|:.*;`)
 )
 
@@ -86,7 +87,8 @@ func filledIn(rows []table.Row, column string) (filled int) {
 	return filled
 }
 
-// likelyList returns a cell that shows a column to have lists, or nothing. The separator is empty for an array, which needs none.
+// likelyList guesses whether column c contains lists. It returns their separator and an example cell, which
+// is empty if it finds none. The separator is empty for array literals.
 func likelyList(c table.Column, cells []string, rows int) (separator, example string) {
 	if i := slices.IndexFunc(cells, arrayCell.MatchString); i >= 0 && c.Type != table.List {
 		return "", cells[i]
@@ -108,14 +110,14 @@ func likelyList(c table.Column, cells []string, rows int) (separator, example st
 	return "", ""
 }
 
-// splitting summarizes the cells of a column under one separator.
+// splitting summarizes the result of splitting a column's cells on one separator.
 type splitting struct {
-	separated int    // the cells that have the separator
+	separated int    // number of cells that contain the separator
 	first     string // the first of them
 	prose     int    // separated cells whose parts do not look like list elements
 	tight     int    // separated cells with words and no space after the separator
 
-	lengths           map[int]bool    // the numbers of parts in all cells
+	lengths           map[int]bool    // distinct part counts across all cells
 	parts             map[string]bool // distinct parts of the separated cells
 	leading, trailing map[string]bool // the first and the last parts of those cells
 }
@@ -156,11 +158,12 @@ func isPhrase(part string) bool {
 	return len(part) > maxElementBytes || len(strings.Fields(part)) > maxElementWords
 }
 
-// areShort reports whether the separator divides some cells, and four in five of those into short elements.
+// areShort reports whether any cells contain the separator, and at least 80% of them split into short
+// elements.
 func (s *splitting) areShort() bool { return s.separated > 0 && 5*s.prose <= s.separated }
 
-// areMixed reports whether the cells combine the same elements in different numbers and places. The parts of an address, or of a name
-// such as "Austen, Jane", keep their places.
+// areMixed reports whether the same elements appear at different positions in cells of different lengths, as
+// tags do. By contrast, the parts of an address or a name such as "Austen, Jane" have fixed positions.
 func (s *splitting) areMixed() bool {
 	moved := 0
 	for part := range s.leading {

@@ -16,24 +16,24 @@ import (
 // maxPeriods is the number of periods that fit into a note.
 const maxPeriods = 32
 
-// Period is the time from the oldest to the newest event of a file, both included, in Unix milliseconds.
+// Period is the inclusive time range of a file's events, in Unix milliseconds.
 type Period struct {
 	File string `json:"file,omitempty"` // A hash of the first event; empty if the period covers several files.
 	From int64  `json:"from"`
 	To   int64  `json:"to"`
 }
 
-// periodsJob names the note with the periods of a collection. The name must not change.
+// periodsJob identifies the note that stores a collection's imported periods. Its name must not change.
 func periodsJob(collection string) load.Job {
 	return load.Job{Collection: collection, Source: "import-periods"}
 }
 
 func parsePeriods(note string) (periods []Period) {
-	_ = json.Unmarshal([]byte(note), &periods) // Without a note there are none.
+	_ = json.Unmarshal([]byte(note), &periods) // A missing note means no periods.
 	return periods
 }
 
-// Period returns the period of a file that has times.
+// Period returns the time range of the surveyed file, which must have timestamps.
 func (s *Survey) Period() Period {
 	p := Period{From: s.Oldest.UnixMilli(), To: s.Newest.UnixMilli()}
 	if len(s.Aliases) > 1 {
@@ -83,7 +83,8 @@ func (p Period) addTo(periods []Period) []Period {
 	return slices.Replace(periods, closest, closest+2, both)
 }
 
-// Within reads a file of signals with times, and counts the events within the periods, except for the first skip events.
+// Within counts the events that fall in any of periods, ignoring the first skip events. f must contain
+// timestamped signals.
 func (f *File) Within(periods []Period, types Types, skip uint64) (t Tally, _ error) {
 	e := newEncoder(f.Mapping, types)
 	for {

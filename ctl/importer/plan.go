@@ -21,29 +21,31 @@ const (
 	weightlessAfter = 10
 )
 
-// Plan is the state that the collection needs for an import.
+// Plan describes the collection settings that an import needs.
 type Plan struct {
 	Schema api.Schema
 	// Create is set if the collection does not exist, and Declare if Schema has to be sent.
 	Create, Declare bool
 	HalfLife        time.Duration
-	// Changes and Warnings are sentences for the preview.
+	// Changes and Warnings are messages to show in the preview.
 	Changes, Warnings []string
 }
 
 // HalfLifeError reports that the collection cannot have a half-life that suits the file.
 type HalfLifeError struct {
 	Detail string
-	// Suitable is the half-life that the events need, or that was asked for.
+	// Suitable is the requested half-life, or the recommended one if none was requested.
 	Suitable time.Duration
-	// Weightless is set if no half-life was asked for, and InUse if the collection has signals.
+	// Weightless is set if the events would have decayed to almost nothing and no half-life was requested.
+	// InUse is set if the collection already has signals.
 	Weightless, InUse bool
 }
 
 func (e *HalfLifeError) Error() string { return e.Detail }
 
-// MakePlan decides the settings of a collection. have is nil if the collection does not exist, s is nil unless the file has
-// signals, and halfLife is 0 unless the user has asked for one. The error is a *HalfLifeError or a *ColumnError.
+// MakePlan determines the collection settings for an import. have is nil if the collection does not exist, s
+// is nil unless the file contains signals, and halfLife is 0 unless the user requested one. Errors are of
+// type *HalfLifeError or *ColumnError.
 func MakePlan(have *api.CollectionAnswer, s *Survey, types Types, halfLife time.Duration) (Plan, error) {
 	p := Plan{Create: have == nil, Declare: have == nil, HalfLife: defaultHalfLife}
 	p.Schema.Signals = map[string]api.SignalType{}
@@ -60,7 +62,7 @@ func MakePlan(have *api.CollectionAnswer, s *Survey, types Types, halfLife time.
 	return p, nil
 }
 
-// schemaOf returns the declaration that leaves a collection as it is.
+// schemaOf returns a schema that leaves c unchanged when declared.
 func schemaOf(c *api.CollectionAnswer) api.Schema {
 	s := api.Schema{
 		Signals: map[string]api.SignalType{}, Attributes: c.Attributes, Search: &c.Search, PersonalFeeds: &c.PersonalFeeds,
@@ -126,7 +128,8 @@ func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error 
 	return nil
 }
 
-// suitableHalfLife returns a round half-life with which an event of this age keeps half of its weight.
+// suitableHalfLife rounds age up to a convenient half-life of at most 100 years, so that an event of that age
+// keeps at least half its weight.
 func suitableHalfLife(age time.Duration) time.Duration {
 	for _, d := range []time.Duration{time.Hour, day, 7 * day, 30 * day, 90 * day, 180 * day, year, 2 * year, 5 * year, 10 * year, 20 * year, 50 * year} {
 		if age <= d {
@@ -136,7 +139,7 @@ func suitableHalfLife(age time.Duration) time.Duration {
 	return 100 * year
 }
 
-// Duration formats a half-life as --half-life accepts it.
+// Duration formats d in the syntax of --half-life.
 func Duration(d time.Duration) string {
 	switch {
 	case d%day == 0:

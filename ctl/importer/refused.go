@@ -23,7 +23,7 @@ import (
 type Refusal struct {
 	Line   int    `json:"line"` // 1-based line in the file
 	Reason string `json:"reason"`
-	Row    string `json:"row"` // as it was written
+	Row    string `json:"row"` // the original text
 }
 
 // firstRefusals is the number of refusals that are kept for the summary.
@@ -33,8 +33,9 @@ const firstRefusals = 5
 // file's columns, so the rows can be corrected and imported from it. A JSON object is written as one cell.
 // The file is created on the first rejection, so a clean import leaves none.
 type RefusedFile struct {
-	// Path is the name of the file. Unless Replace is set, an existing file is kept, and Path gets a number; and if
-	// its directory cannot be written, Path moves to the temporary one.
+	// Path is the file to write, and is updated if another name is used. Unless Replace is set, a numeric
+	// suffix is added to avoid overwriting an existing file, and the temporary directory is used if Path's
+	// directory is not writable.
 	Path    string
 	Replace bool
 	// Out, if not nil, receives the rows instead of a file, and Path is only its display name. If Terminal is
@@ -61,7 +62,7 @@ func (f *RefusedFile) Add(r Refusal) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	// The cluster refuses a row later than the importer refuses the rows below it.
+	// The cluster's rejections arrive after local rejections of later rows, so First must be re-sorted.
 	f.Count++
 	if !f.KeepAll {
 		f.First = append(f.First, r)
@@ -76,8 +77,8 @@ func (f *RefusedFile) sortFirst() {
 	slices.SortStableFunc(f.First, func(a, b Refusal) int { return cmp.Compare(a.Line, b.Line) })
 }
 
-// AddEarlier appends a row that the cluster refused in an earlier import, which may have ended before it learned of that.
-// It is safe for concurrent use.
+// AddEarlier appends a row that the cluster rejected during an earlier import, which may have exited before
+// receiving the response. It is safe for concurrent use.
 func (f *RefusedFile) AddEarlier(r Refusal) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,7 +102,7 @@ func (f *RefusedFile) append(r Refusal) error {
 	return f.write(append([]string{strconv.Itoa(r.Line), r.Reason}, f.cells(r.Row)...))
 }
 
-// cells splits a row. A row whose quotes are broken stays one cell.
+// cells splits row into cells. A row with malformed quoting is kept as a single cell.
 func (f *RefusedFile) cells(row string) []string {
 	if f.Form.Delimiter == "" {
 		return []string{row}
@@ -125,7 +126,8 @@ func (f *RefusedFile) write(cells []string) error {
 	return f.csv.WriteAll([][]string{cells})
 }
 
-// open opens the file, and gives its path a number if the flags refuse one that exists.
+// open opens f.Path. If flags include O_EXCL and the file exists, it tries numeric suffixes until it finds an
+// unused name.
 func (f *RefusedFile) open(flags int) (err error) {
 	stem := strings.TrimSuffix(f.Path, ".csv")
 	for n := 2; ; n++ {
@@ -144,7 +146,7 @@ func (f *RefusedFile) create() (err error) {
 	}
 	err = f.open(flags)
 
-	// The working directory of a container is often one that its user cannot write.
+	// A container's working directory is often not writable.
 	if isForbidden := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS); isForbidden && !f.Replace {
 		f.Path = filepath.Join(os.TempDir(), filepath.Base(f.Path))
 		err = f.open(flags)
@@ -152,7 +154,7 @@ func (f *RefusedFile) create() (err error) {
 	return err
 }
 
-// begin creates the file, if there is to be one, and writes the header.
+// begin creates the file, unless f.Out is set, and writes the header.
 func (f *RefusedFile) begin() error {
 	out := f.Out
 	if out == nil {
@@ -162,7 +164,8 @@ func (f *RefusedFile) begin() error {
 		out = f.file
 	}
 
-	// The rows are in UTF-8. Without the mark, a spreadsheet or the same --encoding would read them in the encoding of the input.
+	// The output is UTF-8. Without a byte order mark, a spreadsheet or a rerun with the same --encoding would
+	// misread it as the input's encoding.
 	if f.Form.Encoding != "" && f.Form.Encoding != "utf-8" {
 		if _, err := io.WriteString(out, "\ufeff"); err != nil {
 			return err
@@ -181,7 +184,7 @@ func (f *RefusedFile) begin() error {
 	return f.write(header)
 }
 
-// Close completes the file, if there is one.
+// Close sorts f.First and closes the file, if one was created.
 func (f *RefusedFile) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -7,16 +7,16 @@ import (
 	"github.com/tidaldb/tidal/ctl/importer/table"
 )
 
-// A request whose response was lost can reach the cluster after the requests that follow it. So the values that a later row replaces
-// are not sent at all, and the order of the requests does not matter.
+// A request whose response was lost can reach the cluster after later requests. To make the result
+// independent of request order, values that a later row overwrites are never sent.
 
-// override is a row that repeats an id.
+// override is a row with a duplicate id.
 type override struct {
 	row      uint64
-	replaces shape // the attributes that a merge takes from this row, and from no later one
+	replaces shape // the attributes whose final value in a merge comes from this row
 }
 
-// noteRepeat records that the row with a number repeats an id.
+// noteRepeat records that row, which has the given row number, is a duplicate of id.
 func (c *Catalog) noteRepeat(id string, number uint64, row table.Row) {
 	var replaced strings.Builder
 	for _, f := range row.Fields {
@@ -27,7 +27,7 @@ func (c *Catalog) noteRepeat(id string, number uint64, row table.Row) {
 	}
 	latest := override{row: number, replaces: shape(replaced.String())}
 
-	// An id thus has at most one override for each attribute, however often it is repeated.
+	// Drop superseded overrides, so that an id keeps at most one per attribute however often it repeats.
 	var kept []override
 	for _, o := range c.overrides[id] {
 		o.replaces = o.replaces.without(latest.replaces)
@@ -38,7 +38,8 @@ func (c *Catalog) noteRepeat(id string, number uint64, row table.Row) {
 	c.overrides[id] = append(kept, latest)
 }
 
-// nextFinal is nextItem without the items that a later row replaces. In a merge, it leaves out only the attributes that are replaced.
+// nextFinal is like nextItem, but skips items that a later row replaces. In a merge, it omits only the
+// replaced attributes.
 func (f *File) nextFinal() (table.Row, error) {
 	for {
 		row, err := f.nextItem()
@@ -47,7 +48,7 @@ func (f *File) nextFinal() (table.Row, error) {
 		}
 
 		later := f.laterRows(row)
-		if len(later) == 0 || f.check(row) != nil { // The caller refuses a bad row.
+		if len(later) == 0 || f.check(row) != nil { // Return an invalid row so that the caller reports it.
 			return row, nil
 		}
 		if f.choices.Merge {

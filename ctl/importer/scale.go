@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// A band is a range of ratings that all usual scales either include or exclude.
+// Ratings are grouped into bands, chosen so that every common rating scale consists of whole bands.
 const (
 	negative = iota
 	zero
@@ -34,16 +34,17 @@ type ratingBand struct {
 	min, max float64
 }
 
-// scale is the range of bands, both included, that the ratings of a file belong to.
+// scale is the inclusive range of bands that a file's ratings fall in.
 type scale struct{ low, high int }
 
-// The keys of Guesses for the highest rating that is a dislike, and for the scale, which is empty if a flag has given that limit.
+// The Guesses keys for the dislike threshold and the rating scale. The scale is empty if the threshold was
+// set by a flag.
 const (
 	limitKey = "dislike-up-to"
 	scaleKey = "scale"
 )
 
-// String returns the scale as Guesses has it.
+// String encodes s for storage in Guesses.
 func (s *scale) String() string {
 	if s == nil {
 		return ""
@@ -75,17 +76,19 @@ func (r *ratingBands) count(from, to int) (n uint64) {
 	return n
 }
 
-// few reports whether n ratings are outliers: one of at least three, or at most 1 % of them.
+// few reports whether n ratings are few enough to be outliers: at most 1% of the total, or a single rating
+// among three or more.
 func (r *ratingBands) few(n uint64) bool {
 	all := r.count(0, bands)
 	return n <= all/100 || n == 1 && all > 2
 }
 
-// scaleOf returns the smallest scale that leaves out only outliers.
+// scaleOf returns the smallest scale that covers all ratings except outliers.
 func scaleOf(ratings *ratingBands) scale {
 	count, few := ratings.count, ratings.few
 	s := scale{low: negative, high: upToOne}
-	// Thumbs have ratings up and down. Without both, a higher rating shows that the others are stars.
+	// A thumbs scale has both up and down votes. If either is missing, treat ratings up to 5 as stars rather
+	// than outliers.
 	if count(negative, upToOne) == 0 || ratings[upToOne].Count == 0 {
 		s.high = upToFive
 	}
@@ -100,7 +103,7 @@ func scaleOf(ratings *ratingBands) scale {
 
 func (s scale) has(band int) bool { return s.low <= band && band <= s.high }
 
-// outlier returns the reason for which a rating outside of the scale is refused.
+// outlier returns the rejection message for a rating outside scale s.
 func (m *Mapping) outlier(rating string, s scale) string {
 	others := fmt.Sprintf("are at most %v", bandTops[s.high])
 	if s.low > negative && rating[0] == '-' {

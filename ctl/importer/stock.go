@@ -9,19 +9,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// objectKind is the kind of a JSON object, which no column of a delimited file has.
+// objectKind is the kind of a JSON object. Package table has no column type for it.
 const objectKind table.Type = "object"
 
-// Stock counts the kinds of the values of each attribute. The zero value has no items.
+// Stock tallies the value types of each attribute across a set of items. The zero value is ready to use.
 type Stock struct {
 	items   uint64
 	kinds   map[string]map[table.Type]uint64
-	varying map[string]bool // the attributes of variants
+	varying map[string]bool // attributes that occur in variants
 }
 
-// Add counts the attributes of an item, and returns them.
+// Add tallies an item's non-null attributes and returns them.
 func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
-	_ = json.Unmarshal(attrs, &values) // A member sends an object.
+	_ = json.Unmarshal(attrs, &values) // The cluster always returns a valid object.
 	maps.DeleteFunc(values, func(_ string, v json.RawMessage) bool { return v[0] == 'n' })
 	s.items++
 	for name, v := range values {
@@ -35,7 +35,7 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 	return values
 }
 
-// variantNames returns the attributes that the objects in a list of variants have.
+// variantNames returns the attribute names used in a JSON list of variants.
 func variantNames(list []byte) map[string]bool {
 	var variants []map[string]json.RawMessage
 	_ = json.Unmarshal(list, &variants) // Anything else is not a list of variants.
@@ -75,7 +75,7 @@ func (s *Stock) addValue(name string, v []byte) {
 
 func (s *Stock) names() []string { return slices.Sorted(maps.Keys(s.kinds)) }
 
-// Has reports whether an item has the attribute.
+// Has reports whether any item has the named attribute.
 func (s *Stock) Has(name string) bool { return s.kinds[name] != nil }
 
 // usual returns the kind shared by 90% of an attribute's values, if any, and the number of values.
@@ -91,7 +91,8 @@ func (s *Stock) usual(name string) (usual table.Type, values uint64) {
 	return usual, values
 }
 
-// Types returns the types that keep the columns of a file consistent with the items of s, and with the declared attributes.
+// Types returns the column types that keep a file consistent with the items in s and with the declared
+// attributes.
 func (s *Stock) Types(columns []table.Column, declared map[string]string) map[string]table.Type {
 	types := map[string]table.Type{}
 	for _, c := range columns {

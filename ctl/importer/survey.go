@@ -19,17 +19,17 @@ import (
 const (
 	// maxTypes is the number of signal types that a collection can have.
 	maxTypes = 64
-	// maxSpellings bounds the values of a signal column, which may differ in their letter case.
+	// maxSpellings limits the distinct values in a signal column, counting case variants separately.
 	maxSpellings = 16 * maxTypes
-	// sampledItems is the size of Survey.Items.
+	// sampledItems is the maximum length of Survey.Items.
 	sampledItems = 25
-	// ageSteps is the number of buckets for each doubling of an age, so an age is known within 9 %.
+	// ageSteps is the number of histogram buckets per doubling of age, which gives a precision of 9%.
 	ageSteps = 8
 	// clockSlack is how far the local clock may lag behind the cluster's, which rejects future timestamps.
 	clockSlack = time.Minute
 )
 
-// Tally counts events of some sort.
+// Tally counts occurrences and keeps the first as an example.
 type Tally struct {
 	Count uint64
 	// Line and Value are the line number and cell of the first one.
@@ -44,42 +44,46 @@ func (t *Tally) add(row table.Row, column string) {
 	}
 }
 
-// Survey summarizes a whole file of signals in constant memory.
+// Survey summarizes an entire signals file in constant memory.
 type Survey struct {
 	Events uint64
 	// Refused counts the rows that cannot be imported, and FirstRefused is the first of them.
 	Refused      uint64
 	FirstRefused *table.RowError
-	// Signals are the values of the signal column, in the order of their first use.
+	// Signals lists the distinct values in the signal column, in order of first appearance.
 	Signals []string
 	// MinRating and MaxRating are the range of the rating column, without outliers.
 	MinRating, MaxRating float64
-	// Oldest and Newest are the range of the times that are not in the future. They are zero if there is no such time.
+	// Oldest and Newest are the earliest and latest timestamps, excluding future ones. They are zero if there
+	// are none.
 	Oldest, Newest time.Time
 	// Items holds the items of a uniform sample of events.
 	Items []string
-	// Future counts the events that the cluster will refuse for their time, and Nobody those with a user such as NULL.
+	// Future counts the events with future timestamps, which the cluster will reject. Nobody counts the
+	// events whose user is a placeholder such as NULL.
 	Future, Nobody Tally
 	// Anonymous counts the events with an empty user, if the file has that column.
 	Anonymous Tally
-	// Aliases are the names that an import of the file leaves, and Probes those that an earlier import of it may have left.
+	// Aliases lists the names that importing this file stores. Probes lists the names to look up to detect an
+	// earlier import of it.
 	Aliases, Probes []string
 
-	// Warnings are sentences about events that are left out, and about ratings that alone would be read differently.
+	// Warnings reports skipped events, and an inherited dislike threshold that differs from the one this file
+	// would get on its own.
 	Warnings []string
 
 	ratings ratingBands
-	limit   float64 // the highest rating that is a dislike
+	limit   float64 // the dislike threshold, inclusive
 	scale   *scale  // nil if any rating is accepted
 	now     time.Time
 	timed   uint64
-	ages    [40 * ageSteps]uint64 // by the logarithm of the age in seconds
+	ages    [40 * ageSteps]uint64 // log-scale histogram of ages in seconds
 }
 
-// Survey reads all rows of a file of signals. Ages are taken at now.
+// Survey reads and summarizes an entire signals file. Ages are measured relative to now.
 func (f *File) Survey(now time.Time) (*Survey, error) {
 	s := &Survey{now: now, MinRating: math.Inf(1), MaxRating: math.Inf(-1)}
-	random := rand.New(rand.NewPCG(1, 1)) // The same file gets the same preview.
+	random := rand.New(rand.NewPCG(1, 1)) // A fixed seed makes the preview reproducible.
 	spellings, types := map[string]bool{}, map[string]bool{}
 	latest := now.Add(clockSlack)
 	for {
@@ -109,6 +113,8 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			continue
 		}
 		s.Events++
+
+		// Reservoir sampling keeps the sample uniform without knowing the number of events in advance.
 		if s.Events <= sampledItems {
 			s.Items = append(s.Items, string(e.item))
 		} else if i := random.Uint64N(s.Events); i < sampledItems {
@@ -178,7 +184,8 @@ func (s *Survey) settleRatings(m *Mapping) error {
 	return nil
 }
 
-// refuseOutliers counts the ratings outside of the scale as refused, and finds the range of the others.
+// refuseOutliers counts ratings outside the scale as rejected, and sets MinRating and MaxRating from the
+// rest.
 func (s *Survey) refuseOutliers(m *Mapping) {
 	for i, b := range s.ratings {
 		switch {
@@ -206,7 +213,7 @@ func (s *Survey) addTime(at time.Time) {
 	s.ages[min(int(ageSteps*math.Log2(1+age)), len(s.ages)-1)]++
 }
 
-// medianAge returns an age that at least half of the events have. It is 0 if they have no times.
+// medianAge returns the events' approximate median age, rounded down, or 0 if they have no timestamps.
 func (s *Survey) medianAge() time.Duration {
 	var younger uint64
 	for i, n := range s.ages {

@@ -11,20 +11,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Tail is the end of a file of signals. The digest of a source covers only the rows that were sent, so a corrected last row would
-// pass for an appended one. The cluster therefore also stores how many rows were refused after the last event.
+// Tail describes the end of a signals file. A source's digest covers only the rows that were sent, so a
+// corrected last row would look like a newly appended one. To tell them apart, the import also stores how
+// many rows were rejected after the last event.
 type Tail struct {
-	// Events counts the rows that were sent, and Refused the rows after the last of them.
+	// Events counts the rows that were sent. Refused counts the rejected or skipped rows after the last of
+	// them.
 	Events, Refused uint64
 }
 
-// tailJob names the note of a source. Like the bytes of a line, the name must not change.
+// tailJob identifies the note that stores a source's Tail. Like the line encoding, its name must not change.
 func tailJob(collection, source string) load.Job {
 	sum := sha256.Sum256([]byte(source))
 	return load.Job{Collection: collection, Source: fmt.Sprintf("import-end-%x", sum[:16])}
 }
 
-// Lines is f.Lines, and keeps t up to date.
+// Lines is like f.Lines, but also updates t as rows are read.
 func (t *Tail) Lines(f *File, types Types, refuse func(Refusal) error) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		for l, err := range f.lines(types, refuse, func() { t.Refused++ }) {
@@ -57,7 +59,8 @@ func StoredTail(ctx context.Context, c *client.Client, s api.Source) (t Tail, er
 	return t, err
 }
 
-// Corrected returns the line of f that has an event in the place of a refused row of t; 0 if there is none.
+// Corrected returns the line number in f at which a valid event has replaced one of t's trailing rejected
+// rows, or 0 if there is none.
 func (t Tail) Corrected(f *File, types Types) (line uint64, _ error) {
 	var events, refused uint64
 	for l, err := range f.lines(types, func(Refusal) error { return nil }, func() { refused++ }) {

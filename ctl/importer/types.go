@@ -19,7 +19,7 @@ const (
 	typeLowRating = "low_rating"
 )
 
-// Types decides the signal type of each row. The zero value serves files of items and embeddings.
+// Types maps rows to signal types. Use the zero value for files of items or embeddings.
 type Types struct {
 	// Used maps the types that occur in the rows to their existing or required declarations.
 	Used map[string]api.SignalType
@@ -30,7 +30,8 @@ type Types struct {
 	scale       *scale // nil if any rating is accepted
 }
 
-// Types returns the types of a surveyed file in a collection that has the declared ones.
+// Types determines the signal types for the file that s describes. declared holds the collection's existing
+// types.
 func (m *Mapping) Types(s *Survey, declared map[string]api.SignalType) Types {
 	t := Types{Used: map[string]api.SignalType{}, names: map[string]string{}, scale: s.scale}
 	use := func(value string) string {
@@ -72,8 +73,8 @@ func (t Types) of(e event) (signal string, weight float64) {
 	return cmp.Or(t.names[typeRating], typeRating), cmp.Or(e.weight, max(e.rating, api.MinWeight))
 }
 
-// dislikeLimit returns the highest rating that is a dislike: two fifths of the scale, such as 2 of 5 stars. On a scale of
-// thumbs, such as 0 and 1, or one around zero, it is 0.
+// dislikeLimit returns the highest rating that counts as a dislike. That is two fifths of the scale, such as
+// 2 out of 5 stars, or 0 for thumbs up/down and for scales with negative ratings.
 func dislikeLimit(lowest, highest float64) float64 {
 	switch {
 	case highest <= 1 || lowest < 0:
@@ -86,8 +87,8 @@ func dislikeLimit(lowest, highest float64) float64 {
 	return 40
 }
 
-// typeName returns the type for a value. Letter case does not make a new type, and a new type such as View or VIEW is in lower
-// case, while addToCart stays as it is.
+// typeName returns the signal type for value, matching existing types case-insensitively. A new name such as
+// View or VIEW is lower-cased, but camel case such as addToCart is preserved.
 func typeName(value string, declared, used map[string]api.SignalType) string {
 	if _, ok := declared[value]; ok {
 		return value
@@ -104,7 +105,7 @@ func typeName(value string, declared, used map[string]api.SignalType) string {
 	return value
 }
 
-// showsNoInterest matches the bare names of events in which an item was only displayed, or in which an earlier event was taken back.
+// showsNoInterest matches the bare names of impressions, and of events that undo an earlier event.
 var showsNoInterest = regexp.MustCompile(`impression|shown$|(list|promotion|promo)(view|filter)|view(item|product)?(list|promotion|promo|searchresults)|` +
 	`remove|refund|cancel|^return(ed)?$|orderreturn|^un(like|save|follow|fav|subscri|bookmark)`)
 
@@ -121,7 +122,7 @@ func usualType(name string) api.SignalType {
 	return api.SignalType{Weight: 1}
 }
 
-// Explain returns a sentence about the types that the rows get, or "" if a column names them.
+// Explain describes how rows are mapped to signal types, or returns "" if a column specifies them.
 func (t Types) Explain(m *Mapping) string {
 	switch {
 	case m.has(Signal):

@@ -11,10 +11,11 @@ import (
 // variantsName is the attribute that holds an item's rows.
 const variantsName = "variants"
 
-// Follow makes Lines return one line for the rows of each item. c must be the catalog of another pass over the same file.
+// Follow makes Lines combine each item's rows into one line. c must come from an earlier pass over the same
+// file.
 func (f *File) Follow(c *Catalog) { f.catalog = c }
 
-// nextItem is next, but returns the rows of an item as one row.
+// nextItem is like next, but combines all of an item's rows into one.
 func (f *File) nextItem() (table.Row, error) {
 	for f.catalog != nil {
 		if f.group != nil && f.rows >= f.groupEnd {
@@ -42,8 +43,9 @@ func (f *File) nextItem() (table.Row, error) {
 	return f.next()
 }
 
-// fold returns the first row with the first value of each column, so a column has one type in all items. If any item has variants, it
-// adds the attribute variants, with an object for each row, so that one filter finds all items.
+// fold combines an item's rows. Each attribute takes the first value in its column, so that it has the same
+// type in every item. If any item has variants, fold also adds a variants attribute with one object per row.
+// It does so even for single-row items, so that one filter works for all of them.
 func (c *Catalog) fold(rows []table.Row) table.Row {
 	item := rows[0]
 	item.Fields = slices.Clone(item.Fields)
@@ -66,7 +68,7 @@ func (c *Catalog) fold(rows []table.Row) table.Row {
 	return item
 }
 
-// hasVariants reports whether an item with these attributes gets variants.
+// hasVariants reports whether an item with the given attributes gets a variants attribute.
 func (c *Catalog) hasVariants(given shape) bool {
 	for name, varies := range c.varying {
 		if varies && given.has(c.runes[name]) {
@@ -76,7 +78,7 @@ func (c *Catalog) hasVariants(given shape) bool {
 	return false
 }
 
-// variantsOf returns the objects in the attribute variants of the item with these rows.
+// variantsOf builds the elements of the variants attribute from an item's rows.
 func (c *Catalog) variantsOf(rows []table.Row) (objects [][]byte) {
 	if id := rows[0].Field(c.mapping.idColumn()); id != nil && len(rows) == 1 {
 		if stored, ok := c.merged[string(id.Text)]; ok {
@@ -92,7 +94,8 @@ func (c *Catalog) variantsOf(rows []table.Row) (objects [][]byte) {
 	return objects
 }
 
-// mergeVariant returns the only variant of a stored item after the merge of a row; none if the row does not concern it.
+// mergeVariant merges row into stored, an existing item's only variant. It returns nil if row does not affect
+// the variant.
 func (c *Catalog) mergeVariant(stored []byte, row table.Row) [][]byte {
 	var variant map[string]json.RawMessage
 	if json.Unmarshal(stored, &variant) != nil {
@@ -112,7 +115,7 @@ func (c *Catalog) mergeVariant(stored []byte, row table.Row) [][]byte {
 	if !concerned {
 		return nil
 	}
-	object, _ := json.Marshal(variant) // Its values are valid.
+	object, _ := json.Marshal(variant) // All values are valid JSON.
 	return [][]byte{object}
 }
 

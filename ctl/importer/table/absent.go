@@ -9,7 +9,8 @@ import (
 // whole file, may therefore lack a field that the user named. Whether that was a typo is known only at the
 // end of the file.
 
-// Expect is Find for a name that the user has given. In a JSON file it also accepts a column or a path that the look-ahead lacks.
+// Expect is like Find, for a user-supplied name. In a JSON file, it also accepts a column or path that does
+// not appear in the look-ahead.
 func (r *Reader) Expect(name string) (string, bool) {
 	c := r.find(name)
 	if c == nil && r.delimiter == 0 && !r.started {
@@ -21,7 +22,7 @@ func (r *Reader) Expect(name string) (string, bool) {
 	return c.Name, true
 }
 
-// expected adds the column for a name that find does not know.
+// expected adds a column for a name that find could not resolve.
 func (r *Reader) expected(name string) *column {
 	var c *column
 	if strings.Contains(name, ",") {
@@ -36,7 +37,7 @@ func (r *Reader) expected(name string) *column {
 	return c
 }
 
-// absentColumn returns the column of a member or a path that no row of the look-ahead has.
+// absentColumn returns a column for a member or path that does not appear in the look-ahead.
 func (r *Reader) absentColumn(name string) *column {
 	path := dotted(name)
 	member, _, isPath := strings.Cut(path, ".")
@@ -57,7 +58,8 @@ func (r *Reader) absentColumn(name string) *column {
 	return c
 }
 
-// Absent returns the names that Expect has accepted, and that no row has had so far. They may be parts of a list.
+// Absent returns the names accepted by Expect that have not appeared in any row so far. The entries of a
+// fallback list are reported individually.
 func (r *Reader) Absent() (names []string) {
 	for _, c := range r.absent {
 		if !c.occurs && !slices.Contains(names, c.Name) {

@@ -5,7 +5,8 @@ import (
 	"regexp"
 )
 
-// Article numbers such as 2E10 and 116 408 are also spellings of numbers, so the other values of their column decide.
+// Product codes such as 2E10 and 116 408 also parse as numbers, so the column's name and other values decide
+// how they are read.
 
 var (
 	codeSpelling = regexp.MustCompile(`^(?:\d+[eE]\d+|\d{1,3}(?: \d{3})+)$`)
@@ -13,17 +14,17 @@ var (
 	quantityName = regexp.MustCompile(`(?i)price|preis|prix|cost|amount|total|salary|revenue|quantity|mileage|population`)
 )
 
-// mayBeCode reports whether a number is spelled like 2E10 or 116 408.
+// mayBeCode reports whether text has the form 2E10 or 116 408.
 func mayBeCode(text []byte) bool { return bytes.ContainsAny(text, " eE") && codeSpelling.Match(text) }
 
 // codeEvidence collects evidence on whether a column's numbers are really codes.
 type codeEvidence struct {
 	first     example // A number that may be a code.
-	measured  bool    // A number has a sign or a mark, which codes lack.
+	measured  bool    // Some number has a sign or decimal mark, which codes do not.
 	exponent  bool    // A number is spelled like 2E10.
 	ungrouped bool    // A number has five digits or more without spaces.
 	unround   bool    // A number with spaces does not end in 0.
-	// The range of the lengths of the numbers.
+	// The lengths of the shortest and longest numbers.
 	shortest, longest int
 }
 
@@ -44,14 +45,15 @@ func (e *codeEvidence) add(line int, text []byte) {
 	}
 }
 
-// areCodes reports whether the numbers of the named column would lose their meaning as quantities.
+// areCodes reports whether the numbers in the named column are probably identifiers rather than quantities.
 func (e *codeEvidence) areCodes(name string) bool {
 	mayBe := !e.measured && !quantityName.MatchString(name)
 	oneWidth := e.shortest == e.longest && e.shortest >= len("116 408")
 	return e.first.line > 0 && (codeName.MatchString(name) || mayBe && (e.exponent || e.ungrouped || oneWidth && e.unround))
 }
 
-// rejects reports whether text is a code in a column of numbers, which happens after the look-ahead, or if the type was kept.
+// rejects reports whether text is a code and so invalid in a numeric column. That can happen beyond the
+// look-ahead, or if the type was kept from earlier imports.
 func (e *codeEvidence) rejects(name string, text []byte) bool {
 	return mayBeCode(text) && (codeName.MatchString(name) || e.areCodes(name) || !e.measured && e.first.line == 0 && !quantityName.MatchString(name))
 }

@@ -13,14 +13,17 @@ import (
 var (
 	// textFormula matches ="00123".
 	textFormula = regexp.MustCompile(`^="((?:[^"]|"")*)"$`)
-	// alterable matches a text that a spreadsheet would take for a number, a date or a formula, and a code in capitals with a digit.
+	// alterable matches text that a spreadsheet would interpret as a number, date or formula, as well as
+	// upper-case codes that contain a digit.
 	alterable = regexp.MustCompile(`^(?:(?:\(\d+\) ?)?\d[\d .,/:-]*|[=+@-].+|[A-Z\d._/-]*\d[A-Z\d._/-]*)$`)
-	// shortYears matches what follows the apostrophe in '71 and '98-99, and decade what follows it in '80s and '80s-rock.
+	// These match the text after a genuine apostrophe: shortYears for '71 and '98-99, and decade for '80s and
+	// '80s-rock.
 	shortYears = regexp.MustCompile(`^\d\d(?:[-/]\d\d)?$`)
 	decade     = regexp.MustCompile(`^\d0[sS]\b`)
 )
 
-// decodeSpreadsheetText removes the marks with which exports keep a spreadsheet from changing a text: '00123 and ="00123".
+// decodeSpreadsheetText strips the markers that force a spreadsheet to treat a value as text, as in '00123
+// and ="00123".
 func decodeSpreadsheetText(c *cell, text []byte, _ *Options) match {
 	if text[0] == '=' {
 		found := textFormula.FindSubmatch(text)
@@ -56,12 +59,13 @@ func decodeSpreadsheetText(c *cell, text []byte, _ *Options) match {
 	return noMatch
 }
 
-// mongoCall matches a value as mongoexport and the shells of MongoDB write it. Long and Double need their quotes, because they are
-// also ordinary words.
+// mongoCall matches the constructor syntax used by mongoexport and the MongoDB shells. Long and Double
+// require a quoted argument, because they are also ordinary words.
 var mongoCall = regexp.MustCompile(`^(?:(ObjectI[dD]|ISODate|Number(?:Int|Long|Decimal))\(["']?([\w:.+-]+)["']?\)|` +
 	`(UUID|Long|Double|Decimal128)\(["']([\w.+-]+)["']\))$`)
 
-// decodeMongoDB reads ObjectId(65aa…) and its like, and the Extended JSON in which mongoexport writes arrays and objects into cells.
+// decodeMongoDB decodes values such as ObjectId(65aa…), and the Extended JSON that mongoexport uses for
+// arrays and objects in cells.
 func decodeMongoDB(c *cell, text []byte, _ *Options) match {
 	if isContainer(text) && mayHaveWrappers(text) && jsontext.Value(text).IsValid() {
 		plain, found := appendUnwrapped(nil, text)
@@ -69,7 +73,7 @@ func decodeMongoDB(c *cell, text []byte, _ *Options) match {
 		case !found:
 			return noMatch
 		case plain[0] == '"':
-			plain, _ = jsontext.AppendUnquote(nil, plain) // It is valid.
+			plain, _ = jsontext.AppendUnquote(nil, plain) // Validated above.
 			c.setText(plain)
 		case isContainer(plain):
 			c.setText(plain)
@@ -91,7 +95,7 @@ func decodeMongoDB(c *cell, text []byte, _ *Options) match {
 	switch string(found[1]) + string(found[3]) {
 	case "ObjectId", "ObjectID", "UUID":
 		c.setText(argument)
-		c.guarded = true // An id may consist of digits.
+		c.guarded = true // Keep an all-digit id from becoming a number.
 	case "ISODate":
 		c.setText(argument)
 	default:
@@ -149,5 +153,5 @@ func decodeArray(c *cell, text []byte, _ *Options) match {
 	return fullMatch
 }
 
-// isContainer reports whether a text that is not empty begins like an object or an array.
+// isContainer reports whether text, which must not be empty, starts like an object or array.
 func isContainer(text []byte) bool { return text[0] == '{' || text[0] == '[' }

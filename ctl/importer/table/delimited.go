@@ -18,8 +18,8 @@ type splitter struct {
 	unescaped []byte
 }
 
-// split reads the row at the start of b into s.cells and returns the index of its line ending, and whether a cell
-// contains a line break. A row with a problem has only the cells before the problem.
+// split parses the row at the start of b into s.cells. It returns the index of the row's line ending, and
+// whether any cell contains a line break. If problem is set, s.cells holds only the cells before the error.
 func (s *splitter) split(b []byte) (end int, multiline bool, problem string) {
 	s.cells, s.unescaped = s.cells[:0], s.unescaped[:0]
 	for i := 0; ; i++ {
@@ -46,7 +46,8 @@ func (s *splitter) split(b []byte) (end int, multiline bool, problem string) {
 				}
 			}
 			c.text = bytes.TrimSpace(b[start:i])
-			// Programs write tab-separated text without quoting. Elsewhere only a pair, as in "Weird Al" Yankovic, is text.
+			// TSV is usually written without quoting, so its quotes are literal. In other formats, only a
+			// balanced pair is literal, as in "Weird Al" Yankovic.
 			if opens && (s.delimiter != '\t' || bytes.Contains(c.text, []byte{'\\', s.quote})) &&
 				(bytes.Count(c.text, []byte{s.quote})%2 == 1 || c.text[len(c.text)-1] == s.quote) {
 				return lineEnd(b), false, fmt.Sprintf("cell %d has a stray quote; close it, and double each quote within a quoted cell", len(s.cells)+1)
@@ -81,7 +82,7 @@ type delimited struct {
 	splitter
 	charset *charset
 	opts    *Options
-	header  []string // The cells of the header as the file has them, or nil.
+	header  []string // The header cells as written, or nil.
 	columns []*column
 	units   int // The line of a second header row, or 0.
 }
@@ -92,13 +93,13 @@ func (d *delimited) lookAhead() source {
 	return &c
 }
 
-// scan reads the next record, whatever its content.
+// scan reads the next record, including headers, comments and blank rows.
 func (d *delimited) scan() (record, error) {
 	b, err := d.rest()
 	if err != nil {
 		return record{}, err
 	}
-	if bytes.HasPrefix(b, []byte(byteOrderMark)) { // Concatenated files have one in the middle.
+	if bytes.HasPrefix(b, []byte(byteOrderMark)) { // Concatenated files can have a byte order mark mid-file.
 		d.advance(len(byteOrderMark))
 		b = b[len(byteOrderMark):]
 	}
@@ -147,8 +148,9 @@ func (d *delimited) pairsStrayQuotes(raw []byte) bool {
 	return problem == "" && len(s.cells) == len(d.columns) && len(d.columns) > 1
 }
 
-// enclosesRows reports whether each line of a record has the delimiters of a whole row. The commas of prose match by
-// chance in a narrow table or over a few lines, so those records are taken as they are written.
+// enclosesRows reports whether every line of a multi-line record has as many delimiters as a full row, which
+// suggests that stray quotes have swallowed several rows. Except in TSV, it returns false for narrow tables
+// and short records, where commas in prose could match by chance.
 func (d *delimited) enclosesRows(raw []byte) bool {
 	lines := 0
 	for ; len(raw) > 0; lines++ {
@@ -187,7 +189,7 @@ func (d *delimited) next() (record, error) {
 	}
 }
 
-// misfit returns the reason why cells are not a row of the table, if there is one.
+// misfit returns the reason that cells do not form a valid row, or "" if they do.
 func (d *delimited) misfit(cells []cell) string {
 	width := len(d.columns)
 	switch {
@@ -204,7 +206,8 @@ func (d *delimited) misfit(cells []cell) string {
 	return ""
 }
 
-// splitsProse reports whether only some cells follow a space, as when the comma of "Café, noir" is not quoted.
+// splitsProse reports whether some but not all cells start with a space, which suggests an unquoted comma as
+// in "Café, noir".
 func splitsProse(cells []cell) bool {
 	var padded, tight bool
 	for _, c := range cells[1:] {
@@ -234,8 +237,8 @@ func isDecoration(cells []cell) bool {
 
 func isComment(raw []byte) bool { return bytes.HasPrefix(raw, []byte("# ")) }
 
-// removeGuards removes what an export has added to keep a spreadsheet from running a formula. It removes apostrophes only on
-// request, because a file of another origin may mean them.
+// removeGuards undoes an export's protection against formula injection. Apostrophes are removed only on
+// request, because they may be real data in files from other sources.
 func (c *cell) removeGuards(apostrophes bool) {
 	if text := formula.UnguardJSON(c.text); len(text) < len(c.text) {
 		c.text = text

@@ -50,19 +50,19 @@ var otherNames = map[string]encoding.Encoding{
 
 var codePagePrefix = regexp.MustCompile(`^(cp|ms|ibm|windows)(codepage)?`)
 
-// encodingKey makes the spellings of a name equal. The key of a code page is its number.
+// encodingKey normalizes an encoding name. Code pages are reduced to their number.
 func encodingKey(name string) string {
 	return codePagePrefix.ReplaceAllString(looseName(name), "")
 }
 
-// encodingNamed returns the encoding that a value of --encoding stands for.
+// encodingNamed looks up the encoding for an --encoding value.
 func encodingNamed(name string) (encoding.Encoding, error) {
 	key := encodingKey(name)
 	if e, ok := otherNames[key]; ok {
 		return e, nil
 	}
 
-	// The index of web labels lacks DOS code pages and spellings such as euc_kr.
+	// Package htmlindex lacks DOS code pages and spellings such as euc_kr.
 	for _, e := range slices.Concat(charmap.All, japanese.All, korean.All) {
 		if encodingKey(fmt.Sprint(e)) == key {
 			return e, nil
@@ -77,7 +77,8 @@ func encodingNamed(name string) (encoding.Encoding, error) {
 		"shift_jis, euc-jp, gbk, gb18030, big5, euc-kr, koi8-r, cp850 or macintosh, or convert the file to UTF-8 with iconv", name)
 }
 
-// markedEncoding recognizes a byte order mark, or UTF-16 by the zero bytes of its ASCII characters.
+// markedEncoding detects the encoding from a byte order mark or, for UTF-16, from the zero bytes in ASCII
+// characters. It returns "" if neither is present.
 func markedEncoding(head []byte) string {
 	for _, m := range [][2]string{
 		{byteOrderMark, nameUTF8}, {"\xff\xfe\x00\x00", "utf-32le"}, {"\x00\x00\xfe\xff", "utf-32be"},
@@ -102,15 +103,17 @@ func markedEncoding(head []byte) string {
 	return ""
 }
 
-// charset turns rows into UTF-8. A file that does not declare its encoding is UTF-8 or Windows-1252. Both contain
-// ASCII, so the scanners find rows in either, and the decision can be left until the first byte outside ASCII.
+// charset converts rows to UTF-8. A file with no declared encoding is assumed to be UTF-8 or Windows-1252.
+// Both are supersets of ASCII, so rows can be split either way, and detection can wait until the first
+// non-ASCII byte.
 type charset struct {
 	name    string // Empty until decided.
 	western bool   // Each row must be converted from Windows-1252.
 	buf     []byte
 }
 
-// declaredCharset applies the encoding that the user or the file states.
+// declaredCharset wraps in with a decoder for the named encoding or, if name is empty, for the one that
+// markedEncoding detects.
 func declaredCharset(in io.Reader, head []byte, name string) (io.Reader, *charset, error) {
 	if name == "" {
 		name = markedEncoding(head)
@@ -119,14 +122,15 @@ func declaredCharset(in io.Reader, head []byte, name string) (io.Reader, *charse
 		return in, &charset{}, nil
 	}
 	e, err := encodingNamed(name)
-	markedAsUTF8 := bytes.HasPrefix(head, []byte("\ufeff")) // As in browsers, the mark overrides a stated encoding.
+	markedAsUTF8 := bytes.HasPrefix(head, []byte("\ufeff")) // As in browsers, the byte order mark overrides the declared encoding.
 	if err != nil || e == unicode.UTF8 || markedAsUTF8 {
 		return in, &charset{name: nameUTF8}, err
 	}
 	return e.NewDecoder().Reader(in), &charset{name: strings.ToLower(name)}, nil
 }
 
-// contradicts reports whether a declared legacy encoding is unlikely, because the first bytes of the file are UTF-8 beyond ASCII.
+// contradicts reports whether a declared legacy encoding is probably wrong, because head is valid UTF-8 and
+// contains non-ASCII characters.
 func (c *charset) contradicts(head []byte) bool {
 	if c.name == "" || strings.HasPrefix(c.name, "utf") {
 		return false
@@ -139,7 +143,7 @@ func (c *charset) contradicts(head []byte) bool {
 	return utf8.Valid(head) && !isASCII(head)
 }
 
-// decide chooses the encoding if b has bytes outside ASCII.
+// decide detects the encoding if it is still unknown and b contains non-ASCII bytes.
 func (c *charset) decide(b []byte) error {
 	if c.name != "" {
 		return nil
@@ -171,7 +175,8 @@ func (c *charset) decide(b []byte) error {
 	return nil
 }
 
-// decode returns a row as UTF-8, and whether that required a conversion. The bytes ahead begin with the row.
+// decode returns row as UTF-8, and whether it had to be converted. ahead is the buffered input starting at
+// row, and is used to detect the encoding.
 func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bool, err error) {
 	if isASCII(row) {
 		return row, false, nil
@@ -180,7 +185,8 @@ func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bo
 		return nil, false, fmt.Errorf("line %d: %w", line, err)
 	}
 
-	// A decoder replaces invalid bytes with U+FFFD. In a Unicode file, that character can be a part of the text.
+	// Decoders replace invalid bytes with U+FFFD. That indicates an error only in legacy encodings, since a
+	// Unicode file may really contain it.
 	isLegacy := !c.western && !strings.HasPrefix(c.name, "utf")
 	if isLegacy && bytes.Contains(row, []byte("\ufffd")) {
 		return nil, false, refuse(line, row, "the row is not valid "+c.name+"; correct it, or check --encoding")
@@ -190,7 +196,8 @@ func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bo
 	if !c.western && valid {
 		return row, false, nil
 	}
-	// Windows-1252 such as É’ is valid UTF-8 by chance, but it does not decode to Latin letters or punctuation.
+	// Windows-1252 text such as É’ can be valid UTF-8 by chance, but then does not decode to Latin letters
+	// or punctuation.
 	if c.western && valid && bytes.ContainsFunc(row, func(r rune) bool { return r >= 0xa0 && r < 0x180 || r >= 0x2000 }) {
 		return nil, false, refuse(line, row, "the row is UTF-8, but other rows are Windows-1252; choose one with --encoding")
 	}
@@ -209,7 +216,7 @@ func isASCII(b []byte) bool {
 	return all < utf8.RuneSelf
 }
 
-// isBinary reports whether control characters are too frequent for text.
+// isBinary reports whether b has too many control characters to be text.
 func isBinary(b []byte) bool {
 	b = b[:min(len(b), sniffSize)]
 	controls := 0

@@ -13,13 +13,14 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// This file reads MongoDB's Extended JSON, in its canonical and its relaxed mode. That wraps each value for which JSON has no type in
-// an object with one member, such as {"$oid":"65aa…"}. The other types, such as regular expressions, have no plain form and stay objects.
+// This file decodes MongoDB Extended JSON, in both canonical and relaxed mode. Extended JSON wraps values
+// that have no JSON type in a single-member object, such as {"$oid":"65aa…"}. Types with no plain
+// equivalent, such as regular expressions, remain objects.
 
 // wrapperPath matches the end of a path that leads into a wrapper.
 var wrapperPath = regexp.MustCompile(`(?:\.\$(?:oid|uuid|date|number(?:Int|Long|Double|Decimal)))+$`)
 
-// mayHaveWrappers is cheap, and true for all JSON that has any.
+// mayHaveWrappers is a fast check for Extended JSON that may return false positives.
 func mayHaveWrappers(text []byte) bool { return bytes.Contains(text, []byte(`"$`)) }
 
 // HasWrappers reports whether valid contains Extended JSON values that a Reader would unwrap.
@@ -28,7 +29,8 @@ func HasWrappers(valid []byte) bool {
 	return found
 }
 
-// appendUnwrapped appends a valid JSON value with plain values in place of its wrappers. If it has none, it appends nothing.
+// appendUnwrapped appends the JSON value valid with each wrapper replaced by its plain value. If there are no
+// wrappers, it appends nothing.
 func appendUnwrapped(dst, valid []byte) (_ []byte, found bool) {
 	if valid[0] != '{' && valid[0] != '[' || !mayHaveWrappers(valid) {
 		return dst, false
@@ -56,7 +58,7 @@ func appendUnwrapped(dst, valid []byte) (_ []byte, found bool) {
 	return append(dst, valid[copied:]...), true
 }
 
-// maxWrapperBytes bounds a wrapper, with the spaces of a file that is indented.
+// maxWrapperBytes is the maximum size of a wrapper, including any indentation.
 const maxWrapperBytes = 512
 
 // unwrap returns the plain JSON for the wrapper object at the start of text, and the object's length, which
@@ -72,7 +74,7 @@ func unwrap(text []byte) (plain []byte, length int) {
 
 	name, content, _ := bytes.Cut(text[1:length-1], []byte(":"))
 	content = bytes.Trim(content, jsonSpace)
-	if !jsontext.Value(content).IsValid() { // The object has further members.
+	if !jsontext.Value(content).IsValid() { // The object has more than one member.
 		return nil, 0
 	}
 	plain = plainValue(string(bytes.Trim(name, jsonSpace+`"`)), content)
@@ -82,7 +84,7 @@ func unwrap(text []byte) (plain []byte, length int) {
 	return plain, length
 }
 
-// plainValue returns the JSON for the only member of a wrapper, or nil if it has none.
+// plainValue converts a wrapper's member to plain JSON, or returns nil if there is no plain equivalent.
 func plainValue(name string, content []byte) []byte {
 	isString := content[0] == '"'
 	switch name {
@@ -115,7 +117,7 @@ func plainNumber(digits []byte) []byte {
 	return digits
 }
 
-// plainTime reads Unix milliseconds, which may be wrapped themselves.
+// plainTime converts Unix milliseconds, possibly in a nested wrapper, to an RFC 3339 string.
 func plainTime(content []byte) []byte {
 	if content[0] == '{' {
 		content, _ = unwrap(content)
@@ -127,7 +129,7 @@ func plainTime(content []byte) []byte {
 	return append(time.UnixMilli(ms).UTC().AppendFormat([]byte(`"`), time.RFC3339Nano), '"')
 }
 
-// plainUUID reads binary data of the subtype for UUIDs, which are often ids.
+// plainUUID converts binary data of subtype 4 to a UUID string, since UUIDs are often used as ids.
 func plainUUID(content []byte) []byte {
 	var binary struct{ Base64, SubType string }
 	if json.Unmarshal(content, &binary) != nil || binary.SubType != "04" {
@@ -140,7 +142,8 @@ func plainUUID(content []byte) []byte {
 	return fmt.Appendf(nil, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// firstWrapperPath returns the path by which a filter names a wrapped value within valid JSON, from a dot on. REQUIRES: HasWrappers.
+// firstWrapperPath returns the filter path of the first wrapped value in valid, with a leading dot. REQUIRES:
+// HasWrappers(valid).
 func firstWrapperPath(valid []byte) string {
 	d := jsontext.NewDecoder(bytes.NewReader(valid))
 	for {

@@ -8,16 +8,17 @@ import (
 
 // Guess is a decision about how to interpret a file, which could come out differently for another file.
 type Guess struct {
-	Flag  string // The flag that makes the decision, without hyphens.
+	Flag  string // The flag that controls the decision, without its leading hyphens.
 	Scope string // The spelling that it applies to, such as a date separator, or empty for all.
-	Value string // As the flag takes it.
-	Given bool   // The user has passed the flag.
+	Value string // In the flag's syntax.
+	Given bool   // Set explicitly rather than inferred.
 }
 
 // Key identifies the question that g answers.
 func (g Guess) Key() string { return g.Flag + g.Scope }
 
-// decimalGuess has the delimiter as its scope, because a file with another delimiter comes from another program.
+// decimalGuess returns the Guess for a decimal mark. It is scoped to the delimiter, because a file with a
+// different delimiter probably comes from a different program.
 func (r *Reader) decimalGuess(mark byte) Guess {
 	return Guess{"decimal", string(r.delimiter), string(mark), r.opts.Decimal != ""}
 }
@@ -30,7 +31,7 @@ func (r *Reader) orderGuess(c *column) Guess {
 	return Guess{"date-order", string(c.seen.separator), order, r.opts.DateOrder != ""}
 }
 
-// Guesses returns the decisions on which the values of the file depend, as far as it is read.
+// Guesses returns the decisions that affect the values read so far.
 func (r *Reader) Guesses() (guesses []Guess) {
 	if name := r.charset.name; name != "" && !strings.HasPrefix(name, "utf") {
 		guesses = append(guesses, Guess{"encoding", "", name, r.opts.Encoding != ""})
@@ -64,7 +65,8 @@ func (r *Reader) Guesses() (guesses []Guess) {
 	return guesses
 }
 
-// inherit gives a column the decimal mark and the order of dates of earlier files, where this file does not show its own.
+// inherit applies the decimal mark and date order from earlier files to c, where this file leaves them
+// ambiguous.
 func (r *Reader) inherit(c *column) {
 	if mark := r.opts.Earlier[r.decimalGuess(0).Key()]; c.mark == 0 && c.seen.eitherMark.line > 0 && (mark == "." || mark == ",") {
 		c.mark, c.inherited = mark[0], "--decimal "+mark
@@ -74,8 +76,8 @@ func (r *Reader) inherit(c *column) {
 	}
 }
 
-// KeepType gives a column of a delimited file the type that its values have had before: Text, Number, Boolean or List. It has no
-// effect if an option or SetType has chosen a type. Call it before the first Next.
+// KeepType sets a column to the type of its previously imported values: Text, Number, Boolean or List. It has
+// no effect on JSON files, or if an option or SetType has chosen a type. Call it before the first Next.
 func (r *Reader) KeepType(name string, t Type) {
 	c := r.findNamed(name)
 	if r.delimiter == 0 || c == nil || c.chosen || c.Type == t {

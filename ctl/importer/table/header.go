@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	delimiters    = "\t;,|" // In the order of preference: a comma is more likely than a tab to be part of a cell.
-	layoutRows    = 200     // The rows from which the delimiter is chosen.
+	delimiters    = "\t;,|" // In order of preference, since cells contain commas more often than tabs.
+	layoutRows    = 200     // The number of rows sampled to detect the delimiter.
 	maxTitleRows  = 50
-	cleanNameBias = 0.3 // The share of fitting rows that a header without other delimiters outweighs.
+	cleanNameBias = 0.3 // The score bonus for a header that contains no other delimiter.
 )
 
-// shape summarizes a row that is not empty, for the choice of the delimiter and the header.
+// shape summarizes a non-empty row for delimiter and header detection.
 type shape struct {
 	line        int
 	cells       int
 	extent      int  // The number of cells up to the last filled one.
 	filled      int  // The number of filled cells.
 	values      int  // The number of cells that are numbers or dates.
-	usual       bool // The row has names that headers usually have.
+	usual       bool // The row contains typical header names.
 	mixed       bool // An unquoted cell contains another delimiter.
 	comment     bool
 	broken      bool
@@ -92,8 +92,8 @@ func median(rows []shape, of func(shape) int) int {
 	return values[len(values)/2]
 }
 
-// findHeader returns the index of the header among rows, which must not be empty. Titles and metadata above it are
-// narrower than the table, contain values, or are set off by an empty row.
+// findHeader returns the index of the header in rows, which must not be empty. It skips title and metadata
+// rows, which are narrower than the table, contain values, or are followed by a blank row.
 func findHeader(rows []shape) int {
 	filled := median(rows, func(s shape) int { return s.filled })
 	extent := median(rows, func(s shape) int { return s.extent })
@@ -123,7 +123,8 @@ func findHeader(rows []shape) int {
 	return max(doubtful, 0)
 }
 
-// findLayout returns the candidate under which the rows fit their header best, and that header.
+// findLayout returns the candidate delimiter that makes the rows most consistent with their header, along
+// with that header.
 func findLayout(w window, candidates string, opts Options) (delimiter byte, header shape) {
 	best := -1.0
 	for _, d := range []byte(candidates) {
@@ -154,7 +155,7 @@ func findLayout(w window, candidates string, opts Options) (delimiter byte, head
 		case !head.mixed:
 			score += cleanNameBias
 		}
-		// Of two layouts that fit equally well, the one that skips fewer lines as titles explains more of the file.
+		// On a tie, prefer the layout that skips fewer title lines, and then the one with more columns.
 		if cmp.Or(cmp.Compare(score, best), cmp.Compare(header.line, head.line), cmp.Compare(head.cells, header.cells)) > 0 {
 			best, delimiter, header = score, d, head
 		}
@@ -162,7 +163,7 @@ func findLayout(w window, candidates string, opts Options) (delimiter byte, head
 	return delimiter, header
 }
 
-// separatorLine recognizes the first line by which Excel declares a delimiter, such as sep=;.
+// separatorLine parses an Excel delimiter declaration, such as "sep=;", on the first line of b.
 func separatorLine(b []byte) (delimiter byte, ok bool) {
 	line := bytes.TrimPrefix(b[:lineEnd(b)], []byte(`"`))
 	if len(line) < 5 || !isOneOf(line[:4], "sep=") || !isDelimiter(line[4]) || len(bytes.Trim(line[5:], "\" \t,;")) > 0 {
@@ -218,7 +219,8 @@ func (r *Reader) openDelimited(w window) error {
 	return nil
 }
 
-// unitsLine returns the line of the first row if it begins with an empty cell and has only text above values, or 0.
+// unitsLine detects a second header row with units, and returns its line number or 0. Such a row starts with
+// an empty cell, and has text only in columns where the next row has numbers or dates.
 func unitsLine(ahead source) int {
 	first, err := ahead.next()
 	if err != nil || first.cells[0].filled() {
@@ -247,7 +249,7 @@ func (r *Reader) readHeader(d *delimited, head shape) error {
 	}
 	rec, err := d.scan()
 	if refusal, ok := errors.AsType[*RowError](err); ok {
-		return fmt.Errorf("the header on %s", refusal.Error()) // Not a RowError, because no row can follow.
+		return fmt.Errorf("the header on %s", refusal.Error()) // Do not wrap the RowError, because reading cannot continue.
 	} else if errors.Is(err, io.EOF) {
 		return errEmpty
 	} else if err != nil {
@@ -267,7 +269,7 @@ func (r *Reader) readHeader(d *delimited, head shape) error {
 	return nil
 }
 
-// nameColumns gives each cell of the header a column with a name of its own.
+// nameColumns creates a uniquely named column for each header cell.
 func (r *Reader) nameColumns(written []string) {
 	names, taken := make([]string, len(written)), map[string]bool{}
 	var lowered []string
@@ -299,7 +301,7 @@ func (r *Reader) nameColumns(written []string) {
 	}
 }
 
-// isCamelCase reports whether capitals separate the words of a name, as in releaseYear.
+// isCamelCase reports whether name is in camel case, like releaseYear.
 func isCamelCase(name string) bool {
 	previous := ' '
 	for _, c := range name {
@@ -311,7 +313,7 @@ func isCamelCase(name string) bool {
 	return false
 }
 
-// looseName removes the differences between spellings of a name.
+// looseName lower-cases name and strips spaces, underscores and hyphens.
 func looseName(name string) string {
 	return strings.Map(func(c rune) rune {
 		if unicode.IsSpace(c) || c == '_' || c == '-' {

@@ -10,22 +10,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// column is a Column with the state that converting its cells needs.
+// column is a Column plus the state needed to convert its cells.
 type column struct {
 	Column
 	written string // The name in the header.
-	renamed bool   // The header has no name for it, or has its name twice.
+	renamed bool   // Its header name was missing or a duplicate.
 	listed  bool   // It is in Reader.columns.
-	occurs  bool   // Next has met it in a row.
+	occurs  bool   // It has appeared in a row read by Next.
 	chosen  bool   // The type was set, not inferred.
 	mark    byte   // The decimal mark, or 0 while it is unknown.
-	order   string // The order of dates, or empty while it is unknown.
+	order   string // The date order, or empty while it is unknown.
 	seen    evidence
 
-	sightings map[string]sighting // By the name of the notation.
+	sightings map[string]sighting // By notation name.
 
 	kept      bool   // The type was kept from earlier values.
-	inherited string // The flag and the value that the column has from earlier files, if any.
+	inherited string // The flag and value inherited from earlier files, if any.
 
 	hasWrappers bool   // It contains Extended JSON values.
 	wrapperPath string // The path from the column to the first of them, such as ".$date"; empty if a filter cannot name it.
@@ -57,13 +57,13 @@ func (e example) String() string {
 
 // evidence summarizes the cells of a column in the look-ahead.
 type evidence struct {
-	values       int // Cells that are neither empty nor a placeholder. The other counts are among them.
+	values       int // Cells that are neither empty nor placeholders. The per-type counts are subsets of these.
 	placeholders int
-	objects      int  // Cells that a notation has made objects or arrays.
+	objects      int  // Cells that a notation decoded to objects or arrays.
 	words        bool // A placeholder may be meant as a word: NA is also North America.
 	booleans     int
-	numbers      int // Quantities under either mark.
-	point, comma int // Quantities under that mark.
+	numbers      int // Valid numbers with either decimal mark.
+	point, comma int // Valid numbers with a decimal point and a decimal comma, respectively.
 	letters      int // Cells that are t or f, as PostgreSQL writes booleans.
 	codes        int
 	dates        int // Dates that a Date column would accept.
@@ -84,14 +84,14 @@ type evidence struct {
 	eitherOrder                 example
 	notTime, noOffset           example
 	localClock                  example // A time of day without an offset.
-	localISO                    example // One that filters read as it is written, or an object or an array that has one.
+	localISO                    example // An ISO 8601 timestamp without an offset, or an object or array that contains one.
 	separator                   byte    // The separator of dates whose order is ambiguous, or 0.
 
 	code                codeEvidence
 	singles             int // Cells in single quotes.
 	single, escaped     example
 	bracketed           example // A cell such as [red, blue], which may be an array in an unknown form.
-	bareQuote, inQuotes example // A cell with a quote as text, and a quoted cell.
+	bareQuote, inQuotes example // A cell that contains a literal quote, and a quoted cell.
 }
 
 func (e *evidence) add(line int, c *cell, opts *Options) {
@@ -172,7 +172,7 @@ func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
 		e.rounded.keep(line, text)
 	}
 	switch {
-	case c.isJSON(): // It has no bearing on the strings of its column.
+	case c.isJSON(): // A JSON number is no evidence of the decimal mark used in strings.
 		e.point, e.comma = e.point+1, e.comma+1
 	case byComma == notNumber:
 		e.point++
@@ -235,7 +235,7 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 // words.
 func (e *evidence) areTimes() bool { return e.values > 0 && e.isoDates == e.values }
 
-// mark returns the decimal mark that the column's own numbers show, or 0.
+// mark returns the decimal mark implied by the column's numbers, or 0 if it is ambiguous.
 func (e *evidence) mark() byte {
 	switch {
 	case e.point > e.comma:
@@ -246,7 +246,7 @@ func (e *evidence) mark() byte {
 	return 0
 }
 
-// order returns the order that the column's own dates show, or nothing.
+// order returns the date order implied by the column's dates, or "" if it is ambiguous.
 func (e *evidence) order() string {
 	switch day, month := e.dayFirst.line > 0, e.monthFirst.line > 0; {
 	case day && !month:
@@ -277,8 +277,8 @@ func (e *evidence) infer(name string, mark byte) Type {
 	return Text
 }
 
-// settle decides the decimal mark, the order of dates and the type of each column. A column that does not show its mark
-// or its order takes the one on which the other columns agree.
+// settle determines each column's decimal mark, date order and type. An ambiguous column adopts the mark or
+// order that the other columns agree on.
 func (r *Reader) settle() {
 	marks, orders := map[byte]bool{}, map[string]bool{}
 	for _, c := range r.columns {
@@ -295,7 +295,7 @@ func (r *Reader) settle() {
 	switch {
 	case r.opts.Decimal != "":
 		mark = r.opts.Decimal[0]
-	case marks['.'] && r.delimiter == ',': // Beside 12.5, the cell "1,2" is a list and not a number.
+	case marks['.'] && r.delimiter == ',': // In a file that contains 12.5, the cell "1,2" is a list, not a number.
 		mark = '.'
 	case marks['.'] && !marks[',']:
 		mark, binding = '.', false
@@ -324,7 +324,7 @@ func (r *Reader) settle() {
 	}
 }
 
-// ambiguity returns an error if the look-ahead does not determine the values of a column.
+// ambiguity returns an error if the look-ahead leaves it unclear how to parse c's values.
 func (r *Reader) ambiguity(c *column) error {
 	e, dated := &c.seen, c.Type == Time || c.Type == Date
 	var at example
@@ -363,7 +363,7 @@ func (c *column) explain(text []byte, err error) string {
 	return reason
 }
 
-// notes returns the remarks on the way in which a column is read.
+// notes returns user-facing notes about how c is parsed.
 func (c *column) notes(opts *Options) []string {
 	var notes []string
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }

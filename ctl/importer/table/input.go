@@ -9,7 +9,7 @@ import (
 	"io"
 )
 
-// sniffSize is the number of bytes from which a container or an encoding without a byte order mark is recognized.
+// sniffSize is the number of leading bytes used to detect the file format and encoding.
 const sniffSize = 4096
 
 func sniff(in io.Reader) (*bufio.Reader, []byte, error) {
@@ -21,7 +21,8 @@ func sniff(in io.Reader) (*bufio.Reader, []byte, error) {
 	return b, head, explainReadError(err)
 }
 
-// unpack returns the content of a file, its first bytes, and whether it was compressed.
+// unpack decompresses in if it is gzipped. It returns the content, its first bytes, and whether it was
+// compressed.
 func unpack(in io.Reader) (content io.Reader, head []byte, packed bool, err error) {
 	b, head, err := sniff(in)
 	packed = err == nil && bytes.HasPrefix(head, []byte("\x1f\x8b"))
@@ -96,7 +97,8 @@ func foreignFormat(head []byte) error {
 	return fmt.Errorf("the file is %s; %s", kind, fix)
 }
 
-// windowSize bounds the memory of a Reader. The look-ahead is the first window without its last MaxRow bytes.
+// windowSize is the size of a Reader's input buffer. The look-ahead is limited to the first window, minus its
+// last MaxRow bytes.
 const windowSize = 4 * MaxRow
 
 // errLookAheadEnds reports that a preview would have to read past the first window.
@@ -107,7 +109,7 @@ type window struct {
 	in      io.Reader // Nil after the end of the input.
 	buf     []byte
 	pos     int
-	line    int  // The line of pos.
+	line    int  // The line number at pos.
 	afterCR bool // The byte before pos is a carriage return.
 	frozen  bool // The buffer belongs to another window and must not change.
 }
@@ -118,7 +120,8 @@ func (w window) preview() window {
 	return w
 }
 
-// rest returns the unread bytes: more than a row with its line ending, or all that remain. It returns io.EOF if none do.
+// rest returns the unread bytes, refilling the buffer so that it holds either more than a maximum-size row or
+// all remaining input. It returns io.EOF at the end.
 func (w *window) rest() ([]byte, error) {
 	if w.in != nil && len(w.buf)-w.pos <= MaxRow+len("\r\n") {
 		if w.frozen {
@@ -152,7 +155,8 @@ func (w *window) fill() error {
 	return nil
 }
 
-// withoutEndMark removes the Ctrl-Z with which old Windows programs end or pad a file, also from a last line of its own.
+// withoutEndMark strips the trailing Ctrl-Z characters that old Windows programs use as an end-of-file marker
+// or padding, even if they are on their own line.
 func withoutEndMark(b []byte) []byte {
 	const ctrlZ = "\x1a"
 	text := bytes.TrimRight(b, ctrlZ+"\r\n")

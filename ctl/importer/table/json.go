@@ -14,12 +14,12 @@ import (
 
 const jsonSpace = " \t\r\n"
 
-// framing is the way in which a JSON file separates its rows.
+// framing describes how a JSON file separates its rows.
 type framing int
 
 const (
 	byLine   framing = iota // NDJSON. A broken row cannot affect the next.
-	byBraces                // Objects of several lines that follow each other, as jq prints them.
+	byBraces                // Concatenated multi-line objects, as printed by jq.
 	inArray
 	afterArray
 )
@@ -57,7 +57,8 @@ func beginsJSON(b []byte) bool {
 	return b[0] == '{' || len(rest) == 0 || bytes.ContainsAny(rest[:1], `{[]"-/0123456789`)
 }
 
-// jsonBelowText returns an error if JSON follows a comment or a Markdown fence, which would pass for a header.
+// jsonBelowText returns an error if b is JSON preceded by a comment or Markdown fence, which would otherwise
+// be mistaken for a CSV header.
 func jsonBelowText(b []byte) error {
 	end := lineEnd(b)
 	if below := b[afterLineEnd(b, end):]; beginsJSON(below) && (isComment(b) || bytes.HasPrefix(b, []byte("//")) || bytes.HasPrefix(b, []byte("```"))) {
@@ -112,14 +113,15 @@ func (r *Reader) openJSON(w window) error {
 	return nil
 }
 
-// enterArray moves into the array that Options.Array names, or else into the first array of objects, if b has one.
+// enterArray advances o into the array named by Options.Array or, by default, the first array of objects in
+// b, if any.
 func (r *Reader) enterArray(o *objects, b []byte) error {
 	d := jsontext.NewDecoder(bytes.NewBuffer(b), jsontext.AllowInvalidUTF8(true))
 	hasID := false
 	for {
 		token, err := d.ReadToken()
 		if err != nil || d.StackDepth() == 0 {
-			break // Reading the object as a row reports its syntax errors.
+			break // Any syntax error is reported later, when the object is read as a row.
 		}
 		hasID = hasID || d.StackDepth() == 1 && strings.EqualFold(string(d.StackPointer()), "/id")
 		if token.Kind() != '[' || o.framing == inArray {
@@ -246,7 +248,7 @@ func (o *objects) next() (record, error) {
 			if err := o.leaveArray(); err != nil {
 				return record{}, err
 			}
-		case o.framing == afterArray && b[0] == '[' && o.wrapped == 0: // Pages that were appended to one file.
+		case o.framing == afterArray && b[0] == '[' && o.wrapped == 0: // Several pages of results concatenated into one file.
 			o.framing = inArray
 			o.advance(1)
 		case o.framing == afterArray:
@@ -366,7 +368,8 @@ func (o *objects) unquote(valid []byte) []byte {
 	return o.unquoted[start:]
 }
 
-// column returns the column of a member. Files that use data as names have no bound on them, so the map has one.
+// column returns the column for the named member. The cache is bounded, because a file that uses data as keys
+// can have any number of distinct names.
 func (o *objects) column(name []byte) *column {
 	c := o.columns[string(name)]
 	if c == nil {

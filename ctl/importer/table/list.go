@@ -15,10 +15,10 @@ var (
 	arrayBounds = regexp.MustCompile(`^(?:\[-?\d+:-?\d+\])+=`)
 )
 
-// appendList appends an array of the parts of text, or nothing if it has none. It also reads arrays as JSON, Python and PostgreSQL
-// write them.
+// appendList splits text on separator and appends the parts as a JSON array, or appends nothing if there are
+// none. It also accepts JSON, Python and PostgreSQL array literals.
 func appendList(dst, text []byte, separator string) ([]byte, error) {
-	if len(text) == 0 || isOneOf(text, "null", "nan") { // Other placeholders can be values, as None is among allergens.
+	if len(text) == 0 || isOneOf(text, "null", "nan") { // Other placeholders can be real values, such as None in an allergens column.
 		return dst, nil
 	}
 	if out, isArray, err := appendArray(dst, text); isArray {
@@ -38,7 +38,7 @@ func appendArray(dst, text []byte) (out []byte, isArray bool, err error) {
 		return out, true, err
 	case pythonList.Match(text):
 		out, err = appendPythonList(dst, text[1:len(text)-1])
-		return out, err == nil || text[0] == '[', err // A text such as ('68, 'live') only looks like a tuple.
+		return out, err == nil || text[0] == '[', err // Text such as ('68, 'live') only looks like a tuple.
 	}
 
 	array := text[len(arrayBounds.Find(text)):]
@@ -46,8 +46,8 @@ func appendArray(dst, text []byte) (out []byte, isArray bool, err error) {
 	return out, ok && len(rest) == 0, nil
 }
 
-// isUnknownArray reports whether a cell is like [Sale] or [red, blue], which can be a value, or an array as Java writes it. The bracket
-// of "[REC]|Alien" is clearly part of a value.
+// isUnknownArray reports whether text looks like [Sale] or [red, blue], which could be either plain text or a
+// Java array. It returns false for "[REC]|Alien", where the brackets are clearly part of a value.
 func isUnknownArray(text []byte) bool {
 	if text[0] != '[' && text[0] != '{' {
 		return false

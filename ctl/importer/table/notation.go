@@ -15,9 +15,10 @@ import (
 // note.
 type notation struct {
 	name string
-	// what describes the cells, and effect continues a sentence that begins with the flag.
+	// what and effect are message fragments that describe the cells and what --notation does to them.
 	what, effect string
-	// applies reports whether the notation matters in a column, once the type of that column is decided. Nil stands for all columns.
+	// applies reports whether the notation is relevant to c, once c's type is known. If nil, it applies to
+	// all columns.
 	applies func(c *column) bool
 	// decode replaces the value of a non-empty cell that uses the notation. text is the cell's trimmed text.
 	decode func(c *cell, text []byte, opts *Options) match
@@ -28,14 +29,16 @@ type match int
 
 const (
 	noMatch match = iota
-	// weakMatch is a cell such as '71, which is more often meant as it is. It counts only in a column that has a fullMatch.
+	// weakMatch is a cell such as '71, which is usually meant literally. It is decoded only if its column
+	// also has a fullMatch.
 	weakMatch
 	fullMatch
-	// needsZone is a time whose abbreviation only --time-zone can resolve. The cell is unchanged.
+	// needsZone is a timestamp with an ambiguous zone abbreviation, which requires --time-zone. The cell is
+	// left unchanged.
 	needsZone
 )
 
-// notations are tried in this order, each on the result of the one before.
+// notations are applied in order, each to the previous one's result.
 var notations = []notation{
 	{
 		name: "spreadsheet", what: "an apostrophe or a formula as a text marker", effect: "removes that mark",
@@ -63,7 +66,7 @@ var notations = []notation{
 	},
 }
 
-// Notations returns the values of Options.Notations.
+// Notations returns the valid values for Options.Notations.
 func Notations() (names []string) {
 	for _, n := range notations {
 		names = append(names, n.name)
@@ -75,7 +78,7 @@ func (n *notation) appliesTo(c *column) bool {
 	return c.Type != Skip && (n.applies == nil || n.applies(c))
 }
 
-// advice names the flags that decode a cell in the notation.
+// advice suggests the flags that would decode text.
 func (n *notation) advice(text []byte, m match) string {
 	advice := "--notation " + n.name + " " + n.effect
 	if m == needsZone {
@@ -86,19 +89,19 @@ func (n *notation) advice(text []byte, m match) string {
 
 func (c *column) isChosenText() bool { return c.Type == Text && c.chosen }
 
-// keepsPlaceholders reports whether a cell such as NULL is stored as a text.
+// keepsPlaceholders reports whether c stores placeholders such as NULL as strings.
 func (c *column) keepsPlaceholders() bool {
 	return c.Type == Any || c.Type == Text && (c.chosen || c.kept || !c.seen.areTimes())
 }
 
-// sighting is the evidence of the look-ahead about one notation in one column.
+// sighting records how one column uses one notation in the look-ahead.
 type sighting struct {
 	found     bool    // The column has a fullMatch.
-	undecoded example // A cell that the options leave in the notation.
+	undecoded example // A matching cell that the current options leave undecoded.
 	match     match   // How well undecoded matches.
 }
 
-// try returns a cell as a notation decodes it.
+// try decodes a copy of c with notation n.
 func (r *Reader) try(n *notation, c cell) (cell, match) {
 	text := bytes.TrimSpace(c.text)
 	if len(text) == 0 || c.isJSON() {
@@ -110,7 +113,7 @@ func (r *Reader) try(n *notation, c cell) (cell, match) {
 	return r.trial, m
 }
 
-// observe adds a cell of the look-ahead to the evidence of its column, as the options decode it.
+// observe decodes a look-ahead cell with the enabled notations, and adds it to its column's evidence.
 func (r *Reader) observe(line int, c cell) {
 	col := c.column
 	for i := range notations {
@@ -137,7 +140,7 @@ func (r *Reader) observe(line int, c cell) {
 	col.seen.add(line, &c, &r.opts)
 }
 
-// decode returns a cell without the notations that the options name.
+// decode applies the enabled notations to c.
 func (r *Reader) decode(c cell) cell {
 	for i := range notations {
 		n := &notations[i]
@@ -164,10 +167,10 @@ func (r *Reader) explain(c cell, err error) string {
 	return c.column.explain(c.text, err)
 }
 
-// maxNotedColumns bounds the further columns that the note on a notation names.
+// maxNotedColumns limits the additional columns listed in a note about a notation.
 const maxNotedColumns = 5
 
-// notationNotes returns one note for each notation that stays in the values of some columns.
+// notationNotes returns a note for each notation that was detected but left undecoded.
 func (r *Reader) notationNotes() (notes []string) {
 	for i := range notations {
 		n := &notations[i]
@@ -203,7 +206,7 @@ func alsoIn(columns []string) string {
 	return ", also in " + strings.Join(columns, ", ")
 }
 
-// setText gives a cell another text. A string of a JSON file remains a string.
+// setText replaces c's text, keeping c.json in sync if it is set.
 func (c *cell) setText(text []byte) {
 	c.text = text
 	if c.json != nil {
@@ -211,10 +214,10 @@ func (c *cell) setText(text []byte) {
 	}
 }
 
-// setJSON gives a cell a valid JSON value other than a string.
+// setJSON sets c to valid, which must be a JSON value other than a string.
 func (c *cell) setJSON(valid []byte) {
 	c.text, c.json = valid, valid
-	c.typed = true // The column then stores the value as it is, and not as a text.
+	c.typed = true // Store the value as JSON instead of quoting it.
 
 	if string(valid) == "null" {
 		c.text, c.json = nil, nil

@@ -12,14 +12,14 @@ import (
 	iso4217 "golang.org/x/text/currency"
 )
 
-// numberKind classifies a cell under one decimal mark.
+// numberKind classifies a cell when parsed with a given decimal mark.
 type numberKind int
 
 const (
 	notNumber numberKind = iota
 	quantity
-	// code is a spelling that a number would not keep: a leading zero, the plus of a telephone number, or more digits
-	// than a float64 holds.
+	// code is a value that would lose information as a number, because it has a leading zero, a phone
+	// number's plus sign, or more digits than a float64 can hold.
 	code
 )
 
@@ -49,19 +49,20 @@ func groupSeparator(b []byte, mark byte) int {
 	return 0
 }
 
-// appendNumber appends the shortest JSON spelling of b, whose decimal mark is a point or a comma. It copies the
-// digits, so none is lost. If b is not a number, dst is returned unchanged.
+// appendNumber parses b with the decimal mark '.' or ',', and appends it as a minimal JSON number. Digits are
+// copied without loss of precision, except that a number with an exponent goes through a float64. If b is not
+// a number, dst is returned unchanged.
 func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	var buf [64]byte
 	switch last := len(b) - 1; {
 	case last < 2:
-	case b[0] == '(' && b[last] == ')' && bytes.IndexByte(b, mark) > 0: // Accountants' negatives. (1995) is a year.
+	case b[0] == '(' && b[last] == ')' && bytes.IndexByte(b, mark) > 0: // Accounting notation for negatives. Require a decimal mark, since (1995) is a year.
 		b = append(append(buf[:0], '-'), b[1:last]...)
 	case b[last] == '-' && bytes.IndexByte(b, mark) > 0:
 		b = append(append(buf[:0], '-'), b[:last]...)
 	case b[0] == 0xef:
 		b = bytes.Map(func(r rune) rune {
-			if r >= '＋' && r <= '９' { // The full-width forms are in the order of ASCII.
+			if r >= '＋' && r <= '９' { // Full-width forms are in ASCII order.
 				return r - '０' + '0'
 			}
 			return r
@@ -70,7 +71,7 @@ func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	return appendPlainNumber(dst, b, mark)
 }
 
-// maxCurrencyBytes bounds the spelling of a currency.
+// maxCurrencyBytes is the maximum length of a currency symbol or code.
 const maxCurrencyBytes = 16
 
 // currencySign matches a currency symbol, optionally after a country prefix as in R$, or a common
@@ -83,7 +84,7 @@ var currencySign = regexp.MustCompile(`^(?:` + strings.Join([]string{
 	`円|元|圓|圆|원|đ|บาท|ש["״]ח|ر\.س|د\.إ|ج\.م|ريال`,
 }, "|") + `)$`)
 
-// withoutCurrency returns b without the currency at one of its ends, and that currency, if any.
+// withoutCurrency splits b into an amount and a leading or trailing currency, if there is one.
 func withoutCurrency(b []byte) (amount []byte, currency string) {
 	outsideAmount := func(r rune) bool {
 		return !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune(".,'’()+-−，．", r)
@@ -110,7 +111,7 @@ func withoutCurrency(b []byte) (amount []byte, currency string) {
 		return b, ""
 	}
 
-	// Without a decimal mark, "PEN12" may be a SKU, and "12 AWG" is a wire.
+	// Without a decimal mark, "PEN12" may be a SKU, and "12 AWG" is a wire gauge.
 	isAttached := len(amount)+len(unit) == len(b)
 	inLetters := unit[0] < utf8.RuneSelf && unit[0] != '\\' && !bytes.ContainsFunc(unit, unicode.IsSymbol)
 	if !bytes.ContainsAny(amount, ".,") && (isAttached && inLetters || isOneOf(unit, "ALL", "AWG", "CUP", "GEL", "MOP", "PEN", "TOP")) {
@@ -184,7 +185,7 @@ func appendPlainNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	return strconv.AppendFloat(dst, f, format, -1, 64), kind
 }
 
-// isOneOf reports whether b is one of the ASCII words, in any letter case.
+// isOneOf reports whether b equals any of the ASCII words, ignoring case.
 func isOneOf(b []byte, words ...string) bool {
 	for _, w := range words {
 		if len(b) == len(w) && strings.EqualFold(string(b), w) {
@@ -194,14 +195,15 @@ func isOneOf(b []byte, words ...string) bool {
 	return false
 }
 
-// IsMissing recognizes the placeholders that databases, R, pandas, spreadsheets and analytics write for a missing value.
+// IsMissing reports whether b is empty or a missing-value placeholder from a database, R, pandas, a
+// spreadsheet or an analytics tool.
 func IsMissing(b []byte) bool {
 	isZeroDate := bytes.HasPrefix(b, []byte("0000-00-00")) && len(bytes.Trim(b, "0-: .")) == 0 // MySQL's zero date
 	return len(b) == 0 || isZeroDate || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
 		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?", "undefined", "(not set)")
 }
 
-// parseBoolean also reads the words that spreadsheets write in German, French and Spanish.
+// parseBoolean parses true and false, including the German, French and Spanish words that spreadsheets use.
 func parseBoolean(b []byte) (value, ok bool) {
 	value = isOneOf(b, "true", "wahr", "vrai", "verdadero")
 	return value, value || isOneOf(b, "false", "falsch", "faux", "falso")

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Options overrides what Open would detect. The zero value detects everything. Errors refer to a field by the flag of
-// `tidalctl import` that its comment gives. Names of columns match as in Reader.Find.
+// Options overrides Open's automatic detection. The zero value detects everything. Error messages refer to
+// each field by its `tidalctl import` flag, shown below. Column names are matched as in Reader.Find.
 type Options struct {
 	Format    string // --format: csv, tsv, json or ndjson.
 	Delimiter string // --delimiter: one ASCII character, or "tab".
@@ -17,7 +17,7 @@ type Options struct {
 	Quote     string // --quote: double, single or none.
 	Escape    string // --escape: backslash or none.
 
-	// HeaderLine (--header-line) is the line of the column names, counted from 1.
+	// HeaderLine (--header-line) is the 1-based line number of the header.
 	HeaderLine int
 	// Header (--header) names the columns of a file that has no header.
 	Header []string
@@ -28,20 +28,20 @@ type Options struct {
 
 	Decimal   string         // --decimal: "." or ",".
 	DateOrder string         // --date-order: dmy, mdy or ymd.
-	TimeUnit  string         // --time-unit: s, ms, us, ns, or excel for the day numbers of spreadsheets.
+	TimeUnit  string         // --time-unit: s, ms, us, ns, or excel for spreadsheet serial dates.
 	Location  *time.Location // --time-zone: the zone of times without an offset. Nil is UTC.
 
 	Text          []string // --text: columns that stay text.
-	Numbers       []string // --number: columns of numbers. A row with any other value in them is refused.
+	Numbers       []string // --number: numeric columns. Rows with other values in them are rejected.
 	Lists         []string // --list: columns whose cells are lists of text.
 	ListSeparator string   // --list-separator: defaults to the one used for earlier files, or "|".
 
-	// Each makes a path with an asterisk repeat its row for each element of that array.
+	// Each enables wildcard paths such as items.*.sku, which produce one row per array element.
 	Each bool
 
 	// Unguard (--unguard) removes the apostrophe that protects a cell such as '=1+1 from being run as a formula.
 	Unguard bool
-	// Notations (--notation) names the notations of other programs that are decoded. The function Notations returns the names.
+	// Notations (--notation) lists the notations to decode. See the Notations function for valid names.
 	Notations []string
 
 	// Earlier holds the guesses for earlier files, by Guess.Key. They resolve anything that this file leaves

@@ -21,13 +21,14 @@ import (
 //   - With Options.Each, a path such as items.*.sku repeats the row for each array element.
 //   - A list such as user_id,visitor_id selects the first of these columns or paths that has a value.
 
-// each stands for the elements of an array in a path.
+// each is the path wildcard that matches every array element.
 const each = ".*"
 
-// Repeats reports whether the name of a column has a path to each element of an array.
+// Repeats reports whether the column name contains an array wildcard.
 func Repeats(name string) bool { return strings.Contains(name, each) || strings.Contains(name, "[]") }
 
-// findDerived adds a derived column. It returns nil if the look-ahead lacks a part of it.
+// findDerived adds a derived column for name. It returns nil if reading has started, or if any part of name
+// is missing from the look-ahead.
 func (r *Reader) findDerived(name string) *column {
 	if r.started {
 		return nil
@@ -47,15 +48,15 @@ func (r *Reader) addDerived(c *column) {
 	r.settle()
 }
 
-// dotted returns a path with dots in place of its brackets.
+// dotted converts bracket notation to dots, so that items[0] becomes items.0.
 func dotted(name string) string {
 	return strings.NewReplacer("[]", each, "[", ".", "]", "").Replace(name)
 }
 
-// HasPath reports whether a row of the look-ahead has a value at a path. Call it before the first Next.
+// HasPath reports whether any look-ahead row has a value at the path name. Call it before the first Next.
 func (r *Reader) HasPath(name string) bool { return r.pathColumn(name) != nil }
 
-// pathColumn returns the column of a path if a row of the look-ahead has a value there, and otherwise nil.
+// pathColumn returns a column for the path name, or nil if no look-ahead row has a value there.
 func (r *Reader) pathColumn(name string) *column {
 	path := dotted(name)
 	for i := range path {
@@ -74,7 +75,8 @@ func (r *Reader) pathColumn(name string) *column {
 	return nil
 }
 
-// fallbackColumn returns the column of a list of columns and paths, or nil. absent is asked for those that the look-ahead lacks.
+// fallbackColumn returns a column for a comma-separated list of columns and paths, or nil if name is not a
+// valid list. It calls absent to resolve entries that are missing from the look-ahead.
 func (r *Reader) fallbackColumn(name string, absent func(part string) *column) *column {
 	if !strings.Contains(name, ",") {
 		return nil
@@ -99,7 +101,8 @@ func (r *Reader) fallbackColumn(name string, absent func(part string) *column) *
 	return c
 }
 
-// Sources returns the names of the columns of the file that a column is, or is derived from.
+// Sources returns the names of the file columns that the named column reads from. For a fallback list, the
+// result starts with the list's own name.
 func (r *Reader) Sources(name string) (names []string) {
 	c := r.findNamed(name)
 	for _, source := range append([]*column{c}, c.sources...) {
@@ -108,7 +111,7 @@ func (r *Reader) Sources(name string) (names []string) {
 	return names
 }
 
-// sampleDerived gathers the evidence of the look-ahead for a derived column.
+// sampleDerived collects type evidence for the derived column c from the look-ahead.
 func (r *Reader) sampleDerived(c *column) {
 	ahead := r.source.lookAhead()
 	for range lookAheadRows {
@@ -122,8 +125,8 @@ func (r *Reader) sampleDerived(c *column) {
 	}
 }
 
-// cellOf returns the cell of any column among the cells of a row, for one element of the arrays in its path. more reports that there
-// is a further element.
+// cellOf extracts c's cell from a row's cells. For a wildcard path, element selects the array element, and
+// more reports whether another follows.
 func (r *Reader) cellOf(c *column, cells []cell, element int) (_ cell, ok, more bool) {
 	for _, source := range c.sources {
 		found, ok, further := r.cellOf(source, cells, element)
@@ -149,7 +152,7 @@ func (r *Reader) cellOf(c *column, cells []cell, element int) (_ cell, ok, more 
 		more = r.valueAt(cells[i].text, fmt.Sprint(array, ".", element+1)[1:]) != nil
 	}
 	v := r.valueAt(cells[i].text, path[1:])
-	if v == nil && cells[i].unwrapped { // A path such as _id.$oid still names its value.
+	if v == nil && cells[i].unwrapped { // A path such as _id.$oid must keep working after unwrapping.
 		v = cells[i].json
 		path = wrapperPath.ReplaceAllString(path, "")
 		if path != "" {
@@ -163,7 +166,7 @@ func (r *Reader) cellOf(c *column, cells []cell, element int) (_ cell, ok, more 
 	return nested, len(v) > 0 && v[0] != 'n', more
 }
 
-// valueAt returns the JSON value at a path in an object or an array, or nil. The name of a member may contain dots.
+// valueAt returns the value at path in the JSON object or array text, or nil. Member names may contain dots.
 func (r *Reader) valueAt(text []byte, path string) []byte {
 	r.nestedInput = *bytes.NewBuffer(text)
 	d := &r.nested
@@ -193,7 +196,8 @@ func (r *Reader) valueAt(text []byte, path string) []byte {
 	return nil
 }
 
-// Paths returns the paths to the values that are nested in the first row, for messages. Call it before the first Next.
+// Paths returns the paths of the first row's nested values, for use in messages. Call it before the first
+// Next.
 func (r *Reader) Paths() (paths []string) {
 	var walk func(path string, v any)
 	walk = func(path string, v any) {

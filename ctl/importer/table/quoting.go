@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// dialect is the way in which a delimited file protects delimiters and line breaks within a cell.
+// dialect describes a delimited file's quoting and escaping rules.
 type dialect struct {
 	quote     byte // Zero if quotes are ordinary text.
 	backslash bool // A backslash escapes the next character.
@@ -16,8 +16,8 @@ func dialectOf(quote, escape string) dialect {
 	return dialect{quote: map[string]byte{"": '"', "double": '"', "single": '\''}[quote], backslash: escape == "backslash"}
 }
 
-// closingQuote returns the index of the first quote from i on that is neither doubled nor escaped, or -1. The text before it is
-// plain if it has no quotes, escapes or line breaks.
+// closingQuote returns the index of the first quote at or after i that is neither doubled nor escaped, or -1.
+// plain reports that the text before it contains no quotes, escapes or line breaks.
 func (d dialect) closingQuote(b []byte, i int) (index int, plain bool) {
 	for plain = true; i < len(b); i++ {
 		switch c := b[i]; {
@@ -32,12 +32,13 @@ func (d dialect) closingQuote(b []byte, i int) (index int, plain bool) {
 	return -1, false
 }
 
-// unescape undoubles the quotes of a quoted cell, decodes the escapes of MySQL and PostgreSQL, and turns each line ending into LF.
+// unescape collapses doubled quotes in a quoted cell, decodes MySQL and PostgreSQL backslash escapes, and
+// normalizes line endings to LF.
 func (s *splitter) unescape(text []byte, quoted bool) []byte {
 	start := len(s.unescaped)
 	for i := 0; i < len(text); i++ {
 		c := text[i]
-		if c == '\\' && s.backslash && i+1 < len(text) && text[i+1] != 'N' { // \N stays, because it stands for NULL.
+		if c == '\\' && s.backslash && i+1 < len(text) && text[i+1] != 'N' { // Keep \N, which means NULL.
 			i++
 			c = text[i]
 			if at := bytes.IndexByte([]byte("ntrbfvZ0"), c); at >= 0 {
@@ -54,8 +55,9 @@ func (s *splitter) unescape(text []byte, quoted bool) []byte {
 	return s.unescaped[start:]
 }
 
-// otherDialect returns the flags with which the row at the start of b has a cell for each column, and the end of that row. It
-// returns no flags if there are none, and it leaves alone what the user has chosen. broken says that the row has a stray quote.
+// otherDialect looks for a dialect in which the row at the start of b has the right number of cells. It
+// returns the flags that select it and the row's end, or "" if there is none. It never suggests overriding a
+// flag that the user set. broken means that the row has a stray quote.
 func (d *delimited) otherDialect(b []byte, broken bool) (flags string, end int) {
 	line := b[:lineEnd(b)]
 	escapes, singles := d.opts.Escape == "" && bytes.IndexByte(line, '\\') >= 0, d.opts.Quote == "" && bytes.IndexByte(line, '\'') >= 0
@@ -82,19 +84,19 @@ func (d *delimited) otherDialect(b []byte, broken bool) (flags string, end int) 
 	return "", 0
 }
 
-// inSingleQuotes reports whether a cell was not read as a quoted one, but begins and ends with an apostrophe.
+// inSingleQuotes reports whether c was parsed as unquoted but is enclosed in single quotes.
 func (c cell) inSingleQuotes() bool {
 	return !c.quoted && c.json == nil && len(c.text) > 1 && c.text[0] == '\'' && c.text[len(c.text)-1] == '\''
 }
 
-// hasEscape reports whether a cell of a delimited file has a backslash where a database would have written one.
+// hasEscape reports whether c, in a delimited file, appears to contain a database-style backslash escape.
 func (c cell) hasEscape() bool {
 	_, after, found := bytes.Cut(c.text, []byte(`\`))
-	isArray := c.quoted && len(c.text) > 0 && (c.text[0] == '{' || c.text[0] == '[') // Its backslashes are escapes of its own.
+	isArray := c.quoted && len(c.text) > 0 && (c.text[0] == '{' || c.text[0] == '[') // Array literals have their own backslash escapes.
 	return found && c.json == nil && !isArray && (len(after) == 0 || bytes.ContainsAny(after[:1], `\"'ntr,;`))
 }
 
-// quotingNotes returns remarks on cells of the look-ahead that another dialect would read differently.
+// quotingNotes adds notes to r.desc about look-ahead cells that another dialect would parse differently.
 func (r *Reader) quotingNotes() {
 	var escaped, single, bare, quoted example
 	for _, c := range slices.Backward(r.columns) {
@@ -112,7 +114,8 @@ func (r *Reader) quotingNotes() {
 	}
 }
 
-// Split returns the cells of the raw text of a row of a delimited file, or nil if it is not one well-formed row.
+// Split splits a raw row from a delimited file into cells. It returns nil unless row is exactly one
+// well-formed row.
 func (d Description) Split(row string) (cells []string) {
 	s := splitter{delimiter: d.Delimiter[0], dialect: dialectOf(d.Quote, d.Escape)}
 	if end, _, problem := s.split([]byte(row)); problem != "" || end < len(row) {

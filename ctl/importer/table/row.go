@@ -11,10 +11,10 @@ import (
 // Type is the type of a column's values.
 type Type string
 
-// The types of columns. Time, List, Vector and Skip are never inferred.
+// Column types. ID, Time, List, Vector and Skip are never inferred.
 const (
 	Text    Type = "text"
-	ID      Type = "id" // Only for SetType: Text, in which the JSON number 7.0 is 7, as it is for a member.
+	ID      Type = "id" // Only for SetType. Like Text, but the JSON number 7.0 becomes 7, as it does on the server.
 	Number  Type = "number"
 	Boolean Type = "boolean"
 	List    Type = "list"   // An array of strings.
@@ -26,24 +26,24 @@ const (
 	Skip    Type = "skip"   // The column is left out of the rows.
 )
 
-// Column is a column of a delimited file, or a member of the objects of a JSON file.
+// Column is a column in a delimited file, or an object member in a JSON file.
 type Column struct {
 	Name string `json:"name"`
 	Type Type   `json:"type"`
 }
 
-// Description reports how a file is read.
+// Description describes a file's format and columns.
 type Description struct {
 	Format     string   `json:"format"` // csv, tsv, json or ndjson.
 	Gzip       bool     `json:"gzip,omitempty"`
 	Encoding   string   `json:"encoding"`
 	Delimiter  string   `json:"delimiter,omitempty"`
-	Quote      string   `json:"quote,omitempty"`  // As Options.Quote.
-	Escape     string   `json:"escape,omitempty"` // As Options.Escape.
+	Quote      string   `json:"quote,omitempty"`  // See Options.Quote.
+	Escape     string   `json:"escape,omitempty"` // See Options.Escape.
 	Decimal    string   `json:"decimal,omitempty"`
 	HeaderLine int      `json:"header_line,omitempty"` // Zero if the file has no header.
 	Columns    []Column `json:"columns"`               // For JSON, the members that occur in the look-ahead.
-	// Notes are sentences about decisions that the user should see, such as skipped lines and renamed columns.
+	// Notes explains decisions that the user should know about, such as skipped lines and renamed columns.
 	Notes []string `json:"notes,omitempty"`
 }
 
@@ -55,11 +55,11 @@ type Field struct {
 	Time time.Time // Set in a column of type Time.
 }
 
-// Row is one record. Its slices are valid until the next call of Reader.Next; Clone copies them.
+// Row is one record. Its slices are valid until the next call to Reader.Next. Use Clone to retain them.
 type Row struct {
-	Line   int     // The line on which the row begins, counted from 1.
+	Line   int     // The 1-based line number on which the row starts.
 	Raw    []byte  // The row's text as UTF-8, without the last line ending.
-	Fields []Field // In the order of the file. Empty cells and nulls are left out.
+	Fields []Field // In file order, omitting empty cells and nulls.
 }
 
 // Field returns the field with exactly this name, or nil.
@@ -72,7 +72,7 @@ func (r Row) Field(name string) *Field {
 	return nil
 }
 
-// Clone returns a copy that stays valid.
+// Clone returns a deep copy of r.
 func (r Row) Clone() Row {
 	c := Row{Line: r.Line, Raw: bytes.Clone(r.Raw), Fields: make([]Field, len(r.Fields))}
 	for i, f := range r.Fields {
@@ -81,12 +81,12 @@ func (r Row) Clone() Row {
 	return c
 }
 
-// RowError reports a row that cannot be read. The caller may go on reading.
+// RowError reports an invalid row. The caller may continue reading.
 type RowError struct {
 	Line   int
-	Raw    string // As Row.Raw, but truncated if the row exceeds MaxRow.
+	Raw    string // Like Row.Raw, but truncated if the row exceeds MaxRow.
 	Reason string
-	// LeftOut reports that the row is not wrong, but has nothing to import.
+	// LeftOut is set if the row is valid but has nothing to import.
 	LeftOut bool
 }
 
@@ -96,7 +96,7 @@ func refuse(line int, raw []byte, reason string) *RowError {
 	return &RowError{Line: line, Raw: strings.ToValidUTF8(string(raw), "\ufffd"), Reason: reason}
 }
 
-// excerpt quotes the beginning of a user's text for a message, with control characters escaped.
+// excerpt truncates and quotes user input for a message, escaping control characters.
 func excerpt(text []byte) string {
 	const limit = 60
 	if len(text) > limit {

@@ -1,9 +1,9 @@
-// Package table reads the rows of CSV, TSV, JSON and NDJSON files as people save them, in constant memory.
+// Package table reads real-world CSV, TSV, JSON and NDJSON files in constant memory.
 //
-// Open decides the form of a file and the types of its columns from a bounded look-ahead. A question that the
-// look-ahead leaves open, such as the order of 03/04/2025, is an error before the first row. A later row that
-// contradicts a decision is refused with a RowError and never converted in another way, so the same file and options
-// always give the same rows. docs/reference/import-files.md has the rules.
+// Open infers a file's format and column types from a bounded look-ahead. Any remaining ambiguity, such as
+// the date order of 03/04/2025, is reported as an error before the first row. A later row that contradicts
+// the inferred format is rejected with a RowError rather than reinterpreted, so the same file and options
+// always produce the same rows. See docs/reference/import-files.md for the rules.
 package table
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// MaxRow is the size limit of a row in bytes.
+	// MaxRow is the maximum row size in bytes.
 	MaxRow = 1 << 20
 
 	maxColumns    = 1 << 14 // As in Excel.
@@ -46,12 +46,12 @@ type record struct {
 type cell struct {
 	column  *column
 	text    []byte
-	json    []byte // Nil in a delimited file, and for null.
+	json    []byte // Nil for null, and in a delimited file unless a notation has set it.
 	quoted  bool
-	padded  bool // Space precedes the cell.
-	guarded bool // The cell is text, because it was protected from being run as a formula.
+	padded  bool // The cell has leading whitespace.
+	guarded bool // A formula guard or a notation has marked the cell as text.
 	literal bool // It is quoted although the file does not quote every cell, so it is not a placeholder.
-	typed   bool // A notation has made it a JSON value other than a string.
+	typed   bool // A notation decoded it to a non-string JSON value.
 
 	unwrapped bool // It contained Extended JSON values.
 }
@@ -75,22 +75,22 @@ type Reader struct {
 
 	sawAll, sawWrappers bool // in the look-ahead
 
-	nested      jsontext.Decoder // Reads the cells in which paths lie.
+	nested      jsontext.Decoder // Reused to look up paths within cells.
 	nestedInput bytes.Buffer
 
-	trial cell // The cell that try decodes. A local variable would be allocated for each cell.
+	trial cell // Scratch space for try. A local variable would escape to the heap for every cell.
 
 	started bool
-	err     error  // The final error.
+	err     error  // The sticky error that ended reading.
 	cells   []cell // The last row's cells.
-	record  record // The last one.
+	record  record // The last record read.
 	element int    // The array element for the next row, or 0 to read a new record.
 	fields  []Field
-	values  []byte // Backs the JSON of fields.
+	values  []byte // Backing storage for each Field.JSON.
 }
 
-// Open reads the beginning of a file and detects its form. The name is used in errors; its extension matters only for a
-// file that consists of one JSON object. Open blocks until it has read 4 MiB or the whole input.
+// Open reads the start of a file and detects its format. name is used in errors, and its extension matters
+// only if the file consists of a single JSON object. Open blocks until it has read 4 MiB or the whole input.
 func Open(in io.Reader, name string, opts Options) (*Reader, error) {
 	if err := opts.normalize(); err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (r *Reader) open(in io.Reader) error {
 	return r.applyTypes()
 }
 
-// sample gathers the evidence of the look-ahead.
+// sample collects type evidence for each column from the look-ahead.
 func (r *Reader) sample() error {
 	ahead := r.source.lookAhead()
 	for range lookAheadRows {
@@ -171,7 +171,7 @@ func (r *Reader) sample() error {
 	return nil
 }
 
-// applyTypes sets the types that the options give.
+// applyTypes applies the column types set in the options.
 func (r *Reader) applyTypes() error {
 	for _, o := range []struct {
 		flag  string
@@ -179,7 +179,7 @@ func (r *Reader) applyTypes() error {
 		to    Type
 	}{{"--text", r.opts.Text, Text}, {"--number", r.opts.Numbers, Number}, {"--list", r.opts.Lists, List}} {
 		for _, name := range o.names {
-			r.Expect(name) // SetType reports a name that cannot be a column.
+			r.Expect(name) // SetType below reports unknown columns.
 			if c := r.find(name); c != nil && c.chosen && c.Type != o.to {
 				return fmt.Errorf("%s: another flag gives column %q the type %s", o.flag, c.Name, c.Type)
 			}
@@ -195,7 +195,8 @@ func (r *Reader) note(format string, args ...any) {
 	r.desc.Notes = append(r.desc.Notes, fmt.Sprintf(format, args...))
 }
 
-// Describe reports how the file is read. The encoding of a file that begins with ASCII can change while it is read.
+// Describe returns the file's format and columns. If the file starts with pure ASCII, the reported encoding
+// may change as more is read.
 func (r *Reader) Describe() Description {
 	d := r.desc
 	d.Encoding, d.Columns, d.Notes = cmp.Or(r.charset.name, nameUTF8), []Column{}, slices.Clone(d.Notes)
@@ -210,12 +211,12 @@ func (r *Reader) Describe() Description {
 	return d
 }
 
-// ListSeparator returns the text between the elements of a list.
+// ListSeparator returns the separator used to split list cells.
 func (r *Reader) ListSeparator() string { return r.opts.ListSeparator }
 
-// Find returns the name of the column that matches the earliest of the given names. An exact match is preferred;
-// otherwise letter case, spaces, hyphens and underscores are ignored, so user_id finds userId and "User ID". A name that no
-// column has may be a path into the JSON of a column, such as properties.sku, which then becomes a column.
+// Find tries names in order and returns the name of the first matching column. It prefers an exact match, and
+// otherwise ignores case, spaces, hyphens and underscores, so user_id matches userId and "User ID". A name
+// can also be a path into a JSON column, such as properties.sku, in which case Find adds a derived column.
 func (r *Reader) Find(names ...string) (string, bool) {
 	for _, name := range names {
 		if c := r.find(name); c != nil {
@@ -246,8 +247,8 @@ func (r *Reader) findNamed(name string) *column {
 	return nil
 }
 
-// SetType replaces the inferred type of a column. Call it before the first Next: with ID for ids, which keeps their
-// spelling, and with Time for the time of an event.
+// SetType overrides a column's inferred type. Use ID for ids, to preserve them as written, and Time for event
+// timestamps. Call it before the first Next.
 func (r *Reader) SetType(name string, t Type) error {
 	if !slices.Contains([]Type{Text, ID, Number, Boolean, List, Vector, Time, Date, Any, Skip}, t) {
 		return fmt.Errorf("a column cannot be given the type %q", t)
@@ -260,7 +261,7 @@ func (r *Reader) SetType(name string, t Type) error {
 		}
 		return fmt.Errorf("there is no column %q among %q", name, names)
 	}
-	if t == ID { // --text keeps every spelling.
+	if t == ID { // An explicit --text disables id normalization.
 		c.Type, c.chosen, c.id = Text, true, c.id || !c.chosen || c.Type != Text
 		return nil
 	}
@@ -268,9 +269,9 @@ func (r *Reader) SetType(name string, t Type) error {
 	return nil
 }
 
-// Next returns the next row, or io.EOF after the last. After a *RowError the caller may go on; any other error is final.
-// With a *RowError, the row has the fields that could be read, if any. The first call fails if the look-ahead leaves the
-// values of a column ambiguous.
+// Next returns the next row, or io.EOF at the end. After a *RowError, the returned row holds any fields that
+// could be read and the caller may continue. Any other error is permanent. The first call fails if the
+// look-ahead leaves a column's values ambiguous.
 func (r *Reader) Next() (Row, error) {
 	if !r.started {
 		r.started = true
@@ -311,7 +312,7 @@ func (r *Reader) Next() (Row, error) {
 	for i := range rec.cells {
 		c := &rec.cells[i]
 		if len(r.opts.Notations) > 0 {
-			decoded = r.decode(*c) // Cells needs the cell as it is written.
+			decoded = r.decode(*c) // Decode a copy, because Cells needs the original.
 			c = &decoded
 		}
 		c.column.occurs = true
@@ -336,7 +337,8 @@ func (r *Reader) Cells() (cells []string) {
 	return cells
 }
 
-// Peek returns the cells of the first row by their columns, or nil if it cannot be read. Call it before the first Next.
+// Peek returns the first row's cells by column name, or nil if that row cannot be read. Call it before the
+// first Next.
 func (r *Reader) Peek() map[string]string {
 	rec, err := r.source.lookAhead().next()
 	if err != nil {

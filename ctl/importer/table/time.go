@@ -11,7 +11,7 @@ import (
 
 const maxTimeLength = 80
 
-// The errors continue a sentence that begins with the value.
+// These messages are appended to the offending value to form a sentence.
 var (
 	errNotTime    = errors.New("is not a timestamp; write it as 2025-04-03T14:30:00Z, or as Unix seconds or milliseconds")
 	errDateOrder  = errors.New("could have the day or the month first; choose with --date-order dmy or --date-order mdy")
@@ -37,8 +37,8 @@ func parseTime(b []byte, order string, opts *Options) (time.Time, error) {
 	return t, err
 }
 
-// parseEpoch reads a time that is a number. Without a unit, the number of digits selects the unit that puts the time
-// between 1973 and 2286; those ranges do not overlap.
+// parseEpoch parses a numeric timestamp. If no unit is set, it infers one from the number of digits, assuming
+// a time between 1973 and 2286. Within those years, the units' ranges do not overlap.
 func parseEpoch(b []byte, opts *Options) (time.Time, error) {
 	var buf [maxTimeLength]byte
 	number, kind := appendNumber(buf[:0], b, '.')
@@ -88,7 +88,7 @@ func parseEpoch(b []byte, opts *Options) (time.Time, error) {
 	return time.Time{}, errTimeRange
 }
 
-// nanoseconds converts the digits after a decimal mark.
+// nanoseconds converts fractional-second digits to nanoseconds.
 func nanoseconds(digits []byte) int {
 	n := 0
 	for i := range 9 {
@@ -108,10 +108,10 @@ func atoi(digits []byte) int {
 	return n
 }
 
-// date is a calendar time as it is written, before the order of its parts is settled.
+// date is a date and time as written, before its day, month and year order is resolved.
 type date struct {
 	parts     [3]int
-	order     string // Empty unless the spelling shows it.
+	order     string // Empty unless the format implies it.
 	separator byte
 	shortYear bool
 
@@ -180,7 +180,7 @@ func (s *dateScanner) space() {
 	}
 }
 
-// abbreviates reports whether word is a name, or at least its first three letters.
+// abbreviates reports whether word is a prefix of name at least three letters long, ignoring case.
 func abbreviates(word []byte, name string) bool {
 	return len(word) >= 3 && len(word) <= len(name) && isOneOf(word, name[:len(word)])
 }
@@ -348,7 +348,7 @@ func (s *dateScanner) zone(d *date) bool {
 	return true
 }
 
-// evidentOrder returns the only order in which the day and the month of a date in digits are valid, if there is one.
+// evidentOrder returns "dmy" or "mdy" if the numeric date d is valid in only that order, and "" otherwise.
 func (d *date) evidentOrder() string {
 	switch first, second := d.parts[0], d.parts[1]; {
 	case d.order != "" || d.shortYear && d.separator == '-':
@@ -360,7 +360,7 @@ func (d *date) evidentOrder() string {
 	return ""
 }
 
-// resolve returns the time of d. The order applies to dates whose spelling has none, and may be empty.
+// resolve converts d to a time. order, which may be empty, applies only if d's format does not imply one.
 func (d *date) resolve(order string, zone *time.Location) (time.Time, error) {
 	switch {
 	case d.order != "":
@@ -370,7 +370,7 @@ func (d *date) resolve(order string, zone *time.Location) (time.Time, error) {
 		return time.Time{}, errShortYear
 	case d.evidentOrder() != "":
 		order = d.evidentOrder()
-	case d.separator == '.' || d.parts[0] == d.parts[1] || d.parts[0] > 12: // No country puts the month first with points.
+	case d.separator == '.' || d.parts[0] == d.parts[1] || d.parts[0] > 12: // Dot-separated dates never put the month first.
 		order = "dmy"
 	default:
 		return time.Time{}, errDateOrder

@@ -10,7 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// The errors continue a sentence that begins with the value.
+// These messages are appended to the offending value to form a sentence.
 var (
 	errNotNumber    = errors.New("is not a number")
 	errCode         = errors.New("would lose digits as a number")
@@ -22,7 +22,7 @@ var (
 	errNotVector    = errors.New("is not a list of numbers")
 )
 
-// exactFloatDigits is the length up to which a float keeps all digits of an integer.
+// exactFloatDigits is the number of decimal digits that a float64 always represents exactly.
 const exactFloatDigits = 15
 
 // convert sets the value of f from a cell. It leaves f.JSON nil if the cell has no value.
@@ -105,7 +105,8 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	return err
 }
 
-// appendQuantity appends a number. While the column's decimal mark is unknown, the first number that shows it sets it.
+// appendQuantity appends text as a JSON number. If c's decimal mark is still unknown, the first unambiguous
+// number sets it.
 func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, error) {
 	mark := c.mark
 	if mark == 0 {
@@ -121,7 +122,7 @@ func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, err
 			out, kind = appendNumber(dst, text, ',')
 		case byComma == notNumber:
 			c.mark = '.'
-		case r.delimiter != ',' || bytes.IndexByte(text, ',') >= 0: // Locales with decimal commas do not delimit by commas.
+		case r.delimiter != ',' || bytes.IndexByte(text, ',') >= 0: // Locales with decimal commas do not write comma-delimited files.
 			return dst, errEitherMark
 		}
 	}
@@ -136,8 +137,8 @@ func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, err
 	return out, nil
 }
 
-// appendVector appends an array of numbers. Commas separate them, unless semicolons or bars do, or spaces do in a file
-// with decimal commas.
+// appendVector appends text as a JSON array of numbers. Commas are normally separators. They are decimal
+// marks if the numbers are separated by semicolons, bars or spaces, unless mark is '.'.
 func appendVector(dst, text []byte, mark byte) ([]byte, error) {
 	text = bytes.TrimSpace(bytes.Trim(text, "[]{}()"))
 	commas := bytes.Count(text, []byte(","))

@@ -9,11 +9,11 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// judgedWords bounds the work of looksWestern.
+// judgedWords is the maximum number of words that looksWestern examines.
 const judgedWords = 10_000
 
-// garbledWord matches the result of reading another script as Windows-1252. Validity cannot tell them apart, because
-// "Müller" is valid GBK too. An East Asian character has two bytes, and the second one may be ASCII.
+// garbledWord matches mojibake from decoding another script as Windows-1252. Checking validity is not enough,
+// because "Müller" is valid GBK too. An East Asian character takes two bytes, and the second may be ASCII.
 var garbledWord = regexp.MustCompile(strings.Join([]string{
 	`[[:^ascii:]]{4}`,               // Western words have at most three accented letters in a row,
 	`^[[:^ascii:]]{3}$`,             // and they have other letters too.
@@ -21,7 +21,7 @@ var garbledWord = regexp.MustCompile(strings.Join([]string{
 	`^([[:^ascii:]].){2,}$`,         // The word consists of two-byte characters.
 	`[ƒ‚†‡ˆ‰‹˜¤¥¦§¨ª¬¯±¶¸¹¼½¾].`,       // These symbols rarely precede a letter.
 	`([^[:ascii:]À-ÿšžŠŽ].){2}`,        // Every other character is a symbol.
-	`[a-zà-ÿ][À-ÖØ-Þ]|[A-Z][À-Þ][à-ÿ]`, // A capital is within a word.
+	`[a-zà-ÿ][À-ÖØ-Þ]|[A-Z][À-Þ][à-ÿ]`, // A capital letter appears mid-word.
 }, "|"))
 
 // appendWestern appends Windows-1252 text to dst as UTF-8.
@@ -32,9 +32,10 @@ func appendWestern(dst, text []byte) []byte {
 	return dst
 }
 
-// looksWestern reports whether b is valid Windows-1252, and at most a third of its words outside ASCII are garbled.
+// looksWestern reports whether b is valid Windows-1252 in which at most a third of the non-ASCII words look
+// garbled.
 func looksWestern(b []byte) bool {
-	// Rows in UTF-8 are left out, because charset.decode refuses each of them.
+	// Ignore UTF-8 rows, which charset.decode rejects individually.
 	var text []byte
 	for line := range bytes.Lines(b) {
 		if !utf8.Valid(line) {
@@ -62,7 +63,8 @@ func looksWestern(b []byte) bool {
 	return 3*garbled <= words
 }
 
-// separatesWords reports whether r is rarely or never a part of an East Asian character.
+// separatesWords reports whether r is a safe word boundary, because its byte rarely or never occurs inside an
+// East Asian character.
 func separatesWords(r rune) bool {
 	return r < '@' || strings.ContainsRune("|€\u00a0", r)
 }

@@ -14,8 +14,8 @@ import (
 // utcName matches attribute names that indicate UTC, such as WooCommerce's date_created_gmt.
 var utcName = regexp.MustCompile(`(?:^|[ _.(-])(?i:gmt|utc)\)?$|[a-z](?:Gmt|GMT|Utc|UTC)$`)
 
-// takesZone reports whether the times of a column of attributes may get an offset. A column that is text by a flag, or like its earlier
-// values, stays as it is written.
+// takesZone reports whether timestamps in the attribute column c may have an offset added. A column forced to
+// text, by a flag or by its earlier values, is left as written.
 func (c *column) takesZone() bool {
 	isInferredText := (c.Type == Text || c.Type == Any) && !c.chosen && !c.kept
 	return (isInferredText || c.Type == Date) && !utcName.MatchString(c.Name)
@@ -24,7 +24,7 @@ func (c *column) takesZone() bool {
 // hasLocalTimes reports whether the look-ahead contains timestamps in c that would get an offset.
 func (c *column) hasLocalTimes() bool { return c.localTime().line > 0 }
 
-// localTime returns the first cell of the look-ahead that has a time which takes an offset, or none.
+// localTime returns the first look-ahead cell whose timestamp would get an offset, or the zero example.
 func (c *column) localTime() example {
 	switch {
 	case !c.takesZone():
@@ -53,10 +53,10 @@ func (o *Options) keepsLocalTimes() bool {
 // Its quotes must not be escaped.
 var nestedLocalTime = regexp.MustCompile(`[:,\[]\s*"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?)"\s*[,\]}]`)
 
-// addsZone reports whether the times of attributes get the offset of --time-zone.
+// addsZone reports whether attribute timestamps get the --time-zone offset.
 func (o *Options) addsZone() bool { return o.zoneGiven && !o.keepsLocalTimes() }
 
-// withZones returns an object or an array whose times of day have offsets.
+// withZones adds the --time-zone offset to the local timestamps in valid, a JSON object or array.
 func (r *Reader) withZones(c *column, valid []byte) (out []byte) {
 	for r.opts.addsZone() && !utcName.MatchString(c.Name) {
 		at := nestedLocalTime.FindSubmatchIndex(valid)
@@ -78,7 +78,7 @@ func (r *Reader) withZones(c *column, valid []byte) (out []byte) {
 	return append(out, valid...)
 }
 
-// endsInUTCName reports whether JSON ends with the name of a member that utcName matches.
+// endsInUTCName reports whether the JSON fragment text ends with a member name that matches utcName.
 func endsInUTCName(text []byte) bool {
 	text, isName := bytes.CutSuffix(bytes.TrimRight(text, jsonSpace), []byte(`"`))
 	return isName && utcName.Match(text[bytes.LastIndexByte(text, '"')+1:])

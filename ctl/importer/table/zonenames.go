@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file decodes the notation "times", which PostgreSQL writes with any DateStyle but ISO.
+// This file decodes the "times" notation, which covers PostgreSQL's non-ISO DateStyle formats.
 
 // zoneOffsets maps unambiguous zone abbreviations to their offsets.
 var zoneOffsets = map[string]string{
@@ -38,7 +38,8 @@ var ambiguousZones = map[string]string{
 // dayBeforeMonth matches the beginning of "Thu 03 Apr 14:30:00 2025", which is the DateStyle "Postgres, DMY".
 var dayBeforeMonth = regexp.MustCompile(`^([A-Z][a-z]{2}) (\d\d) ([A-Z][a-z]{2}) (\d\d:)`)
 
-// scanDateStyle is scanDate for the forms of the notation too. It returns the text in a form that scanDate reads.
+// scanDateStyle parses a timestamp like scanDate, but also accepts the "Postgres, DMY" DateStyle. readable is
+// text rewritten into a format that scanDate accepts.
 func scanDateStyle(text []byte) (d date, readable []byte, ok bool) {
 	if len(text) > maxTimeLength || bytes.IndexByte(text, ':') < 0 {
 		return d, nil, false
@@ -49,8 +50,8 @@ func scanDateStyle(text []byte) (d date, readable []byte, ok bool) {
 	return d, readable, ok
 }
 
-// decodeTime replaces the abbreviation of a zone by its offset. It writes the time as ISO 8601, unless the column has yet to show whether
-// the day or the month comes first.
+// decodeTime replaces a time zone abbreviation with its offset. It also converts the timestamp to ISO 8601,
+// unless the date order is not known yet.
 func decodeTime(c *cell, text []byte, opts *Options) match {
 	d, readable, ok := scanDateStyle(text)
 	isAbbreviated := len(d.zoneName) > 0 && !d.hasOffset
@@ -92,13 +93,14 @@ func (d date) offsetIn(opts *Options) string {
 	name := string(d.zoneName)
 	d.zoneName = nil
 
-	// The meaning of an abbreviation changes so rarely that a wrong order of the day and the month does no harm.
+	// Abbreviations change meaning so rarely that guessing the wrong date order is harmless.
 	t, err := d.resolve(cmp.Or(opts.DateOrder, d.evidentOrder(), "dmy"), opts.Location)
 	if err != nil {
 		return ""
 	}
 
-	// The other days serve the hour in which the clocks change, and programs that write EST all year.
+	// Adjacent days cover daylight saving transitions, and the opposite season covers programs that write EST
+	// all year.
 	for _, days := range []int{0, -1, 1, -183, 183} {
 		near := t.Add(time.Duration(days) * 24 * time.Hour)
 		if used, _ := near.Zone(); used == name {
@@ -108,7 +110,7 @@ func (d date) offsetIn(opts *Options) string {
 	return ""
 }
 
-// zonesOf returns the zones that the ambiguous abbreviation in a time may stand for.
+// zonesOf returns example time zones for the ambiguous abbreviation in text.
 func zonesOf(text []byte) string {
 	d, _, _ := scanDateStyle(bytes.TrimSpace(text))
 	return ambiguousZones[string(d.zoneName)]

@@ -14,19 +14,22 @@ import (
 )
 
 const (
-	// signs start a formula. Some spreadsheets also accept their full-width forms.
+	// signs lists the characters that start a formula, including the full-width forms that some spreadsheets
+	// accept.
 	signs = "=+-@＝＋－＠"
-	// dividers may end a cell or a row.
+	// dividers lists the characters that may end a cell or row.
 	dividers = ",;\t|\r\n\v\f\u0085\u2028\u2029"
 )
 
-// skipped reports whether a sign after r still counts as the start of a cell. Some spreadsheets skip spaces and quotes. An apostrophe
-// counts too, so that text which has one already gets a second one, and Unguard can tell them apart.
+// skipped reports whether a sign after r still counts as being at the start of a cell. Some spreadsheets skip
+// leading spaces and quotes. Apostrophes are skipped too, so that Guard doubles an existing one and Unguard
+// restores the original text.
 func skipped(r rune) bool { return r == '"' || r == '\'' || unicode.In(r, unicode.Z, unicode.C) }
 
-// find calls found for each sign that may begin a formula, with its offset and those at which its cell may begin.
+// find calls found for each sign that may start a formula, passing its offset and the offsets at which its
+// cell could start.
 func find(text string, found func(sign int, starts []int)) {
-	starts := []int{0} // the possible starts of a cell that only skipped characters have followed
+	starts := []int{0} // possible cell starts followed only by skipped characters so far
 	for i, r := range text {
 		if len(starts) > 0 && strings.ContainsRune(signs, r) {
 			found(i, starts)
@@ -101,7 +104,7 @@ func GuardJSON(text string) string {
 
 func escape(r rune) string { return fmt.Sprintf(`\u%04x`, r) }
 
-// unescaper removes what GuardJSON adds.
+// unescaper reverses the escaping done by GuardJSON.
 var unescaper = func() *strings.Replacer {
 	pairs := []string{"\n", "", `\\`, `\\`}
 	for _, r := range signs {
@@ -110,7 +113,8 @@ var unescaper = func() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }()
 
-// UnguardJSON reverses GuardJSON. It returns any other cell as it is, so it is safe for files of any origin.
+// UnguardJSON reverses GuardJSON. Any cell that GuardJSON could not have produced is returned unchanged, so
+// it is safe to use on any file.
 func UnguardJSON(cell []byte) []byte {
 	if len(cell) == 0 || cell[0] != '[' && cell[0] != '{' || !slices.Contains(cell, '\n') && !slices.Contains(cell, '\\') {
 		return cell
