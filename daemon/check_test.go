@@ -71,7 +71,7 @@ func TestCheck_IsWhatNewRefuses(t *testing.T) {
 		{name: "expired certificate", text: "tls: {cert_file: old.pem, key_file: old.key, ca_file: ca.pem}", want: "tls.cert_file: " + file("old.pem") + ": the certificate expired on "},
 		{name: "certificate of another host", text: "tls: {cert_file: b.pem, key_file: b.key, ca_file: ca.pem}", want: "tls.cert_file: " + file("b.pem") + ": other members reach this one as 127.0.0.1: x509: "},
 		{name: "certificate of another authority", text: "tls: {cert_file: s.pem, key_file: s.key, ca_file: ca.pem}", want: "tls.cert_file: " + file("s.pem") + ": other members would refuse the certificate"},
-		{name: "authority that is none", text: "tls: {cert_file: a.pem, key_file: a.key, ca_file: api.keys}", want: "tls.ca_file: " + file("api.keys") + ": holds no certificate in PEM"},
+		{name: "authority that is none", text: "tls: {cert_file: a.pem, key_file: a.key, ca_file: api.keys}", want: "tls.ca_file: " + file("api.keys") + ": contains no PEM certificate"},
 		{name: "client authority that is none", text: "tls: {cert_file: a.pem, key_file: a.key, ca_file: ca.pem, client_ca_file: no.pem}", want: "tls.client_ca_file: " + file("no.pem") + ": read: no such file"},
 
 		{name: "data directory that is a file", flags: config.Flags{DataDir: file("plain")}, want: file("plain") + " is a file: specify a directory"},
@@ -80,8 +80,8 @@ func TestCheck_IsWhatNewRefuses(t *testing.T) {
 		{name: "nothing to join", flags: config.Flags{Name: "c", AdvertiseGRPC: grpc, AdvertiseHTTP: http}, want: `declares no member "c": point it at a member of the cluster to join`},
 
 		{name: "address of no machine", flags: config.Flags{GRPC: "192.0.2.1:9600"}, text: keys, want: "listen for gRPC at 192.0.2.1:9600 (--grpc, TIDAL_GRPC, grpc_bind, grpc_addr): this machine does not have this address"},
-		{name: "metrics at the port of HTTP", text: "metrics: {bind: \"" + http + "\"}", want: "metrics.bind: " + http + " is where this member listens already, at " + http + " (http_bind)"},
-		{name: "open to others without a key", flags: config.Flags{HTTP: "0.0.0.0:0"}, want: "auth.key_file: HTTP would listen at 0.0.0.0:0, which others reach, without an API key"},
+		{name: "metrics at the port of HTTP", text: "metrics: {bind: \"" + http + "\"}", want: "metrics.bind: " + http + " conflicts with this member's listener at " + http + " (http_bind)"},
+		{name: "open to others without a key", flags: config.Flags{HTTP: "0.0.0.0:0"}, want: "auth.key_file: HTTP would listen at 0.0.0.0:0, which is reachable from other hosts, without an API key"},
 	} {
 		path := filepath.Join(dir, "t.yaml")
 		put("t.yaml", members+tc.text, 0o600)

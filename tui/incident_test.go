@@ -43,7 +43,7 @@ func TestConsole_RecoversALostMajority(t *testing.T) {
 	w.press("q")
 	w.await("tidalctl recover apply plan-")
 	w.press("x")
-	w.await("no member that is given up responds", "Type "+survivor.Name+" to confirm")
+	w.await("none of the members to be removed is responding", "Type "+survivor.Name+" to confirm")
 	w.press(survivor.Name + "\r")
 	shown := regexp.MustCompile(`tidald serve (--seed \S+ --rejoin)`)
 	flags := strings.Fields(shown.FindStringSubmatch(w.until("says how to start the successors", shown.MatchString))[1])

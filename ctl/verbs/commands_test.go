@@ -280,7 +280,7 @@ func TestWhy_WhileWritesHaveStopped(t *testing.T) {
 		member, next string
 	}{
 		{full, "us-west", ""},
-		{full, "us-east", "next: us-east needs "},
+		{full, "us-east", "next: us-east needs more free disk space. Add space or delete data"},
 		{alone, "us-west", "next: Start tidald on us-east, ap-south."},
 	} {
 		exit, out, errs := run(t, []string{cluster(t, tc.status)}, "why", tc.member)

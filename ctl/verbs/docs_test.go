@@ -63,9 +63,11 @@ func TestDocsMan(t *testing.T) {
 		}
 		cmd := exec.CommandContext(t.Context(), "man", "--warnings", "-E", "UTF-8", "-l", filepath.Join(dir, "tidalctl.1"))
 		cmd.Env = append(os.Environ(), "MANWIDTH=120", "MANPAGER=cat")
-		out, err := cmd.CombinedOutput()
-		if err != nil || !strings.Contains(string(out), "EXIT STATUS") || strings.Contains(string(out), "warning") {
-			t.Errorf("%v\n%s", err, out)
+		var stderr strings.Builder // The page itself contains the word "warning".
+		cmd.Stderr = &stderr
+		out, err := cmd.Output()
+		if err != nil || !strings.Contains(string(out), "EXIT STATUS") || strings.Contains(stderr.String(), "warning") {
+			t.Errorf("%v\n%s%s", err, stderr.String(), out)
 		}
 	})
 }

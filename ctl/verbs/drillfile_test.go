@@ -36,7 +36,7 @@ func TestDrill_ChecksItsFileAndFlagsFirst(t *testing.T) {
 		{"drill run FILE --local", "steps:\n- hold: 1s\n  undo: echo", 64, "the step has no run"},
 		{"drill run FILE --local", "steps:\n- run: echo\n  rollback: echo", 64, "did you mean undo?"},
 		{"drill run reseed --start-within 0s --yes", "", 64, "expected at least 1s"},
-		{"drill run none.yaml", "", 64, "cannot be read"},
+		{"drill run none.yaml", "", 64, "cannot read the drill file"},
 		{"drill --max-pause 2 leader-loss", "", 64, `--max-pause "2": expected a duration with its unit`},
 		{"drill leader-loss --max-failed 0.1", "", 64, "expected 0% to 100%"},
 		{"drill leader-los", "", 5, "did you mean: leader-loss"},

@@ -128,7 +128,7 @@ func TestHints_NameNoHostsForADirectoryWithoutAContext(t *testing.T) {
 	m.want(0, "", "init stage d e f --dir ~/stage")
 	m.want(0, "", "context remove prod")
 	m.want(0, "next, copy each bundle to its host", "bundle write --dir ~/prod")
-	m.want(0, "next, copy the bundle to g,", "bundle add g --dir ~/prod")
+	m.want(0, "next, copy the bundle to g and,", "bundle add g --dir ~/prod")
 	m.want(0, "sudo tidalctl -c prod join", "bundle add h --dir ~/prod")
 }
 

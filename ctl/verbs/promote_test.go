@@ -143,7 +143,7 @@ func TestPromote_Outcomes(t *testing.T) {
 		{"unknown", promoting{answer: refuse(api.CodeOutcomeUnknown)}, "--yes", 9, "state  unknown", ""},
 		{"lost, found done", promoting{answer: lose, op: &api.Operation{State: api.OperationDone, Result: result}}, "--yes", 0, "the response was lost", "us-west is already the leader; nothing changed"},
 		{"lost, found failed", promoting{answer: lose, op: &api.Operation{State: api.OperationFailed, Problem: api.NewProblem(api.CodeTransferFailed, "no")}}, "--yes", 1, "transfer_failed", ""},
-		{"lost, not found, but it leads", promoting{answer: lose, leader: "us-west"}, "--yes", 0, "the response was lost", "us-west is the leader"},
+		{"lost, not found, but it leads", promoting{answer: lose, leader: "us-west"}, "--yes", 0, "the response was lost", "us-west is already the leader"},
 		{"lost, not found", promoting{answer: lose}, "--yes", 9, "tidalctl ops show", ""},
 		{"dry run", promoting{}, "--dry-run", 0, "", "dry run: the transfer is possible; nothing changed"},
 		{"dry run that would be refused", promoting{answer: func(w http.ResponseWriter, req api.PromoteRequest) {

@@ -248,7 +248,7 @@ func TestQuarantine_ShowAndClear(t *testing.T) {
 		t.Errorf("quarantine show nowhere: exit %d, want 5", exit)
 	}
 	exit, out, errs = run(t, []string{url}, "quarantine", "clear", "us-west", "--confirm=us-west")
-	if exit != 0 || len(m.clears) != 1 || m.clears[0].Region != "us-west" || !strings.Contains(out, "removed 1 kept directories on us-west, 5.0 MiB") {
+	if exit != 0 || len(m.clears) != 1 || m.clears[0].Region != "us-west" || !strings.Contains(out, "removed 1 kept directory on us-west, 5.0 MiB") {
 		t.Errorf("clear: exit %d, asked %+v, %s%s", exit, m.clears, out, errs)
 	}
 }

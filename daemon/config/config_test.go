@@ -279,7 +279,7 @@ func TestParse_Refuses(t *testing.T) {
 		{"certificates of clients alone", named("tls:\n  ca_file: ca.pem\n  require_client_cert: true\n"), Flags{Name: "us-east"}, none, []string{
 			"t.yaml:10: tls.ca_file: has no effect without", "t.yaml:11: tls.require_client_cert: has no effect without",
 		}},
-		{"client certificates without an authority", named("tls: {cert_file: c, key_file: k, require_client_cert: true}\n"), Flags{Name: "us-east"}, none, []string{"t.yaml:9: tls.require_client_cert: needs an authority"}},
+		{"client certificates without an authority", named("tls: {cert_file: c, key_file: k, require_client_cert: true}\n"), Flags{Name: "us-east"}, none, []string{"t.yaml:9: tls.require_client_cert: needs the CA that signs client certificates"}},
 		{"API keys without a peer key", named("auth: {key_file: keys}\n"), Flags{Name: "us-east"}, none, []string{"t.yaml:9: auth.peer_key_file: is required when API keys are enabled"}},
 		{"open by flag", three, Flags{Name: "us-east", HTTP: ":80"}, env("TIDAL_GRPC", "nonsense", "TIDAL_METRICS", "x"), []string{
 			`TIDAL_GRPC: "nonsense" is not an address`, `TIDAL_METRICS: "x" is not an address`,

@@ -76,7 +76,7 @@ func TestParse_SaysWhatIsWrong(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"genre:":                   `at position 6: a value of "genre" is missing; write * for any value, or "" for the empty string`,
-		"a!=b":                     "at position 1: != is no operator; negate a condition with a minus, as in -genre:Drama",
+		"a!=b":                     "at position 1: != is not an operator; negate a condition with a minus, as in -genre:Drama",
 		strings.Repeat("a:b,", 17): "at position 64: more than 16 conditions; join the values of one attribute, as in -id:a|b|c",
 	} {
 		if _, err := filter.Parse(text); err == nil || err.Error() != want {

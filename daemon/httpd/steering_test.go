@@ -74,7 +74,7 @@ func TestSteering_RefusesBadValues(t *testing.T) {
 		"order=near":                           `order: "near" needs near=LAT,LON`,
 		"near=0,0&order=near&diversity=kind:1": "order: order=near cannot be combined with diversity",
 		"near=0,0&place=a,b,c":                 `place: "a,b,c" has 3 paths, limit 2`,
-		"near=0,0&place=locaton":               `place: no item of the collection "default" has a place at "locaton"`,
+		"near=0,0&place=locaton":               `place: no item in the collection "default" has a location at "locaton"`,
 		"order=personal&user=ada&sort=lat:asc": "sort: cannot be combined with order",
 	} {
 		for _, route := range []string{"/search?", "/feed?"} {

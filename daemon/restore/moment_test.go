@@ -171,7 +171,7 @@ func TestMoment_ADamagedOrMissingSegmentIsNamed(t *testing.T) {
 
 	s.must(s.store.Remove(t.Context(), second.Name()))
 	for _, target := range targets {
-		s.refuses(target, fmt.Sprintf("lacks the segment with the entries %d to %d", second.After+1, second.Last), fmt.Sprintf("(index 1 to %d)", first.Last))
+		s.refuses(target, fmt.Sprintf("is missing the segment with entries %d to %d", second.After+1, second.Last), fmt.Sprintf("(index 1 to %d)", first.Last))
 	}
 }
 
@@ -254,7 +254,7 @@ func TestMoment_WhatIsNotCoveredIsRefusedWithTheRanges(t *testing.T) {
 	for _, target := range []string{"2020-01-01T00:00:00Z", s.now.Add(time.Millisecond).Format(time.RFC3339Nano), "index=32", "99999999999"} {
 		s.refuses(target, "the store covers", "(index 1 to 31)")
 	}
-	s.refuses("14:02", "a time with its zone")
+	s.refuses("14:02", "a timestamp with a time zone")
 }
 
 func TestMoment_ANumberIsAnIndexUnlessAnIDBeginsWithIt(t *testing.T) {

@@ -181,7 +181,7 @@ func TestCatchUp_AfterACopy(t *testing.T) {
 	s.must(s.new, "DELETE", "/collections/whole", "null")
 	s.must(s.new, "PUT", "/collections/whole", "{}")
 	s.addItems(s.new, "whole")
-	s.exits(ctl.ExitRefused, copying+" --collection whole", "created again or restored")
+	s.exits(ctl.ExitRefused, copying+" --collection whole", "recreated or restored")
 }
 
 func TestCatchUp_AfterAnExport(t *testing.T) {
@@ -207,7 +207,7 @@ func TestCatchUp_AfterAnExport(t *testing.T) {
 	s.must(s.new, "DELETE", "/collections/parts", "null")
 	s.exits(0, "-c new import export DIR/earlier.ndjson", "not carried over")
 	s.lacks("new", "whole", 1)
-	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 12), "without the positions of its imports")
+	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 12), "without its import positions")
 	s.exits(0, s.importLine("new", "whole", 12)+" --source other-events", "")
 }
 

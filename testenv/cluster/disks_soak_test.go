@@ -228,7 +228,7 @@ func TestSoak_RecoverFromOneOfThree(t *testing.T) {
 		}
 	}
 	code, _, words := a.at("us-west", "recover", "plan", "--out", plan)
-	refused("a plan for a cluster that works", code, words, "has contact with the leader")
+	refused("a plan for a cluster that works", code, words, "is in contact with the leader")
 	a.end("us-east", syscall.SIGKILL)
 	a.end("ap-south", syscall.SIGKILL)
 	a.Until("us-west to know no leader", func() error {

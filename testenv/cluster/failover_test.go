@@ -94,7 +94,7 @@ func TestCluster_SIGTERMHandsOver(t *testing.T) {
 		start := time.Now()
 		c.view(asked)
 		slowest = max(slowest, time.Since(start))
-		if !strings.Contains(c.Words(), leader+" ended") {
+		if !strings.Contains(c.Words(), leader+" exited") {
 			return errors.New("its process still runs")
 		}
 		return nil

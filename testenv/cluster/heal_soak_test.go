@@ -47,7 +47,7 @@ func TestSoak_DisksOfAMajorityFail(t *testing.T) {
 		}
 		c.Until("advice about the disks", func() error {
 			out, _ := exec.Command(ctl, "--endpoint", leader.HTTP, "status").CombinedOutput() // its exit code is the health
-			if !bytes.Contains(out, []byte("Repair the disk of")) {
+			if !bytes.Contains(out, []byte("Repair the disk on")) {
 				return errors.New(string(out))
 			}
 			return nil

@@ -150,7 +150,7 @@ func TestImport_AsAUser(t *testing.T) {
 	const events = "user,sku\n1,007\n1,007\n2,7\n"
 	i.write("events.csv", events)
 	i.write("saved.csv", "\ufeffSKU;User\r\n007;1\r\n007;1\r\n\r\n7;2\r\n")
-	i.run(0, "import signals events.csv --collection shop --yes", "imported 3 signals", "count as of now")
+	i.run(0, "import signals events.csv --collection shop --yes", "imported 3 signals", "recorded at the current time")
 	i.run(0, "import signals saved.csv --collection shop --yes", "imported 0 signals", "skipped 3")
 	i.stdin = events + "3,007\n"
 	i.run(0, "import signals - --collection shop --yes", "imported 1 signal into", "skipped 3")

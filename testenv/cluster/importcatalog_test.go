@@ -94,14 +94,14 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 			s.load(0, "items", catalogue, "--yes")
 			const prices = "sku,price\na,11\nb,\n"
 			s.load(0, "items", prices, "--dry-run", `"title" from 2 items, "price" from 1 item`, "0 new, 2 replaced")
-			s.load(0, "items", prices, "--merge --yes", `an empty cell leaves "price" as it is, in 1 item`)
+			s.load(0, "items", prices, "--merge --yes", `an empty cell leaves "price" unchanged in 1 item`)
 			s.has("a", `{"price":11,"title":"Mug"}`)
 			s.has("b", `{"price":20,"title":"Vase"}`)
 
 			const one = "sku,title,price\na,Mug,12\n"
 			s.load(0, "items", one, "--delete-missing --dry-run -o json", `"missing": 2`)
-			s.load(ctl.ExitUsage, "items", one, "--delete-missing --yes", "2 items that the file lacks", "--confirm=2")
-			s.load(ctl.ExitUsage, "items", one, "--delete-missing --confirm=1", "2 items that the file lacks", "another number")
+			s.load(ctl.ExitUsage, "items", one, "--delete-missing --yes", "2 items missing from the file", "--confirm=2")
+			s.load(ctl.ExitUsage, "items", one, "--delete-missing --confirm=1", "2 items missing from the file", "--confirm=1 does not match")
 			s.load(ctl.ExitRefused, "items", one+"b,Vase,ask\n", "--delete-missing --confirm=2", "file_incomplete", "line 3")
 			s.load(ctl.ExitRefused, "items", "sku,title\n", "--delete-missing --confirm=3", "file_incomplete")
 			s.has("a", `{"price":11,"title":"Mug"}`)
@@ -111,7 +111,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 			if left := s.run(0, "items list -o name --collection "+name); left != "a\n" {
 				s.t.Errorf("the items are %q, want a", left)
 			}
-			s.load(0, "items", "sku,price\na,1\n", "--yes", "dropped attributes of 1 item")
+			s.load(0, "items", "sku,price\na,1\n", "--yes", "dropped attributes from 1 item")
 		})
 	}
 	try("large", func(s shop) {
@@ -138,14 +138,14 @@ func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
 		s.has("b", `{"id":1,"price":1234,"since":"2025-04-03","tags":["x","z"],"zip":"12345"}`)
 		s.load(ctl.ExitPartial, "items", "sku;price\na;ask\nb;2\n", "--yes --merge", "unlike the earlier values", "--text price")
 		s.load(0, "items", "sku;price\na;ask\n", "--dry-run --text price", "has the type number in the collection, but text in the file")
-		s.load(0, "items", "sku;since\na;04/13/2025\n", "--yes --merge", "read with --date-order mdy, but earlier files of the collection with --date-order dmy")
+		s.load(0, "items", "sku;since\na;04/13/2025\n", "--yes --merge", "read with --date-order mdy, but the collection's earlier files were read with --date-order dmy")
 		s.load(ctl.ExitUsage, "items", "sku;since\na;04/05/2025\n", "--dry-run", "choose with --date-order")
 	})
 	try("ratings", func(s shop) {
 		s.load(0, "signals", "user,item,rating\nu,a,2\nu,b,9\n", "--yes")
 		s.load(0, "signals", "user,item,rating\nv,a,3\nv,b,5\n", "--yes", `"item":"a","signal":"low_rating"`, "up to 4, as in earlier files")
 		s.load(0, "signals", "user,item,rating\nw,a,1\nw,b,2\nw,c,10\n", "--yes", "imported 3 signals")
-		s.load(ctl.ExitUsage, "signals", "user,item,rating\nx,a,30\nx,b,90\n", "--yes", "another scale", "--dislike-up-to")
+		s.load(ctl.ExitUsage, "signals", "user,item,rating\nx,a,30\nx,b,90\n", "--yes", "a different scale", "--dislike-up-to")
 		s.load(0, "signals", "user,item,rating\nx,a,30\nx,b,90\n", "--yes --dislike-up-to 50")
 		s.load(0, "signals", "user,item,rating\ny,a,45\n", "--dry-run", `"signal":"low_rating"`)
 	})
@@ -158,7 +158,7 @@ func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
 		s.quiet("signals", header+"u,a,2025-01-07 08:00\nu,a,2025-01-09 08:00\n", "--signal buy --source around")
 		s.quiet("signals", monday+"w,a,2025-01-06 19:00\n", "--signal buy")
 		s.load(0, "signals", header+"x,a,2025-01-05 08:00\nv,a,2025-01-06 20:00\nx,a,2025-01-10 08:00\n", "--dry-run --source x",
-			"1 of 3 events overlap in time", "line 3", "read with --signal view, but earlier files of the collection with --signal buy")
+			"1 of 3 events overlap in time", "line 3", "read with --signal view, but the collection's earlier files were read with --signal buy")
 	})
 	try("nested", func(s shop) {
 		event := func(user string) string {

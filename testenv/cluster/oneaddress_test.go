@@ -77,7 +77,7 @@ func (s *session) operate() {
 	} {
 		s.exits(ctl.ExitUsage, job, "tidalctl init") // So do these.
 	}
-	s.exits(ctl.ExitUnreachable, "hosts fetch other a --via false --dir other", "no host was read")
+	s.exits(ctl.ExitUnreachable, "hosts fetch other a --via false --dir other", "no host could be read")
 	s.run("top --once", "3 of 3 voters up")
 	s.run("report --out report.ndjson", "wrote")
 	s.run("members list")
@@ -94,7 +94,7 @@ func (s *session) operate() {
 	s.run("items show godfather", "The Godfather")
 	s.run("items list", "godfather")
 	s.run("items delete --filter year:1995 --confirm=default", "deleted 1 item")
-	s.run("recommend --user ada", "The Godfather", "not personal")
+	s.run("recommend --user ada", "The Godfather", "not personalized")
 	s.run("users show ada", "no interactions")
 	s.run("users delete ada --confirm=ada")
 	s.importTables()
@@ -112,7 +112,7 @@ func (s *session) operate() {
 
 	s.run("backup save store")
 	s.run("backup list store")
-	s.run("backup follow store --timeout 3s", "the store reaches to")
+	s.run("backup follow store --timeout 3s", "the store covers writes up to")
 	s.run("backup restore store@latest", "can be restored")
 	s.run("backup log store")
 	s.run("backup verify store")

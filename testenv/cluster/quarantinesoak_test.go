@@ -618,7 +618,7 @@ func TestSoak_ReseedManualWaits(t *testing.T) {
 				t.Error(err)
 			}
 			said := fmt.Sprintf("%+v", why.Questions)
-			for _, want := range []string{"divergent; it still votes", "the digest of its state was", "waits for the command tidalctl reseed"} {
+			for _, want := range []string{"divergent; it still votes", "its state digest was", "waits for the command tidalctl reseed"} {
 				if !strings.Contains(said, want) {
 					t.Errorf("why does not say %q: %s", want, said)
 				}

@@ -33,7 +33,7 @@ func TestServe_RefusesMistakes(t *testing.T) {
 		code int
 		says string
 	}{
-		{"a second process", []string{"serve", "--config", config, "--name", m.Name, "--data-dir", m.Dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"}, 1, fmt.Sprint(c.pid(m.Name), ": stop that one first")},
+		{"a second process", []string{"serve", "--config", config, "--name", m.Name, "--data-dir", m.Dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"}, 1, fmt.Sprint(c.pid(m.Name), ": stop it first")},
 		{"a port that is taken", []string{"serve", "--config", config, "--name", m.Name, "--data-dir", t.TempDir()}, 1, fmt.Sprintf("(--http, TIDAL_HTTP, http_bind, http_addr): process %d (tidald) uses this port: stop it, or choose another port", c.pid(m.Name))},
 		{"an address of no machine", []string{"serve", "--data-dir", t.TempDir(), "--grpc", "192.0.2.1:9600", "--http", "127.0.0.1:0"}, 78, "192.0.2.1:9600"},
 		{"a directory of another program", []string{"serve", "--data-dir", c.Dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"}, 78, "(--data-dir, TIDAL_DATA_DIR): foreign_data_dir: " + c.Dir + " holds "},

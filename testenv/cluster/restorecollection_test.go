@@ -152,7 +152,7 @@ func TestRestoreCollection_IsExactAfterInterruptions(t *testing.T) {
 	r.restores(ctl.ExitRefused, "DIR/store --collection parts --as whole --yes", "another restore")
 	r.restores(0, latest, "continuing", "100 %")
 	r.answers("whole", want["whole"])
-	r.restores(ctl.ExitRefused, latest, "restored already")
+	r.restores(ctl.ExitRefused, latest, "already restored")
 
 	// The sharded collection keeps its name, which decides the shards of its items. Ctrl-C interrupts the first run.
 	r.must(r.old, "DELETE", "/collections/parts", "null")

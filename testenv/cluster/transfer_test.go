@@ -327,7 +327,7 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.exits(ctl.ExitRefused, "-c new import export DIR/cut", "cut or damaged")
+	p.exits(ctl.ExitRefused, "-c new import export DIR/cut", "truncated or corrupt")
 	p.exits(ctl.ExitRefused, "-c old import export DIR/all.ndjson.gz", `has data in "parts", "whole"`)
 
 	target, err := client.New(client.Options{Endpoints: []string{p.new.Members[0].HTTP}})
@@ -361,7 +361,7 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 		p.must(c, "POST", "/signals", signal)
 		p.must(c, "POST", "/items", `{"collection":"whole","id":"later"}`)
 	}
-	p.exits(ctl.ExitOK, line, "complete already")
+	p.exits(ctl.ExitOK, line, "already complete")
 	p.same("after a repeated import")
 	p.exits(ctl.ExitRefused, line+" --again", "--merge")
 	p.exits(ctl.ExitUsage, line+" --again --merge", "--yes")
@@ -411,7 +411,7 @@ func TestCopy_ResumesExactly(t *testing.T) {
 
 	p.whileViewing(func() {
 		for run := range 5 {
-			if exit, printed := p.interrupt(line+" --follow", 2, func() bool { return true }); exit == ctl.ExitOK || !strings.Contains(printed, "continues it") {
+			if exit, printed := p.interrupt(line+" --follow", 2, func() bool { return true }); exit == ctl.ExitOK || !strings.Contains(printed, "run the same command to resume it") {
 				t.Fatalf("run %d: exit %d: %s", run, exit, printed)
 			}
 			if run == 0 {

@@ -45,7 +45,7 @@ func TestTransfer_DeletesOnlyCollectionsThatItHasFilled(t *testing.T) {
 	p.must(p.new, "DELETE", "/collections/file", "null")
 	p.exits(ctl.ExitOK, load, "is complete")
 	has("file", "theirs", false)
-	p.exits(ctl.ExitOK, load, "complete already")
+	p.exits(ctl.ExitOK, load, "already complete")
 
 	// The run that meets the deletion is not the one that has merged.
 	const line = "-c old copy --to new"
@@ -65,7 +65,7 @@ func TestTransfer_DeletesOnlyCollectionsThatItHasFilled(t *testing.T) {
 	for range 2 {
 		p.must(p.old, "DELETE", "/collections/default", "null")
 		put(p.old, "default", "anew")
-		p.exits(ctl.ExitOK, line, "positions of other copies and imports")
+		p.exits(ctl.ExitOK, line, "positions of any other copies and imports")
 	}
 	has("default", "theirs", false)
 

@@ -186,7 +186,7 @@ func (i image) hooksWithTLS(t *testing.T) {
 
 	first := hook
 	first.files = map[string]string{"/etc/nsswitch.conf": "hosts: files\n"}
-	if out := i.run(t, run("tidal-before-upgrade"), first); !strings.Contains(out, "no member runs") {
+	if out := i.run(t, run("tidal-before-upgrade"), first); !strings.Contains(out, "no member is running") {
 		t.Errorf("before the first installation, the hook prints\n%s", out)
 	}
 

@@ -30,9 +30,9 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 
 	turnOn := section(t, backupPage, "Turn on backups")
 	issueKey, enable := turnOn[0], turnOn[1:]
-	o.refused(enable[0], ctl.ExitRefused, "no key with the role backup")
+	o.refused(enable[0], ctl.ExitRefused, "no key that has the backup role")
 	o.run(issueKey)
-	o.refused("ssh db1.example sudo tidalctl backup enable /etc", ctl.ExitUsage, "name an empty directory or a store")
+	o.refused("ssh db1.example sudo tidalctl backup enable /etc", ctl.ExitUsage, "choose an empty directory or an existing store")
 	o.run(enable...)
 	o.until(stoppedBackups, "result: ok")
 	o.run("ssh db1.example sudo systemctl start tidal-backup-prune")

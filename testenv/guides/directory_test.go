@@ -83,8 +83,8 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 		o.load.useCredentials(o.applicationKey(), o.Path("prod/clients.pem"))
 	}
 	o.expect(shared, "alive")
-	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "another authority")
-	o.refused("tidalctl init prod2 db5.example --from old.bundle", ctl.ExitRefused, "another authority")
+	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "not issued by a CA in ca.pem")
+	o.refused("tidalctl init prod2 db5.example --from old.bundle", ctl.ExitRefused, "not issued by a CA in ca.pem")
 
 	// The guide's bundle of a former host is current now.
 	o.follow(directoryPage, "New hosts")

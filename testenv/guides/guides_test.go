@@ -140,6 +140,6 @@ func TestGuides_EmptyDisksCreateNoSecondCluster(t *testing.T) {
 	startOver := section(t, "identity.md", "Clusters created with init")[0]
 	o.run("for m in db1 db2 db3; do ssh $m.example " + startOver + "; done")
 	o.waitHealthy()
-	o.refused("ssh db1.example "+startOver, ctl.ExitRefused, "has the data of a cluster")
+	o.refused("ssh db1.example "+startOver, ctl.ExitRefused, "already contains a cluster's data")
 	o.run("ssh db1.example sudo test ! -e /var/lib/tidal/new-cluster")
 }

@@ -63,7 +63,7 @@ func TestGuides_OneCommandForEachJob(t *testing.T) {
 		return o.process("db1.example") + " " + o.process("db2.example") + " " + o.process("db3.example")
 	}
 	before := processes()
-	o.refused("tidalctl config set metrics.bind=192.0.2.1:9090 --yes", ctl.ExitRefused, "their former settings again")
+	o.refused("tidalctl config set metrics.bind=192.0.2.1:9090 --yes", ctl.ExitRefused, "the previous settings were restored")
 	o.run("tidalctl config set drills.enabled=true --no-restart --yes")
 	if now := processes(); now != before {
 		t.Errorf("the processes %s have become %s", before, now)
@@ -71,7 +71,7 @@ func TestGuides_OneCommandForEachJob(t *testing.T) {
 	o.run("ssh db1.example sudo systemctl restart tidald")
 	o.waitHealthy()
 	first := o.process("db1.example")
-	o.expect("tidalctl config set drills.enabled=true --yes", "the members run with the settings")
+	o.expect("tidalctl config set drills.enabled=true --yes", "the members are using the new settings")
 	if o.process("db1.example") != first {
 		t.Error("a member that had the setting was restarted")
 	}

@@ -29,7 +29,7 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 	o.PowerOn("db2.example")
 	o.waitHealthy()
 	o.expect("tidalctl members show db2 -o json", `"id": "2"`)
-	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "the bundle of another host")
+	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "this bundle belongs to another host")
 
 	// The right bundle takes the place of the wrong one, with the commands of the refusal.
 	o.run("tidalctl bundle add db4.example")
@@ -43,7 +43,7 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 	o.until("tidalctl members show db3 -o json", `"id": "4"`)
 	o.waitHealthy()
 	o.run("ssh db3.example 'sudo systemctl stop tidald && sudo mv /var/lib/tidal /var/lib/newer && sudo mv /var/lib/volume /var/lib/tidal && sudo systemctl start tidald'")
-	o.until("tidalctl status", "db3 runs with a disk that has been replaced")
+	o.until("tidalctl status", "db3 is running on a disk that has been replaced")
 
 	o.run("ssh db3.example 'sudo systemctl stop tidald && sudo mv /var/lib/tidal /var/lib/volume && sudo tidalctl start'")
 	o.waitHealthy()

@@ -120,7 +120,7 @@ func TestStart_Converges(t *testing.T) {
 
 	// A bundle that tidald refuses leaves nothing behind that would fail the next restart.
 	o.run("cp prod/tidal.yaml good.yaml", `echo 'metrics: {bind: "192.0.2.1:9090"}' >> prod/tidal.yaml`, "tidalctl bundle write")
-	o.refused(start+" --restart - < prod/db1.bundle", ctl.ExitConfig, "has its former files again")
+	o.refused(start+" --restart - < prod/db1.bundle", ctl.ExitConfig, "was restored to its previous state")
 	o.run("cp good.yaml prod/tidal.yaml", "tidalctl bundle write", start+" - < prod/db1.bundle")
 
 	// New settings go to all hosts at once, as configuration management does it. No member may restart.
@@ -134,7 +134,7 @@ func TestStart_Converges(t *testing.T) {
 		t.Errorf("the processes %s have become %s", before, now)
 	}
 
-	o.expect("tidalctl hosts sync", "new settings wait for a restart of")
+	o.expect("tidalctl hosts sync", "new settings take effect after a restart of")
 	o.follow(systemdPage, "Rerun tidalctl start")
 	o.follow(startPage, "Start the members")
 	o.expect("tidalctl config show | grep drills.enabled", "true")

@@ -142,7 +142,7 @@ func TestLinks_AReseedThatWaitsDoesNotMakeTheLeadershipFlap(t *testing.T) {
 			c.fail("the leadership has moved on to %v", got)
 		}
 
-		if exit, output := c.tidalctl("promote", first.name, "--dry-run"); exit == 0 || !strings.Contains(output, "waits for a reseed") {
+		if exit, output := c.tidalctl("promote", first.name, "--dry-run"); exit == 0 || !strings.Contains(output, "is waiting for a reseed") {
 			c.fail("the promotion of a member that would hand back ends with %d:\n%s", exit, output)
 		}
 	})

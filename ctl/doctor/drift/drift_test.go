@@ -90,7 +90,7 @@ func TestRefusal(t *testing.T) {
 		{keys("new", "old"), keys("old"), "peer key"},
 		{keys(), keys("old"), "peer key"},
 		{signedBy("old", "old", "new"), signedBy("new", "old", "new"), ""},
-		{signedBy("old", "old"), signedBy("new", "old", "new"), "authority"},
+		{signedBy("old", "old"), signedBy("new", "old", "new"), "does not trust the other's CA"},
 		{signedBy("public"), signedBy("another public"), ""},
 		{signedBy("old", "old"), api.Setup{}, "TLS"},
 	} {

@@ -16,7 +16,7 @@ func TestNext_NamesEveryVoterThatIsAway(t *testing.T) {
 		d, e     time.Duration // how long ago they went away
 		wantText string
 	}{
-		"both at once":           {"timeout", 10 * time.Second, 10 * time.Second, "d, e went away"},
+		"both at once":           {"timeout", 10 * time.Second, 10 * time.Second, "d, e just went down"},
 		"one after the other":    {"timeout", 10 * time.Second, 70 * time.Second, "Restart e, d,"},
 		"both for long":          {"timeout", 70 * time.Second, 70 * time.Second, "Restart d, e,"},
 		"processes, one earlier": {"refused", 10 * time.Second, 70 * time.Second, "Start tidald on e, d."},

@@ -193,7 +193,7 @@ func clearedDocument(r api.Cleared, source client.Source, s *api.Status) output.
 		if r.DryRun {
 			verb = "dry run: would remove"
 		}
-		v.Notes = append(v.Notes, fmt.Sprintf("%s %d kept directories on %s, %s", verb, len(r.Kept), r.Region, words.Bytes(r.Bytes)))
+		v.Notes = append(v.Notes, fmt.Sprintf("%s %s on %s, %s", verb, words.Plural(len(r.Kept), "kept directory"), r.Region, words.Bytes(r.Bytes)))
 		t := kit.Table("directory", "reason", "size>")
 		for _, k := range r.Kept {
 			kit.AddRow(&t, k.Name, k.Reason, words.Bytes(k.Bytes))

@@ -232,7 +232,7 @@ func shardsNote(all []api.Shard) string {
 	}
 	note := fmt.Sprintf("shards %d of %d", served, len(all))
 	if fetching > 0 {
-		note += fmt.Sprintf(", %d replicas being copied", fetching)
+		note += fmt.Sprintf(", %s being copied", words.Plural(fetching, "replica"))
 	}
 	return note
 }
