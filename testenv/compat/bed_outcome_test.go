@@ -20,8 +20,10 @@ type outcome struct {
 
 	// Fields must keep their values. Their objects may gain members.
 	Fields document `json:"fields,omitempty"`
-	// Matches are ids that must remain. Others may join them.
+	// Matches are ids that must remain. Additional ids need a permission.
 	Matches []string `json:"matches,omitempty"`
+	// Partial are the ids that a search lists after its matches. They may disappear, but additional ids need a permission.
+	Partial []string `json:"partial,omitempty"`
 	// Order are ids that must keep their order among each other.
 	Order []string `json:"order,omitempty"`
 	// Summary describes the matches, as facets do. It must stay unless there are more matches.
@@ -42,22 +44,69 @@ func toJSON(value any) string {
 	return string(text)
 }
 
-// differenceOf says how got breaks a program that has seen want. It returns "" if it does not.
-func differenceOf(want, got outcome) string {
+// differenceKind classifies a difference, so that permitting a mild one does not hide a worse one.
+type differenceKind int
+
+const (
+	changedResult differenceKind = iota // a lost match, or another value or order
+	addedResults                        // additional results, and no other change
+	moreWork                            // more than maxWorkRatio times the work
+	newRefusal                          // never permitted
+)
+
+// difference is a way in which this tree behaves differently from a release.
+type difference struct {
+	kind    differenceKind
+	text    string
+	request string // set for the results of a workload
+
+	// unit and ratio are set for moreWork.
+	unit  unit
+	ratio float64
+}
+
+// compareOutcomes returns the most serious difference between a release's outcome, want, and this tree's, or nil if there is none.
+func compareOutcomes(want, got outcome) *difference {
 	switch {
 	case want.Refusal != "" && (got.Refusal == "" || got.Refusal == want.Refusal):
-		return ""
+		return nil
 	case want.Refusal != "":
-		return "the refusal is another one"
+		return &difference{kind: newRefusal, text: "it is refused with another code"}
 	case got.Refusal != "":
-		return "it no longer succeeds"
+		return &difference{kind: newRefusal, text: "it no longer succeeds"}
 	}
 
+	if text := describeChange(want, got); text != "" {
+		return &difference{kind: changedResult, text: text}
+	}
+	if text := describeAdditions(want, got); text != "" {
+		return &difference{kind: addedResults, text: text}
+	}
+	return nil
+}
+
+// describeAdditions describes the results that only got has, or returns "".
+func describeAdditions(want, got outcome) string {
+	before := slices.Concat(want.Matches, want.Partial)
+	after := slices.Concat(got.Matches, got.Partial)
+	if added := without(after, before); len(added) > 0 {
+		return fmt.Sprintf("%d results, was %d; added: %.100s", len(after), len(before), toJSON(added))
+	}
+
+	// A partial match that becomes a full match changes counts, facets and sorted lists.
+	if added := without(got.Matches, want.Matches); len(added) > 0 {
+		return fmt.Sprintf("%d matches, was %d; added: %.100s", len(got.Matches), len(want.Matches), toJSON(added))
+	}
+	return ""
+}
+
+// describeChange describes the first part of want that got has lost or changed, or returns "".
+func describeChange(want, got outcome) string {
 	if lost := without(want.Matches, got.Matches); len(lost) > 0 {
 		return fmt.Sprintf("%d of %d items no longer match: %.200s", len(lost), len(want.Matches), toJSON(lost))
 	}
-	if difference := changedField("", want.Fields, got.Fields); difference != "" {
-		return difference
+	if text := changedField("", want.Fields, got.Fields); text != "" {
+		return text
 	}
 
 	before := without(want.Order, without(want.Order, got.Order))
@@ -91,8 +140,8 @@ func changedField(path string, want, got any) string {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if difference := changedField(path+"."+name, wanted[name], have[name]); difference != "" {
-			return difference
+		if text := changedField(path+"."+name, wanted[name], have[name]); text != "" {
+			return text
 		}
 	}
 	return ""
@@ -113,7 +162,10 @@ func TestSoak_OutcomesDifferOnlyInWhatProgramsRelyOn(t *testing.T) {
 		{"another refusal", outcome{Refusal: "400"}, outcome{Refusal: "401"}, true},
 		{"another wording", outcome{Refusal: "400", Detail: "a"}, outcome{Refusal: "400", Detail: "b"}, false},
 		{"another relevance", outcome{Matches: ab}, outcome{Matches: ba}, false},
-		{"a further match", outcome{Matches: ab, Order: ab, Summary: 2}, outcome{Matches: acb, Order: acb, Summary: 3}, false},
+		{"a further match", outcome{Matches: ab, Order: ab, Summary: 2}, outcome{Matches: acb, Order: acb, Summary: 3}, true},
+		{"a further partial match", outcome{}, outcome{Partial: ab}, true},
+		{"a partial match becomes a match", outcome{Partial: ab}, outcome{Matches: ab}, true},
+		{"a lost partial match", outcome{Partial: acb}, outcome{Partial: ab}, false},
 		{"a lost match", outcome{Matches: acb}, outcome{Matches: ab}, true},
 		{"another order", outcome{Order: ba}, outcome{Order: acb}, true},
 		{"another facet", outcome{Matches: ab, Summary: 2}, outcome{Matches: ab, Summary: 1}, true},
@@ -121,8 +173,8 @@ func TestSoak_OutcomesDifferOnlyInWhatProgramsRelyOn(t *testing.T) {
 		{"a lost field", nested(document{"a": 1}), nested(document{"b": 1}), true},
 		{"another value", nested(document{"a": 1}), nested(document{"a": 2}), true},
 	} {
-		if difference := differenceOf(tc.want, tc.got); (difference != "") != tc.differs {
-			t.Errorf("%s: the difference is %q, want one: %t", tc.name, difference, tc.differs)
+		if d := compareOutcomes(tc.want, tc.got); (d != nil) != tc.differs {
+			t.Errorf("%s: the difference is %+v, want one: %t", tc.name, d, tc.differs)
 		}
 	}
 }

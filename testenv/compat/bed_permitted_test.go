@@ -2,7 +2,14 @@
 
 package compat
 
-import "slices"
+import (
+	"flag"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var failOnKnown = flag.Bool("fail-on-known", false, "also fail on the known regressions")
 
 // trait is a property of a step. The function that draws a step names its traits, as narrowly as it can.
 type trait string
@@ -21,6 +28,16 @@ const (
 	wordsOfNewCollection    trait = "has such a query for a collection that this tree has created"
 )
 
+// The name of a workload is the only trait of its requests.
+const (
+	searchesEverydayWords    trait = "search for an everyday word"
+	searchesSeveralWords     trait = "search for several words"
+	searchesPrefixes         trait = "autocomplete"
+	searchesTypos            trait = "search with a typo"
+	filteredPersonalizedFeed trait = "filtered personalized feed"
+	coldStartFeed            trait = "cold-start feed"
+)
+
 // permitted is a difference between this tree and some releases that does not fail the bed.
 type permitted struct {
 	since string // the first release that behaves in the former way; empty: the first of all
@@ -28,6 +45,13 @@ type permitted struct {
 	trait trait  // of the steps that may differ; empty: the bed does not compare this
 	what  string
 	harm  string // of the former result, for a correction
+
+	// kind is the permitted kind of difference. The default, changedResult, includes addedResults.
+	kind differenceKind
+	// requests limits the row to these requests of a workload. If it is empty, the row applies to all of them.
+	requests []string
+	// maxRatios replaces maxWorkRatio in a row of the kind moreWork.
+	maxRatios map[unit]float64
 }
 
 // corrections are the results of releases that no program could have wanted. The changelog lists each under the release after until.
@@ -79,30 +103,128 @@ var conflicts = []permitted{
 
 var latestAnalysis = permitted{until: Release050, trait: wordsOfNewCollection, what: "a new collection gets the latest analysis"}
 
+// improvements are intended changes that find relevant items which a release missed.
+var improvements = []permitted{
+	{
+		since: Release050, until: Release050, trait: matchesLackWords, kind: addedResults,
+		what: "if no item has all words, items with more words than the best result match too",
+	},
+}
+
+// knownRegressions are released bugs. Remove each row together with its bug. The limits are slightly above the measured ratios.
+var knownRegressions = []permitted{
+	{
+		until: Release050, trait: searchesEverydayWords, kind: addedResults,
+		requests: manualSearches(strings.Fields("ant apron bed beef beer cake dog door ink needle soap soup tent towel")),
+		what:     "a word finds items that only have its two halves, far apart",
+	},
+	{
+		until: Release050, trait: filteredPersonalizedFeed, kind: moreWork,
+		maxRatios: map[unit]float64{allocatedBytes: 6.5, executedStatements: 5.5},
+		what:      "a narrow filter makes an established user's feed search for similar items",
+	},
+	{
+		until: Release050, trait: coldStartFeed, kind: moreWork,
+		maxRatios: map[unit]float64{allocatedBytes: 11, executedStatements: 36},
+		what:      "a cold-start feed searches for similar items",
+	},
+	{
+		until: Release050, trait: searchesSeveralWords, kind: moreWork,
+		maxRatios: map[unit]float64{allocatedBytes: 2, executedStatements: 2.4},
+		what:      "a search for several words in long texts costs about twice as much",
+	},
+	{
+		until: Release050, trait: searchesPrefixes, kind: moreWork,
+		maxRatios: map[unit]float64{allocatedBytes: 2.2, executedStatements: 2.8},
+		what:      "autocomplete of several words in long texts costs about twice as much",
+	},
+	{
+		until: Release050, trait: searchesTypos, kind: moreWork,
+		maxRatios: map[unit]float64{allocatedBytes: 1.7, executedStatements: 1.8},
+		what:      "a search for several words with a typo in long texts costs slightly more than the limit",
+	},
+}
+
+func knownRegressionRows() (rows []*permitted) {
+	if *failOnKnown {
+		return nil
+	}
+
+	for i := range knownRegressions {
+		rows = append(rows, &knownRegressions[i])
+	}
+	return rows
+}
+
 func allPermitted() (rows []*permitted) {
-	for _, table := range [][]permitted{corrections, conflicts} {
+	for _, table := range [][]permitted{corrections, conflicts, improvements} {
 		for i := range table {
 			rows = append(rows, &table[i])
 		}
 	}
-	return append(rows, &latestAnalysis)
+	rows = append(rows, &latestAnalysis)
+	return append(rows, knownRegressionRows()...)
 }
 
-// permission returns the row by which a step with these traits may have another result than in a release, or nil. No row permits a
-// refusal.
-func permission(commit string, traits []trait, got outcome) *permitted {
-	if got.Refusal != "" {
-		return nil
-	}
-
-	age := func(commit string) int {
-		return slices.IndexFunc(releases, func(r release) bool { return r.commit == commit })
-	}
+// permission returns the row that permits a step with these traits to differ from a release as d describes, or nil.
+func permission(commit string, traits []trait, d difference) *permitted {
 	for _, row := range allPermitted() {
-		coversRelease := age(row.since) <= age(commit) && age(commit) <= age(row.until)
-		if coversRelease && row.trait != "" && slices.Contains(traits, row.trait) {
+		hasTrait := row.trait != "" && slices.Contains(traits, row.trait)
+		if hasTrait && row.covers(commit) && row.allows(d) {
 			return row
 		}
 	}
 	return nil
+}
+
+// covers reports whether a release has the former behaviour.
+func (p *permitted) covers(commit string) bool {
+	position := func(commit string) int {
+		return slices.IndexFunc(releases, func(r release) bool { return r.commit == commit })
+	}
+	return position(p.since) <= position(commit) && position(commit) <= position(p.until)
+}
+
+func (p *permitted) allows(d difference) bool {
+	if len(p.requests) > 0 && !slices.Contains(p.requests, d.request) {
+		return false
+	}
+
+	switch d.kind {
+	case changedResult:
+		return p.kind == changedResult
+	case addedResults:
+		return p.kind == changedResult || p.kind == addedResults
+	case moreWork:
+		return p.kind == moreWork && d.ratio <= p.maxRatios[d.unit]
+	default:
+		return false
+	}
+}
+
+func TestSoak_PermissionsAreNarrow(t *testing.T) {
+	t.Parallel()
+	additions := permitted{kind: addedResults, requests: []string{"ink"}}
+	work := permitted{kind: moreWork, maxRatios: map[unit]float64{allocatedBytes: 3}}
+
+	for _, tc := range []struct {
+		name string
+		row  permitted
+		d    difference
+		want bool
+	}{
+		{"a listed request", additions, difference{kind: addedResults, request: "ink"}, true},
+		{"another request", additions, difference{kind: addedResults, request: "pen"}, false},
+		{"a lost match", additions, difference{kind: changedResult, request: "ink"}, false},
+		{"work within the limit", work, difference{kind: moreWork, unit: allocatedBytes, ratio: 3}, true},
+		{"work above the limit", work, difference{kind: moreWork, unit: allocatedBytes, ratio: 3.1}, false},
+		{"work in another unit", work, difference{kind: moreWork, unit: executedStatements, ratio: 2}, false},
+		{"results instead of work", work, difference{kind: addedResults}, false},
+		{"work instead of results", permitted{}, difference{kind: moreWork, unit: allocatedBytes, ratio: 2}, false},
+		{"a refusal", permitted{}, difference{kind: newRefusal}, false},
+	} {
+		if got := tc.row.allows(tc.d); got != tc.want {
+			t.Errorf("%s: allowed is %t, want %t", tc.name, got, tc.want)
+		}
+	}
 }

@@ -105,6 +105,7 @@ func (l *listing) outcome(first document, ids []string) outcome {
 		// Items that lack words follow the matches.
 		count, _ := first["matches"].(json.Number).Int64()
 		o.Matches = slices.Sorted(slices.Values(ids[:min(int(count), len(ids))]))
+		o.Partial = without(sorted, o.Matches)
 		if count == 0 {
 			o.Fields = nil
 		}

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,9 @@ type side struct {
 	cluster *cluster.Cluster
 	home    string // the working directory of tidalctl
 
+	// args and env are additional arguments and variables for every start of the cluster.
+	args, env []string
+
 	// remembered has what one step leaves for a later one, such as a cursor.
 	remembered document
 }
@@ -45,11 +49,12 @@ func newSide(t *testing.T, b build) *side {
 
 // start begins to use a cluster in a directory, or a new one if dir is empty. It does not stop the former cluster.
 func (s *side) start(dir string, args ...string) {
+	settings := []string{"--set", "shards.count=2", "--set", "replication.quorum_timeout=50s", "--set", "forward.request=60s"}
 	s.cluster = cluster.Start(s.t, s.daemon, cluster.Options{
 		Nodes: 1,
 		Dir:   dir,
-		Args:  append([]string{"--set", "shards.count=2", "--set", "replication.quorum_timeout=50s", "--set", "forward.request=60s"}, args...),
-		Env:   []string{auth.EnvKey + "=" + apiKey},
+		Args:  slices.Concat(settings, s.args, args),
+		Env:   append([]string{auth.EnvKey + "=" + apiKey}, s.env...),
 	})
 
 	s.cluster.Until("the capabilities of this version", func() error {

@@ -66,17 +66,17 @@ func (g game) play(t *testing.T) {
 			g.seen.noteWorked(s.kind)
 		}
 
-		difference := differenceOf(want, got)
-		if difference == "" {
+		d := compareOutcomes(want, got)
+		if d == nil {
 			continue
 		}
 		traits := slices.Concat(g.traitsOf(i), want.traits)
-		if row := permission(g.commit, traits, got); row != nil && i >= g.upgradeAt {
+		if row := permission(g.commit, traits, *d); row != nil && i >= g.upgradeAt {
 			g.seen.noteNeeded(row)
 			continue
 		}
 
-		t.Errorf("%s\n%s\nthe release: %s\nthis tree:   %s", g.describe(i), difference, want, got)
+		t.Errorf("%s\n%s\nthe release: %s\nthis tree:   %s", g.describe(i), d.text, want, got)
 		differences++
 		if differences == *reported {
 			t.FailNow()
@@ -132,7 +132,7 @@ func (c *coverage) check(t *testing.T) {
 	}
 	for _, row := range allPermitted() {
 		isCompared := row.until == Previous || row.until == Latest
-		if isCompared && row.trait != "" && !c.needed[row] {
+		if isCompared && row.trait != "" && !isWorkload(row.trait) && !c.needed[row] {
 			t.Errorf("no program has met this difference; draw it, or remove its row: %s", row.what)
 		}
 	}

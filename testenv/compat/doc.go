@@ -17,6 +17,7 @@
 //
 //   - a request or a command no longer succeeds, or is refused with another code;
 //   - an item no longer matches a search, a filter selects other items, or a sort has another order;
+//   - a search has additional results, including partial matches;
 //   - a title no longer puts its item first;
 //   - an item or a setting has another value, also after a restore, a copy or an import.
 //
@@ -28,10 +29,21 @@
 //
 // The programs use one member. Package cluster tests members of two versions side by side, and package shapes compares their work.
 //
+// # Unchanged requests
+//
+// unchanged_test.go sends the searches and feeds of workloads_test.go before and after an upgrade from each of the last two releases. It
+// fails on lost matches, on added results, and on more than 1.5 times the work, unless bed_permitted_test.go lists the difference.
+//
+// Work is counted, never timed. By default the test counts allocated bytes. With -statements it also counts the executed statements of the
+// read path, for which it builds each version with coverage counters. With -fail-on-known it fails on the known regressions too:
+//
+//	go test -tags soak -v -run UnchangedRequests ./testenv/compat -statements -fail-on-known
+//
 // # After a release
 //
-// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the lists of releases in testenv/cluster
-// and deploy/kubernetes/check. Copy replay/version.go to replay/testdata/version-COMMIT.txt, and record its surface and its data:
+// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the lists of releases in testenv/cluster,
+// testenv/clients and deploy/kubernetes/check. Copy replay/version.go to replay/testdata/version-COMMIT.txt, and record its surface
+// and its data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT
 //	go test -tags soak -run Soak_UpgradeOpensStored ./testenv/cluster -record COMMIT

@@ -225,6 +225,7 @@ func send(t *testing.T, method, address string, lines io.Reader) (status int, bo
 		t.Fatal(err)
 	}
 	request.Header.Set("Content-Type", "application/x-ndjson")
+	request.Header.Set("Accept-Encoding", "identity") // Compressing the metrics would distort the allocations that they report.
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)

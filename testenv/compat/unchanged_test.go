@@ -1,0 +1,180 @@
+//go:build soak
+
+package compat
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"testing"
+
+	"github.com/tidaldb/tidal/testenv/cluster"
+)
+
+// maxWorkRatio is how many times a release's work an unchanged request may cost.
+const maxWorkRatio = 1.5
+
+// After an upgrade, typical requests find the same items and cost at most maxWorkRatio times as much.
+//
+// The upgrade is finalized, because capabilities enable new behaviour. Both versions use the same data directory, because
+// personalized feeds depend on the cluster's salt.
+func TestSoak_UnchangedRequestsKeepResultsAndWork(t *testing.T) {
+	t.Parallel()
+	tree := build{cluster.Binary(t), cluster.Ctl(t)}
+	if *countStatements {
+		tree.daemon = instrumentedDaemon(t, root)
+	}
+
+	for _, commit := range []string{Previous, Latest} {
+		t.Run(commit, func(t *testing.T) {
+			released := build{Program(t, commit, "tidald"), Program(t, commit, "tidalctl")}
+			if *countStatements {
+				released.daemon = instrumentedDaemon(t, Source(t, commit))
+			}
+
+			m := newMeteredSide(t, released)
+			m.loadWorkloadData()
+
+			// The upgrade restarts the member, so the release must also read from disk instead of from recent writes.
+			m.awaitWorkloadIndexes()
+			m.upgrade(released)
+			before := m.observeWorkloads()
+
+			m.upgrade(tree)
+			after := m.observeWorkloads()
+
+			c := comparison{t: t, commit: commit, needed: map[*permitted]bool{}}
+			for _, w := range workloads() {
+				c.compareResults(w, before[w.name], after[w.name])
+				c.compareWork(w, before[w.name], after[w.name])
+			}
+			c.reportFixedRegressions()
+		})
+	}
+}
+
+// observation is the behaviour of one version under one workload.
+type observation struct {
+	results []outcome // for each request, if the workload compares them
+	work    map[unit]float64
+}
+
+func (m meteredSide) awaitWorkloadIndexes() {
+	m.awaitIndex("manual")
+	m.awaitIndex("shop")
+}
+
+func (m meteredSide) observeWorkloads() map[trait]observation {
+	m.awaitWorkloadIndexes()
+
+	observations := map[trait]observation{}
+	for _, w := range workloads() {
+		observations[w.name] = m.observe(w)
+	}
+	return observations
+}
+
+func (m meteredSide) observe(w workload) (o observation) {
+	if w.comparesResults {
+		for _, request := range w.requests {
+			o.results = append(o.results, m.allResults(request))
+		}
+	}
+
+	// Small workloads are repeated, so that reading the metrics is a negligible part of the work.
+	const requestsPerRound = 200
+	o.work = m.workOf(func() {
+		for i := range requestsPerRound {
+			m.mustRequest(http.MethodGet, w.requests[i%len(w.requests)]+"&fields=title", nil)
+		}
+	})
+	for u := range o.work {
+		o.work[u] /= requestsPerRound
+	}
+	return o
+}
+
+func (m meteredSide) allResults(request string) outcome {
+	target, err := url.Parse(request + "&fields=&limit=1000")
+	if err != nil {
+		m.t.Fatal(err)
+	}
+
+	l := listing{route: target.Path, query: target.Query()}
+	result := l.read(m.side)
+	if result.Refusal != "" {
+		m.t.Fatalf("GET %s: %s", request, result)
+	}
+	return result
+}
+
+// comparison checks the observations of this tree against those of one release.
+type comparison struct {
+	t      *testing.T
+	commit string
+	needed map[*permitted]bool
+}
+
+func (c comparison) compareResults(w workload, before, after observation) {
+	hasMatches := func(o outcome) bool { return len(o.Matches) > 0 }
+	if w.comparesResults && !slices.ContainsFunc(before.results, hasMatches) {
+		c.t.Errorf("%s: the release finds nothing, so the comparison is meaningless", w.name)
+	}
+
+	for i, want := range before.results {
+		if d := compareOutcomes(want, after.results[i]); d != nil {
+			d.request = w.requests[i]
+			c.report(w, *d)
+		}
+	}
+}
+
+func (c comparison) compareWork(w workload, before, after observation) {
+	for _, u := range slices.Sorted(maps.Keys(before.work)) {
+		if before.work[u] <= 0 || after.work[u] <= 0 {
+			c.t.Fatalf("%s: no %s were counted", w.name, u)
+		}
+
+		ratio := after.work[u] / before.work[u]
+		text := fmt.Sprintf("%.2f times the %s: %.0f per request, was %.0f", ratio, u, after.work[u], before.work[u])
+		if ratio > maxWorkRatio {
+			c.report(w, difference{kind: moreWork, text: text, unit: u, ratio: ratio})
+		} else {
+			c.t.Logf("%s: %s", w.name, text)
+		}
+	}
+}
+
+// report fails the test unless the difference is permitted.
+func (c comparison) report(w workload, d difference) {
+	subject := string(w.name)
+	if d.request != "" {
+		subject = d.request
+	}
+
+	row := permission(c.commit, []trait{w.name}, d)
+	if row == nil {
+		c.t.Errorf("%s: %s", subject, d.text)
+		return
+	}
+
+	c.needed[row] = true
+	c.t.Logf("%s: %s (permitted: %s)", subject, d.text, row.what)
+}
+
+// reportFixedRegressions fails for each known regression that did not occur, because its row would hide a recurrence.
+func (c comparison) reportFixedRegressions() {
+	for _, row := range knownRegressionRows() {
+		_, limitsStatements := row.maxRatios[executedStatements]
+		isFullyMeasured := *countStatements || !limitsStatements
+		if row.covers(c.commit) && isWorkload(row.trait) && isFullyMeasured && !c.needed[row] {
+			c.t.Errorf("this known regression no longer occurs; remove its row: %s", row.what)
+		}
+	}
+}
+
+func isWorkload(name trait) bool {
+	return slices.ContainsFunc(workloads(), func(w workload) bool { return w.name == name })
+}
