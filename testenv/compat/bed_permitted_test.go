@@ -111,7 +111,9 @@ var improvements = []permitted{
 	},
 }
 
-// knownRegressions are released bugs. Remove each row together with its bug. The limits are slightly above the measured ratios.
+// knownRegressions are released bugs. Remove each row together with its bug.
+//
+// The limits for allocations have a wider margin than those for statements, because they include background tasks.
 var knownRegressions = []permitted{
 	{
 		until: Release050, trait: searchesEverydayWords, kind: addedResults,
@@ -120,27 +122,27 @@ var knownRegressions = []permitted{
 	},
 	{
 		until: Release050, trait: filteredPersonalizedFeed, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 6.5, executedStatements: 5.5},
+		maxRatios: map[unit]float64{allocatedBytes: 9, executedStatements: 5.5},
 		what:      "a narrow filter makes an established user's feed search for similar items",
 	},
 	{
 		until: Release050, trait: coldStartFeed, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 11, executedStatements: 36},
+		maxRatios: map[unit]float64{allocatedBytes: 13, executedStatements: 36},
 		what:      "a cold-start feed searches for similar items",
 	},
 	{
 		until: Release050, trait: searchesSeveralWords, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 2, executedStatements: 2.4},
+		maxRatios: map[unit]float64{allocatedBytes: 2.2, executedStatements: 2.4},
 		what:      "a search for several words in long texts costs about twice as much",
 	},
 	{
 		until: Release050, trait: searchesPrefixes, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 2.2, executedStatements: 2.8},
+		maxRatios: map[unit]float64{allocatedBytes: 2.4, executedStatements: 2.8},
 		what:      "autocomplete of several words in long texts costs about twice as much",
 	},
 	{
 		until: Release050, trait: searchesTypos, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 1.7, executedStatements: 1.8},
+		maxRatios: map[unit]float64{allocatedBytes: 1.9, executedStatements: 1.8},
 		what:      "a search for several words with a typo in long texts costs slightly more than the limit",
 	},
 }

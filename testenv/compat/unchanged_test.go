@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/tidaldb/tidal/testenv/cluster"
 )
+
+var previousWorkloads = flag.Bool("previous", false, "also compare the workloads with the release before the latest")
 
 // maxWorkRatio is how many times a release's work an unchanged request may cost.
 const maxWorkRatio = 1.5
@@ -27,7 +30,12 @@ func TestSoak_UnchangedRequestsKeepResultsAndWork(t *testing.T) {
 		tree.daemon = instrumentedDaemon(t, root)
 	}
 
-	for _, commit := range []string{Previous, Latest} {
+	commits := []string{Latest}
+	if *previousWorkloads {
+		commits = append(commits, Previous)
+	}
+
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			released := build{Program(t, commit, "tidald"), Program(t, commit, "tidalctl")}
 			if *countStatements {

@@ -20,11 +20,11 @@ import (
 
 var countStatements = flag.Bool("statements", false, "also compare executed statements, which needs an instrumented build of each version")
 
-// unit is a measure of work that does not depend on the speed or the load of the machine.
+// unit is a measure of work that is counted instead of timed.
 type unit string
 
 const (
-	// allocatedBytes is reported by every build, but misses loops that allocate nothing.
+	// allocatedBytes is reported by every build, but includes background tasks and misses loops that allocate nothing.
 	allocatedBytes unit = "allocated bytes"
 	// executedStatements is the sum of Go's coverage counters in readPath.
 	executedStatements unit = "executed statements"
