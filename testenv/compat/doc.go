@@ -21,8 +21,9 @@
 //   - a title no longer puts its item first;
 //   - an item or a setting has another value, also after a restore, a copy or an import.
 //
-// Only the rows of bed_permitted_test.go permit a difference, and the fixed seeds must meet each of them. A new kind of step is a row of
-// kinds in bed_program_test.go, and a function that draws it. To play other seeds, or only some kinds:
+// Only the rows of bed_permitted_test.go permit a difference, and the fixed seeds must meet each row for drawn
+// steps, except the one for the latest analyzer. A new kind of step is a row of kinds in bed_program_test.go, and a function that
+// draws it. To play other seeds, or only some kinds:
 //
 //	go test -tags soak -timeout 0 -run ProgramsOfTheReleases ./testenv/compat -seed 100 -seeds 50
 //	go test -tags soak -run ProgramsOfTheReleases ./testenv/compat -kinds settings
