@@ -105,7 +105,7 @@ const CapProse Capabilities = 1 << 25
 const CapSecrets Capabilities = 1 << 26
 
 // Supported is what this binary understands.
-const Supported = release050 | CapAnalyses | CapProse | CapSecrets
+const Supported = release060
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -120,6 +120,7 @@ const (
 	release030 = release020 | CapNotes | CapCatalog
 	release040 = release030 | CapApplied | CapChanges | CapLasting
 	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
+	release060 = release050 | CapAnalyses | CapProse | CapSecrets
 )
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
@@ -135,8 +136,10 @@ func Withheld(active Capabilities) Capabilities {
 		return Supported &^ release030
 	case active != 0 && release040.Has(active):
 		return Supported &^ release040
-	case active == 0 || release050.Has(active) && active.Has(release050&Eager):
+	case release050.Has(active) && active.Has(release050&Eager):
 		return Supported &^ release050
+	case active == 0 || release060.Has(active) && active.Has(release060&Eager):
+		return Supported &^ release060
 	}
 	return Eager &^ active
 }
