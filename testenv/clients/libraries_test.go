@@ -26,6 +26,7 @@ func TestSoak_Libraries(t *testing.T) {
 	b := bed{installation: install(t), tidald: testenv.Tidald(t)}
 	t.Run("PythonLinters", b.pythonLinters)
 	t.Run("TypeScriptLinter", b.typeScriptLinter)
+	t.Run("ReleasedAPIs", b.releasedAPIs)
 	t.Run("InstallFromGit", b.installFromGit)
 
 	b.cluster = cluster.Start(t, b.tidald, cluster.Options{})

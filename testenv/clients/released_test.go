@@ -22,8 +22,6 @@ var releasesWithPackages = []string{compat.Release060}
 // The public APIs of the packages only grow. The generators in consumers turn a release's source into a program that uses every
 // exported name, member and parameter. That program must pass the type checker, and run, with the packages of this tree. So a wider
 // parameter type or an alias is compatible, and a removal, a narrower parameter type or a wider result type is not.
-func TestSoak_ReleasedAPIsOnlyGrow(t *testing.T) { install(t).releasedAPIs(t) }
-
 func (in installation) releasedAPIs(t *testing.T) {
 	languages := []struct {
 		name  string
