@@ -3,7 +3,7 @@
 //
 // The file testdata/COMMIT.txt lists the surface of a release, one fact a line: routes, JSON fields, error codes, exit codes,
 // commands, flags, variables, settings, events and metrics. This tree must have every line. The program in apidiff compares the
-// offered Go packages with their source at the release.
+// public Go packages with their source at the release.
 //
 //	go test -tags soak -run Soak ./testenv/compat
 //
