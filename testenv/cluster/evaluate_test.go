@@ -88,7 +88,7 @@ func TestEvaluate_FindsTheBetterListWithoutLookingAhead(t *testing.T) {
 	}{
 		"--user-column":      {file: "item,time\na,1700000000\n"},
 		"nothing to predict": {file: "user,item\nu,a\nv,a\n"},
-		"cannot evaluate":       {tasteEvents(false), []string{"--settings", `{"new_item_score":1}`}},
+		"cannot evaluate":    {tasteEvents(false), []string{"--settings", `{"new_item_score":1}`}},
 		"has no signal":      {tasteEvents(false), []string{"--settings", `{"signals":{"buy":{"weight":5}}}`}},
 		"like_min_users":     {tasteEvents(false), []string{"--settings", `{"like_min_users":0}`}},
 	} {
