@@ -178,7 +178,8 @@ func (c *cluster) write(name, text string) string {
 
 // start starts m's member, and returns an error if it refuses to start.
 func (c *cluster) start(m *machine) error {
-	settings := c.file + "replication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\ndrills: {enabled: true}\n"
+	settings := c.file + "shards: {count: 4}\ndrills: {enabled: true}\n"
+	settings += fmt.Sprintf("replication: {log_keep: %s, log_segment: 1MiB}\n", cmp.Or(c.LogKeep, "1MiB"))
 	settings += fmt.Sprintf("auth:\n  peer_key_file: %q\n", c.writeKey(m)) + c.credentials.settings
 	if m.clusterID != "" {
 		settings += fmt.Sprintf("cluster_id: %q\n", m.clusterID)

@@ -16,6 +16,7 @@ type Incident struct {
 	Secure    bool          // the cluster has TLS and API keys
 	Age       time.Duration // how long the members have run before the first fault; only in fake time
 	World     World
+	LogKeep   string // the setting replication.log_keep; 1MiB if empty
 	Faults    []Fault
 }
 

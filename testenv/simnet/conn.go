@@ -92,7 +92,10 @@ func (c *conn) Write(p []byte) (int, error) {
 		c.peer.wake.Broadcast()
 	}
 
-	link := c.owner.net.links[[2]string{c.owner.machine, c.peer.owner.machine}]
+	direction := [2]string{c.owner.machine, c.peer.owner.machine}
+	c.owner.net.sent[direction] += len(p)
+
+	link := c.owner.net.links[direction]
 	if link == (Link{}) && len(c.peer.underWay) == 0 {
 		return c.peer.received.Write(p)
 	}

@@ -55,6 +55,13 @@ func (l Link) TravelTime(random *rand.Rand) time.Duration {
 	return travel
 }
 
+// Sent returns the number of bytes that one machine has sent to another so far, on all connections.
+func (n *Network) Sent(from, to string) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.sent[[2]string{from, to}]
+}
+
 // SetLink sets the quality of everything that the machine from sends to the machine to, on connections that either has dialled.
 // Packets that are under way arrive at once, because a repaired link does not keep the backlog of a thin one.
 func (n *Network) SetLink(from, to string, link Link) {

@@ -32,6 +32,7 @@ type Network struct {
 	cuts      map[[2]string]bool // keyed by {dialler, listener}
 	closed    map[[2]string]bool // likewise; only new connections get no response
 	links     map[[2]string]Link // keyed by {sender, receiver}
+	sent      map[[2]string]int  // byte counts, keyed by {sender, receiver}
 	random    *rand.Rand         // draws the losses
 	machines  map[string]string  // by address
 	changed   chan struct{}      // closed and replaced when a cut or a process has changed
@@ -42,6 +43,7 @@ func New() *Network {
 	return &Network{
 		listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[[2]string]bool{}, machines: map[string]string{},
 		closed: map[[2]string]bool{}, links: map[[2]string]Link{}, random: rand.New(rand.NewPCG(1, 1)), changed: make(chan struct{}),
+		sent: map[[2]string]int{},
 	}
 }
 
