@@ -36,6 +36,8 @@ type loop struct {
 	stampAtOpen ident.Stamp
 	// rooms is Status.Rooms.
 	rooms map[ident.MemberID]space.Room
+	// lastAppends holds, for each follower, the index that precedes the entries last sent to it in this term.
+	lastAppends map[ident.MemberID]uint64
 	// entryBytes counts the entries that leaders have sent while there was room, for Options.MaxEntryBytes.
 	entryBytes int64
 	// pacer and meters are nil under a Driver, which has no timers.
@@ -231,6 +233,7 @@ func (l *loop) step(in consensus.Input) {
 			l.transfer.note(fx.Send)
 		}
 		for _, m := range fx.Send {
+			l.dropResentEntries(m)
 			reportRoom(m, l.roomForEntries())
 		}
 		l.send(fx.Send)
@@ -261,6 +264,7 @@ func (l *loop) newRole(role consensus.Role) {
 	if was.Term != role.Term {
 		l.inflight, l.backlog = 0, backlog{}
 		l.load.waiting.Store(0)
+		clear(l.lastAppends)
 	}
 	if role.Leader != 0 && (was.Term != role.Term || was.Leader != role.Leader) { // during an election, that of the last leader is kept
 		l.leaderLast = 0
