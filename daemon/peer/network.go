@@ -239,7 +239,8 @@ func New(opts Options) *Network {
 
 // Serve answers peers on l until Stop, and closes l. It returns nil after Stop.
 func (n *Network) Serve(l net.Listener) error {
-	if err := n.server.Serve(accept.Limit(l, n.opts.MaxConnections, n.metrics.connections)); !errors.Is(err, grpc.ErrServerStopped) {
+	limited := accept.Limit(l, n.opts.MaxConnections, n.metrics.connections)
+	if err := n.server.Serve(meteredListener{limited}); !errors.Is(err, grpc.ErrServerStopped) {
 		return err
 	}
 	return nil

@@ -143,6 +143,8 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		l.offerLead(source)
 		beat.Wake(l.hint) // it is up: our own stream to it need not wait for its pause to end
 	}
+	live, stopWatching := s.net.watchLiveness(stream.Context(), here, reply.Member)
+	defer stopWatching()
 	deliver := func(g ident.GroupID, msgs []*pb.Message) { s.net.opts.Handler.Deliver(hello.Member, g, msgs) }
 	missed := false // a fault dropped what is said only once
 	for {
@@ -178,6 +180,7 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		if refusal := s.standing(hello); refusal != nil {
 			return s.refuse(stream, hello, refusal)
 		}
+		live.received(f)
 		if n := deliverBatches(f.GetBatches(), hello.Member, reply.Member, deliver); n > 0 {
 			s.net.metrics.receiveDropped.WithLabelValues(dropMisaddressed).Add(float64(n))
 		}

@@ -151,7 +151,7 @@ func (n *Network) FetchSnapshot(ctx context.Context, addr string, r SnapshotRequ
 		return SnapshotHeader{}, nil, failed
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s := &SnapshotStream{ctx: ctx, conn: c, cancel: cancel, faults: n.opts.Faults}
+	s := &SnapshotStream{ctx: ctx, conn: c, cancel: cancel, faults: n.opts.Faults, stopKeepAlive: c.keepAlive(ctx)}
 	h, err := s.open(n.dialer.Outgoing(ctx), r)
 	if err != nil {
 		s.Close()
@@ -174,6 +174,8 @@ type SnapshotStream struct {
 	faults *Faults
 	stream grpc.ServerStreamingClient[peerpb.SnapshotFrame]
 	frame  snapshotFrame // that came last
+
+	stopKeepAlive func()
 }
 
 // NewSnapshotStream returns a stream whose chunks come from next, which returns io.EOF after the last.
@@ -237,6 +239,7 @@ func (s *SnapshotStream) Close() {
 		return
 	}
 	s.cancel()
+	s.stopKeepAlive()
 	s.conn.Close()
 }
 

@@ -25,6 +25,10 @@ func call[Request, Reply any](ctx context.Context, d *Dialer, addr string, timeo
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if timeout > keepaliveTime {
+		defer c.keepAlive(ctx)()
+	}
+
 	var trailer metadata.MD
 	reply, err := method(peerpb.NewPeerClient(c), d.Outgoing(ctx), request, grpc.Trailer(&trailer))
 	if err != nil {
