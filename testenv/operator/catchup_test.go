@@ -43,7 +43,7 @@ func newSlowSite(t *testing.T, link simnet.Link, nonVoters int) *slowSite {
 	c := newCluster(t, site, Incident{Voters: 3, NonVoters: nonVoters, LogKeep: "256MiB"})
 
 	// Indexing the photos would take most of the test's CPU time.
-	settings := api.Schema{Search: &api.SearchSettings{Fields: map[string]int{"title": 1}}}
+	settings := json.RawMessage(`{"half_life":"24h","signals":{"view":{"weight":1}},"search":{"fields":{"title":1}}}`)
 	if r := c.request(http.MethodPut, c.url(c.machines[0])+"/collections/photos", settings); !r.succeeded() {
 		c.fail("creating the collection got %d: %s", r.status, r.body)
 	}
