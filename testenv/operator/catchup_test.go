@@ -29,6 +29,9 @@ const (
 // batchBytes is the payload of one request, and so of one log entry. It is close to the limit for both.
 const batchBytes = 1_000_000
 
+// ampleDisk is enough free space for the largest backlog.
+const ampleDisk = 8 << 30
+
 // slowSite is a cluster in fake time in which one member is behind a slow link.
 type slowSite struct {
 	*cluster
@@ -41,6 +44,10 @@ type slowSite struct {
 func newSlowSite(t *testing.T, link simnet.Link, nonVoters int) *slowSite {
 	site := NewSimulated(t)
 	c := newCluster(t, site, Incident{Voters: 3, NonVoters: nonVoters, LogKeep: "256MiB"})
+
+	for _, m := range c.machines {
+		site.Fill(m.name, ampleDisk)
+	}
 
 	// Indexing the photos would take most of the test's CPU time.
 	settings := json.RawMessage(`{"half_life":"24h","signals":{"view":{"weight":1}},"search":{"fields":{"title":1}}}`)
@@ -84,7 +91,7 @@ func (s *slowSite) load(batches int) (index uint64) {
 }
 
 // backlog returns the number of batches that keeps the link busy for long enough to outweigh the handshakes.
-func (s *slowSite) backlog() int { return max(8, 12*s.link.BytesPerSecond/batchBytes) }
+func (s *slowSite) backlog() int { return max(8, 20*s.link.BytesPerSecond/batchBytes) }
 
 func (s *slowSite) local(m *machine) (status api.LocalStatus) {
 	_ = json.Unmarshal(s.get(m, "/cluster/status/local").body, &status) // A member that is starting has none yet.
@@ -181,6 +188,7 @@ func (s *slowSite) join() {
 	s.load(8)
 	far := &machine{name: "far", number: len(s.machines), votes: true, Addresses: s.site.Add("far")}
 	s.machines = append(s.machines, far)
+	s.site.Fill(far.name, ampleDisk)
 	s.throttle(far)
 
 	s.measure(far, func() int {
