@@ -56,6 +56,13 @@ func (l Link) TravelTime(random *rand.Rand) time.Duration {
 	return travel
 }
 
+// Sent returns the number of bytes that one machine has sent to another so far, on all connections.
+func (n *Network) Sent(from, to string) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.sent[[2]string{from, to}]
+}
+
 // SetLink sets the conditions for traffic from one machine to another, regardless of which one dialled.
 // Packets in flight are delivered immediately, so that a repaired link does not inherit a slow link's
 // backlog.
