@@ -7,11 +7,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Baseline records the healthy cluster at the start of a drill. It omits the leader, because any voter may
-// lead.
+// Baseline records the healthy cluster at the start of a drill.
 type Baseline struct {
 	ClusterID string           `json:"cluster_id"`
 	Members   []BaselineMember `json:"members"`
+	// Leader is empty in a journal that an earlier release wrote.
+	Leader string `json:"leader,omitempty"`
 }
 
 // BaselineMember is a member in a Baseline.
@@ -24,6 +25,9 @@ type BaselineMember struct {
 
 func baselineOf(s api.Status) Baseline {
 	b := Baseline{ClusterID: s.ClusterID}
+	if s.Leader != nil {
+		b.Leader = *s.Leader
+	}
 	for _, m := range s.Regions {
 		b.Members = append(b.Members, BaselineMember{Name: m.Name, Role: m.Role, Version: orUnknown(m.Version), Reachable: m.Reachable})
 	}
@@ -51,6 +55,10 @@ func (b Baseline) Changes(now api.Status) []string {
 		if !slices.ContainsFunc(now.Regions, func(m api.Region) bool { return m.Name == was.Name }) {
 			changes = append(changes, was.Name+" is no longer a member")
 		}
+	}
+
+	if b.Leader != "" && now.Leader != nil && *now.Leader != b.Leader {
+		changes = append(changes, fmt.Sprintf("the leader was %s and is now %s", b.Leader, *now.Leader))
 	}
 	return changes
 }

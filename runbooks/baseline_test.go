@@ -9,7 +9,8 @@ import (
 
 func TestBaseline_Changes(t *testing.T) {
 	for want, change := range map[string]func(*api.Status){
-		"":                                       func(s *api.Status) { s.Leader = new("b") },
+		"":                                       func(s *api.Status) { s.Term++ },
+		"the leader was a and is now b":          func(s *api.Status) { s.Leader = new("b") },
 		"b does not respond":                     func(s *api.Status) { s.Regions[1].Reachable = false },
 		"b still applies the partition f-1":      func(s *api.Status) { s.Regions[1].Faults = []api.Fault{{ID: "f-1"}} },
 		"b was a voter and is now a learner":     func(s *api.Status) { s.Regions[1].Role = api.RoleLearner },

@@ -26,11 +26,14 @@ func Books() []Runbook {
 }
 
 // RollingRestart restarts the non-voters and then the followers, transfers leadership to a voter and restarts the former leader.
+// Like every run, it ends with StepLeaderBack.
 func RollingRestart() Runbook {
 	return Runbook{
 		Name: "rolling-restart",
 		Goal: "Restart the members one at a time, without downtime.",
-		When: "Use a rolling restart to apply a configuration change or an upgrade. A member with millions of items takes minutes to [warm its caches](../docs/reference/health.md#warming), so raise `--timeout` accordingly if you follow the manual steps.\n\nIn Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
+		When: "Use a rolling restart to apply a configuration change or an upgrade. A member with millions of items takes minutes to [warm its caches](../docs/reference/health.md#warming), so raise `--timeout` accordingly if you follow the manual steps.\n\n" +
+			"The last step returns leadership to the original leader, because a distant leader slows down every write. If you work by hand, note the leader in `tidalctl status` before you begin, and run the last step even if you stop early.\n\n" +
+			"In Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`. Kubernetes does not move leadership back, so run the last step yourself once the rollout has finished.",
 		Runs: "tidalctl rolling restart",
 		Plan: rollingRestart,
 	}

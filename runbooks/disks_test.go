@@ -37,8 +37,8 @@ func TestReplaceDisks_WaitsForReadinessAlone(t *testing.T) {
 		want  Verdict
 		calls []string
 	}{
-		{"", Pass, []string{"status", "status", "compacted 74", "b", "c", "a", "status", "status"}},
-		{"c", Fail, []string{"status", "status", "compacted 74", "b", "c", "status", "status"}},
+		{"", Pass, []string{"status", "status", "compacted 74", "b", "c", "a", "status", "status", "status"}},
+		{"c", Fail, []string{"status", "status", "compacted 74", "b", "c", "status", "status", "status"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f, disks := newFake(), &fakeDisks{stuck: tc.stuck}

@@ -95,6 +95,9 @@ func page(t *testing.T, b Runbook) string {
 	if err != nil {
 		t.Fatalf("plan %s: %v", b.Name, err)
 	}
+	if b.Name == RollingRestart().Name {
+		steps = append(steps, LeaderBack(*onPage(b.Name).Leader))
+	}
 	text := fmt.Sprintf("%s# %s\n\n%s %s\n", generated, capital(strings.NewReplacer("-", " ", "tls", "TLS", "api", "API").Replace(b.Name)), b.Goal, b.When)
 	if b.Name != "turn-on-tls" {
 		text += example
@@ -114,7 +117,8 @@ func drillsPage(t *testing.T) string {
 
 A drill is a chaos test: it injects a fault, such as a network partition, while clients are writing. It starts once the
 cluster is healthy. At the end, it checks that no fault remains, that the cluster is healthy again, and that each member
-has every acknowledged write.
+has every acknowledged write. Whether it passes or fails, it transfers leadership back to the original leader, which is
+us-east in these examples.
 
 ` + "```\ntidalctl drill run all --local --junit out/     # on a temporary cluster on this machine\ntidalctl drill run leader-loss                  # on your own cluster; members need drills.enabled: true\n```\n"
 	for _, d := range Drills() {
@@ -122,6 +126,11 @@ has every acknowledged write.
 		if err != nil {
 			t.Fatalf("plan %s: %v", d.Name, err)
 		}
+		if d.Fault > 0 {
+			steps = append(steps, healAfter("the drill"))
+		}
+		steps = append(steps, LeaderBack(*onPage(d.Name).Leader))
+
 		text += fmt.Sprintf("\n## %s\n\n%s. By hand:\n\n```\n", d.Name, d.Goal)
 		for _, s := range steps {
 			text += strings.Join(byHand(s), "\n") + "\n"

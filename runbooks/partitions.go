@@ -45,7 +45,7 @@ func (p partition) step(name string) Step {
 }
 
 const (
-	// transferWithin is the timeout for a leadership transfer between rounds.
+	// transferWithin is the timeout for a leadership transfer.
 	transferWithin = 30 * time.Second
 	// roundWithin is longer than cutWithin, because a round tests the application and not the speed of the cluster.
 	roundWithin = faultFor / 2
@@ -77,11 +77,6 @@ func (p partition) rounds(s api.Status, a Args) (steps []Step, err error) {
 		}
 		steps = append(steps, p.round(m, a.forProbes))
 		last = m.Name
-
-		if m.IsLeader { // The leader comes last. Restore it, since the operator may have chosen it for its location.
-			back := Step{Name: "transfer leadership back to " + m.Name, Command: promote(m.Name), Within: transferWithin, optional: true}
-			steps = append(steps, healAfter(m.Name), back)
-		}
 	}
 	return steps, nil
 }

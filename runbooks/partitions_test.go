@@ -50,7 +50,7 @@ func TestDrills_RoundsDoNoMoreHarmThanTheFirstFault(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(modelMembers...)
 			got := m.run(t.Context(), withProbe(name, Probe{}), Args{Hold: time.Minute})
-			if got.Verdict != Pass || m.elections != elections || m.mostAway != 1 || elections == 0 && m.leader != "a" {
+			if got.Verdict != Pass || m.elections != elections || m.mostAway != 1 || m.leader != "a" {
 				t.Errorf("%s: %s after %d elections, with %d members away together and the leader %s", name, got.Verdict, m.elections, m.mostAway, m.leader)
 			}
 

@@ -127,7 +127,8 @@ type Report struct {
 	// StoppedBy names the limit, probe or other result for which the drill stopped its steps at StoppedAt; absent: it did not.
 	StoppedBy string    `json:"stopped_by,omitempty"`
 	StoppedAt time.Time `json:"stopped_at,omitzero"`
-	// Changes say how the cluster differs from what the drill found; absent: it does not.
+	// Changes say how the cluster differs from what the drill found; absent: it does not. A rolling restart
+	// reports only a failure to return leadership.
 	Changes []string `json:"changes,omitempty"`
 	// Evidence is the directory in which the caller has kept the logs of the run; absent: there is none.
 	Evidence string `json:"evidence,omitempty"`
@@ -196,6 +197,9 @@ type Run struct {
 	Effects func(line string, members []string) []harm.Effect
 	// Journal may be nil.
 	Journal Journal
+	// OriginalLeader returns the member that should lead after a run that begins with the given status. If it is
+	// nil, leadership returns to the leader in that status.
+	OriginalLeader func(api.Status) string
 
 	See func(s Step, seen string) // receives what a step sees while it waits
 	End func(Result)              // receives what came of each step
@@ -241,7 +245,8 @@ const (
 )
 
 // Do carries the runbook out, if the cluster is healthy. Whatever happens, and also when ctx ends, it runs the undo commands
-// of the steps that have begun and ends their faults. A drill stops its steps as soon as it has exceeded a limit or a probe.
+// of the steps that have begun, ends their faults and transfers leadership back.
+// A drill stops its steps as soon as it has exceeded a limit or a probe.
 func (r *Run) Do(ctx context.Context) Report {
 	start := time.Now()
 	r.report = Report{Name: r.Book.Name, Verdict: Pass, StartedAt: start.UTC(), Steps: []Result{}}
@@ -297,6 +302,8 @@ func (r *Run) run(ctx context.Context) {
 	r.doSteps(ctx, steps)
 	if r.Book.Drill {
 		r.settle(ctx)
+	} else {
+		r.endLeaderBack(ctx)
 	}
 }
 
@@ -340,7 +347,9 @@ func (r *Run) announce(steps []Step) {
 		if names = append(names, r.beside.names()...); r.Book.Linearizable {
 			names = append(names, StepLinearizable)
 		}
-		names = append(names, StepAsFound, StepAudit)
+		names = append(names, StepLeaderBack, StepAsFound, StepAudit)
+	} else {
+		names = append(names, StepLeaderBack)
 	}
 	r.Planned(names)
 }
@@ -368,6 +377,9 @@ func (r *Run) plan(ctx context.Context) ([]Step, error) {
 		return nil, err
 	}
 	r.baseline = baselineOf(s)
+	if r.OriginalLeader != nil {
+		r.baseline.Leader = r.OriginalLeader(s)
+	}
 	r.exposure.cluster = s
 	for _, m := range s.Regions {
 		r.members = append(r.members, m.Name)
@@ -436,9 +448,9 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 			result.Detail = err.Error() // it says what it waited for
 		}
 	case s.Command != "":
-		result.Verdict, result.Detail = r.judge(limited, r.Command(limited, s.Command))
+		result.Verdict, result.Detail = r.judge(limited, r.runCommand(limited, s.Command))
 		for s.Retry && result.Verdict != Pass && client.Sleep(limited, pollInterval) == nil {
-			result.Verdict, result.Detail = r.judge(limited, r.Command(limited, s.Command))
+			result.Verdict, result.Detail = r.judge(limited, r.runCommand(limited, s.Command))
 		}
 	}
 	if result.Verdict == Pass {

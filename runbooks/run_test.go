@@ -64,6 +64,8 @@ func (f *fake) command(ctx context.Context, line string) error {
 		f.leader, f.health = "b", api.HealthDegraded
 	case strings.Contains(line, "heal"):
 		f.health = api.HealthOK
+	case strings.Contains(line, "promote"):
+		f.leader = strings.Fields(line)[2]
 	}
 	return nil
 }
@@ -166,7 +168,7 @@ func TestRollingRestart_StopsAtTheFirstFailure(t *testing.T) {
 		for _, s := range got.Steps {
 			verdicts = append(verdicts, s.Verdict)
 		}
-		if want := []Verdict{Pass, Fail, Skipped, Skipped, Skipped}; !slices.Equal(verdicts, want) || !slices.Equal(f.commands, []string{"restart b"}) {
+		if want := []Verdict{Pass, Fail, Skipped, Skipped, Skipped, Pass}; !slices.Equal(verdicts, want) || !slices.Equal(f.commands, []string{"restart b"}) {
 			t.Errorf("the steps are %v, want %v; the commands %q", verdicts, want, f.commands)
 		}
 	})

@@ -17,7 +17,7 @@ const closingWithin = 10 * time.Second
 const localRecoveryWithin = 2 * time.Minute
 
 // settle finishes a drill by checking that no fault remains, that the cluster is healthy again, and that no
-// acknowledged write is lost. Cancelling interruptible only shortens the wait for limits and probes.
+// acknowledged write is lost. Cancelling interruptible only shortens the waits for limits, probes and the original leader.
 func (r *Run) settle(interruptible context.Context) {
 	ctx := context.WithoutCancel(interruptible)
 	r.recoverCluster(ctx)
@@ -27,6 +27,9 @@ func (r *Run) settle(interruptible context.Context) {
 	r.endLimits(interruptible)
 	r.endBeside(interruptible)
 	r.endHistory(ctx)
+
+	// The transfer briefly pauses writes, so it comes after the limits and probes have been judged.
+	r.endLeaderBack(interruptible)
 	r.end(r.compare(ctx))
 
 	start := time.Now()

@@ -29,12 +29,19 @@ func turnOnTLS() Runbook {
 				restarts = append(restarts, a.Restart(m))
 				endpoints = append(endpoints, "https://"+m.HTTPAddr)
 			}
-			return append(steps, Step{
+			steps = append(steps, Step{
 				Name: "restart all members, without waiting for the cluster to become healthy in between", Command: strings.Join(restarts, "\n"), Within: time.Minute,
 			}, Step{
 				Name:    "connect with TLS",
 				Command: "export TIDALCTL_CA_FILE=/etc/tidal/ca.pem TIDALCTL_ENDPOINTS=" + strings.Join(endpoints, ","), Until: []string{"healthy"}, Within: 2 * time.Minute,
-			}), nil
+			})
+
+			if s.Leader != nil {
+				back := LeaderBack(*s.Leader)
+				back.Name += " to the member that led before the restart (" + *s.Leader + " in this example)"
+				steps = append(steps, back)
+			}
+			return steps, nil
 		},
 	}
 }

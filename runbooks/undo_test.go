@@ -257,7 +257,7 @@ func TestRun_NamesAMemberThatStaysDown(t *testing.T) {
 func TestRun_UndoesWithTheLeaderOfItsStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, commands := runShop(t.Context(), t, parsed(t, "steps:\n- run: elect b\n- run: elect c\n  undo: elect {leader-now}"))
-		if want := []string{"elect b", "elect c", "elect b", "tidalctl heal --all"}; !slices.Equal(commands, want) {
+		if want := []string{"elect b", "elect c", "elect b", "tidalctl heal --all", promote("a")}; !slices.Equal(commands, want) {
 			t.Errorf("the commands are %q, want %q", commands, want)
 		}
 	})
