@@ -21,6 +21,7 @@ func drillHelp() string {
 A drill starts once the cluster is healthy. Its clients write to the "__drill" collection and, if
 there are shards, to "__drill-sharded". These writes never appear in change feeds or exports.
 At the end, all faults are healed, and every member must have every acknowledged write.
+Leadership returns to the original leader; if that is not possible, the drill only warns.
 
 "drill run all" does not include the following drills. All but restore need --local.
 

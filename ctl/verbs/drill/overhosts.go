@@ -61,7 +61,13 @@ func (o *rollingOptions) chooseHosts(hasExec bool) error {
 }
 
 // RestartMembers performs a rolling restart of members. The caller must already have asked for confirmation.
+// If members is empty, it only returns leadership to a member that an unfinished restart has displaced.
 func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error {
+	if len(members) == 0 {
+		finishEarlierRestart(ctx, f, c)
+		return nil
+	}
+
 	s, _, err := c.Status(ctx)
 	if err != nil {
 		return err
@@ -82,6 +88,10 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 
 	run := newRun(f, c.Endpoints(), c, runbooks.RollingRestart(), runbooks.Args{Only: members, Down: longestDrain(setups)})
 	restartOnHosts(run, c, hosts)
+	memo := newLeaderMemo(f)
+	memo.attach(run)
+	noteDisplaced(f, memo.displaced(s))
+
 	report := run.Do(ctx)
 	if report.Verdict == runbooks.Pass {
 		return nil
@@ -91,6 +101,25 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 		return notHealthy(last.Name + ": " + last.Detail)
 	}
 	return stopped(ctx, report)
+}
+
+// finishEarlierRestart returns leadership to a member that an unfinished restart has displaced, if there is one.
+func finishEarlierRestart(ctx context.Context, f *kit.Factory, c *client.Client) {
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		f.Note("warning: could not check whether an earlier restart has moved leadership: " + err.Error())
+		return
+	}
+	memo := newLeaderMemo(f)
+	leader := memo.displaced(s)
+	if leader == "" {
+		return
+	}
+
+	noteDisplaced(f, leader)
+	run := newRun(f, c.Endpoints(), c, runbooks.Runbook{}, runbooks.Args{})
+	memo.attach(run)
+	run.ReturnLeadership(ctx, memo.begin(s))
 }
 
 // refresh returns dir after updating it with the hosts' latest change.

@@ -120,7 +120,29 @@ func (r *remains) undos() (all []runbooks.Undo) {
 			all = append(all, u)
 		}
 	}
+
+	leader := r.originalLeader(time.Now())
+	hasLeader := r.status != nil && r.status.Leader != nil
+	if leader != "" && hasLeader && *r.status.Leader != leader {
+		all = append(all, runbooks.Undo{Step: leaderChange, Command: runbooks.LeaderBack(leader).Command})
+	}
 	return all
+}
+
+// leaderChange names the part of the remains that runbooks.StepLeaderBack undoes.
+const leaderChange = "the leader change"
+
+// originalLeader returns the member that led the operator's cluster before the first of the recent unfinished
+// drills, or "" if there is none.
+func (r *remains) originalLeader(now time.Time) string {
+	for _, j := range slices.Backward(r.journals) {
+		wasLocal := len(j.Endpoints) == 0
+		recent := now.Sub(j.StartedAt) < resumeWithin
+		if !wasLocal && recent && j.Baseline.Leader != "" {
+			return j.Baseline.Leader
+		}
+	}
+	return ""
 }
 
 // checks describes the unfinished cleanup as warnings.
@@ -174,7 +196,8 @@ func (o *drillOptions) clearRemains(ctx context.Context, s *stage) error {
 	err := o.offer(ctx, r, "Undo this first?")
 	switch {
 	case err == nil:
-		return o.undoRemains(ctx, s, r)
+		_, err = o.undoRemains(ctx, s, r)
+		return err
 	case o.Local && ctx.Err() == nil: // A local drill needs no confirmation, and has a new cluster.
 		o.f.Note("To undo it later: " + o.undoCommand())
 		return nil
@@ -183,9 +206,12 @@ func (o *drillOptions) clearRemains(ctx context.Context, s *stage) error {
 	return ctl.Failed("no drill was run", err)
 }
 
-// undoRemains runs the undo commands. Those that fail stay in their journals.
-func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) error {
+// undoRemains runs the undo commands, and then transfers leadership back. Commands that fail stay in their
+// journals. A failed transfer is not an error, and only sets stillDisplaced.
+func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) (stillDisplaced bool, _ error) {
 	undoes := len(r.undos()) > 0
+	leader := r.originalLeader(time.Now())
+
 	var failed []runbooks.Undo
 	if r.partitioned() {
 		failed = s.newRun(runbooks.Runbook{}).Undo(ctx, []runbooks.Undo{healPartitions()})
@@ -201,15 +227,18 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) er
 	}
 	r.journals = nil
 
+	if undoes && leader != "" {
+		stillDisplaced = !s.newRun(runbooks.Runbook{}).ReturnLeadership(ctx, leader)
+	}
 	if len(failed) > 0 {
-		return o.notUndone("faults from an earlier drill may remain", "this command failed: "+failed[0].Command)
+		return stillDisplaced, o.notUndone("faults from an earlier drill may remain", "this command failed: "+failed[0].Command)
 	}
 	if undoes && r.status != nil {
 		// The next prompt should show the cluster after it has recovered. The error is ignored because drills
 		// check health themselves.
 		_ = s.own(ctx, []string{"wait", "healthy", "--timeout", "10s"})
 	}
-	return nil
+	return stillDisplaced, nil
 }
 
 // notUndone is the error after an undo command has failed.

@@ -139,6 +139,9 @@ func newRollingRestartCmd(f *kit.Factory) *cobra.Command {
 		Long: `Restart all members one at a time: first the non-voters, then the followers, and finally
 the leader, after it has transferred leadership to another voter.
 
+At the end, leadership returns to the original leader, even after a failure or an interrupt. If
+that is not possible, the command prints a warning, which does not affect the exit code.
+
 In a cluster created by "tidalctl init", the command connects to the hosts as configured with "tidalctl hosts set".
 Otherwise it needs --exec, a shell command that runs on this machine once per member. {name} is replaced with
 the member's name, and {host} with the host in its HTTP address. The restart moves on once the member
@@ -207,6 +210,13 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	if err != nil {
 		return ctl.Failed(notDone, notHealthy(err.Error()))
 	}
+
+	memo := newLeaderMemo(o.f)
+	memo.attach(run)
+	if leader := memo.original(s); leader != "" {
+		steps = append(steps, runbooks.LeaderBack(leader))
+	}
+
 	healthy := healthCheck(s)
 	if o.DryRun && !healthy.OK {
 		return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
@@ -217,6 +227,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	}
 	checks := append([]api.Check{healthy}, survives...)
 	worst := worstRestart(s)
+	noteDisplaced(o.f, memo.displaced(s))
 	if o.DryRun {
 		checks = append(checks, kit.Effect("%s would be restarted, one at a time", words.Plural(len(s.Regions), "member")))
 		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), worst, checks...))
@@ -245,6 +256,13 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		return err
 	}
 	return stopped(ctx, report)
+}
+
+// noteDisplaced explains why leadership will go to a member other than the current leader. leader may be empty.
+func noteDisplaced(f *kit.Factory, leader string) {
+	if leader != "" {
+		f.Note("an earlier restart moved leadership away from " + leader + ", so this command transfers it back")
+	}
 }
 
 // longestDrain returns the members' highest http.drain setting. A step that timed out during a drain would
@@ -309,10 +327,10 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 	return output.Document{Kind: "rolling-restart", Value: rollingAnswer{r, checks, worst}, Names: []string{r.Name}, View: func(bool) output.View {
 		switch r.Verdict {
 		case runbooks.Pass:
-			return output.View{Headline: "all members were restarted in " + kit.Age(r.TookMS)}
+			return output.View{Headline: "all members were restarted in " + kit.Age(r.TookMS), Notes: asWarnings(r.Changes)}
 		case runbooks.Skipped:
 		default:
-			return output.View{Headline: "the restart stopped after " + kit.Age(r.TookMS) + " at the step: " + r.Steps[r.Decisive()].Name}
+			return output.View{Headline: "the restart stopped after " + kit.Age(r.TookMS) + " at the step: " + r.Steps[r.Decisive()].Name, Notes: asWarnings(r.Changes)}
 		}
 		t := kit.Table("step", "command")
 		for _, s := range r.Steps {

@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +34,8 @@ func newDrillUndoCmd(f *kit.Factory) *cobra.Command {
 		Short: "Clean up after a drill that was killed",
 		Long: `Clean up after a drill that was killed, or whose undo command
 failed. This heals any partitions and runs the remaining undo commands in
-reverse order. "tidalctl drill run" offers to do the same before it begins.
+reverse order. If the drill began in the last 24 hours, leadership returns to the
+original leader. "tidalctl drill run" offers to do the same before it begins.
 
 Only drills that the current user ran from this machine are found.
 
@@ -97,12 +99,16 @@ func (o *undoOptions) run(ctx context.Context) error {
 	for _, u := range r.undos() {
 		a.Steps = append(a.Steps, u.Step)
 	}
-	if err := o.apply(ctx, s, r); err != nil {
+	stillDisplaced, err := o.apply(ctx, s, r)
+	if err != nil {
 		return err
 	}
 
 	headline := "there is nothing to undo"
-	if len(a.Steps) > 0 {
+	if stillDisplaced {
+		a.Steps = slices.DeleteFunc(a.Steps, func(step string) bool { return step == leaderChange })
+		headline = words.Plural(len(a.Steps), "step") + " undone; leadership was not transferred back"
+	} else if len(a.Steps) > 0 {
 		headline = words.Plural(len(a.Steps), "step") + " " + o.outcome()
 	}
 	return o.f.Finish(output.Document{Kind: "drill-undo", Value: a, Names: a.Steps, View: func(bool) output.View {
@@ -110,19 +116,19 @@ func (o *undoOptions) run(ctx context.Context) error {
 	}})
 }
 
-func (o *undoOptions) apply(ctx context.Context, s *stage, r *remains) (err error) {
+func (o *undoOptions) apply(ctx context.Context, s *stage, r *remains) (stillDisplaced bool, err error) {
 	if o.Forget || len(r.undos()) == 0 {
 		for _, j := range r.journals {
 			err = errors.Join(err, j.Remove())
 		}
 		r.journals = nil
-		return err
+		return false, err
 	}
 
 	if o.Local { // A script that calls tidalctl must not reach the cluster of the current context.
 		s, err = o.startLocal(ctx, runbooks.Runbook{})
 		if err != nil {
-			return ctl.Failed("nothing was undone", err)
+			return false, ctl.Failed("nothing was undone", err)
 		}
 		defer s.stop()
 	}

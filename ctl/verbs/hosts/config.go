@@ -25,6 +25,7 @@ fails, the previous file is restored on all hosts. Otherwise, the members whose 
 restart as in "tidalctl rolling restart": one at a time, and only while the cluster is healthy.`
 
 // Restart restarts the given members one at a time.
+// If members is empty, it only finishes an earlier restart by returning leadership to the original leader.
 type Restart func(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error
 
 type configOptions struct {
@@ -191,19 +192,23 @@ func (o *configOptions) deliver(ctx context.Context, t *task, j *job.Job, a *ans
 		o.f.Note("warning: " + warning)
 	}
 	a.headline = "the hosts have the settings"
-	if o.NoRestart || len(after.members) == 0 {
+	if o.NoRestart {
 		return nil
 	}
 	return o.restartPending(ctx, j, a)
 }
 
 // restartPending restarts the members in a.RestartPending. Any that it does not get to remain in that list.
+// The restart runs even if the list is empty, because an earlier one may have stopped before it returned leadership.
 func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answer) error {
 	c, err := o.f.ConnectTo(j.Dir)
 	if err != nil {
 		return err
 	}
 	err = o.restart(ctx, o.f, c, j.Runner, a.RestartPending)
+	if len(a.RestartPending) == 0 {
+		return err
+	}
 	if err == nil {
 		a.headline = "the members are using the new settings"
 		a.Restarted = a.RestartPending

@@ -27,6 +27,9 @@ func TestConfig_RestartsEachMemberOnceAndOnlyWhenAllHaveTheFile(t *testing.T) {
 	l.want(0, "the members are using the new settings", "ann", set)
 	l.want(0, "the hosts have the settings", "ann", "config set drills.enabled=true")
 	l.expectRestarts("a b c")
+	if !l.exists("leader-checked") {
+		t.Error("a rerun with no member left to restart does not return leadership")
+	}
 
 	// A value that is the default anyway needs no restart.
 	l.want(0, "", "ann", "config set shards.count=8 --yes")

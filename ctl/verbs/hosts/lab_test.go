@@ -118,6 +118,9 @@ func (l *lab) commands(base *ctl.Factory) []*cobra.Command {
 
 // restart stands in for the rolling restart, which needs real members.
 func (l *lab) restart(_ context.Context, _ *kit.Factory, _ *client.Client, _ *reach.Runner, members []string) error {
+	if len(members) == 0 {
+		l.write("leader-checked", "")
+	}
 	for _, name := range members {
 		if l.exists(name + ".no-restart") {
 			return &ctl.RefusedError{Code: "not_healthy", Detail: name + " does not restart"}
