@@ -60,14 +60,14 @@ func missesLeader(s api.Status) bool {
 		return false
 	}
 
-	isCutOff := func(r api.Region) bool { return r.Name == s.Observer && r.Reachable && r.Partitioned }
+	isCutOff := func(r api.Region) bool { return r.Name == s.Observer && r.IsIsolated() }
 	isBetween := func(l api.BadLink) bool { return l.Broken() && l.Touches(s.Observer) && l.Touches(*s.Leader) }
 	return slices.ContainsFunc(s.Regions, isCutOff) || slices.ContainsFunc(s.BadLinks, isBetween)
 }
 
 // unreported reports whether r lacks connection information, because the member is unreachable or has no open
 // replica.
-func unreported(r api.Region) bool { return !r.Reachable || r.AppliedIndex == nil }
+func unreported(r api.Region) bool { return !r.HasPosition() }
 
 // reached returns the number of members that respond to the observer.
 func reached(s api.Status) (n int) {
@@ -203,7 +203,7 @@ func addSide(s *api.Status, other api.Status) {
 			found.LagEvents = new(*s.RelayLogLen - min(*s.RelayLogLen, *found.AppliedIndex))
 		}
 		if r.Heard { // It is on the same side, and s has the link that is at fault.
-			found.Partitioned, found.Progress = s.Leader != nil && r.Up != nil && !*r.Up, r.Progress
+			found.Partitioned, found.Progress = s.Leader != nil && r.IsOutOfQuorum(), r.Progress
 			s.Regions[i] = found
 			continue
 		}

@@ -65,9 +65,9 @@ func conditionOf(s *api.Status, r api.Region, named Condition) Condition {
 		return Removed
 	case r.Quarantine != nil:
 		return Quarantined
-	case !r.Reachable && !r.Heard && r.Role == api.RoleLearner:
+	case r.IsDown() && r.Role == api.RoleLearner:
 		return LearnerDown
-	case !r.Reachable && !r.Heard:
+	case r.IsDown():
 		return Down
 	case joins(s, r, named):
 		return Joining
@@ -75,13 +75,13 @@ func conditionOf(s *api.Status, r api.Region, named Condition) Condition {
 		return CutOff
 	case named >= OutboxFailed:
 		return named
-	case r.Reseed != nil && r.Reseed.NeedBytes > 0:
+	case r.LacksRoomForSnapshot():
 		return FullDisk
 	case r.ReseedRequired:
 		return Reseeding
 	case r.PromotionPending != nil:
 		return NotPromoted
-	case r.Ready != nil && !*r.Ready, r.Up != nil && !*r.Up && r.AppliedIndex == nil:
+	case r.IsUnready(), r.IsOutOfQuorum() && r.AppliedIndex == nil:
 		return NotReady
 	}
 	return max(named, Well)
@@ -129,7 +129,7 @@ func namedConditions(s *api.Status) map[string]Condition {
 // may enforce the same fault while being healthy.
 func cutsOff(s *api.Status, fault string) bool {
 	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return r.Reachable && r.Partitioned && slices.ContainsFunc(r.Faults, func(f api.Fault) bool { return f.ID == fault })
+		return r.IsIsolated() && slices.ContainsFunc(r.Faults, func(f api.Fault) bool { return f.ID == fault })
 	})
 }
 
@@ -137,13 +137,13 @@ func cutsOff(s *api.Status, fault string) bool {
 // leader contact says nothing about a member's network, so the voters outside the largest connected group
 // count as cut off.
 func isCutOff(s *api.Status, r api.Region, named Condition) bool {
-	if r.Partitioned && r.Reachable && (s.Leader != nil || r.Role != api.RoleVoter && len(r.Faults) > 0) {
+	if r.IsIsolated() && (s.Leader != nil || r.Role != api.RoleVoter && len(r.Faults) > 0) {
 		return true
 	}
 
 	// A voter may also be excluded because it cannot store entries, in which case that is its condition.
-	leftOut := r.Up != nil && !*r.Up && (r.AppliedIndex != nil || r.Heard)
-	awaitsSnapshot := r.Reseed != nil && (r.Reseed.Reason == api.ReseedCompacted || r.Reseed.NeedBytes > 0)
+	leftOut := r.IsOutOfQuorum() && (r.AppliedIndex != nil || r.Heard)
+	awaitsSnapshot := r.NeedsSnapshot() || r.LacksRoomForSnapshot()
 	return leftOut && !awaitsSnapshot && named != FullDisk && named != Stuck
 }
 
@@ -162,7 +162,7 @@ func joins(s *api.Status, r api.Region, named Condition) bool {
 		return false
 	}
 
-	unready := r.Ready != nil && !*r.Ready
+	unready := r.IsUnready()
 	if p := r.PromotionPending; p != nil {
 		return PromotionProgresses(p.Reason) || (connecting || catchUp.Advances()) && p.Reason == api.PendingNoContact
 	}

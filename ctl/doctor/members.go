@@ -133,7 +133,7 @@ func lag(s Input) measured {
 			late.add(r.Name, Impediment(*r.Progress))
 		case lacksOldEntries(&s.Status, r):
 			late.add(r.Name, secondsBehind)
-		case r.Reachable && (r.Partitioned || r.Up != nil && !*r.Up):
+		case r.Reachable && (r.Partitioned || r.IsOutOfQuorum()):
 			detached = append(detached, r.Name)
 		}
 	}

@@ -53,11 +53,11 @@ func impairment(s *api.Status, r api.Region) string {
 		return "no response"
 	case r.Partitioned:
 		return "no contact with the leader"
-	case r.Disk != nil && r.Disk.Full:
+	case r.HasFullDisk():
 		return "full disk"
 	case r.Warming:
 		return "warming its caches"
-	case r.Ready != nil && !*r.Ready:
+	case r.IsUnready():
 		return "not ready"
 	case fallsBehind(s, r):
 		return Impediment(*r.Progress)

@@ -66,7 +66,7 @@ func CanTakeOver(r api.Region) bool {
 // quorum. Restarting any other voter could then make writes wait for one of them.
 func LateVoters(s *api.Status) (names []string) {
 	for _, r := range s.Regions {
-		if r.Role == api.RoleVoter && r.Progress != nil && !r.Progress.InTime {
+		if r.Role == api.RoleVoter && r.IsLate() {
 			names = append(names, r.Name)
 		}
 	}
@@ -215,7 +215,7 @@ const secondsBehind = "more than 5s behind"
 // lacksOldEntries reports whether r is lagging in terms of time, even if it is only a few entries behind.
 func lacksOldEntries(s *api.Status, r api.Region) bool {
 	named := func(x api.Reason) bool { return x.Code == api.ReasonBehind && x.Member == r.Name }
-	return r.Progress != nil && !r.Progress.InTime && slices.ContainsFunc(s.Health.Reasons, named)
+	return r.IsLate() && slices.ContainsFunc(s.Health.Reasons, named)
 }
 
 // unready counts the members that fail the general readiness probe, or that fail the write readiness probe
@@ -234,7 +234,7 @@ func unready(s Input) measured {
 	for _, r := range s.Regions {
 		switch {
 		case slices.Contains(found.members, r.Name):
-		case r.Quarantine != nil && r.Ready != nil && !*r.Ready:
+		case r.Quarantine != nil && r.IsUnready():
 			found.add(r.Name, "quarantined")
 		case Impeded(&s.Status, r) && !r.Progress.Serves:
 			found.add(r.Name, Impediment(*r.Progress))

@@ -65,7 +65,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 		h.Level = api.HealthCritical // It cannot accept writes.
 	}
 	members(api.ReasonUnreachable, func(r *api.Region) (string, bool) {
-		if r.Reachable || r.Heard {
+		if !r.IsDown() {
 			return "", false
 		}
 		if r.Error == nil {
@@ -132,7 +132,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 		if r.Warming {
 			return "it is warming its read caches", true
 		}
-		return "", r.Ready != nil && !*r.Ready && r.Quarantine == nil
+		return "", r.IsUnready() && r.Quarantine == nil
 	})
 	if numbers := differing(v.shards()); numbers != "" {
 		find(api.HealthDegraded, api.Reason{Code: api.ReasonCopyDiffers, Detail: "the copies of these shards differ: " + numbers})
@@ -142,7 +142,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 	}
 	behind := v.shardsBehind()
 	members(api.ReasonBehind, func(r *api.Region) (string, bool) {
-		if r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted {
+		if r.NeedsSnapshot() {
 			return "it is waiting for a snapshot", true
 		}
 		if r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > behindEvents {

@@ -27,7 +27,7 @@ func entriesBehind(st *api.Status, r *api.Region, t *track) (entries uint64, exa
 		return 0, false, false
 	case r.IsLeader && r.Reachable:
 		return 0, true, true
-	case r.Reachable && r.AppliedIndex != nil && r.LagEvents != nil:
+	case r.HasPosition() && r.LagEvents != nil:
 		return *r.LagEvents, true, true
 	case t.applied != nil && st.RelayLogLen != nil:
 		last := *st.RelayLogLen

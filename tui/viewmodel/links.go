@@ -41,7 +41,7 @@ func (b *builder) link(r *api.Region, t *track) (Mark, string) {
 	switch {
 	case t.now == doctor.Removed:
 		return MarkNone, "-"
-	case !r.Reachable && !r.Heard:
+	case r.IsDown():
 		return MarkDown, "down"
 	case t.now == doctor.CutOff && len(peers) != 1:
 		return MarkCut, "cut"

@@ -48,7 +48,7 @@ func Reasons(list []api.Reason) []string {
 // Applied returns the applied index of a member. The API reports 0 as the worst case for a member that does not
 // respond; that is shown as unknown.
 func Applied(r api.Region) string {
-	if !r.Reachable || r.AppliedIndex == nil {
+	if !r.HasPosition() {
 		return words.Unknown
 	}
 	return words.Count(r.AppliedEvents)
@@ -57,10 +57,10 @@ func Applied(r api.Region) string {
 // Lag marks the worst case of a member that does not report what it has applied as what it is, an upper
 // bound. A leader is not behind itself: what it has not applied yet is not committed, or was a moment ago.
 func Lag(r api.Region) string {
-	if r.IsLeader && r.Reachable && r.AppliedIndex != nil {
+	if r.IsLeader && r.HasPosition() {
 		return "0"
 	}
-	if (!r.Reachable || r.AppliedIndex == nil) && r.LagEvents != nil {
+	if !r.HasPosition() && r.LagEvents != nil {
 		return "<=" + words.Count(*r.LagEvents)
 	}
 	return words.CountOf(r.LagEvents)
@@ -96,7 +96,7 @@ func Note(r api.Region) string {
 		return cmp.Or(r.Error.Detail, r.Error.Code)
 	case !r.Reachable:
 		return "no response"
-	case r.Disk != nil && r.Disk.Full:
+	case r.HasFullDisk():
 		return "its disk is full: " + Disk(*r.Disk)
 	case r.Reseed != nil:
 		return reseedNote(r)
@@ -104,7 +104,7 @@ func Note(r api.Region) string {
 		return Faults(r.Faults)
 	case doctor.Crashes(r):
 		return fmt.Sprintf("crashed %d times", r.Progress.Restarts)
-	case r.Progress != nil && r.Progress.Relapses > 0:
+	case r.IsFlapping():
 		return fmt.Sprintf("failed %d times within minutes", r.Progress.Relapses)
 	case r.Progress != nil && r.Progress.Full:
 		return "refuses new clients"
@@ -125,7 +125,7 @@ func Unwell(r api.Region) string {
 	if p == nil || p.Condition == api.ConditionWell {
 		return ""
 	}
-	catchesUp := r.Ready != nil && !*r.Ready || r.CatchUp.Gains()
+	catchesUp := r.IsUnready() || r.CatchUp.Gains()
 	if catchesUp && p.Stage == api.StageReplicate {
 		return ""
 	}

@@ -84,9 +84,9 @@ func (b *builder) quorum() {
 			v.Mark = MarkSlow
 		case i < up:
 			v.Mark, v.Leads = MarkUp, r.IsLeader
-		case r.Reachable && !r.Partitioned && (r.ReseedRequired || r.Disk != nil && r.Disk.Full):
+		case r.Reachable && !r.Partitioned && (r.ReseedRequired || r.HasFullDisk()):
 			v.Mark = MarkBusy
-		case r.Reachable && r.AppliedIndex != nil:
+		case r.HasPosition():
 			v.Mark = MarkCut
 		case r.Reachable && r.ReseedRequired:
 			v.Mark = MarkBusy

@@ -65,7 +65,7 @@ func impediment(r *api.Region) string {
 }
 
 // late reports whether writes would be delayed if they had to wait for r.
-func late(r *api.Region) bool { return r.Progress != nil && !r.Progress.InTime }
+func late(r *api.Region) bool { return r.IsLate() }
 
 // stagesText lists a member's typical latency for each stage.
 func stagesText(p *api.MemberProgress) string {

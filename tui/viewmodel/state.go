@@ -146,7 +146,7 @@ func (s State) remember(took time.Duration) State {
 		tracks[i] = was.add(r, conditions[i], at, known)
 		tracks[i].trips = was.trips.add(st, r, at)
 		values[i] = unknown
-		if r.Reachable && r.AppliedIndex != nil {
+		if r.HasPosition() {
 			d, _ := s.ends.delay(*r.AppliedIndex)
 			values[i] = int32(min(d.Milliseconds(), math.MaxInt32))
 		} else if seen := tracks[i].seen; !seen.IsZero() {

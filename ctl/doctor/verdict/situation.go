@@ -136,7 +136,7 @@ func stopped(s *situation, r api.Region) bool { return failsWith(string(reach.Re
 
 // silent reports whether nothing is known about r's process, which may have exited, hung or been partitioned.
 func silent(s *situation, r api.Region) bool {
-	return !r.Reachable && !r.Heard && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
+	return r.IsDown() && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
 }
 
 // empty reports whether r is in the roster but is running with a new, empty disk.
@@ -159,7 +159,7 @@ func needsRestart(s *situation, r api.Region) bool {
 }
 
 func full(s *situation, r api.Region) bool {
-	return r.Disk != nil && r.Disk.Full || because(api.ReasonDiskFull)(s, r) || r.Reseed != nil && r.Reseed.NeedBytes > 0
+	return r.HasFullDisk() || because(api.ReasonDiskFull)(s, r) || r.LacksRoomForSnapshot()
 }
 
 // freesSpace reports whether r is the leader and is reclaiming deleted data, which will make its snapshots
@@ -179,7 +179,7 @@ func disconnected(s *situation, r api.Region) bool {
 	onOtherSide := len(s.Views) > 1 && !slices.Contains(s.Views[0].Members, r.Name)
 	cutOff := because(api.ReasonPartitioned)(s, r) && (s.Leader != nil || onOtherSide)
 	lacksLink := because(api.ReasonLinkDown)(s, r)
-	return (r.Reachable || r.Heard) && r.Quarantine == nil && (cutOff || lacksLink)
+	return !r.IsDown() && r.Quarantine == nil && (cutOff || lacksLink)
 }
 
 // starting reports whether any member has started so recently that its connections may not be open yet.

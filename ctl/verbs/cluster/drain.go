@@ -253,7 +253,7 @@ func (l drainLook) hopeless() bool {
 // sharesOf returns the shards of which member may hold a readable replica. It ignores the replicas' reported
 // state, because the observer may be unable to reach the member.
 func sharesOf(member string, s api.Status) (shards []int) {
-	runs := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == member && (r.Reachable || r.Heard) })
+	runs := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == member && !r.IsDown() })
 	for _, shard := range s.Shards {
 		if runs && slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.Member == member }) {
 			shards = append(shards, shard.Shard)

@@ -150,7 +150,7 @@ func releaseOf(version string) []int {
 // their data.
 func loadingMembers(s api.Status) (names []string) {
 	for _, r := range s.Regions {
-		if r.Reachable && r.Role != api.RoleRemoved && r.Quarantine == nil && r.Ready != nil && !*r.Ready {
+		if r.Reachable && r.Role != api.RoleRemoved && r.Quarantine == nil && r.IsUnready() {
 			names = append(names, r.Name)
 		}
 	}

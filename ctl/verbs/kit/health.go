@@ -101,15 +101,15 @@ func StateOf(r api.Region, leader *string) string {
 		return "partitioned"
 	case doctor.IsStopping(r):
 		return "stopping"
-	case r.Ready != nil && !*r.Ready:
+	case r.IsUnready():
 		return "not-ready"
-	case r.Disk != nil && r.Disk.Full:
+	case r.HasFullDisk():
 		return "full"
-	case r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted:
+	case r.NeedsSnapshot():
 		return "behind"
 	case doctor.Crashes(r):
 		return "crashing"
-	case r.Progress != nil && r.Progress.Relapses > 0:
+	case r.IsFlapping():
 		return "unsteady"
 	case viewmodel.Unwell(r) != "":
 		return viewmodel.Unwell(r)

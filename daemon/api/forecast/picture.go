@@ -95,7 +95,7 @@ func memberOf(r api.Region, health api.Health) Member {
 	} else {
 		// Earlier versions only report whether the member works with the current leader, unless a drill is
 		// the cause.
-		left := r.Partitioned || r.Up != nil && !*r.Up
+		left := r.Partitioned || r.IsOutOfQuorum()
 		m.Runs = r.Reachable && (!left || len(r.Faults) > 0)
 		m.Stores = m.Runs && !r.ReseedRequired && (r.Quarantine == nil || r.Quarantine.Votes)
 	}

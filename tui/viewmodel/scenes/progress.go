@@ -6,7 +6,7 @@ import "github.com/tidaldb/tidal/daemon/api"
 func Measure(s *api.Status) {
 	for i := range s.Regions {
 		r := &s.Regions[i]
-		if !r.Reachable || r.AppliedIndex == nil {
+		if !r.HasPosition() {
 			continue
 		}
 
