@@ -53,38 +53,9 @@ func Conditions(s *api.Status) []Condition {
 	named := namedConditions(s)
 	all := make([]Condition, len(s.Regions))
 	for i, r := range s.Regions {
-		all[i] = conditionOf(s, r, named[r.Name])
+		all[i] = conditionOf(subject{Region: r, status: s, named: named[r.Name]})
 	}
 	return all
-}
-
-// conditionOf returns r's condition. named is r's entry from namedConditions.
-func conditionOf(s *api.Status, r api.Region, named Condition) Condition {
-	switch {
-	case r.Role == api.RoleRemoved:
-		return Removed
-	case r.Quarantine != nil:
-		return Quarantined
-	case r.IsDown() && r.Role == api.RoleLearner:
-		return LearnerDown
-	case r.IsDown():
-		return Down
-	case joins(s, r, named):
-		return Joining
-	case isCutOff(s, r, named):
-		return CutOff
-	case named >= OutboxFailed:
-		return named
-	case r.LacksRoomForSnapshot():
-		return FullDisk
-	case r.ReseedRequired:
-		return Reseeding
-	case r.PromotionPending != nil:
-		return NotPromoted
-	case r.IsUnready(), r.IsOutOfQuorum() && r.AppliedIndex == nil:
-		return NotReady
-	}
-	return max(named, Well)
 }
 
 // namedConditions returns each member's worst condition according to the health reasons, links, views, faults

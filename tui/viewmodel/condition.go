@@ -29,5 +29,5 @@ func severityOf(r *api.Region, c doctor.Condition) Severity {
 // CutOff reports whether a member is cut off from a leader. Without a leader, no member has contact with one, which says nothing
 // about its network.
 func CutOff(r *api.Region, leader *string) bool {
-	return r.Partitioned && (leader != nil || len(r.Faults) > 0)
+	return doctor.IsPartitioned(*r, leader)
 }

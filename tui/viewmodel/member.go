@@ -120,17 +120,7 @@ func Note(r api.Region) string {
 
 // Unwell returns the condition of a member that is slow or stuck; otherwise it is empty. A member that is not ready is
 // expected to replicate late, because it is catching up.
-func Unwell(r api.Region) string {
-	p := r.Progress
-	if p == nil || p.Condition == api.ConditionWell {
-		return ""
-	}
-	catchesUp := r.IsUnready() || r.CatchUp.Gains()
-	if catchesUp && p.Stage == api.StageReplicate {
-		return ""
-	}
-	return p.Condition
-}
+func Unwell(r api.Region) string { return doctor.Unwell(r) }
 
 // Waiting says that a member holds writes, and has for more than a moment; empty: it does not.
 func Waiting(r api.Region) string {

@@ -87,35 +87,7 @@ func HealthLine(s api.Status) string {
 
 // StateOf returns a one-word description of r's most serious problem, or "up". leader is the cluster's
 // current leader.
-func StateOf(r api.Region, leader *string) string {
-	switch {
-	case r.Role == api.RoleRemoved:
-		return "removed"
-	case r.Heard:
-		return "unseen"
-	case !r.Reachable:
-		return "down"
-	case r.Quarantine != nil:
-		return "quarantined"
-	case viewmodel.CutOff(&r, leader):
-		return "partitioned"
-	case doctor.IsStopping(r):
-		return "stopping"
-	case r.IsUnready():
-		return "not-ready"
-	case r.HasFullDisk():
-		return "full"
-	case r.NeedsSnapshot():
-		return "behind"
-	case doctor.Crashes(r):
-		return "crashing"
-	case r.IsFlapping():
-		return "unsteady"
-	case viewmodel.Unwell(r) != "":
-		return viewmodel.Unwell(r)
-	}
-	return "up"
-}
+func StateOf(r api.Region, leader *string) string { return doctor.StateOf(r, leader) }
 
 // StatusOf adapts c.Status to the signature that package runbooks expects.
 func StatusOf(c *client.Client) func(context.Context) (api.Status, error) {
