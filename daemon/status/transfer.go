@@ -35,12 +35,35 @@ func (c *Cluster) JudgeTransfer(ctx context.Context, s replica.Status, target me
 	now := picture()
 	asking.Wait()
 
+	judgeBacklog(t.Checks, now, target.Name)
 	if !slices.ContainsFunc(t.Checks, func(c api.Check) bool { return !c.OK }) {
 		result := forecast.Of(now, forecast.Change{Leader: target.Name})
 		t.Forecast = &result.Forecast
 		t.Checks = append(t.Checks, result.Objections()...)
 	}
 	return t
+}
+
+// judgeBacklog corrects the lag check in checks if target lacks only a few entries, but is slow to receive
+// them. Raft abandons a transfer unless the target catches up within an election timeout.
+func judgeBacklog(checks []api.Check, now forecast.Picture, target string) {
+	i := slices.IndexFunc(checks, func(c api.Check) bool { return c.Code == api.CheckLag && c.OK && *c.Measured > 0 })
+	j := slices.IndexFunc(now.Members, func(m forecast.Member) bool { return m.Name == target && m.Voter && m.Runs })
+	if i < 0 || j < 0 {
+		return
+	}
+
+	lag := &checks[i]
+	behind := fmt.Sprintf("%s is %.0f entries behind", target, *lag.Measured)
+	switch member := now.Members[j]; {
+	case !member.Stores:
+		lag.OK = false
+		lag.Threshold = new(0.0)
+		lag.Detail = behind + ", and cannot store them within an election timeout"
+	case !member.InTime:
+		lag.Warning = true
+		lag.Detail = behind + "; the transfer fails unless it catches up within an election timeout"
+	}
 }
 
 // transferChecks measures what a transfer needs of target itself.

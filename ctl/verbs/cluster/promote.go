@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -98,7 +100,14 @@ leadership away from a member, use "tidalctl members drain".`,
 						if s != nil && s.Leader != nil && *s.Leader == name {
 							does = name + " is already the leader, so nothing would change"
 						}
-						p.Checks = kit.WithEffect(p.Checks, p.DryRun && p.OK, "%s", does)
+						effect := kit.Effect("%s", does)
+						if stopsWrites(p) {
+							effect.Warning = true
+							effect.Detail = name + " could not accept writes as the leader"
+						}
+						if p.DryRun && p.OK {
+							p.Checks = append(slices.Clip(p.Checks), effect)
+						}
 						return promotedDocument(p, source, s)
 					},
 					Exit: func(done api.Promoted) error { return kit.RefusedUnless(done.OK) },
@@ -147,6 +156,9 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 		}
 
 		switch {
+		case p.DryRun && p.OK && stopsWrites(p):
+			v.Notes = append(v.Notes, viewmodel.Forecast(p.Forecast)...)
+			v.Notes = append(v.Notes, "dry run: the transfer would be attempted, but is not advisable; nothing changed")
 		case p.DryRun:
 			v.Notes = append(v.Notes, kit.DryRunNotes("transfer", p.OK, p.Forecast, p.Checks)...)
 		case p.Transfer == nil:
@@ -161,6 +173,10 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 		return v
 	}}
 }
+
+// stopsWrites reports whether p forecasts that no member accepts writes after the transfer. The checks can
+// still pass if writes have already stopped, or if the leader runs an earlier version.
+func stopsWrites(p api.Promoted) bool { return p.Forecast != nil && len(p.Forecast.After.Writers) == 0 }
 
 func promotedNote(p api.Promoted) string {
 	note := fmt.Sprintf("%s is the leader of term %s, after %d ms", kit.OrUnknown(p.Leader), words.Count(p.Term), p.Transfer.TookMS)
