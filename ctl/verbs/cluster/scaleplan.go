@@ -82,7 +82,7 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 				if set.voters && r.Role == api.RoleNonVoter && !g.prepare {
 					roles = append(roles, scaleStep{"promote", r.Name, r.Name + " is staying, so it must be a voter"})
 				}
-			case !r.Reachable:
+			case r.IsDown():
 				removals = append(removals, scaleStep{"remove", r.Name, r.Name + " is surplus and has stopped"})
 			case r.Role == api.RoleLearner:
 				waits = append(waits, scaleStep{scaleWait, r.Name, r.Name + " is still joining"})

@@ -40,7 +40,7 @@ func memberCommands(s *api.Status, r api.Region) []string {
 		return nil
 	case slices.ContainsFunc(s.Health.Reasons, func(x api.Reason) bool { return x.Code == api.ReasonEmpty && x.Member == r.Name }):
 		return []string{why, replace, remove}
-	case !r.Reachable:
+	case r.IsDown():
 		return []string{why, replace, makeNonVoter, remove}
 	case r.Quarantine != nil:
 		return []string{showQuarantine, why, reseed, replace, remove}
