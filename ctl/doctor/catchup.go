@@ -15,7 +15,7 @@ const (
 	installTime = time.Minute
 )
 
-// CatchUpOf returns the progress of a member that joins or is reseeded; nil if none is known.
+// CatchUpOf returns the progress of a member that is catching up; nil if none is known.
 func CatchUpOf(r api.Region) *api.CatchUp {
 	if r.CatchUp != nil || r.Install == nil || r.Install.Total == 0 {
 		return r.CatchUp

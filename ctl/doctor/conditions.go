@@ -115,7 +115,7 @@ func isCutOff(s *api.Status, r api.Region, named Condition) bool {
 	// A voter may also be excluded because it cannot store entries, in which case that is its condition.
 	leftOut := r.IsOutOfQuorum() && (r.AppliedIndex != nil || r.Heard)
 	awaitsSnapshot := r.NeedsSnapshot() || r.LacksRoomForSnapshot()
-	return leftOut && !awaitsSnapshot && named != FullDisk && named != Stuck
+	return leftOut && !awaitsSnapshot && !r.IsCatchingUp() && named != FullDisk && named != Stuck
 }
 
 // joins reports whether r is a new member whose only problem is that it has not caught up yet.

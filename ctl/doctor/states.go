@@ -51,6 +51,7 @@ var stateRules = []stateRule{
 	{subject.IsFlapping, asNamed, "unsteady"},
 	{func(m subject) bool { return Unwell(m.Region) == api.ConditionStuck }, asNamed, "stuck"},
 	{func(m subject) bool { return Unwell(m.Region) == api.ConditionSlow }, asNamed, "slow"},
+	{subject.IsCatchingUp, asNamed, "behind"},
 }
 
 func conditionOf(m subject) Condition {
@@ -92,8 +93,8 @@ func Unwell(r api.Region) string {
 		return ""
 	}
 
-	catchesUp := r.IsUnready() || r.CatchUp.Gains()
-	if catchesUp && p.Stage == api.StageReplicate {
+	starts := r.IsUnready() && p.Stage == api.StageReplicate
+	if starts || r.IsCatchingUp() {
 		return ""
 	}
 	return p.Condition

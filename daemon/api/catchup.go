@@ -2,8 +2,9 @@ package api
 
 // The causes of a catch-up.
 const (
-	CatchUpJoin   = "join"
-	CatchUpReseed = "reseed"
+	CatchUpJoin    = "join"
+	CatchUpReseed  = "reseed"
+	CatchUpRestart = "restart" // the member fetches the entries that it missed while it was down
 )
 
 // The phases of a catch-up, in order.
@@ -22,8 +23,8 @@ const (
 	CatchUpStalled       = "stalled"        // it has made no progress for much longer than usual
 )
 
-// CatchUp is the progress of a member that is joining or being reseeded, until it has caught up with the
-// leader.
+// CatchUp is the progress of a member that is joining, is being reseeded or has restarted, until it has
+// caught up with the leader.
 type CatchUp struct {
 	Cause     string `json:"cause"`
 	Phase     string `json:"phase"`
@@ -31,6 +32,8 @@ type CatchUp struct {
 	// Done and Total count entries in the log phase, and snapshot bytes otherwise.
 	Done  uint64 `json:"done"`
 	Total uint64 `json:"total"`
+	// Backlog is the number of entries left in the log phase, not counting those written during the catch-up.
+	Backlog uint64 `json:"backlog,omitempty"`
 	// Rate is the recent increase in Done per second, or 0 if it is not known yet.
 	Rate float64 `json:"rate"`
 	// ETAMS is the estimated time until the phase ends. It is nil if that is unknown, or if the phase would
@@ -45,6 +48,26 @@ func (c *CatchUp) Advances() bool { return c != nil && c.Condition == CatchUpAdv
 
 // Gains reports whether a catch-up is on course to finish and has reached the log phase. c may be nil.
 func (c *CatchUp) Gains() bool { return c.Advances() && c.Phase == CatchUpLog }
+
+// Transfers reports whether a catch-up is on course to finish and has begun to receive data, which may
+// saturate the member's link. c may be nil.
+func (c *CatchUp) Transfers() bool { return c.Advances() && c.Phase != CatchUpRequest }
+
+// Explains reports whether the catch-up accounts for the member being slow or stuck as p describes. c may be
+// nil.
+func (c *CatchUp) Explains(p MemberProgress) bool {
+	switch p.Stage {
+	case StageReplicate:
+		return c.Transfers()
+	case StageForward: // A busy link delays forwarded writes, but does not stop them.
+		return c.Transfers() && p.Condition == ConditionSlow
+	case StageSync: // The same goes for a busy disk.
+		return c.Gains() && p.Condition == ConditionSlow
+	case StageApply: // A backlog's entries are old, however quickly the member applies them.
+		return c.Gains()
+	}
+	return false
+}
 
 // Left returns the bytes or entries remaining in the current phase.
 func (c *CatchUp) Left() uint64 { return c.Total - min(c.Done, c.Total) }

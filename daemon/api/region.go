@@ -34,3 +34,11 @@ func (r Region) NeedsSnapshot() bool { return r.Reseed != nil && r.Reseed.Reason
 
 // LacksRoomForSnapshot reports whether the member's reseed is blocked because the snapshot does not fit.
 func (r Region) LacksRoomForSnapshot() bool { return r.Reseed != nil && r.Reseed.NeedBytes > 0 }
+
+// IsCatchingUp reports whether the member is delayed by a catch-up that is on course to finish.
+func (r Region) IsCatchingUp() bool {
+	if r.Progress != nil && r.Progress.Condition != ConditionWell {
+		return r.CatchUp.Explains(*r.Progress)
+	}
+	return r.CatchUp.Transfers() && (r.IsLate() || r.Heard)
+}

@@ -183,6 +183,9 @@ type Region struct {
 	// LastSeen is the last contact of any responding member with this one; null: none since they started. For a
 	// member that responds it is now.
 	LastSeen *time.Time `json:"last_seen"`
+	// OneWayMS is how long the voters have been unable to connect to a member that does not respond, although
+	// it has contacted them within the last minute. Observers of earlier versions leave it out.
+	OneWayMS int64 `json:"one_way_ms,omitempty"`
 
 	GRPCAddr     string  `json:"grpc_addr"`
 	HTTPAddr     string  `json:"http_addr"`
@@ -380,7 +383,10 @@ type LocalStatus struct {
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 	// Warming is set while the member is not ready only because it is warming its caches of reads. That ends within MaxWarming.
 	Warming bool `json:"warming,omitempty"`
-	// CatchUp is absent unless the member joins or is reseeded, and on members of earlier versions.
+	// OneWayMS holds, by id, how long this member has been unable to connect to each peer that has contacted
+	// it within the last minute.
+	OneWayMS map[string]int64 `json:"one_way_ms,omitempty"`
+	// CatchUp is absent unless the member is catching up after a join, reseed or restart, and on members of earlier versions.
 	CatchUp *CatchUp `json:"catch_up,omitempty"`
 	// EntriesPerSecond is how fast the log of the leader has grown lately. Members of earlier versions leave it out.
 	EntriesPerSecond *float64 `json:"entries_per_second,omitempty"`

@@ -52,6 +52,9 @@ type Status struct {
 	// Capabilities are those that it reports to other members.
 	Capabilities ident.Capabilities
 	Identity     api.Identity
+	// Returning is set after a restart until the member has applied the roster in which the leader recorded
+	// this boot. That entry follows all those that the member missed.
+	Returning bool
 }
 
 // Status returns what this member knows now.
@@ -76,6 +79,11 @@ func (m *Member) Status() Status {
 	}
 	s.AsksNonVoter, s.AsksShards = m.seeker.Asks()
 	s.Invited = m.seeker.Invited()
+
+	applied, _ := m.appliedRoster()
+	recorded, isMember := applied.Member(id.ID)
+	s.Returning = isMember && id.BootEpoch > 1 && recorded.BootEpoch < id.BootEpoch
+
 	if k != nil {
 		if data, ok := k.Status(); ok {
 			s.Data = &data

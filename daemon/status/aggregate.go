@@ -389,6 +389,7 @@ func (v *view) region(r *Report) api.Region {
 		Error:       r.Err,
 		LastSeen:    v.seen(r),
 		Heard:       v.heard[r],
+		CatchUp:     v.catchUpOf(r),
 		Takes:       &api.Takes{Part: v.takesPart(r), Entries: v.takesEntries(r)},
 	}
 	if _, measured := v.progress[r]; measured {
@@ -401,6 +402,7 @@ func (v *view) region(r *Report) api.Region {
 		out.AckedIndex = &acked
 	}
 	if r.Local == nil {
+		out.OneWayMS = v.oneWayMS(r)
 		return out
 	}
 	a := r.Local
@@ -409,7 +411,6 @@ func (v *view) region(r *Report) api.Region {
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
 	out.Upkeep, out.Identity, out.UnchangedMS = a.Upkeep, a.Identity, a.UnchangedMS
 	out.Warming = a.Warming
-	out.CatchUp = v.catchUpOf(r)
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links

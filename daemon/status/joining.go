@@ -17,6 +17,10 @@ import (
 // catchUpOf returns r's catch-up progress, re-evaluated against the other members' reports, or nil if r
 // reports none.
 func (v *view) catchUpOf(r *Report) *api.CatchUp {
+	// A status request may time out behind the data, while the member's reports travel the other way.
+	if v.heard[r] && r.Gossip != nil {
+		return r.Gossip.CatchUp
+	}
 	if r.Local == nil || r.Local.CatchUp == nil || r.Empty || r.Former {
 		return nil
 	}
@@ -30,6 +34,9 @@ func (v *view) catchUpOf(r *Report) *api.CatchUp {
 	case c.Phase == api.CatchUpLog && leader.EntriesPerSecond != nil && v.last != nil && r.group() != nil:
 		lag := *v.last - min(*v.last, r.group().AppliedIndex)
 		c = progress.Against(c, lag, *leader.EntriesPerSecond)
+		if r.Local.Measurements != nil && leader.Measurements != nil {
+			c = progress.ByVolume(c, *r.Local.Measurements, *leader.Measurements)
+		}
 	}
 	return &c
 }
@@ -43,10 +50,16 @@ func (v *view) awaitsItsTurn(r *Report, leader *api.LocalStatus) bool {
 	return leader.Pending[r.Member.ID].Reason == api.PendingInstalling || slices.ContainsFunc(v.rows, receives)
 }
 
-// cutOff is like Report.cutOff, but returns false for a non-voting member that is gaining on the leader. A
-// voter still counts as cut off, because writes that depend on it would time out regardless.
+// cutOff is like Report.cutOff, but returns false for a member that is gaining on the leader, because one
+// batch of entries can take that long. A voter must also be receiving data from the leader.
 func (v *view) cutOff(r *Report) bool {
-	return r.cutOff() && (r.Member.Role == api.RoleVoter || !v.catchUpOf(r).Gains())
+	if !r.cutOff() || !v.catchUpOf(r).Gains() {
+		return r.cutOff()
+	}
+
+	leader := v.leading()
+	receives := leader != nil && r.hears(leader, linkLost)
+	return r.Member.Role == api.RoleVoter && !receives
 }
 
 // withoutFilledLinks drops the link faults that a non-voting member's catch-up explains. The transfer slows

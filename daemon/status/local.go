@@ -25,6 +25,7 @@ func (s *Self) Local() api.LocalStatus {
 	}
 	out.Warming = m.Warming
 	out.UnchangedMS = s.unchanged(m).Milliseconds()
+	out.OneWayMS = s.oneWayMS(m.ID)
 	catchUp, growth := s.catchUp()
 	out.CatchUp = catchUp
 	out.EntriesPerSecond = &growth

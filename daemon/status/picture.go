@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
@@ -31,7 +32,9 @@ func (v *view) assess(observer string) {
 
 	hinders := func(l api.BadLink) bool { return l.Broken() || l.Slow || l.Thin || l.Failures > 0 }
 	for r := range v.heard {
-		v.heard[r] = v.heard[r] && slices.ContainsFunc(v.links.Of(observer).Of(r.Member.Name), hinders)
+		badLink := slices.ContainsFunc(v.links.Of(observer).Of(r.Member.Name), hinders)
+		busyLink := v.catchUpOf(r).Transfers() && r.Err != nil && r.Err.Code == string(reach.Timeout)
+		v.heard[r] = v.heard[r] && (badLink || busyLink)
 	}
 	v.electing = v.majorityWithoutLeader()
 	v.judge()

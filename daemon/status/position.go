@@ -13,6 +13,9 @@ import (
 // a queue.
 const justNow = 2 * time.Second
 
+// firstBatchTime is how long after a restart the first entries may still be in transit.
+const firstBatchTime = 15 * time.Second
+
 // pursuit tracks this member's progress relative to the leader over time.
 type pursuit struct {
 	mu      sync.Mutex
@@ -20,7 +23,7 @@ type pursuit struct {
 	growth  progress.Growth
 }
 
-// catchUp returns the progress of this member's join or reseed, or nil, and the entries that the leader appends per second. It must be
+// catchUp returns the progress of this member's catch-up, or nil, and the entries that the leader appends per second. It must be
 // called every second.
 func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	s.pursuit.mu.Lock()
@@ -40,9 +43,16 @@ func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	position := positionOf(m, s.Progress(), s.pursuit.catchUp.Phase(), s.opts.Now())
 	report = s.pursuit.catchUp.Observe(now, position, growth)
 
-	if s.opts.Progress != nil {
-		s.opts.Progress.SetGaining(report.Gains())
+	if s.opts.Progress == nil {
+		return report, growth
 	}
+
+	if report != nil && m.Data != nil && m.Data.Replica.Leader != 0 {
+		judged := s.opts.Progress.Judged()
+		*report = progress.ByVolume(*report, judged.Measured(m.ID), judged.Measured(m.Data.Replica.Leader))
+	}
+	s.opts.Progress.SetGaining(report.Gains())
+	s.opts.Progress.SetCatchUp(report)
 	return report, growth
 }
 
@@ -78,6 +88,13 @@ func positionOf(m member.Status, own api.MemberProgress, before string, now time
 			p.Goal = *last
 		}
 		p.InContact = ageMS != nil && *ageMS < justNow.Milliseconds()
+
+		follows := data.Replica.Leader != 0 && data.Replica.Leader != m.ID
+		p.Returns = m.Returning && follows
+		if p.Returns && now.Sub(m.StartedAt) < firstBatchTime {
+			// Heartbeats do not reveal the leader's last index, but the record of this boot is still missing.
+			p.Goal = max(p.Goal, p.At+1)
+		}
 
 		late := p.Goal > p.At+behindEvents || max(own.Replicate.WaitingMS, own.Apply.WaitingMS) >= progress.StuckMS
 		p.InStep = m.Ready && !p.Joins && p.InContact && !late

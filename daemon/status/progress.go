@@ -78,16 +78,17 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 	}
 
 	if r.Local == nil { // It is only reachable indirectly.
-		return reason, true
+		return reason, !v.catchUpOf(r).Explains(p)
 	}
 
 	full := r.Local.Disk != nil && r.Local.Disk.Full
 	catchesUp := !r.Local.Ready && (p.Stage == api.StageReplicate || p.Condition == api.ConditionSlow)
 
-	// A backlog's entries are old, however quickly the member applies them.
-	failsClients := r.Member.Role == api.RoleVoter && p.Stage == api.StageForward
-	gains := v.catchUpOf(r).Gains() && !failsClients
-	return reason, !full && !catchesUp && !gains && r.Sound() && !r.awaitsSnapshot()
+	// Writes never depend on a member without a vote, so any of its delays is excused while it gains.
+	catchUp := v.catchUpOf(r)
+	gains := r.Member.Role != api.RoleVoter && catchUp.Gains()
+	explained := full || catchesUp || gains || catchUp.Explains(p)
+	return reason, !explained && r.Sound() && !r.awaitsSnapshot()
 }
 
 // progressText describes a member's condition, as in "slow: syncing its disk takes 812 ms".

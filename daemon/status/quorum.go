@@ -80,6 +80,8 @@ func (v *view) takesEntries(r *Report) bool {
 		return false
 	case r.Local == nil:
 		return v.leaderHears(r)
+	case r.Member.Role == api.RoleVoter && r.cutOff() && !v.cutOff(r): // A new entry would time out behind its backlog.
+		return false
 	}
 
 	full := r.Local.Disk != nil && r.Local.Disk.Full

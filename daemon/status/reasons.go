@@ -173,6 +173,8 @@ func (e evidence) logLag(r *api.Region) string {
 		return strconv.FormatUint(*r.LagEvents, 10) + " entries behind"
 	case e.lacksOldEntries(r):
 		return "it lacks entries that are more than 5 s old"
+	case r.IsCatchingUp():
+		return "it is catching up"
 	}
 	return ""
 }

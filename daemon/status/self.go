@@ -87,6 +87,7 @@ type Self struct {
 	vitals  *vitals.Recorder
 	changes changes
 	pursuit pursuit
+	oneWay  oneWayPeers
 
 	upgrade   lastKnown[*api.Upgrade]
 	placement lastKnown[shard.Placement]

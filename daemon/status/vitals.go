@@ -27,6 +27,7 @@ func (s *Self) reading() (out vitals.Reading) {
 	m := s.opts.Member.Status()
 	s.unchanged(m)
 	s.catchUp()
+	s.oneWayMS(m.ID)
 	if d := m.Disk; d.TotalBytes != 0 {
 		out.DiskFree = &d.FreeBytes
 	}

@@ -93,7 +93,7 @@ func catchUpNote(r api.Region) string {
 func onlyCatchesUp(r api.Region) bool {
 	p := r.PromotionPending
 	awaitsItself := p == nil || p.Reason == api.PendingNoContact || p.Reason == api.PendingInstalling || p.Reason == api.PendingBehind
-	troubled := r.Reseed != nil || len(r.Faults) > 0 || r.HasFullDisk()
+	troubled := r.Reseed != nil || len(r.Faults) > 0 || r.HasFullDisk() || doctor.Crashes(r)
 	return doctor.CatchUpOf(r).Advances() && awaitsItself && !troubled
 }
 

@@ -309,16 +309,24 @@ func outrun(_ *situation, r api.Region) bool {
 	return fallsBehind && r.PromotionPending != nil && r.PromotionPending.Reason == api.PendingFallingBehind
 }
 
-// catchingUp finds the members that only need time. If a snapshot transfer is in progress, it extends the
-// time limit to cover it.
+// catchingUp finds the members that only need time. It extends the time limit to cover the estimated
+// time left.
 func catchingUp(s *situation) *found {
 	notWarming := func(s *situation, r api.Region) bool { return !warming(s, r) }
 	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind), notWarming, not(outrun)))
 	if f == nil {
 		return nil
 	}
-	if i := s.row(f.members[0]).Install; i != nil && i.ETAMS != nil {
-		f.within = 2*time.Duration(*i.ETAMS)*time.Millisecond + 5*time.Minute
+
+	var etaMS *int64
+	switch r := s.row(f.members[0]); {
+	case r.Install != nil:
+		etaMS = r.Install.ETAMS
+	case r.CatchUp != nil:
+		etaMS = r.CatchUp.ETAMS
+	}
+	if etaMS != nil {
+		f.within = 2*time.Duration(*etaMS)*time.Millisecond + 5*time.Minute
 	}
 	return f
 }

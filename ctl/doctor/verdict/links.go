@@ -20,6 +20,10 @@ func (s *situation) blaming(members []string) *found {
 
 // cutOff finds the members whose network has to be repaired.
 func cutOff(s *situation) *found {
+	if f := among(s.members(firewalled)); f != nil {
+		f.lead = "Check its firewall and address:"
+		return f
+	}
 	if s.starting() {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -41,9 +42,15 @@ func (s *situation) stalled(wait Advice) *found {
 
 // unchanged returns for how long a member has shown no progress. It is 0 for a member of an earlier version.
 func (s *situation) unchanged(r api.Region) time.Duration {
+	// A catch-up has the better measure: it counts a few large entries as progress, and does not count a
+	// snapshot that keeps starting over.
+	if r.IsCatchingUp() || doctor.GetsNowhere(r.CatchUp) {
+		return time.Duration(r.CatchUp.IdleMS) * time.Millisecond
+	}
+
 	// Applying the log changes nothing that UnchangedMS watches. A member that has stopped applying it is stuck or quarantined.
 	applies := r.Progress != nil && r.Progress.Condition != api.ConditionStuck && r.Quarantine == nil
-	if applies && r.Reseed == nil && because(api.ReasonBehind)(s, r) {
+	if applies && r.Reseed == nil && because(api.ReasonBehind)(s, r) && !s.hasLaggingShard(r) {
 		return 0
 	}
 
@@ -52,6 +59,14 @@ func (s *situation) unchanged(r api.Region) time.Duration {
 		idle = min(idle, s.At.Sub(r.Reseed.Since))
 	}
 	return idle
+}
+
+// hasLaggingShard reports whether one of r's shard replicas is far behind r's own applied index.
+func (s *situation) hasLaggingShard(r api.Region) bool {
+	lags := func(c api.ShardCopy) bool {
+		return c.Member == r.Name && c.State == api.CopyReady && c.AppliedIndex+api.BehindEntries < r.AppliedEvents
+	}
+	return slices.ContainsFunc(s.Shards, func(shard api.Shard) bool { return slices.ContainsFunc(shard.Copies, lags) })
 }
 
 // suspect returns the member to look at first if the whole cluster makes no progress.

@@ -87,7 +87,17 @@ func slowMember(s *situation) *found {
 	if names := s.members(tooSlowToReport); len(names) > 0 {
 		return &found{members: names[:1], value: "too slow to report. Check its network, disk and CPU"}
 	}
+	if names := s.members(losesGround); len(names) > 0 {
+		return &found{members: names[:1], value: "falling further behind. Check its network, disk and CPU"}
+	}
 	return nil
+}
+
+// losesGround reports whether r's catch-up will never finish at its current rate, although r has had time to
+// warm up. Learners have their own advice.
+func losesGround(s *situation, r api.Region) bool {
+	fallsBehind := r.CatchUp != nil && r.CatchUp.Condition == api.CatchUpFallingBehind
+	return fallsBehind && r.Role != api.RoleLearner && doctor.Uptime(r) >= restartTime && !disconnected(s, r)
 }
 
 // crashLoop finds a member that restarts often. The value is the number of its restarts.

@@ -170,7 +170,14 @@ func freesSpace(_ *situation, r api.Region) bool {
 
 // restarting reports whether a member went away so recently that it may be back soon, and the cluster can afford to wait.
 func restarting(s *situation, r api.Region) bool {
-	return silent(s, r) && s.absence(r) < restartTime && s.Quorum.Up >= s.Quorum.Needed && !s.Health.Has(api.ReasonNoCopy)
+	recent := s.absence(r) < restartTime && !firewalled(s, r)
+	return silent(s, r) && recent && s.Quorum.Up >= s.Quorum.Needed && !s.Health.Has(api.ReasonNoCopy)
+}
+
+// firewalled reports whether r keeps contacting other members, but has accepted no connections for longer
+// than a restart takes.
+func firewalled(s *situation, r api.Region) bool {
+	return silent(s, r) && r.OneWayMS >= restartTime.Milliseconds()
 }
 
 // disconnected reports whether r is running but has lost network connectivity to other members.

@@ -57,6 +57,8 @@ type Position struct {
 	Opens bool
 	// Joins is set while the member has no data yet, or is a learner.
 	Joins bool
+	// Returns is set after a restart, until the member has applied the entries that it missed.
+	Returns bool
 	// InContact is set if a message from the leader arrived recently.
 	InContact bool
 	// InStep is set if the member is ready, has its final role, and is not late.
@@ -69,8 +71,8 @@ func (p Position) compare(other Position) int {
 	return cmp.Or(cmp.Compare(slices.Index(phases, p.Phase), slices.Index(phases, other.Phase)), cmp.Compare(p.At, other.At))
 }
 
-// CatchUp tracks the progress of a join or a reseed. The zero value is ready to use. It is not safe for
-// concurrent use.
+// CatchUp tracks the progress of a join, a reseed or a restart. The zero value is ready to use. It is not
+// safe for concurrent use.
 type CatchUp struct {
 	cause      string // empty if no catch-up is in progress
 	last, best Position
@@ -83,7 +85,11 @@ type CatchUp struct {
 	// rate.
 	batchTime time.Duration
 
+	// backlogEnd is the leader's last index when the member began to work through its current backlog.
+	backlogEnd uint64
+
 	inStepSince time.Time // zero unless the member is caught up
+	inStepGoal  uint64    // the leader's last index at inStepSince
 }
 
 // Phase returns the phase of the last observation; empty if no catch-up is under way.
@@ -92,26 +98,47 @@ func (c *CatchUp) Phase() string { return c.last.Phase }
 // Observe records the member's position p and returns a progress report, or nil if the member is not catching
 // up. Call it at least once a second. growth is the growth rate of the leader's log, in entries per second.
 func (c *CatchUp) Observe(now time.Time, p Position, growth float64) *api.CatchUp {
-	if !p.InStep {
-		c.inStepSince = time.Time{}
-	} else if c.inStepSince.IsZero() {
-		c.inStepSince = now
-	}
-
-	usualWork := c.cause == "" && p.Phase == api.CatchUpLog && !p.Joins
-	arrived := p.InStep && now.Sub(c.inStepSince) >= inStepFor
-	if p.Phase == "" || usualWork || arrived {
+	missedEntries := p.Returns && p.At < p.Goal
+	usualWork := c.cause == "" && p.Phase == api.CatchUpLog && !p.Joins && !missedEntries
+	if p.Phase == "" || usualWork || c.arrives(now, p) {
 		*c = CatchUp{}
 		return nil
 	}
 
-	c.cause = cmp.Or(c.cause, api.CatchUpReseed)
-	if p.Joins {
+	switch {
+	case p.Joins || c.cause == api.CatchUpJoin:
 		c.cause = api.CatchUpJoin
+	case p.Phase != api.CatchUpLog:
+		c.cause = api.CatchUpReseed
+	case c.cause == "":
+		c.cause = api.CatchUpRestart
 	}
 
 	c.move(now, p)
 	return new(c.report(now, growth))
+}
+
+// arrives records whether the member is caught up at p, and reports whether it has been for inStepFor.
+func (c *CatchUp) arrives(now time.Time, p Position) bool {
+	if !p.InStep {
+		c.inStepSince = time.Time{}
+		return false
+	}
+
+	// A few large entries can take minutes, so a small lag is not enough. The member must also have applied
+	// everything that the leader had at the start of the period.
+	if !c.inStepSince.IsZero() {
+		if now.Sub(c.inStepSince) < inStepFor {
+			return false
+		}
+		if p.At >= c.inStepGoal {
+			return true
+		}
+	}
+
+	c.inStepSince = now
+	c.inStepGoal = p.Goal
+	return false
 }
 
 // move records position p, and updates movedAt if it counts as progress.
@@ -131,6 +158,10 @@ func (c *CatchUp) move(now time.Time, p Position) {
 		c.steps = nil
 	} else if direction > 0 {
 		c.steps.add(now, p.At)
+	}
+
+	if p.Phase == api.CatchUpLog && p.At >= c.backlogEnd {
+		c.backlogEnd = p.Goal
 	}
 
 	// A small snapshot's rate reflects startup delays rather than the link's bandwidth.
@@ -184,6 +215,7 @@ func (c *CatchUp) report(now time.Time, growth float64) api.CatchUp {
 		out.Total = p.Goal
 	case api.CatchUpLog:
 		out.Done = p.At - c.began
+		out.Backlog = c.backlogEnd - min(p.At, c.backlogEnd)
 		if c.steps.span() >= logRateAfter {
 			out.Rate = c.steps.rate()
 		}
@@ -212,6 +244,22 @@ func Against(c api.CatchUp, lag uint64, growth float64) api.CatchUp {
 		c.Condition = api.CatchUpFollowing
 	default:
 		c.Condition = api.CatchUpFallingBehind
+	}
+	return c
+}
+
+// ByVolume corrects c if the backlog's entries are much larger than the new ones, as after an import. The
+// member then gains on the leader even if it applies fewer entries than are written. own and leader are the
+// two members' measurements.
+func ByVolume(c api.CatchUp, own, leader api.Measurements) api.CatchUp {
+	// BytesPerSecond is the peak of this many seconds, which gives a lower bound for the average.
+	const peakWindow = 12
+	leastAverage := own.BytesPerSecond / peakWindow
+
+	hasBacklog := c.Phase == api.CatchUpLog && c.Backlog > 0 && c.Left() > 0
+	if hasBacklog && c.Condition != api.CatchUpStalled && leastAverage > leader.BytesPerSecond {
+		c.Condition = api.CatchUpAdvancing
+		c.ETAMS = etaMS(c.Backlog, c.Rate)
 	}
 	return c
 }

@@ -105,3 +105,30 @@ func TestGrowth_ForgetsABurst(t *testing.T) {
 		t.Errorf("the log grows by %v entries a second, want 7", rate)
 	}
 }
+
+func TestCatchUp_FollowsARestartWithFewLargeEntries(t *testing.T) {
+	reports := follow(50, 0, func(s uint64) Position {
+		return Position{Phase: api.CatchUpLog, At: min(s/4, 10), Goal: 10, Returns: s < 40, InContact: true, InStep: true}
+	})
+	for second, got := range reports[:40] {
+		if !got.Gains() || got.Cause != api.CatchUpRestart {
+			t.Fatalf("after %d s it reports %+v", second, got)
+		}
+	}
+	if got := *reports[20].ETAMS; got != 20_000 {
+		t.Errorf("%d ms are left halfway, want 20000", got)
+	}
+	if got := reports[45]; got != nil {
+		t.Errorf("it reports %+v after it has caught up", got)
+	}
+}
+
+func TestByVolume_DoesNotMistakeOneBatchForAGain(t *testing.T) {
+	c := api.CatchUp{Phase: api.CatchUpLog, Condition: api.CatchUpFollowing, Total: 50, Backlog: 5, Rate: 0.25}
+	own := api.Measurements{BytesPerSecond: batchBytes}
+	for written, want := range map[float64]bool{1000: true, batchBytes / 2: false} {
+		if got := ByVolume(c, own, api.Measurements{BytesPerSecond: written}); got.Gains() != want {
+			t.Errorf("with writes of %v bytes a second, it is %s", written, got.Condition)
+		}
+	}
+}

@@ -53,6 +53,10 @@ func (m Member) measures() bool { return m.Measured != nil && !m.Measured.Closed
 
 func (m Member) reports() bool { return m.measures() && !m.Silent }
 
+// fillsLinks reports whether m is a voter whose catch-up may saturate its links. Their latency then says
+// nothing about the members at the other end.
+func (m Member) fillsLinks() bool { return m.Voter && m.tells() && m.Measured.CatchUp.Transfers() }
+
 // Well returns a healthy assessment, which is the default for a member with no measurements.
 func Well() api.MemberProgress {
 	return api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true}
@@ -376,18 +380,20 @@ func beyondDistanceMS(m Member, of func(Member) api.Timing) float64 {
 // leaderStages returns the network stages that count against the leader. A stage does if it is slow for a
 // majority, and those voters' disks, CPUs and distances do not explain it.
 func (c *cluster) leaderStages(leader Member) []stage {
-	others := len(c.voters) - 1
-	if others < c.majority {
+	if len(c.voters) <= c.majority {
 		return nil
 	}
 
 	var replicating, forwarding []stage
 	for _, m := range c.voters {
-		if m.ID != leader.ID {
+		if m.ID != leader.ID && !m.fillsLinks() {
 			stages := c.stagesWithLeader(m)
 			replicating = append(replicating, stages[0])
 			forwarding = append(forwarding, stages[1])
 		}
+	}
+	if len(replicating) < c.majority {
+		return nil
 	}
 
 	// Each link has its own limit, because the followers may be at different distances.

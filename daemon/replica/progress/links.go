@@ -114,6 +114,7 @@ func (c *cluster) direction(from, to Member) api.BadLink {
 	}
 
 	switch {
+	case from.fillsLinks() || to.fillsLinks():
 	case from.Leader:
 		link.DelayMS = c.delayMS(to, api.StageReplicate)
 		link.Thin = link.DelayMS > 0 && !c.catchesUp(to) && c.delayMS(to, api.StageForward) == 0

@@ -59,6 +59,7 @@ type Monitor struct {
 	stopping atomic.Bool
 	draining atomic.Bool
 	gaining  atomic.Bool
+	catchUp  atomic.Pointer[api.CatchUp]
 
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
@@ -110,9 +111,13 @@ func NewMonitor(o Options) *Monitor {
 // Judged returns the newest judgement. It takes no lock.
 func (m *Monitor) Judged() *Judgement { return m.judged.Load() }
 
-// SetGaining records whether this member is working through the backlog from a join or reseed and gaining on
+// SetGaining records whether this member is working through the backlog of a catch-up and gaining on
 // the leader. Delays caused by such a backlog do not count as link or state failures.
 func (m *Monitor) SetGaining(gaining bool) { m.gaining.Store(gaining) }
+
+// SetCatchUp sets the catch-up progress for this member's future reports. c may be nil, and must not be
+// modified afterwards.
+func (m *Monitor) SetCatchUp(c *api.CatchUp) { m.catchUp.Store(c) }
 
 // Run judges the members and probes the links until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
@@ -255,6 +260,7 @@ func (m *Monitor) Measure() api.Measurements {
 	own, leader := m.opts.Replica()
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
 	own.Draining = m.draining.Load()
+	own.CatchUp = m.catchUp.Load()
 	self, roster := m.opts.Self(), m.opts.Roster()
 	own.NextID = roster.NextID
 	own.Slow = m.Judged().Own().Condition == api.ConditionSlow

@@ -41,7 +41,7 @@ type Change struct {
 func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	self, own := j.members[j.self], j.Own()
 	atStage := api.Trouble{Condition: own.Condition, Stage: own.Stage, TookMS: own.Of(own.Stage).LongestMS()}
-	unwell := own.Condition != api.ConditionWell
+	unwell := own.Condition != api.ConditionWell && !j.Measured(j.self).CatchUp.Explains(own)
 
 	// Injected faults have their own events.
 	var links forecast.Links
@@ -82,6 +82,7 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 	told := follower.Measured.Trouble != nil && !follower.Measured.Trouble.Over
 
 	late := follower.Voter && progress.Condition != api.ConditionWell && progress.Stage == api.StageReplicate
+	reportsLag := j.members[j.self].Leader && !drilled && !told
 	wasSilent := !p.unnoticed.began.IsZero() && p.unnoticed.latest.Condition == api.TroubleSilent
 
 	switch {
@@ -89,7 +90,9 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 		return api.Trouble{Condition: api.TroubleSilent, TookMS: milliseconds(time.Since(p.reportedAt))}, true
 	case follower.Silent || told && !wasSilent:
 		return api.Trouble{}, false
-	case late && j.members[j.self].Leader && !drilled && !told:
+	case late && reportsLag && follower.fillsLinks():
+		return api.Trouble{Condition: api.TroubleBehind}, true
+	case late && reportsLag:
 		// On a congested link, the reports that would show the follower its own lag are queued behind the
 		// entries.
 		return api.Trouble{Condition: progress.Condition, Stage: progress.Stage, TookMS: progress.Replicate.LongestMS()}, true

@@ -1,0 +1,99 @@
+//go:build full || soak
+
+package operator
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/simnet"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// watchCatchUp checks the status every second until m has applied index. It also writes small entries, which
+// outnumber the large ones that m applies.
+func (s *slowSite) watchCatchUp(m *machine, index uint64) {
+	began := time.Now()
+	showedTimeLeft := false
+
+	caughtUp := within(3*time.Minute, time.Second, func() bool {
+		s.request(http.MethodPost, s.url(s.leader)+"/items", []map[string]any{{"collection": "photos", "id": "small"}})
+		_, dryRun := s.tidalctl("promote", m.name, "--dry-run")
+		if strings.Contains(dryRun, "writes stop") && strings.Contains(dryRun, "is possible") {
+			s.t.Errorf("the dry run contradicts itself:\n%s", dryRun)
+		}
+
+		status := s.status()
+		i := slices.IndexFunc(status.Regions, func(r api.Region) bool { return r.Name == m.name })
+		row := status.Regions[i]
+		if row.AppliedEvents >= index && row.CatchUp == nil && row.Reseed == nil && status.Next == nil {
+			return true
+		}
+
+		state := doctor.StateOf(row, status.Leader)
+		note := viewmodel.Note(row)
+		showedTimeLeft = showedTimeLeft || strings.HasSuffix(note, " left")
+
+		advice := "none"
+		if next := status.Next; next != nil {
+			advice = fmt.Sprint(next.Code, next.Members)
+		}
+		s.t.Logf("%.0f s: %s (%s), advice %s, reasons %v", time.Since(began).Seconds(), state, note, advice, status.Health.Reasons)
+
+		finishes := row.AppliedEvents >= index && (advice == "none" || advice == "warming["+m.name+"]")
+		steady := advice == "catching_up["+m.name+"]" || finishes
+		looksSick := state == api.ConditionStuck || state == api.ConditionSlow || doctor.Conditions(&status.Status)[i] > doctor.Reseeding
+		if !steady || looksSick || len(status.Blamed) > 0 {
+			s.t.Errorf("want only the advice to wait; blamed: %v, catch-up: %+v", status.Blamed, row.CatchUp)
+		}
+		return false
+	})
+
+	if !caughtUp || !showedTimeLeft {
+		s.t.Errorf("caught up: %t, showed the time left: %t", caughtUp, showedTimeLeft)
+	}
+}
+
+func TestAdvice_IsSteadyDuringACatchUp(t *testing.T) {
+	testenv.Long(t)
+	link := simnet.Link{BytesPerSecond: 300_000, Delay: 10 * time.Millisecond}
+
+	for nonVoters, name := range []string{"restarted voter", "restarted non-voter"} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := newSlowSite(t, link, nonVoters)
+				far := s.machines[len(s.machines)-1]
+				s.kill(far)
+				index := s.load(10)
+				pass(10 * time.Second)
+
+				s.throttle(far)
+				s.mustStart(far)
+				pass(3 * time.Second) // The members reconnect.
+				s.watchCatchUp(far, index)
+			})
+		})
+	}
+
+	t.Run("reseed", func(t *testing.T) {
+		inBubble(t, func(t *testing.T) {
+			s := newSlowSite(t, link, 0)
+			far := s.machines[2]
+			index := s.load(6)
+			pass(10 * time.Second)
+
+			s.throttle(far)
+			s.mustRun("reseed", far.name, "--confirm="+far.name, "--no-wait")
+			s.load(10)
+			pass(3 * time.Second)
+			s.watchCatchUp(far, index)
+		})
+	})
+}
