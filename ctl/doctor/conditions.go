@@ -53,38 +53,9 @@ func Conditions(s *api.Status) []Condition {
 	named := namedConditions(s)
 	all := make([]Condition, len(s.Regions))
 	for i, r := range s.Regions {
-		all[i] = conditionOf(s, r, named[r.Name])
+		all[i] = conditionOf(subject{Region: r, status: s, named: named[r.Name]})
 	}
 	return all
-}
-
-// conditionOf returns r's condition. named is r's entry from namedConditions.
-func conditionOf(s *api.Status, r api.Region, named Condition) Condition {
-	switch {
-	case r.Role == api.RoleRemoved:
-		return Removed
-	case r.Quarantine != nil:
-		return Quarantined
-	case !r.Reachable && !r.Heard && r.Role == api.RoleLearner:
-		return LearnerDown
-	case !r.Reachable && !r.Heard:
-		return Down
-	case joins(s, r, named):
-		return Joining
-	case isCutOff(s, r, named):
-		return CutOff
-	case named >= OutboxFailed:
-		return named
-	case r.Reseed != nil && r.Reseed.NeedBytes > 0:
-		return FullDisk
-	case r.ReseedRequired:
-		return Reseeding
-	case r.PromotionPending != nil:
-		return NotPromoted
-	case r.Ready != nil && !*r.Ready, r.Up != nil && !*r.Up && r.AppliedIndex == nil:
-		return NotReady
-	}
-	return max(named, Well)
 }
 
 // namedConditions returns each member's worst condition according to the health reasons, links, views, faults
@@ -129,7 +100,7 @@ func namedConditions(s *api.Status) map[string]Condition {
 // may enforce the same fault while being healthy.
 func cutsOff(s *api.Status, fault string) bool {
 	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return r.Reachable && r.Partitioned && slices.ContainsFunc(r.Faults, func(f api.Fault) bool { return f.ID == fault })
+		return r.IsIsolated() && slices.ContainsFunc(r.Faults, func(f api.Fault) bool { return f.ID == fault })
 	})
 }
 
@@ -137,14 +108,14 @@ func cutsOff(s *api.Status, fault string) bool {
 // leader contact says nothing about a member's network, so the voters outside the largest connected group
 // count as cut off.
 func isCutOff(s *api.Status, r api.Region, named Condition) bool {
-	if r.Partitioned && r.Reachable && (s.Leader != nil || r.Role != api.RoleVoter && len(r.Faults) > 0) {
+	if r.IsIsolated() && (s.Leader != nil || r.Role != api.RoleVoter && len(r.Faults) > 0) {
 		return true
 	}
 
 	// A voter may also be excluded because it cannot store entries, in which case that is its condition.
-	leftOut := r.Up != nil && !*r.Up && (r.AppliedIndex != nil || r.Heard)
-	awaitsSnapshot := r.Reseed != nil && (r.Reseed.Reason == api.ReseedCompacted || r.Reseed.NeedBytes > 0)
-	return leftOut && !awaitsSnapshot && named != FullDisk && named != Stuck
+	leftOut := r.IsOutOfQuorum() && (r.AppliedIndex != nil || r.Heard)
+	awaitsSnapshot := r.NeedsSnapshot() || r.LacksRoomForSnapshot()
+	return leftOut && !awaitsSnapshot && !r.IsCatchingUp() && named != FullDisk && named != Stuck
 }
 
 // joins reports whether r is a new member whose only problem is that it has not caught up yet.
@@ -162,7 +133,7 @@ func joins(s *api.Status, r api.Region, named Condition) bool {
 		return false
 	}
 
-	unready := r.Ready != nil && !*r.Ready
+	unready := r.IsUnready()
 	if p := r.PromotionPending; p != nil {
 		return PromotionProgresses(p.Reason) || (connecting || catchUp.Advances()) && p.Reason == api.PendingNoContact
 	}
