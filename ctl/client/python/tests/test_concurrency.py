@@ -7,7 +7,7 @@ import os
 import socket
 import unittest
 import uuid
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from unittest import mock
@@ -152,22 +152,24 @@ class ConcurrencyTest(unittest.TestCase):
             asyncio.run(cancel_at_every_step(AsyncClient(URL, transport=transport).collection(self.name)))
 
     def test_cancellation_is_never_swallowed_and_leaves_no_sockets(self) -> None:
-        async def cancel_while_connecting() -> None:
-            async with AsyncClient(self.hanging_endpoint()) as client:
-                before = open_files()
-                for steps in list(range(30)) * 5:
-                    call = asyncio.create_task(client.collections())
+        async def cancel_while_connecting(endpoint: str, start: Callable[[AsyncClient], Awaitable[object]]) -> None:
+            before = open_files()
+            async with AsyncClient(endpoint, timeout=5) as client:
+                for steps in range(40):
+                    call = asyncio.ensure_future(start(client))
                     for _ in range(steps):
                         await asyncio.sleep(0)
                     call.cancel()
                     await asyncio.gather(call, return_exceptions=True)
                     self.assertTrue(call.cancelled())
 
-                await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()}, return_exceptions=True)
-                gc.collect()  # anyio leaves a socket to the collector if it is cancelled just as it connects.
-                self.assertLessEqual(open_files(), before)
+            gc.collect()  # anyio leaves a socket to the collector if it is cancelled just as it connects.
+            self.assertLessEqual(open_files(), before)
 
-        asyncio.run(cancel_while_connecting())
+        for scheme in ("http:", "https:"):
+            for name, start in {"read": AsyncClient.collections, "follow": lambda client: anext(client.follow())}.items():
+                with self.subTest(scheme + name):
+                    asyncio.run(cancel_while_connecting(self.hanging_endpoint().replace("http:", scheme), start))
 
     def test_an_unclosed_client_is_collected_quietly(self) -> None:
         async def job() -> None:

@@ -5,9 +5,9 @@ import os
 import sys
 import time
 from collections import OrderedDict
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import AsyncExitStack, ExitStack, closing
-from typing import TypeVar, cast
+from typing import Any, TypeVar, cast
 
 import httpx
 
@@ -71,6 +71,20 @@ async def _close_with_loop(sessions: Sessions[httpx.AsyncClient], owns_transport
                 await resource.aclose()
 
 
+def _handshake_guard() -> Callable[[str, dict[str, Any]], Awaitable[None]]:
+    """Returns an httpx trace hook that closes a request's socket if its TLS handshake is cancelled. httpx would leave it open."""
+    socket: Any = None
+
+    async def trace(event: str, details: dict[str, Any]) -> None:
+        nonlocal socket
+        if event == "connection.connect_tcp.complete":
+            socket = details["return_value"]
+        elif event.endswith(".start_tls.failed") and socket is not None:
+            await socket.aclose()
+
+    return trace
+
+
 class AsyncPool:
     """A client's connections in one event loop. Call start before using it."""
 
@@ -82,7 +96,7 @@ class AsyncPool:
         self._cleanup = _close_with_loop(self._sessions, self._owns_transports)
         self._read_slots = _Slots()
         self._write_slots = _Slots()
-        self._abandoned: set[asyncio.Task[Response | Failure]] = set()
+        self._abandoned: set[asyncio.Task[Any]] = set()
         self._closed = False
 
     async def start(self) -> None:
@@ -123,15 +137,30 @@ class AsyncPool:
                     case Pause():
                         await asyncio.sleep(step.seconds)
                     case Attempt():
-                        # anyio swallows a cancellation that arrives just as it connects, so the caller's task stays out of httpx.
-                        exchange = asyncio.create_task(self._exchange(step))
-                        try:
-                            outcome = await asyncio.shield(exchange)
-                        except asyncio.CancelledError:
-                            self._abandon(exchange, slot.pop_all())
-                            raise
+                        outcome = await self._isolated(self._exchange(step), slot)
 
-    def _abandon(self, exchange: asyncio.Task[Response | Failure], slot: ExitStack) -> None:
+    async def open(self, attempt: Attempt, scope: AsyncExitStack) -> httpx.Response:
+        """Opens a stream, which does not count towards MAX_IN_FLIGHT. Leaving scope releases the connection."""
+
+        async def connect() -> httpx.Response:
+            async with AsyncExitStack() as connection:
+                response = await self._send(attempt, connection)
+                if asyncio.current_task() not in self._abandoned:
+                    scope.push_async_exit(connection.pop_all())
+            return response
+
+        return await self._isolated(connect(), ExitStack())
+
+    async def _isolated(self, request: Coroutine[Any, Any, T], slot: ExitStack) -> T:
+        """Runs a request in its own task, because anyio swallows a cancellation that arrives just as it connects."""
+        exchange = asyncio.create_task(request)
+        try:
+            return await asyncio.shield(exchange)
+        except asyncio.CancelledError:
+            self._abandon(exchange, slot.pop_all())
+            raise
+
+    def _abandon(self, exchange: asyncio.Task[Any], slot: ExitStack) -> None:
         """Takes over the request of a cancelled call. It keeps its slot until it ends, so the number of connections stays bounded."""
         self._abandoned.add(exchange)
         if self._owns_transports:
@@ -147,12 +176,12 @@ class AsyncPool:
 
         exchange.add_done_callback(finish)
 
-    def _cancel(self, exchange: asyncio.Task[Response | Failure]) -> None:
+    def _cancel(self, exchange: asyncio.Task[Any]) -> None:
         """Cancels a request repeatedly until it has ended."""
         if exchange.cancel():
             self._loop.call_later(_GRACE_PERIOD, self._cancel, exchange)
 
-    async def open(self, attempt: Attempt, scope: AsyncExitStack) -> httpx.Response:
+    async def _send(self, attempt: Attempt, scope: AsyncExitStack) -> httpx.Response:
         """Sends a request, and returns its response with the body still unread. Leaving scope releases the connection."""
         if self._closed:
             raise RuntimeError(CLOSED)
@@ -164,7 +193,11 @@ class AsyncPool:
                 await session.aclose()
 
         scope.push_async_exit(discard_if_cancelled)
-        response = await session.send(attempt.request.to_httpx(session, attempt.endpoint, attempt.timeout), stream=True)
+        request = attempt.request.to_httpx(session, attempt.endpoint, attempt.timeout)
+        if request.url.scheme == "https":
+            request.extensions["trace"] = _handshake_guard()
+
+        response = await session.send(request, stream=True)
         scope.push_async_callback(response.aclose)
         self._sessions.track(response)
         return response
@@ -174,7 +207,7 @@ class AsyncPool:
         chunks: list[bytes] = []
         try:
             async with AsyncExitStack() as scope:
-                response = await self.open(attempt, scope)
+                response = await self._send(attempt, scope)
                 async for chunk in response.aiter_bytes():
                     # httpx restarts its timeout with each chunk.
                     if chunks and time.monotonic() > deadline:
