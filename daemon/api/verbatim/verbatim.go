@@ -11,8 +11,6 @@ import (
 	"encoding/json"
 	"io"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // separatorEscape is the common prefix of the escapes for U+2028 and U+2029.
@@ -44,12 +42,14 @@ func Encode(b *bytes.Buffer, v any) error {
 // restoreSeparators unescapes U+2028 and U+2029 inside the objects named attrs or state. Other strings keep their
 // escapes, as they do with every version of Go.
 func restoreSeparators(encoded []byte) ([]byte, error) {
-	decoder := jsontext.NewDecoder(bytes.NewReader(encoded), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+	decoder := json.NewDecoder(bytes.NewReader(encoded))
+	decoder.UseNumber()
+
 	restored := make([]byte, 0, len(encoded))
 	copied := 0
 
 	for {
-		token, err := decoder.ReadToken()
+		token, err := decoder.Token()
 		if err == io.EOF {
 			return append(restored, encoded[copied:]...), nil
 		}
@@ -57,14 +57,14 @@ func restoreSeparators(encoded []byte) ([]byte, error) {
 			return nil, err
 		}
 
-		name := token.String()
-		namesDocument := name == "attrs" || name == "state"
-		if !namesDocument || decoder.PeekKind() != '{' {
+		// The encoder's output is compact, so an object follows its name directly.
+		namesDocument := token == "attrs" || token == "state"
+		if !namesDocument || !bytes.HasPrefix(encoded[decoder.InputOffset():], []byte(":{")) {
 			continue
 		}
 
-		document, err := decoder.ReadValue()
-		if err != nil {
+		var document json.RawMessage
+		if err := decoder.Decode(&document); err != nil {
 			return nil, err
 		}
 
