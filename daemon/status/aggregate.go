@@ -69,8 +69,8 @@ func (r *Report) cutOff() bool {
 	switch {
 	case g == nil || g.State == stateClosed:
 		return false
-	case g.LeaderAgeMS == nil: // no contact since it started
-		return r.Local.UptimeMS > contactLost.Milliseconds()
+	case g.LeaderAgeMS == nil: // no contact since its replica opened
+		return r.Local.UptimeMS > contactLost.Milliseconds() && !r.hasJustReopened()
 	}
 	return *g.LeaderAgeMS > contactLost.Milliseconds()
 }

@@ -50,6 +50,14 @@ func (v *view) awaitsItsTurn(r *Report, leader *api.LocalStatus) bool {
 	return leader.Pending[r.Member.ID].Reason == api.PendingInstalling || slices.ContainsFunc(v.rows, receives)
 }
 
+// hasJustReopened reports whether r installed a snapshot so recently that its new replica may not have received a
+// heartbeat yet.
+func (r *Report) hasJustReopened() bool {
+	c := r.Local.CatchUp
+	installed := c != nil && (c.Phase == api.CatchUpInstall || c.Phase == api.CatchUpLog)
+	return installed && c.IdleMS <= contactLost.Milliseconds()
+}
+
 // cutOff is like Report.cutOff, but returns false for a member that is gaining on the leader, because one
 // batch of entries can take that long. A voter must also be receiving data from the leader.
 func (v *view) cutOff(r *Report) bool {

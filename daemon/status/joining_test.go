@@ -53,3 +53,19 @@ func TestAggregate_GoesByTheProgressOfAJoin(t *testing.T) {
 		t.Errorf("%d entries and %d ms are left, want 8000 and 40000", got.Left(), *got.ETAMS)
 	}
 }
+
+func TestAggregate_GivesAReopenedReplicaTimeToFindItsLeader(t *testing.T) {
+	for idleMS, wantCutOff := range map[int64]bool{50: false, 6000: true} {
+		reopened := with(says("2", "b", "1", 7, 9000, 0), func(a *api.LocalStatus, g *api.GroupStatus) {
+			a.UptimeMS = time.Hour.Milliseconds()
+			a.CatchUp = &api.CatchUp{Cause: api.CatchUpReseed, Phase: api.CatchUpLog, Condition: api.CatchUpFollowing, IdleMS: idleMS}
+			g.Leader = nil
+			g.LeaderAgeMS = nil
+		})
+
+		s := aggregate("a", []Report{says("1", "a", "1", 7, 9000, 0), reopened}, testNow)
+		if got := s.Health.Has(api.ReasonPartitioned); got != wantCutOff {
+			t.Errorf("%d ms after the install, partitioned = %t, want %t", idleMS, got, wantCutOff)
+		}
+	}
+}
