@@ -103,7 +103,9 @@ func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.
 			state, index, sum := "not checked in this run", words.Unknown, words.Unknown
 			switch {
 			case wasChecked(m, v.Index):
-				if state, index = m.State, words.Count(*m.Index); m.Sum != nil {
+				state = m.State
+				index = words.Count(*m.Index)
+				if m.Sum != nil {
 					sum = fmt.Sprintf("%.16s", *m.Sum)
 				}
 			case m.State != api.DigestUnverified:

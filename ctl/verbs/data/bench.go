@@ -86,7 +86,8 @@ succeeded. 7: no endpoint responded.`,
 
 // validate adds the endpoints to the load, and refuses one that cannot run.
 func (o *benchOptions) validate() (err error) {
-	if o.Load.Endpoints, o.Load.Token, err = o.Target(); err != nil {
+	o.Load.Endpoints, o.Load.Token, err = o.Target()
+	if err != nil {
 		return ctl.Failed("nothing was measured", err)
 	}
 	if err := o.Load.Validate(); err != nil {
@@ -101,9 +102,9 @@ func runBench(ctx context.Context, o *benchOptions) error {
 	}
 	if o.IO.ErrTTY {
 		o.Load.Progress = func(sent uint64, of time.Duration) {
-			fmt.Fprintf(o.IO.Notes, "\r\033[K%s of %s: %d done, %.0f/s", of.Round(time.Second), o.Load.For, sent, float64(sent)/of.Seconds())
+			_, _ = fmt.Fprintf(o.IO.Notes, "\r\033[K%s of %s: %d done, %.0f/s", of.Round(time.Second), o.Load.For, sent, float64(sent)/of.Seconds())
 		}
-		defer fmt.Fprint(o.IO.Notes, "\r\033[K")
+		defer func() { _, _ = fmt.Fprint(o.IO.Notes, "\r\033[K") }()
 	}
 	report, err := bench.Run(ctx, o.Load)
 	if err != nil {
