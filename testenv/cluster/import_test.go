@@ -121,7 +121,7 @@ func TestImport_GettingStartedGivesAPersonalFeed(t *testing.T) {
 	i.write("ratings.csv", ratings)
 
 	i.run(0, commands[0]+" --yes", "imported 12 items", "id = movieId")
-	i.run(0, commands[1]+" --yes", "half-life 7d", "even the newest event", "a rating above 2 is")
+	i.run(0, commands[1]+" --yes", "half-life 7d", "even the newest event", "a rating above 2 becomes")
 	feed := strings.Fields(i.run(0, commands[2]+" -o name"))
 	if len(feed) != 8 || !slices.Equal(slices.Sorted(slices.Values(feed[:2])), []string{"5", "6"}) {
 		t.Errorf("the feed of user 1 is %v, want the two comedies that they have not rated before the six horror films", feed)

@@ -80,7 +80,7 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	try("outlier", func(_ *importing, signals importText) {
 		const text = "user,item,rating\nu,a,3\nu,b,5\n"
 		signals(0, text, "")
-		signals(ctl.ExitPartial, text+"u,c,44\n", "", "a rating above 2 is", "1 of 3 rows will be refused", "imported 0 signals", "skipped 2", "is 44")
+		signals(ctl.ExitPartial, text+"u,c,44\n", "", "a rating above 2 becomes", "1 of 3 rows will be refused", "imported 0 signals", "skipped 2", "is 44")
 	})
 	try("preview", func(i *importing, signals importText) {
 		signals(0, "user,item\nu,a\nv,b\n", "")

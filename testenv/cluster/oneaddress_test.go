@@ -182,6 +182,7 @@ func (s *session) operate() {
 	s.run("events b c")
 	s.run("heal --all")
 	s.healthy()
+	s.awaitSuccess("promote a --dry-run") // After a short partition, the cluster is healthy before a's next heartbeat.
 	s.run("promote a --yes --timeout 1m") // so the drill cuts off the member behind the forwarded port
 	s.run("drill run leader-loss --yes --timeout 1m")
 	s.run("drill undo --yes")
@@ -202,6 +203,18 @@ func (s *session) operate() {
 }
 
 func (s *session) healthy() { s.run("wait --for=healthy --timeout 1m") }
+
+// awaitSuccess repeats a command until it exits with 0.
+func (s *session) awaitSuccess(line string) {
+	s.t.Helper()
+	err := testenv.Poll(Budget(), pollEvery, func() error {
+		cmd, _, _ := s.tidalctl(s.t.Context(), s.arguments(line))
+		return cmd.Run()
+	})
+	if err != nil {
+		s.t.Fatalf("tidalctl %s: %v", line, err)
+	}
+}
 
 // doctor fails the test if a check fails, except those of the disk: it is that of this machine, which may be nearly full
 // whatever the test does.
