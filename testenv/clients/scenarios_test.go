@@ -239,8 +239,11 @@ func (b bed) privateAuthority(t *testing.T) {
 		distrustful.Authority, distrustful.Signals = "", 0
 		r := d.run(t, distrustful)
 		wantError(t, r, "UnreachableError", "none")
-		if !strings.Contains(r.Message, "authority") || strings.Contains(r.Message, k.Key) {
-			t.Errorf("the message should name the authority, and not the key: %s", r.Message)
+
+		// The Go client quotes crypto/x509, which says "unknown authority".
+		namesCA := strings.Contains(r.Message, "CA certificate") || strings.Contains(r.Message, "authority")
+		if !namesCA || strings.Contains(r.Message, k.Key) {
+			t.Errorf("the message should name the CA, and not the key: %s", r.Message)
 		}
 
 		wantOnce(t, d, shop, k)

@@ -10,8 +10,9 @@ from collections.abc import Callable, Iterator
 from inspect import Parameter
 from typing import Any, get_args
 
-import tidaldb
 from typing_extensions import get_type_hints, is_typeddict
+
+import tidaldb
 
 HEADER = """\
 from __future__ import annotations
