@@ -100,7 +100,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		}},
 		Legend: []string{
 			"LAG is the age of the oldest change that the consumer has not acknowledged.",
-			"ENTRIES counts the log entries after the checkpoint; NOTE is the consumer's note or error.",
+			"ENTRIES is the lag in log entries; NOTE is the consumer's note or error.",
 			"The newest changes are read without moving the checkpoint.",
 		},
 	}
