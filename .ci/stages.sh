@@ -81,7 +81,7 @@ stage_toolchain() {
 
   export GOTOOLCHAIN=$newest_go
   go version
-  go_test -tags "$(by_form '' full)" "${packages[@]}"
+  go_test "${packages[@]}"
 }
 
 stage_generated() {
