@@ -5,6 +5,8 @@ const (
 	CatchUpJoin    = "join"
 	CatchUpReseed  = "reseed"
 	CatchUpRestart = "restart" // the member fetches the entries that it missed while it was down
+	// CatchUpReconnect is like CatchUpRestart, but the member was partitioned or paused.
+	CatchUpReconnect = "reconnect"
 )
 
 // The phases of a catch-up, in order.
@@ -23,8 +25,8 @@ const (
 	CatchUpStalled       = "stalled"        // it has made no progress for much longer than usual
 )
 
-// CatchUp is the progress of a member that is joining, is being reseeded or has restarted, until it has
-// caught up with the leader.
+// CatchUp is the progress of a member that is joining, is being reseeded or is back after an absence, until
+// it has caught up with the leader.
 type CatchUp struct {
 	Cause     string `json:"cause"`
 	Phase     string `json:"phase"`

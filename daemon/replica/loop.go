@@ -81,6 +81,7 @@ func (l *loop) run() {
 	l.pacer = newPacer()
 	defer l.pacer.stop()
 	l.meters = newMeters()
+	l.meters.log, _ = l.opts.Log.(sizedLog)
 	for {
 		select {
 		case <-l.stop:

@@ -29,11 +29,19 @@ type meters struct {
 
 	tick, sync, apply progress.Meter
 	acks              map[ident.MemberID]*ackMeter // one per peer; only on the leader
+
+	log sizedLog // nil if the log cannot measure itself
+}
+
+// sizedLog is a Log that can report its size from an index on without reading the disk.
+type sizedLog interface {
+	BytesFrom(index uint64) int64
 }
 
 type ackMeter struct {
 	progress.Meter
 	responded time.Duration // when the voter was last active
+	backlog   progress.Backlog
 }
 
 // away reports whether the member is not storing entries for a reason that is reported separately.
@@ -130,13 +138,31 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 		if ack := m.acks[p.ID]; !ack.away(now, p) {
 			r.Acks[p.ID.String()] = ack.Timing(now)
 		}
+		m.estimateCatchUp(r, p, behind)
 	}
 	return r
 }
 
-// Measured returns the replica's measurements: Tick, Sync, Apply, BytesPerSecond, Acks and Behind. The caller
-// must not modify them. It takes no lock, and Tick.WaitingMS grows while the loop is blocked. Under a Driver,
-// all timings are 0.
+// estimateCatchUp adds to r the time that the follower p needs to catch up, if it is behind.
+func (m *meters) estimateCatchUp(r *reading, p consensus.Progress, behind bool) {
+	ack := m.acks[p.ID]
+	if !behind || m.log == nil || ack.away(m.ticked, p) {
+		ack.backlog = progress.Backlog{}
+		return
+	}
+
+	ack.backlog.Observe(r.at, p.Match, m.log.BytesFrom)
+	if eta := ack.backlog.ETAMS(); eta != nil {
+		if r.CatchUpETAMS == nil {
+			r.CatchUpETAMS = map[string]int64{}
+		}
+		r.CatchUpETAMS[p.ID.String()] = *eta
+	}
+}
+
+// Measured returns the replica's measurements: Tick, Sync, Apply, BytesPerSecond, Acks, Behind and
+// CatchUpETAMS. The caller must not modify them. It takes no lock, and Tick.WaitingMS grows while the loop is
+// blocked. Under a Driver, all timings are 0.
 func (r *Replica) Measured() api.Measurements {
 	last := r.reading.Load()
 	if last == nil {

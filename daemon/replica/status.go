@@ -22,6 +22,7 @@ func (r *Replica) Status() Status {
 	if f := r.stateless.Load(); f != nil {
 		s.Stateless = f
 	}
+	s.ElectionTimeout = time.Duration(r.opts.ElectionTicks) * r.opts.Tick
 	s.Reported = s.Applied
 	s.Applied, s.AppliedWrites = max(s.Applied, r.applied.get()), r.appliedWrites.Load()
 	s.QueueBytes = r.queue.bytes()
@@ -34,6 +35,9 @@ type Status struct {
 	consensus.Status
 
 	DurableTerm uint64 // of entry Durable
+
+	// ElectionTimeout is also the time that a leadership transfer gives its target to catch up.
+	ElectionTimeout time.Duration
 
 	// Reported is the applied index that the machine knows of. The state can have applied and flushed more.
 	Reported uint64

@@ -19,7 +19,7 @@ import (
 func (v *view) catchUpOf(r *Report) *api.CatchUp {
 	// A status request may time out behind the data, while the member's reports travel the other way.
 	if v.heard[r] && r.Gossip != nil {
-		return r.Gossip.CatchUp
+		return v.withLeadersEstimate(r, r.Gossip.CatchUp)
 	}
 	if r.Local == nil || r.Local.CatchUp == nil || r.Empty || r.Former {
 		return nil
@@ -38,7 +38,24 @@ func (v *view) catchUpOf(r *Report) *api.CatchUp {
 			c = progress.ByVolume(c, *r.Local.Measurements, *leader.Measurements)
 		}
 	}
-	return &c
+	return v.withLeadersEstimate(r, &c)
+}
+
+// withLeadersEstimate returns r's progress c with the leader's estimate of the time left, if there is one. Only
+// the leader has the missing entries' sizes.
+func (v *view) withLeadersEstimate(r *Report, c *api.CatchUp) *api.CatchUp {
+	leader := v.leads()
+	follows := c != nil && c.Condition == api.CatchUpFollowing
+	if !c.Gains() && !follows || leader == nil || leader.Measurements == nil {
+		return c
+	}
+
+	estimated := *c
+	if eta, known := leader.Measurements.CatchUpETAMS[r.Member.ID]; known {
+		estimated.Condition = api.CatchUpAdvancing
+		estimated.ETAMS = &eta
+	}
+	return &estimated
 }
 
 // awaitsItsTurn reports whether the leader is still preparing r's snapshot, or is busy with other members'

@@ -13,14 +13,39 @@ import (
 // a queue.
 const justNow = 2 * time.Second
 
-// firstBatchTime is how long after a restart the first entries may still be in transit.
+// firstBatchTime is how long after a restart or a reconnect the first entries may still be in transit.
 const firstBatchTime = 15 * time.Second
+
+// leastAbsence is the shortest loss of contact with the leader after which a backlog counts as a catch-up.
+// Without an absence, a backlog means that the member cannot keep up.
+const leastAbsence = 3 * time.Second
 
 // pursuit tracks this member's progress relative to the leader over time.
 type pursuit struct {
 	mu      sync.Mutex
 	catchUp progress.CatchUp
 	growth  progress.Growth
+
+	contactAt     time.Time // the last observation at which the member had contact with a leader
+	reconnectedAt time.Time // when its last absence ended
+	reconnects    bool      // the last result of observeBacklog
+}
+
+// observeBacklog reports whether the member is working through a backlog from an absence. Call it only while the
+// member has contact with a leader: any gap between calls counts as an absence, which covers a paused process
+// too. lacksEntries and trails are the evidence of a backlog.
+func (p *pursuit) observeBacklog(now time.Time, lacksEntries, trails bool) bool {
+	if !p.contactAt.IsZero() && now.Sub(p.contactAt) >= leastAbsence {
+		p.reconnectedAt = now
+	}
+	p.contactAt = now
+
+	// If the connection survived, the queued entries carry an old commit index, and only the leader's reports
+	// reveal the backlog. Even on a fast link, those take a moment to become current.
+	elapsed := now.Sub(p.reconnectedAt)
+	hasBacklog := lacksEntries || trails && elapsed >= justNow
+	p.reconnects = hasBacklog && (p.reconnects || elapsed < firstBatchTime)
+	return p.reconnects
 }
 
 // catchUp returns the progress of this member's catch-up, or nil, and the entries that the leader appends per second. It must be
@@ -41,6 +66,13 @@ func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	now := time.Now()
 	growth = s.pursuit.growth.Observe(now, last)
 	position := positionOf(m, s.Progress(), s.pursuit.catchUp.Phase(), s.opts.Now())
+	if position.InContact && !m.Disk.Full {
+		trails := s.opts.Progress != nil && s.opts.Progress.Judged().Trails(m.Data.Replica.Leader)
+		position.Reconnects = s.pursuit.observeBacklog(now, last > m.Data.Replica.Last, trails)
+	}
+	if position.Reconnects {
+		position.Goal = max(position.Goal, position.At+1)
+	}
 	report = s.pursuit.catchUp.Observe(now, position, growth)
 
 	if s.opts.Progress == nil {

@@ -35,7 +35,7 @@ func (c *Cluster) JudgeTransfer(ctx context.Context, s replica.Status, target me
 	now := picture()
 	asking.Wait()
 
-	judgeBacklog(t.Checks, now, target.Name)
+	judgeBacklog(t.Checks, now, target.Name, func() bool { return c.staysBehind(ctx, s, target.ID) })
 	if !slices.ContainsFunc(t.Checks, func(c api.Check) bool { return !c.OK }) {
 		result := forecast.Of(now, forecast.Change{Leader: target.Name})
 		t.Forecast = &result.Forecast
@@ -45,8 +45,9 @@ func (c *Cluster) JudgeTransfer(ctx context.Context, s replica.Status, target me
 }
 
 // judgeBacklog corrects the lag check in checks if target lacks only a few entries, but is slow to receive
-// them. Raft abandons a transfer unless the target catches up within an election timeout.
-func judgeBacklog(checks []api.Check, now forecast.Picture, target string) {
+// them. Raft abandons a transfer unless the target catches up within an election timeout. staysBehind blocks
+// for that long, so it is only called if the measurements leave any doubt.
+func judgeBacklog(checks []api.Check, now forecast.Picture, target string, staysBehind func() bool) {
 	i := slices.IndexFunc(checks, func(c api.Check) bool { return c.Code == api.CheckLag && c.OK && *c.Measured > 0 })
 	j := slices.IndexFunc(now.Members, func(m forecast.Member) bool { return m.Name == target && m.Voter && m.Runs })
 	if i < 0 || j < 0 {
@@ -56,13 +57,37 @@ func judgeBacklog(checks []api.Check, now forecast.Picture, target string) {
 	lag := &checks[i]
 	behind := fmt.Sprintf("%s is %.0f entries behind", target, *lag.Measured)
 	switch member := now.Members[j]; {
-	case !member.Stores:
+	case !member.Stores, !member.InTime && staysBehind():
 		lag.OK = false
 		lag.Threshold = new(0.0)
 		lag.Detail = behind + ", and cannot store them within an election timeout"
 	case !member.InTime:
 		lag.Warning = true
 		lag.Detail = behind + "; the transfer fails unless it catches up within an election timeout"
+	}
+}
+
+// staysBehind reports whether target still lacks some of the entries in s after an election timeout. Unlike a
+// failed transfer, this wait does not pause writes. It returns false if it cannot tell.
+func (c *Cluster) staysBehind(ctx context.Context, s replica.Status, target ident.MemberID) bool {
+	poll := time.NewTicker(20 * time.Millisecond)
+	defer poll.Stop()
+
+	for began := time.Now(); ; {
+		data := c.self.opts.Member.Status().Data
+		stillLeads := data != nil && data.Replica.Term == s.Term && data.Replica.Leader == s.Leader
+		if !stillLeads || data.Replica.ProgressOf(target).Match >= s.Last {
+			return false
+		}
+		if time.Since(began) > s.ElectionTimeout {
+			return true
+		}
+
+		select {
+		case <-ctx.Done():
+			return false
+		case <-poll.C:
+		}
 	}
 }
 

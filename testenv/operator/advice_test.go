@@ -22,6 +22,7 @@ import (
 func (s *slowSite) watchCatchUp(m *machine, index uint64) {
 	began := time.Now()
 	showedTimeLeft := false
+	var predictions []time.Time // when the catch-up was expected to end
 
 	caughtUp := within(3*time.Minute, time.Second, func() bool {
 		s.request(http.MethodPost, s.url(s.leader)+"/items", []map[string]any{{"collection": "photos", "id": "small"}})
@@ -41,6 +42,10 @@ func (s *slowSite) watchCatchUp(m *machine, index uint64) {
 		note := viewmodel.Note(row)
 		showedTimeLeft = showedTimeLeft || strings.HasSuffix(note, " left")
 
+		if row.CatchUp.Gains() && row.CatchUp.ETAMS != nil {
+			predictions = append(predictions, time.Now().Add(time.Duration(*row.CatchUp.ETAMS)*time.Millisecond))
+		}
+
 		advice := "none"
 		if next := status.Next; next != nil {
 			advice = fmt.Sprint(next.Code, next.Members)
@@ -59,6 +64,56 @@ func (s *slowSite) watchCatchUp(m *machine, index uint64) {
 	if !caughtUp || !showedTimeLeft {
 		s.t.Errorf("caught up: %t, showed the time left: %t", caughtUp, showedTimeLeft)
 	}
+	for _, predicted := range predictions {
+		if miss := time.Until(predicted); miss.Abs() > 15*time.Second {
+			s.t.Errorf("an estimate of the time left was off by %s", miss.Round(time.Second))
+		}
+	}
+}
+
+// longPartition is long enough for the members to drop their connections.
+const longPartition = 30 * time.Second
+
+// partitionBehind makes m miss an import and many small writes, and reconnects it over the slow link. It returns
+// the import's last index.
+func (s *slowSite) partitionBehind(m *machine, batches int, duration time.Duration) (index uint64) {
+	s.throttle(m)
+	s.isolate(m, true, true)
+	index = s.load(batches)
+	for range 100 {
+		s.request(http.MethodPost, s.url(s.leader)+"/items", []map[string]any{{"collection": "photos", "id": "small"}})
+	}
+	pass(duration)
+
+	for _, other := range s.machines {
+		s.setCut(other, m, false)
+		s.setCut(m, other, false)
+	}
+	if !within(30*time.Second, 100*time.Millisecond, func() bool { return s.hearsLeader(m) }) {
+		s.fail("%s did not reconnect", m.name)
+	}
+	return index
+}
+
+func (s *slowSite) hearsLeader(m *machine) bool {
+	age := s.replica(m).LeaderAgeMS
+	return age != nil && *age < 1000
+}
+
+func TestAdvice_PromoteRefusesAMemberThatHasJustReconnected(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		s := newSlowSite(t, simnet.Link{BytesPerSecond: 300_000, Delay: 10 * time.Millisecond}, 0)
+		far := s.machines[2]
+		s.partitionBehind(far, 10, longPartition)
+
+		for range 8 {
+			pass(500 * time.Millisecond)
+			if _, dryRun := s.tidalctl("promote", far.name, "--dry-run"); strings.Contains(dryRun, "is possible") {
+				s.fail("the dry run accepts a member that needs half a minute to catch up:\n%s", dryRun)
+			}
+		}
+	})
 }
 
 func TestAdvice_IsSteadyDuringACatchUp(t *testing.T) {
@@ -77,6 +132,26 @@ func TestAdvice_IsSteadyDuringACatchUp(t *testing.T) {
 				s.throttle(far)
 				s.mustStart(far)
 				pass(3 * time.Second) // The members reconnect.
+				s.watchCatchUp(far, index)
+			})
+		})
+	}
+
+	for _, partition := range []struct {
+		name      string
+		nonVoters int
+		duration  time.Duration
+	}{
+		{"partitioned voter", 0, longPartition},
+		{"partitioned non-voter", 1, longPartition},
+		{"voter whose connections survive", 0, 6 * time.Second},
+	} {
+		t.Run(partition.name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := newSlowSite(t, link, partition.nonVoters)
+				far := s.machines[len(s.machines)-1]
+				index := s.partitionBehind(far, 10, partition.duration)
+				pass(3 * time.Second) // The other links come up too.
 				s.watchCatchUp(far, index)
 			})
 		})

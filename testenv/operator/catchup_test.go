@@ -105,9 +105,10 @@ func (s *slowSite) replica(m *machine) api.GroupStatus {
 	return api.GroupStatus{}
 }
 
-func (s *slowSite) sentTo(m *machine) (bytes int) {
+// traffic returns the bytes that have crossed m's links in either direction.
+func (s *slowSite) traffic(m *machine) (bytes int) {
 	for _, other := range s.machines {
-		bytes += s.network.Sent(other.name, m.name)
+		bytes += s.network.Sent(other.name, m.name) + s.network.Sent(m.name, other.name)
 	}
 	return bytes
 }
@@ -158,10 +159,10 @@ func (s *slowSite) awaitIndex(m *machine, index uint64) {
 // measure runs a catch-up, which returns the number of bytes that m needed, and checks its cost.
 func (s *slowSite) measure(m *machine, catchUp func() (needed int)) {
 	began := time.Now()
-	sentBefore := s.sentTo(m)
+	sentBefore := s.traffic(m)
 	needed := float64(catchUp())
 
-	amplification := float64(s.sentTo(m)-sentBefore) / needed
+	amplification := float64(s.traffic(m)-sentBefore) / needed
 	utilization := needed / time.Since(began).Seconds() / float64(s.link.BytesPerSecond)
 	s.t.Logf("%.1f MB in %.1f s: sent %.2f times that, at %.0f %% of the link's rate",
 		needed/1e6, time.Since(began).Seconds(), amplification, 100*utilization)
@@ -178,6 +179,16 @@ func (s *slowSite) restartBehind() {
 
 	s.measure(far, func() int {
 		s.mustStart(far)
+		s.awaitIndex(far, index)
+		return s.backlog() * batchBytes
+	})
+}
+
+func (s *slowSite) healPartition() {
+	far := s.machines[len(s.machines)-1]
+	index := s.partitionBehind(far, s.backlog(), longPartition)
+
+	s.measure(far, func() int {
 		s.awaitIndex(far, index)
 		return s.backlog() * batchBytes
 	})
@@ -231,6 +242,7 @@ func TestCatchUp_RunsAtTheSpeedOfTheLink(t *testing.T) {
 		}{
 			{"voter", 0, (*slowSite).restartBehind},
 			{"non-voter", 1, (*slowSite).restartBehind},
+			{"partition", 0, (*slowSite).healPartition},
 			{"snapshot", 0, (*slowSite).join},
 		} {
 			t.Run(fmt.Sprintf("%s,%dkB,%s", scenario.name, link.BytesPerSecond/1000, 2*link.Delay), func(t *testing.T) {

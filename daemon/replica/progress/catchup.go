@@ -59,6 +59,8 @@ type Position struct {
 	Joins bool
 	// Returns is set after a restart, until the member has applied the entries that it missed.
 	Returns bool
+	// Reconnects is set if the member has regained contact with a leader, and has yet to receive what it missed.
+	Reconnects bool
 	// InContact is set if a message from the leader arrived recently.
 	InContact bool
 	// InStep is set if the member is ready, has its final role, and is not late.
@@ -71,8 +73,8 @@ func (p Position) compare(other Position) int {
 	return cmp.Or(cmp.Compare(slices.Index(phases, p.Phase), slices.Index(phases, other.Phase)), cmp.Compare(p.At, other.At))
 }
 
-// CatchUp tracks the progress of a join, a reseed or a restart. The zero value is ready to use. It is not
-// safe for concurrent use.
+// CatchUp tracks the progress of a join, a reseed or a return after an absence. The zero value is ready to
+// use. It is not safe for concurrent use.
 type CatchUp struct {
 	cause      string // empty if no catch-up is in progress
 	last, best Position
@@ -98,7 +100,7 @@ func (c *CatchUp) Phase() string { return c.last.Phase }
 // Observe records the member's position p and returns a progress report, or nil if the member is not catching
 // up. Call it at least once a second. growth is the growth rate of the leader's log, in entries per second.
 func (c *CatchUp) Observe(now time.Time, p Position, growth float64) *api.CatchUp {
-	missedEntries := p.Returns && p.At < p.Goal
+	missedEntries := (p.Returns || p.Reconnects) && p.At < p.Goal
 	usualWork := c.cause == "" && p.Phase == api.CatchUpLog && !p.Joins && !missedEntries
 	if p.Phase == "" || usualWork || c.arrives(now, p) {
 		*c = CatchUp{}
@@ -110,8 +112,10 @@ func (c *CatchUp) Observe(now time.Time, p Position, growth float64) *api.CatchU
 		c.cause = api.CatchUpJoin
 	case p.Phase != api.CatchUpLog:
 		c.cause = api.CatchUpReseed
-	case c.cause == "":
+	case c.cause == "" && p.Returns:
 		c.cause = api.CatchUpRestart
+	case c.cause == "":
+		c.cause = api.CatchUpReconnect
 	}
 
 	c.move(now, p)
@@ -151,6 +155,13 @@ func (c *CatchUp) move(now time.Time, p Position) {
 	direction := p.compare(c.last)
 	if direction < 0 {
 		c.setbacks++
+	}
+
+	// The time without contact says nothing about the member's rate.
+	resumes := p.Reconnects && !c.last.Reconnects && now.Sub(c.movedAt) > c.patience()
+	if resumes {
+		c.steps = nil
+		c.movedAt = now
 	}
 
 	if p.Phase != c.last.Phase || direction < 0 {

@@ -66,6 +66,12 @@ func (j *Judgement) Heard(id ident.MemberID) *api.Measurements {
 	return nil
 }
 
+// Trails reports whether leader's messages are reaching this member seconds late. The caller must know that data
+// from leader is arriving: if its reports are missing nevertheless, they are queued behind entries.
+func (j *Judgement) Trails(leader ident.MemberID) bool {
+	return j.members[leader].Silent || slices.Contains(j.Measured(leader).Behind, j.self.String())
+}
+
 // Unaskable reports whether requests to peer id may fail because of a bad link, even though Raft messages get
 // through.
 func (j *Judgement) Unaskable(id ident.MemberID) bool {

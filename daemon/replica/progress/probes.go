@@ -127,8 +127,10 @@ func (m *Monitor) probeConnecting(ctx context.Context, id ident.MemberID) {
 		suspect := judged.suspects(id)
 		ackMS := judged.Measured(leader).Acks[self.ID.String()].WorstMS()
 
+		// The leader's links are already exercised by the writes, and a catch-up needs all of its link's bandwidth.
+		catchesUp := m.catchUp.Load().Transfers() || judged.Measured(id).CatchUp.Transfers()
 		padding := 0
-		if leader != self.ID { // The leader's links are already exercised by the writes.
+		if leader != self.ID && !catchesUp {
 			padding = test.due(own.BytesPerSecond, ackMS, suspect)
 		}
 

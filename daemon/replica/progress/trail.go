@@ -26,15 +26,21 @@ type mark struct {
 
 // add records a value. A decrease is treated as a counter reset, and starts a new trail.
 func (t *trail) add(now time.Time, value uint64) {
-	if n := len(*t); n > 0 {
-		last := (*t)[n-1]
-		if value < last.value {
-			*t = nil
-		} else if now.Sub(last.at) < markEvery {
-			return
-		}
+	if n := len(*t); n > 0 && value < (*t)[n-1].value {
+		*t = nil
 	}
+	if t.isDue(now) {
+		t.push(now, value)
+	}
+}
 
+// isDue reports whether enough time has passed for another mark.
+func (t trail) isDue(now time.Time) bool {
+	return len(t) == 0 || now.Sub(t[len(t)-1].at) >= markEvery
+}
+
+// push appends a mark, and drops the ones that have left the window.
+func (t *trail) push(now time.Time, value uint64) {
 	// Two marks always stay, so that a counter whose steps take longer than trailTime has a rate too.
 	*t = append(*t, mark{now, value})
 	for len(*t) > 2 && now.Sub((*t)[0].at) > trailTime {
@@ -55,7 +61,8 @@ func (t trail) rate() float64 {
 	if t.span() <= 0 {
 		return 0
 	}
-	return float64(t[len(t)-1].value-t[0].value) / t.span().Seconds()
+	growth := float64(t[len(t)-1].value) - float64(t[0].value)
+	return growth / t.span().Seconds()
 }
 
 // recent returns the marks of the last recentTime.
