@@ -55,13 +55,14 @@ AWS configuration files. For other S3-compatible storage, set AWS_ENDPOINT_URL_S
 AWS_ENDPOINT_URL or the profile's endpoint_url, in that order of precedence.
 
 If the store also contains the log, you can restore to any time between backups
-(point-in-time recovery). "tidalctl backup restore STORE@MOMENT" checks that the time is
-covered and prints the steps.`,
+(point-in-time recovery). "tidalctl hosts restore STORE@MOMENT" restores the whole cluster, and
+"tidalctl backup restore STORE@MOMENT" prints the steps for doing so by hand.`,
 		Example:     "  tidalctl backup save /backups/orders\n  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
 	cmd.AddCommand(newBackupEnableCmd(f), newBackupDisableCmd(f))
 	cmd.AddCommand(newBackupSaveCmd(f), newBackupFollowCmd(f), newBackupListCmd(f), newBackupLogCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
+	cmd.AddCommand(newRestoreStepCmd(f))
 	for _, sub := range cmd.Commands() {
 		defaultToContextStore(f, sub)
 	}

@@ -57,6 +57,11 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
+	return o.copyAroundDamage(ctx, to, from, p, t, start)
+}
+
+// copyAroundDamage is like copyPlan, but switches to another plan for t if a file turns out to be corrupt.
+func (o *backupOptions) copyAroundDamage(ctx context.Context, to, from backup.Store, p archive.Plan, t archive.Target, start time.Time) (output.Document, error) {
 	for other := newDetour(from, p, t); ; {
 		d, err := o.copyPlan(ctx, to, from, p, t, start)
 		damage, damaged := errors.AsType[*backup.DamagedError](err)

@@ -25,12 +25,13 @@ const (
 
 	followUnit = "tidal-backup-follow.service"
 	saveUnit   = "tidal-backup-save.service"
+	saveTimer  = "tidal-backup-save.timer"
 	pruneUnit  = "tidal-backup-prune.service"
 )
 
 // enabledUnits returns the units that keep backups going.
 func enabledUnits() []string {
-	return []string{followUnit, "tidal-backup-save.timer", "tidal-backup-prune.timer"}
+	return []string{followUnit, saveTimer, "tidal-backup-prune.timer"}
 }
 
 // hiddenFromUnits returns the ancestor of dir that the units' sandbox hides or discards, or "" if there is

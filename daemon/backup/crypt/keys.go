@@ -112,6 +112,23 @@ func ReadIdentities(path string) (*Identities, error) {
 	if err != nil {
 		return nil, err
 	}
+	return ParseIdentities(path, lines)
+}
+
+// ReadIdentityLines validates an identity file, and returns its secret keys in the form that ParseIdentities
+// accepts.
+func ReadIdentityLines(path string) ([]string, error) {
+	lines, err := readKeys(path)
+	if err != nil {
+		return nil, err
+	}
+
+	_, err = ParseIdentities(path, lines)
+	return lines, err
+}
+
+// ParseIdentities parses the lines of an identity file. path is used only in errors, which never quote a key.
+func ParseIdentities(path string, lines []string) (*Identities, error) {
 	if r, _ := ParseRecipients(lines); r != nil {
 		return nil, fmt.Errorf("%s is not an identity file: it contains public keys; expected the secret key file that age-keygen writes", path)
 	}

@@ -1,0 +1,72 @@
+package restoration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+)
+
+// copies reports whether the named member's host gets a copy of the backup. A non-voter needs one only to
+// pass it on.
+func (r *Restore) copies(member string) bool { return r.Plan.Votes(member) || member == r.Reader.Name }
+
+// copyBackup ensures that every voter's host has a verified copy of the backup. A host that cannot read the
+// store gets its copy from another host.
+func (r *Restore) copyBackup(ctx context.Context) error {
+	needing := r.where(func(m bundle.Member) bool { return r.copies(m.Name) && r.Phase(m) == Untouched })
+	if len(needing) == 0 {
+		return nil
+	}
+
+	r.Note("copying the backup to " + namesOf(needing))
+	_, err := r.onEach(ctx, needing, Copy, func(request *Request) { request.Identity = r.Identity })
+	failures := failuresIn(err)
+	holders := r.where(func(m bundle.Member) bool {
+		return r.copies(m.Name) && r.Phase(m) < Restored && failures[m.Name] == nil
+	})
+	if failures == nil || len(holders) == 0 {
+		return err
+	}
+
+	lacking := slices.DeleteFunc(needing, func(m bundle.Member) bool { return failures[m.Name] == nil })
+	r.Note("relaying the backup from " + holders[0].Name + " to " + namesOf(lacking) + " through this machine")
+	if err := r.relay(ctx, holders[0], lacking); err != nil {
+		return err
+	}
+
+	// This time, the step finds a copy and only verifies it.
+	_, err = r.onEach(ctx, lacking, Copy, nil)
+	return err
+}
+
+// relay transfers a copy between hosts, which cannot log in to each other.
+func (r *Restore) relay(ctx context.Context, from bundle.Member, to []bundle.Member) error {
+	const noteEveryPercent = 10
+
+	var next Position
+	var relayed, notedPercent int64
+	for {
+		responses, err := r.onEach(ctx, []bundle.Member{from}, Send, func(request *Request) { request.From = next })
+		pieces := responses[from.Name].Pieces
+		if err != nil || len(pieces) == 0 {
+			return err
+		}
+		if _, err := r.onEach(ctx, to, Receive, func(request *Request) { request.Pieces = pieces }); err != nil {
+			return err
+		}
+
+		for _, piece := range pieces {
+			size := int64(len(piece.Content))
+			next = Position{File: piece.File, Offset: piece.Offset + size}
+			relayed += size
+		}
+
+		percent := 100 * relayed / max(r.Plan.Point.Bytes, 1)
+		if percent < 100 && percent >= notedPercent+noteEveryPercent {
+			r.Note(fmt.Sprintf("relayed %d %%", percent))
+			notedPercent = percent
+		}
+	}
+}

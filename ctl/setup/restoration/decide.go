@@ -1,0 +1,104 @@
+package restoration
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// RefusedError reports why a restore cannot begin or continue.
+type RefusedError struct {
+	Code, Detail string
+	// Again is the Options.Again that would begin a new restore instead, or empty if that would not help.
+	Again string
+	// Hosts holds the errors of any hosts that are the cause.
+	Hosts HostsError
+}
+
+func (e *RefusedError) Error() string { return e.Detail }
+
+// These are the RefusedError codes.
+const (
+	CodeAlreadyRestored = "already_restored"
+	CodeUnfinished      = "restore_unfinished"
+	CodeHostNotReady    = "host_not_ready"
+	CodeNoBackup        = "backup_unreadable"
+	CodeNoVoter         = "no_voter"
+)
+
+// reports holds the hosts' reports, by member name.
+type reports map[string]Report
+
+// find returns the first member whose report matches, or an empty string if there is none.
+func (all reports) find(matches func(Report) bool) string {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if matches(all[name]) {
+			return name
+		}
+	}
+	return ""
+}
+
+// latest returns the most recent plan on any host, or the zero Plan. If two operators began at the same time,
+// the id breaks the tie, so that all later runs choose the same plan.
+func (all reports) latest() (latest Plan) {
+	for _, r := range all {
+		p := r.Record.Plan
+		if cmp.Or(cmp.Compare(p.Serial, latest.Serial), cmp.Compare(p.ID, latest.ID)) > 0 {
+			latest = p
+		}
+	}
+	return latest
+}
+
+// isUnfinished reports whether any host is partway through p.
+func (all reports) isUnfinished(p Plan) bool {
+	return all.find(func(r Report) bool { return r.PhaseIn(p) > Untouched && r.PhaseIn(p) < Finished }) != ""
+}
+
+// hasFormed reports whether p's cluster exists, in which case it may have accepted writes.
+func (all reports) hasFormed(p Plan) bool {
+	return all.find(func(r Report) bool { return r.PhaseIn(p) >= Starting && r.HasData }) != ""
+}
+
+// continues reports whether a run with o continues the latest restore, as opposed to beginning a new one. It
+// returns a *RefusedError if the run may do neither.
+func (all reports) continues(o Options) (bool, error) {
+	p := all.latest()
+	if p.ID == "" || o.Again == p.ID {
+		return false, nil
+	}
+
+	refuse := func(code, format string, args ...any) (bool, error) {
+		return false, &RefusedError{Code: code, Detail: fmt.Sprintf(format, args...), Again: p.ID}
+	}
+	repeats := o.Source == p.Source || o.Source == p.Pinned()
+
+	if !all.isUnfinished(p) {
+		hasData := all.find(func(r Report) bool { return r.HasData }) != ""
+		if repeats && hasData {
+			return refuse(CodeAlreadyRestored, "the restore %s of %s has already finished, and repeating it could discard newer writes", p.ID, p.Source)
+		}
+		return false, nil
+	}
+
+	if !repeats {
+		return refuse(CodeUnfinished, "the restore %s is unfinished; to continue it, restore %s", p.ID, p.Source)
+	}
+	if name := all.find(func(r Report) bool { return r.PhaseIn(p) == Emptied && r.HasData }); name != "" {
+		return refuse(CodeUnfinished, "the restore %s cannot continue, because %s was started by hand since, and may have newer writes", p.ID, name)
+	}
+	if at := slices.IndexFunc(o.Without, p.Votes); at >= 0 && !all.hasFormed(p) {
+		return refuse(CodeUnfinished, "the restore %s cannot continue without %s, because the other voters wait for it", p.ID, o.Without[at])
+	}
+	return true, nil
+}
+
+// isNewer reports whether p contains later writes than other.
+func (p Point) isNewer(other Point) bool {
+	if p.History == other.History {
+		return p.Index > other.Index
+	}
+	return p.Time.After(other.Time)
+}

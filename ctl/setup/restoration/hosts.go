@@ -1,0 +1,107 @@
+package restoration
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+)
+
+// Hosts runs steps on the hosts.
+type Hosts interface {
+	// Each calls do with each member and its index, possibly concurrently.
+	Each(members []bundle.Member, do func(int, bundle.Member))
+	// Do runs step on m's host. After an error, the step may or may not have taken effect.
+	Do(ctx context.Context, m bundle.Member, step Step, request Request) (Response, error)
+}
+
+// HostsError holds the errors of the hosts on which a step failed, by member name.
+type HostsError map[string]error
+
+// Error names each distinct cause once, because the hosts often fail in the same way.
+func (e HostsError) Error() string {
+	var causes []string
+	members := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(e)) {
+		cause := e[name].Error()
+		if members[cause] == nil {
+			causes = append(causes, cause)
+		}
+		members[cause] = append(members[cause], name)
+	}
+
+	for i, cause := range causes {
+		causes[i] = strings.Join(members[cause], ", ") + ": " + cause
+	}
+	return strings.Join(causes, "; ")
+}
+
+// failuresIn returns the HostsError in err, or nil if there is none.
+func failuresIn(err error) HostsError {
+	failures, _ := errors.AsType[HostsError](err)
+	return failures
+}
+
+// refusal converts a HostsError to a *RefusedError, and returns other errors unchanged.
+func refusal(code string, err error) error {
+	failures := failuresIn(err)
+	if failures == nil {
+		return err
+	}
+	return &RefusedError{Code: code, Detail: failures.Error(), Hosts: failures}
+}
+
+// onEach runs step on the members' hosts, and returns the successful responses by member name. complete, which
+// may be nil, adds the step's own input to a request. Any error is a HostsError, unless ctx is done.
+func (r *Restore) onEach(ctx context.Context, members []bundle.Member, step Step, complete func(*Request)) (map[string]Response, error) {
+	responses := make([]Response, len(members))
+	errs := make([]error, len(members))
+	r.Hosts.Each(members, func(i int, m bundle.Member) {
+		request := Request{Member: m.Name, Plan: r.Plan, Former: r.Report(m).Record.Plan.ID, ClusterID: r.ClusterID}
+		if complete != nil {
+			complete(&request)
+		}
+		responses[i], errs[i] = r.Hosts.Do(ctx, m, step, request)
+	})
+
+	succeeded := map[string]Response{}
+	failures := HostsError{}
+	for i, m := range members {
+		if errs[i] != nil {
+			failures[m.Name] = errs[i]
+			continue
+		}
+
+		succeeded[m.Name] = responses[i]
+		if step != Locate { // Only the chosen target's warnings apply.
+			r.warn(m.Name+": ", responses[i].Warnings)
+		}
+	}
+
+	if ctx.Err() != nil || len(failures) == 0 {
+		return succeeded, context.Cause(ctx)
+	}
+	return succeeded, failures
+}
+
+// warn prints the warnings that have not been printed yet.
+func (r *Restore) warn(prefix string, warnings []string) {
+	for _, warning := range warnings {
+		line := "warning: " + prefix + warning
+		if !slices.Contains(r.warned, line) {
+			r.warned = append(r.warned, line)
+			r.Note(line)
+		}
+	}
+}
+
+func namesOf(members []bundle.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, m.Name)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,167 @@
+package restoration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+)
+
+// Files gives a restore access to the cluster directory.
+type Files interface {
+	// Refresh brings the directory up to date with the hosts, and adapts it to the plan in memory.
+	Refresh(ctx context.Context) error
+	// Publish stores the adapted directory.
+	Publish() error
+	// Bundle returns m's encoded bundle.
+	Bundle(m bundle.Member) ([]byte, error)
+	// Pin sets cluster_id in the directory and on the hosts.
+	Pin(ctx context.Context, clusterID string) error
+}
+
+// NotReadyError reports that the restored members were not ready within Options.Timeout.
+type NotReadyError struct{ Detail string }
+
+func (e *NotReadyError) Error() string { return e.Detail }
+
+// Run carries out the steps that remain. After an error, a new run continues from the hosts' records.
+func (r *Restore) Run(ctx context.Context, files Files) error {
+	if err := r.copyBackup(ctx); err != nil {
+		return refusal(CodeNoBackup, err)
+	}
+	if len(r.Unstarted()) > 0 {
+		if err := r.makeWay(ctx, files); err != nil {
+			return err
+		}
+	}
+	if err := r.start(ctx, files); err != nil {
+		return err
+	}
+	if err := r.await(ctx); err != nil {
+		return err
+	}
+	return r.finish(ctx, files)
+}
+
+// makeWay stops the old cluster, and leaves the directory ready for the new one.
+func (r *Restore) makeWay(ctx context.Context, files Files) error {
+	// The copy may have taken an hour, during which a colleague may have revoked a key.
+	if err := files.Refresh(ctx); err != nil {
+		return err
+	}
+	if err := r.Check(ctx, files); err != nil {
+		return err
+	}
+
+	members := r.before(Emptied)
+	if len(members) > 0 {
+		r.Note("stopping " + namesOf(members) + ", and moving the data aside")
+	}
+	r.Stopped = true
+	responses, err := r.onEach(ctx, members, Stop, nil)
+	if err != nil {
+		return err
+	}
+	for name, response := range responses {
+		report := r.reports[name]
+		report.Record = response.Record
+		report.HasData = false
+		r.reports[name] = report
+	}
+
+	// The hosts now have the plan, so the directory is no longer the only record of a cluster_id.
+	return files.Publish()
+}
+
+func (r *Restore) start(ctx context.Context, files Files) error {
+	bundles, err := bundlesOf(files, r.Unstarted())
+	if err != nil {
+		return err
+	}
+	if len(bundles) > 0 {
+		r.Note("starting " + namesOf(r.Unstarted()))
+	}
+
+	_, err = r.onEach(ctx, r.before(Restored), Start, func(request *Request) { request.Bundle = bundles[request.Member] })
+	return err
+}
+
+// await waits until all members are ready, and sets r.ClusterID. Each round blocks on the hosts, so the loop
+// needs no pause.
+func (r *Restore) await(ctx context.Context) error {
+	r.Note("waiting for the members to restore the data")
+	began := time.Now()
+	for {
+		responses, err := r.onEach(ctx, r.Members, Await, nil)
+		if err != nil {
+			return err
+		}
+
+		unready := HostsError{}
+		for name, response := range responses {
+			if !response.Status.Ready {
+				unready[name] = errors.New(response.Status.Detail)
+			}
+		}
+		if len(unready) == 0 {
+			r.ClusterID, err = r.restoredCluster(responses)
+			return err
+		}
+
+		waited := time.Since(began)
+		if r.Timeout > 0 && waited >= r.Timeout {
+			return &NotReadyError{Detail: unready.Error()}
+		}
+		r.Note(fmt.Sprintf("still waiting after %s: %v", waited.Round(time.Second), unready))
+	}
+}
+
+// restoredCluster returns the id of the ready members' cluster. It fails if they have instead rejoined the
+// old cluster or created an empty one, as they could if a wrapper script hides the backup from tidald.
+func (r *Restore) restoredCluster(responses map[string]Response) (string, error) {
+	id := responses[r.Members[0].Name].Status.ClusterID
+	for _, m := range r.Members {
+		s := responses[m.Name].Status
+		isNew := s.ClusterID == id && id != r.Plan.Point.ClusterID
+		if !isNew || s.Index <= r.Plan.Point.Index {
+			return "", fmt.Errorf("%s has not restored the backup: it is at index %d of cluster %s", m.Name, s.Index, s.ClusterID)
+		}
+	}
+	return id, nil
+}
+
+func (r *Restore) finish(ctx context.Context, files Files) error {
+	if _, err := r.onEach(ctx, r.before(Restored), Tidy, nil); err != nil {
+		return err
+	}
+	if r.Plan.PinsCluster {
+		if err := files.Pin(ctx, r.ClusterID); err != nil {
+			return err
+		}
+	}
+
+	if hosts := r.BackupHosts(); len(hosts) > 0 {
+		r.Note("the cluster is serving; saving its first backup on " + namesOf(hosts))
+	}
+	_, err := r.onEach(ctx, r.before(Finished), Finish, nil)
+	return err
+}
+
+// BackupHosts returns the members on whose hosts the restore resumes backups.
+func (r *Restore) BackupHosts() []bundle.Member {
+	return r.where(func(m bundle.Member) bool { return r.Report(m).RunsBackups })
+}
+
+func bundlesOf(files Files, members []bundle.Member) (map[string][]byte, error) {
+	bundles := map[string][]byte{}
+	for _, m := range members {
+		archive, err := files.Bundle(m)
+		if err != nil {
+			return nil, err
+		}
+		bundles[m.Name] = archive
+	}
+	return bundles, nil
+}
