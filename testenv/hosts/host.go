@@ -125,6 +125,12 @@ func (h *host) try(user, script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*testenv.Budget())
 	defer cancel()
 
+	out, err := h.command(ctx, user, script).CombinedOutput()
+	return string(out), err
+}
+
+// command returns a command that runs script on the host as user.
+func (h *host) command(ctx context.Context, user, script string) *exec.Cmd {
 	home, path := "/root", "/usr/sbin:/usr/bin"
 	if user != "root" {
 		home = "/home/" + user
@@ -134,6 +140,5 @@ func (h *host) try(user, script string) (string, error) {
 		"/usr/bin/setpriv", "--reuid", user, "--regid", user, "--init-groups",
 		"/usr/bin/env", "--ignore-environment", "--chdir", home, "HOME="+home, "USER="+user, "PATH="+path, "bash", "-ec", script)
 	cmd.WaitDelay = time.Second
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	return cmd
 }

@@ -143,6 +143,16 @@ func (l *Lab) Run(script string) string {
 	return out
 }
 
+// RunAsRoot runs script as root on the named host, without ssh or sudo, and fails the test if the script fails.
+func (l *Lab) RunAsRoot(name, script string) string {
+	l.t.Helper()
+	out, err := l.host(name).try("root", script)
+	if err != nil {
+		l.t.Fatalf("%s# %s\n%v\n%s", name, script, err, out)
+	}
+	return out
+}
+
 // PowerOff kills every process on the named host. Unlike a real power cut, it loses no unsynced writes.
 func (l *Lab) PowerOff(name string) {
 	l.t.Helper()
