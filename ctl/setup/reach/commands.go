@@ -13,8 +13,9 @@ import (
 // Archive returns a tar archive of m's files. If tar fails on one file, such as a broken link, the archive
 // still contains the others.
 func (r *Runner) Archive(ctx context.Context, m bundle.Member) ([]byte, error) {
-	result, err := r.Run(ctx, m, nil, "tar", "-chf", "-", "-C", r.Ways.To(m.Name).Dir, ".")
-	return result.Stdout, err
+	command := []string{"tar", "-chf", "-", "-C", r.Ways.To(m.Name).Dir, "."}
+	result, err := r.run(ctx, call{member: m, command: command, brief: true})
+	return skipToArchive(result.Stdout), err
 }
 
 // Install installs the bundle in archive on m's host, and returns the host's warnings. With overwrite, it

@@ -1,16 +1,12 @@
 package reach
 
 import (
-	"context"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/testenv"
 )
 
 func member(t *testing.T, host string) bundle.Member {
@@ -25,9 +21,10 @@ func member(t *testing.T, host string) bundle.Member {
 func TestWay_MakesTheCommandOfAMember(t *testing.T) {
 	const timeouts = "-o|ConnectTimeout=10|-o|ServerAliveInterval=10|-o|RequestTTY=no|-o|BatchMode=yes"
 	for via, want := range map[string]string{
-		DefaultVia:                               "ssh|" + timeouts + "|a.example|sudo",
+		DefaultVia:                               "ssh|" + timeouts + "|a.example|sudo|-n",
 		"ssh -J bastion  root@{name}.mgmt":       "ssh|" + timeouts + "|-J|bastion|root@db1.mgmt",
 		`ssh -i "my key" -oconnecttimeout=60 db`: "ssh|-o|ServerAliveInterval=10|-o|RequestTTY=no|-o|BatchMode=yes|-i|my key|-oconnecttimeout=60|db",
+		"sudo -A":                                "sudo|-A",
 		"sudo -u tidal":                          "sudo|-n|-u|tidal",
 		"docker exec -i 'tidal-{name}'":          "docker|exec|-i|tidal-db1",
 	} {
@@ -83,46 +80,8 @@ func FuzzSplit(f *testing.F) {
 	})
 }
 
-// sudoWithPassword returns a way through a stand-in for sudo, and the file in which that notes its arguments.
-func sudoWithPassword(t *testing.T) (_ Ways, log string) {
-	testenv.NeedsLinux(t, "a shell script")
-	dir := t.TempDir()
-	const script = `echo "$@" >> "$0.log"
-[ "$1 $2 $3" = "-S -k --prompt=" ] || { echo "sudo: ein Passwort ist notwendig" >&2; exit 1; }
-read -r password
-[ "$password" = "open sesame" ] || { echo "sudo: 1 incorrect password attempt" >&2; exit 1; }
-shift 3
-exec "$@"
-`
-	path := filepath.Join(dir, "sudo")
-	if err := os.WriteFile(path, []byte(script), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return Ways{Way: Way{Via: "sh '" + path + "'"}}, path + ".log"
-}
-
-func TestRunner_AsksOnceForThePasswordOfSudo(t *testing.T) {
-	ways, log := sudoWithPassword(t)
-	answers := []string{"typo", "open sesame"}
-	r := &Runner{Ways: ways, Timeout: time.Minute, AskPassword: func(context.Context, bundle.Member) (string, error) {
-		answer := answers[0]
-		answers = answers[1:]
-		return answer, nil
-	}}
-
-	for _, host := range []string{"a", "b", "a"} {
-		result, err := r.Run(t.Context(), member(t, host), []byte("bundle\n"), "cat")
-		if err != nil || string(result.Stdout) != "bundle\n" {
-			t.Fatalf("the command on %s has got %q: %v", host, result.Stdout, err)
-		}
-	}
-	if arguments, err := os.ReadFile(log); err != nil || strings.Contains(string(arguments), "sesame") {
-		t.Errorf("the arguments were %q: %v", arguments, err)
-	}
-}
-
 func TestRunner_SaysWhyAHostWasNotReached(t *testing.T) {
-	withPassword, _ := sudoWithPassword(t)
+	withPassword := newFakeHosts(t).Ways
 	for via, want := range map[string]string{
 		withPassword.Via: "ein Passwort ist notwendig; if sudo needs a password, run the command on a terminal",
 		"sh -c 'echo No route >&2; exit 255' {name}": "No route",

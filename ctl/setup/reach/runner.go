@@ -1,12 +1,9 @@
 package reach
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,16 +11,10 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
 
-const (
-	// maxOutputBytes limits how much of a command's stdout or stderr is kept.
-	maxOutputBytes = 80 << 20
-	// maxQuotedLines limits how many lines of output an error includes.
-	maxQuotedLines = 4
-	// passwordAttempts is how many times the operator is prompted for one host's password.
-	passwordAttempts = 2
-)
+// maxQuotedLines limits how many lines of output an error includes.
+const maxQuotedLines = 4
 
-// Result holds a command's output and exit code.
+// Result holds a command's exit code and its output, without any greeting from the login shell.
 type Result struct {
 	Stdout []byte
 	Stderr string
@@ -31,20 +22,57 @@ type Result struct {
 }
 
 // Runner runs commands on the hosts. Ways and Timeout are required. It is safe for concurrent use.
+//
+// A Runner serves one tidalctl command. Once a host has failed to respond in time, or has rejected the
+// operator's passwords, the Runner does not connect to it again.
 type Runner struct {
 	Ways Ways
 	// Timeout is the time limit for each command.
 	Timeout time.Duration
+	// ResponseTimeout is the time limit for an SSH login, and for reading a host's files. If it is zero, the
+	// limit is 30 seconds, or Timeout if the operator may have to answer a prompt.
+	ResponseTimeout time.Duration
 	// AskPassword prompts the operator for the sudo password on m's host. It is nil if there is no terminal,
 	// in which case ssh may not prompt either.
 	AskPassword func(ctx context.Context, m bundle.Member) (string, error)
 
-	mu sync.Mutex
-	// passwords caches the passwords that sudo accepted, by member. They are kept only in memory.
-	passwords map[string]string
-	// lastPassword is tried on the next host before the operator is asked again.
-	lastPassword string
+	// terminal is held during anything that may prompt, so that prompts do not interleave.
+	terminal sync.Mutex
+	// shared is locked before terminal.
+	shared sharedPassword
+
+	mu    sync.Mutex
+	hosts map[string]hostState // by hostKey
 }
+
+// hostState records what earlier commands have found out about a host.
+type hostState struct {
+	// sshPrompts is set if ssh cannot log in without the operator.
+	sshPrompts bool
+	// restricted is set if the login does not run shell commands, as with a forced command in authorized_keys.
+	restricted bool
+	// password is the password that sudo accepted. It is kept only in memory.
+	password string
+	// needPassword lists the command lines that sudo has refused to run without it.
+	needPassword []string
+	// abandoned, if not nil, is the error that all further commands return.
+	abandoned error
+}
+
+// call is one command for one host.
+type call struct {
+	member  bundle.Member
+	via     []string
+	command []string
+	stdin   []byte
+	// brief is set if the command changes nothing, has no input, and finishes at once on a working host.
+	brief bool
+}
+
+func (c call) line() string { return strings.Join(c.command, " ") }
+
+// hostKey includes the address, because a member can move to another host.
+func (c call) hostKey() string { return c.member.Name + "=" + c.member.Host() }
 
 // Error reports that a command failed on a host.
 type Error struct {
@@ -61,17 +89,12 @@ func IsUnreached(err error) bool {
 	return ok && failed.Unreached
 }
 
-// Each calls do with each member and its index. In an interactive session the calls are sequential, so that
-// ssh and sudo prompts do not interleave. Otherwise they are concurrent, so that a dead host does not delay
-// the others.
+// Each calls do concurrently with each member and its index, and waits for all the calls to return. Run makes
+// sure that only one host prompts the operator at a time.
 func (r *Runner) Each(members []bundle.Member, do func(int, bundle.Member)) {
 	var running sync.WaitGroup
 	for i, m := range members {
-		if r.AskPassword != nil {
-			do(i, m)
-		} else {
-			running.Go(func() { do(i, m) })
-		}
+		running.Go(func() { do(i, m) })
 	}
 	running.Wait()
 }
@@ -79,102 +102,51 @@ func (r *Runner) Each(members []bundle.Member, do func(int, bundle.Member)) {
 // Run runs command on m's host. The arguments must not need shell quoting. Any error is an *Error, unless ctx
 // is done. The Result is valid even if the command failed.
 func (r *Runner) Run(ctx context.Context, m bundle.Member, stdin []byte, command ...string) (Result, error) {
-	via, err := r.Ways.To(m.Name).Words(m)
+	return r.run(ctx, call{member: m, command: command, stdin: stdin})
+}
+
+func (r *Runner) run(ctx context.Context, c call) (Result, error) {
+	if err := r.stateOf(c).abandoned; err != nil {
+		return Result{}, err
+	}
+	via, err := r.Ways.To(c.member.Name).Words(c.member)
 	if err != nil {
 		return Result{}, &Error{Unreached: true, Detail: err.Error()}
 	}
+	c.via = via
 
-	r.mu.Lock()
-	password := r.passwords[m.Name]
-	r.mu.Unlock()
-
-	result, err := r.attempt(ctx, via, password, stdin, command)
-	if err != nil || password != "" || !isOfSudo(via, result) {
-		return result, errorOf(result, err)
+	result, err := r.runAsRoot(ctx, c)
+	if result.Exit == 0 && printsJSON(c.command) {
+		result.Stdout = skipToJSON(result.Stdout)
 	}
-
-	// sudo's messages are localized, so probe instead of parsing them. If it can run another command, a
-	// missing password was not the problem.
-	probe, err := r.attempt(ctx, via, "", nil, []string{"true"})
-	if err != nil || probe.Exit == 0 {
-		return result, errorOf(result, err)
-	}
-	password, err = r.authenticate(ctx, m, via, result)
-	if err != nil {
-		return result, err
-	}
-
-	result, err = r.attempt(ctx, via, password, stdin, command)
 	return result, errorOf(result, err)
 }
 
-// isOfSudo reports whether result is a failure in sudo itself, meaning that the command never ran.
-func isOfSudo(via []string, result Result) bool {
-	return sudoAt(via) >= 0 && result.Exit == 1 && strings.Contains("\n"+result.Stderr, "\nsudo")
-}
-
-// authenticate returns a password that sudo accepts on m's host. It tests each candidate with a command that
-// has no input, because after a wrong password sudo would treat the following lines as further attempts.
-func (r *Runner) authenticate(ctx context.Context, m bundle.Member, via []string, refusal Result) (string, error) {
-	if r.AskPassword == nil {
-		return "", &Error{Unreached: true, Detail: lastLines(refusal.Stderr) + "; if sudo needs a password, run the command on a terminal, " +
-			"or permit tar and tidalctl with NOPASSWD"}
-	}
-
+// stateOf returns a copy of the state of c's host.
+func (r *Runner) stateOf(c call) hostState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	password := r.lastPassword
-	for asked := 0; ; asked++ {
-		if password != "" {
-			result, err := r.attempt(ctx, via, password, nil, []string{"true"})
-			if err != nil {
-				return "", err
-			}
-			if result.Exit == 0 {
-				break
-			}
-			refusal = result
-		}
-		if asked == passwordAttempts {
-			return "", &Error{Unreached: true, Detail: lastLines(refusal.Stderr)}
-		}
-
-		typed, err := r.AskPassword(ctx, m)
-		if err != nil {
-			return "", err
-		}
-		password = typed
-	}
-
-	if r.passwords == nil {
-		r.passwords = map[string]string{}
-	}
-	r.passwords[m.Name] = password
-	r.lastPassword = password
-	return password, nil
+	return r.hosts[c.hostKey()]
 }
 
-// attempt runs command once. It returns an error only if the command produced no exit code.
-func (r *Runner) attempt(ctx context.Context, via []string, password string, stdin []byte, command []string) (Result, error) {
-	words := withSSHOptions(withSudoOptions(via, password != ""), r.AskPassword != nil)
-	if password != "" {
-		stdin = slices.Concat([]byte(password+"\n"), stdin)
+// record applies change to the state of c's host.
+func (r *Runner) record(c call, change func(*hostState)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.hosts == nil {
+		r.hosts = map[string]hostState{}
 	}
 
-	limited, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	result, err := execute(limited, slices.Concat(words, command), stdin)
+	state := r.hosts[c.hostKey()]
+	change(&state)
+	r.hosts[c.hostKey()] = state
+}
 
-	switch {
-	case ctx.Err() != nil:
-		return result, context.Cause(ctx)
-	case limited.Err() != nil:
-		detail := fmt.Sprintf("%s did not finish within %s: %s", strings.Join(command, " "), r.Timeout, lastLines(result.Stderr))
-		return result, &Error{Unreached: true, Detail: strings.TrimSuffix(detail, ": ")}
-	case err != nil:
-		return result, &Error{Unreached: true, Detail: err.Error()}
-	}
-	return result, nil
+// abandon gives up on c's host, and returns the error that its commands fail with.
+func (r *Runner) abandon(c call, detail string) error {
+	err := &Error{Unreached: true, Detail: detail}
+	r.record(c, func(h *hostState) { h.abandoned = err })
+	return err
 }
 
 // errorOf returns err if it is not nil, and otherwise converts a non-zero exit code to an error.
@@ -206,30 +178,4 @@ func lastLines(output string) string {
 		}
 	}
 	return strings.Join(lines[max(len(lines)-maxQuotedLines, 0):], "; ")
-}
-
-// execute runs a program locally. It returns an error only if the program could not be started.
-func execute(ctx context.Context, words []string, stdin []byte) (Result, error) {
-	var stdout, stderr boundedBuffer
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Stdin = bytes.NewReader(stdin)
-	cmd.Stdout = &stdout
-	cmd.Stderr = &stderr
-
-	// An ssh ControlMaster process stays in the background, and may keep the streams open.
-	cmd.WaitDelay = time.Second
-
-	err := cmd.Run()
-	if cmd.ProcessState == nil {
-		return Result{}, err
-	}
-	return Result{Stdout: stdout.content, Stderr: string(stderr.content), Exit: cmd.ProcessState.ExitCode()}, nil
-}
-
-// boundedBuffer keeps the first maxOutputBytes that are written to it.
-type boundedBuffer struct{ content []byte }
-
-func (b *boundedBuffer) Write(p []byte) (int, error) {
-	b.content = append(b.content, p[:min(len(p), maxOutputBytes-len(b.content))]...)
-	return len(p), nil
 }

@@ -26,6 +26,8 @@ const (
 	// hostTimeout limits each command run on a host, unless --timeout is longer. It leaves time to answer an
 	// ssh prompt.
 	hostTimeout = 2 * time.Minute
+	// minResponseTimeout keeps a short --timeout, which may be meant for the members, from failing normal logins.
+	minResponseTimeout = 5 * time.Second
 	// MembersTimeout is the default time to wait for the members to reload their files.
 	MembersTimeout = 30 * time.Second
 )
@@ -43,6 +45,9 @@ func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
 // HostsBy returns a runner that connects to hosts using the settings in ways.
 func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
 	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0))}
+	if timeout := f.Timeout(0); timeout > 0 {
+		r.ResponseTimeout = min(max(timeout, minResponseTimeout), hostTimeout)
+	}
 	if f.CanAsk() {
 		r.AskPassword = f.askPassword
 	}
