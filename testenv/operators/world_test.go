@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/verbs/drill"
+	"github.com/tidaldb/tidal/ctl/verbs/hosts"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -66,7 +66,7 @@ func (w *world) check(err error) {
 // commands returns only those that the operators need, because to build all takes longer than to run one.
 func commands(base *ctl.Factory) []*cobra.Command {
 	f := kit.NewFactory(base, commands)
-	return []*cobra.Command{install.NewInitCmd(f), install.NewBundleCmd(f), drill.NewRotateCmd(f)}
+	return []*cobra.Command{install.NewInitCmd(f), install.NewBundleCmd(f), hosts.NewRotateCmd(f)}
 }
 
 // run runs tidalctl for the user with a home directory. In the line, ~ stands for that directory.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/report"
 	"github.com/tidaldb/tidal/tui/words"
@@ -41,14 +42,14 @@ func needsEvidence(r runbooks.Report) bool {
 }
 
 // gatherEvidence returns the load command's output, a console recording and the members' logs.
-func (s *stage) gatherEvidence(ctx context.Context, book runbooks.Runbook, load *tail) (all []exhibit) {
+func (s *stage) gatherEvidence(ctx context.Context, book runbooks.Runbook, load *runs.Tail) (all []exhibit) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), evidenceWithin)
 	defer cancel()
 
 	if book.Load.Command != "" {
-		all = append(all, exhibit{name: loadFile, about: "The load command's output", content: load.text()})
+		all = append(all, exhibit{name: loadFile, about: "The load command's output", content: load.Text()})
 	}
-	recording, err := s.output(ctx, []string{"report", "--out", "-"})
+	recording, err := s.Output(ctx, []string{"report", "--out", "-"})
 	all = append(all, exhibit{name: replayFile, about: "A recording of the cluster's last minutes, for tidalctl top --replay", content: recording, err: err})
 
 	if s.cluster == nil {
@@ -72,9 +73,9 @@ func endOfFile(path string) (string, error) {
 	}
 	defer func() { _ = file.Close() }()
 
-	end := &tail{most: mostLogBytes}
+	end := &runs.Tail{Limit: mostLogBytes}
 	_, err = io.Copy(end, file)
-	return end.text(), err
+	return end.Text(), err
 }
 
 // fetchLogs returns the lines that the members keep in memory.

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 	"github.com/tidaldb/tidal/runbooks"
@@ -78,7 +79,7 @@ func (o *drillOptions) checkCommand(line string) error {
 	if action := localActionIn(line); action != "" && !o.Local && o.f.Env(local.EnvControl) == "" {
 		return fmt.Errorf(`"tidalctl faults %s" needs a cluster that the drill has started; run it with --local`, action)
 	}
-	args, plain := tidalctlArgs(line)
+	args, plain := runs.TidalctlArgs(line)
 	if !plain {
 		said, err := exec.Command("sh", "-n", "-c", line).CombinedOutput()
 		if _, refused := errors.AsType[*exec.ExitError](err); refused {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/harm"
@@ -25,7 +26,7 @@ func memberNames(s api.Status) []string {
 // plan returns the steps that a drill would have on a cluster.
 func (o *drillOptions) plan(d runbooks.Runbook, s api.Status) ([]runbooks.Step, error) {
 	endpoints, _, _ := o.f.Target() // A drill that needs them has reported the error.
-	return d.Steps(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold, TLS: !o.Local && usesTLS(endpoints)})
+	return d.Steps(s, runbooks.Args{Restart: runs.FillIn(o.Restart), Hold: o.Hold, TLS: !o.Local && runs.UsesTLS(endpoints)})
 }
 
 // forecast returns checks that predict whether steps would cause the loss of quorum or of a shard. harmful
@@ -131,7 +132,7 @@ func (o *drillOptions) harmOf(d runbooks.Runbook, s api.Status) []api.Check {
 
 // recovered returns the status that a cluster will have when it is healthy, because a drill begins only then.
 func recovered(s api.Status) api.Status {
-	if healthCheck(s).OK {
+	if runs.HealthCheck(s).OK {
 		return s
 	}
 
@@ -217,5 +218,5 @@ func checkLines(checks []api.Check) (lines []string) {
 			lines = append(lines, c.Detail)
 		}
 	}
-	return append(lines, warnings(checks...)...)
+	return append(lines, runs.Warnings(checks...)...)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 )
@@ -67,7 +68,7 @@ func TestForecast_WarnsOfTheWorstMoment(t *testing.T) {
 		s.Shards = []api.Shard{{Copies: []api.ShardCopy{{Member: "us-west", State: api.CopyReady}, {Member: "ap-south", State: api.CopyReady}}}}
 
 		checks := forecaster().harmOf(file.Runbook(), s)
-		got := strings.Join(warnings(checks...), "\n")
+		got := strings.Join(runs.Warnings(checks...), "\n")
 		if !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") || !kit.AllPass(checks) {
 			t.Errorf("%s\nhas the warnings %q, want %q", tc.steps, got, tc.want)
 		}
@@ -81,12 +82,12 @@ func TestForecast_SaysWhatProbesAdd(t *testing.T) {
 	)
 	s := localStatus(runbooks.Local{Members: 5, NonVoters: 1})
 	for _, d := range runbooks.Drills() {
-		if got := warnings(forecaster().harmOf(d, s)...); d.Fault > 0 && len(got) > 0 {
+		if got := runs.Warnings(forecaster().harmOf(d, s)...); d.Fault > 0 && len(got) > 0 {
 			t.Errorf("%s has warnings without probes: %q", d.Name, got)
 		}
 
 		d.Probes = []runbooks.Probe{{Command: "true", MayFailFor: 5 * time.Second}}
-		got := strings.Join(warnings(forecaster().harmOf(d, s)...), "\n")
+		got := strings.Join(runs.Warnings(forecaster().harmOf(d, s)...), "\n")
 		if strings.Contains(got, rounds) != (d.Fault > 0) || strings.Contains(got, longer) != (d.Fault > 0) || strings.Contains(got, "would be lost") {
 			t.Errorf("%s has the warnings %q", d.Name, got)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/tui/words"
@@ -59,7 +60,7 @@ active; the message shows when they expire.`,
 						if done.FaultsUntil == nil {
 							return nil
 						}
-						return ctl.Failed(notDone, &ctl.FaultsRemainError{Until: *done.FaultsUntil, Why: notTaken(done.Errors)})
+						return ctl.Failed(notDone, &ctl.FaultsRemainError{Until: *done.FaultsUntil, Why: runs.NotTaken(done.Errors)})
 					},
 				}
 			})

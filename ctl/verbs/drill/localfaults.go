@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks/faults"
@@ -144,7 +145,7 @@ func (o *localFaultOptions) warn(ctx context.Context, args []string) {
 	ctx, cancel := context.WithTimeout(ctx, harmWithin)
 	defer cancel()
 	checks, _, _ := o.preview(ctx, args) // The request itself reports why it is refused.
-	for _, line := range warnings(checks...) {
+	for _, line := range runs.Warnings(checks...) {
 		o.f.Note(line)
 	}
 }
@@ -230,7 +231,7 @@ func (o *localFaultOptions) forecast(ctx context.Context, next harm.Fault) (resu
 
 	for _, name := range next.Members { // They restart one after the other.
 		result = harm.Of(status, append(all, harm.Fault{Members: []string{name}})...)
-		if len(warnings(harm.ChecksOf(result)...)) > 0 {
+		if len(runs.Warnings(harm.ChecksOf(result)...)) > 0 {
 			break
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/runbooks"
@@ -17,7 +18,7 @@ import (
 
 // localArchive implements runbooks.Archive for a local cluster, with a store in a temporary directory.
 type localArchive struct {
-	shell
+	runs.Shell
 	store backup.Dir
 
 	stopFollower, stopRestored func()
@@ -31,7 +32,7 @@ func (o *drillOptions) runWithArchive(ctx context.Context, s *stage) (runbooks.R
 	if err != nil {
 		return runbooks.Report{}, fmt.Errorf("make a directory for the backups: %w", err)
 	}
-	a := &localArchive{shell: s.shell, store: backup.Dir{Path: dir}, stopFollower: func() {}, stopRestored: func() {}}
+	a := &localArchive{Shell: s.Shell, store: backup.Dir{Path: dir}, stopFollower: func() {}, stopRestored: func() {}}
 	defer func() {
 		a.stopFollower()
 		a.stopRestored()
@@ -50,7 +51,7 @@ func (o *drillOptions) runWithArchive(ctx context.Context, s *stage) (runbooks.R
 
 // Save implements runbooks.Archive.
 func (a *localArchive) Save(ctx context.Context) error {
-	return a.own(ctx, []string{"backup", "save", a.store.Path})
+	return a.Own(ctx, []string{"backup", "save", a.store.Path})
 }
 
 // Follow implements runbooks.Archive.
@@ -59,7 +60,7 @@ func (a *localArchive) Follow(ctx context.Context) error {
 	a.followed = make(chan struct{})
 	go func() { // ends with stopFollower
 		defer close(a.followed)
-		a.followErr = a.own(life, []string{"backup", "follow", a.store.Path})
+		a.followErr = a.Own(life, []string{"backup", "follow", a.store.Path})
 	}()
 	a.stopFollower = func() { cancel(); <-a.followed }
 	return a.await(ctx, archive.Target{Moment: time.Now()})
@@ -98,7 +99,7 @@ func (a *localArchive) await(ctx context.Context, t archive.Target) error {
 func (a *localArchive) Restore(ctx context.Context, moment time.Time) (*client.Client, error) {
 	a.stopFollower()
 	place := a.store.Path + "@" + archive.Target{Moment: moment}.String()
-	members, stop, err := local.Start(ctx, a.f.Env, localNodes, local.RestoreWithin, "--restart", "off", "--restore", place)
+	members, stop, err := local.Start(ctx, a.Factory.Env, localNodes, local.RestoreWithin, "--restart", "off", "--restore", place)
 	if err != nil {
 		return nil, &runbooks.CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
 	}
@@ -107,11 +108,11 @@ func (a *localArchive) Restore(ctx context.Context, moment time.Time) (*client.C
 	for _, m := range members {
 		endpoints = append(endpoints, m.HTTP)
 	}
-	return a.f.On(endpoints, a.f.IO).Client(0)
+	return a.Factory.On(endpoints, a.Factory.IO).Client(0)
 }
 
 // restoreCollection implements runbooks.Loss.Restore.
 func (a *localArchive) restoreCollection(ctx context.Context, name string, index uint64) error {
 	place := a.store.Path + "@" + archive.Target{Index: index}.String()
-	return a.own(ctx, []string{"backup", "restore", place, "--collection", name, "--yes"})
+	return a.Own(ctx, []string{"backup", "restore", place, "--collection", name, "--yes"})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/harm"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -238,19 +239,10 @@ func partitionedDocument(p api.Partitioned, source client.Source, s *api.Status)
 		if s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Reachable && r.Partitioned }) {
 			v.Notes = append(v.Notes, "the leader is cut off; writes wait until the others have elected a new one")
 		}
-		v.Notes = append(v.Notes, notTaken(p.Errors)...)
+		v.Notes = append(v.Notes, runs.NotTaken(p.Errors)...)
 		v.Sections = kit.ChecksTable(p.Checks)
 		return v
 	}}
-}
-
-// notTaken makes a line of each member that did not do its part.
-func notTaken(errs []api.MemberError) []string {
-	var lines []string
-	for _, e := range errs {
-		lines = append(lines, fmt.Sprintf("not on %s: %s: %s", e.Member, e.Code, e.Detail))
-	}
-	return lines
 }
 
 // clock is a time and how far off it is.

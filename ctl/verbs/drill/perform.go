@@ -12,23 +12,24 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// undoGrace replaces stepGrace in a drill with undo commands, which cannot begin before the stopped command has ended.
+// undoGrace replaces the default grace period in a drill with undo commands, which cannot begin before the stopped command has ended.
 const undoGrace = time.Second
 
 // perform runs a drill with an undo journal, and collects its evidence while s's cluster still exists.
 func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run) runbooks.Report {
 	undoes := slices.ContainsFunc(o.files[run.Book.Name].Steps, func(step runbooks.Step) bool { return step.Undo != "" })
-	sh := s.shell
-	sh.dir = run.Book.Dir
-	sh.loadOutput = &tail{most: mostLogBytes}
+	sh := s.Shell
+	sh.Dir = run.Book.Dir
+	sh.LoadOutput = &runs.Tail{Limit: mostLogBytes}
 	if undoes {
-		sh.grace = undoGrace
+		sh.Grace = undoGrace
 		defer o.outlastInterruptions()()
 	}
-	run.Command, run.Beside = sh.run, sh.beside
+	run.Command, run.Beside = sh.Run, sh.Beside
 	run.Relieve = s.relieve
 
 	journal, err := o.newJournal(s, run.Book)
@@ -39,8 +40,8 @@ func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run)
 		// A step that outlived a killed drill could cause its fault after the next drill has undone it.
 		run.Command = func(ctx context.Context, line string) error {
 			step := sh
-			step.guarded = undoes && !slices.ContainsFunc(journal.Undos, func(u runbooks.Undo) bool { return u.Command == line })
-			return step.run(ctx, line)
+			step.Guarded = undoes && !slices.ContainsFunc(journal.Undos, func(u runbooks.Undo) bool { return u.Command == line })
+			return step.Run(ctx, line)
 		}
 	case undoes:
 		o.f.Note("warning: the undo commands are lost if tidalctl is killed: " + err.Error())
@@ -49,7 +50,7 @@ func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run)
 	report := kit.DoDrill(ctx, run)
 	o.evidence = nil
 	if needsEvidence(report) {
-		o.evidence = s.gatherEvidence(ctx, run.Book, sh.loadOutput)
+		o.evidence = s.gatherEvidence(ctx, run.Book, sh.LoadOutput)
 	}
 	return report
 }
@@ -60,7 +61,7 @@ func (s *stage) relieve(ctx context.Context) {
 	if s.cluster != nil {
 		repairing.Go(func() { _ = s.cluster.Repair(ctx) })
 	}
-	_ = s.own(ctx, []string{"heal", "--all"})
+	_ = s.Own(ctx, []string{"heal", "--all"})
 	repairing.Wait()
 }
 

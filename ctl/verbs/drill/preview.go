@@ -7,6 +7,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 )
@@ -25,7 +26,7 @@ func (o *drillOptions) confirm(ctx context.Context, c *client.Client) error {
 
 	if err == nil && o.Yes {
 		_, checks := o.outlook(ctx, c)
-		o.tell(warnings(checks...))
+		o.tell(runs.Warnings(checks...))
 	}
 	return err
 }
@@ -114,7 +115,7 @@ func (o *drillOptions) previewOnCluster(ctx context.Context, names string) ([]ap
 	left := o.findRemains(ctx, on)
 	defer left.close()
 
-	health := healthCheck(s)
+	health := runs.HealthCheck(s)
 	if !health.OK && len(left.undos()) > 0 { // The drill would undo the likely cause first, and then wait for a healthy cluster.
 		checks := append(left.checks(), warning(health.Code, health.Detail))
 		for _, d := range o.Drills {
@@ -150,8 +151,8 @@ func stepChecks(ctx context.Context, on *stage, drill string, steps []runbooks.S
 		}
 
 		// Later steps depend on what the first has done. Other commands may have no dry run.
-		if args, plain := tidalctlArgs(step.Command); plain && i == 0 && (args[0] == "partition" || args[0] == "reseed") {
-			if err := on.own(ctx, append(args, "--dry-run")); err != nil {
+		if args, plain := runs.TidalctlArgs(step.Command); plain && i == 0 && (args[0] == "partition" || args[0] == "reseed") {
+			if err := on.Own(ctx, append(args, "--dry-run")); err != nil {
 				check.OK = false
 				check.Detail = step.Name + ": " + err.Error()
 			}

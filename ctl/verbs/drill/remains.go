@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/past"
@@ -26,7 +27,7 @@ func (o *drillOptions) ownsCluster() bool {
 type journal struct{ *past.Journal }
 
 func (j journal) Add(u runbooks.Undo) {
-	if _, plain := tidalctlArgs(u.Command); !plain || len(j.Endpoints) > 0 {
+	if _, plain := runs.TidalctlArgs(u.Command); !plain || len(j.Endpoints) > 0 {
 		j.Journal.Add(u)
 	}
 }
@@ -39,7 +40,7 @@ func (o *drillOptions) newJournal(s *stage, book runbooks.Runbook) (journal, err
 
 	h := past.Header{Name: book.Name, StartedAt: time.Now().UTC(), Dir: book.Dir}
 	if !o.ownsCluster() {
-		h.Endpoints = s.endpoints
+		h.Endpoints = s.Endpoints
 	}
 	j, err := past.NewJournal(dir, h)
 	return journal{j}, err
@@ -78,7 +79,7 @@ func (o *drillOptions) findRemains(ctx context.Context, s *stage) *remains {
 				r.status = &status
 			}
 		}
-		return sameCluster(h, r.status, s.endpoints)
+		return sameCluster(h, r.status, s.Endpoints)
 	})
 	return r
 }
@@ -137,7 +138,7 @@ const leaderChange = "the leader change"
 func (r *remains) originalLeader(now time.Time) string {
 	for _, j := range slices.Backward(r.journals) {
 		wasLocal := len(j.Endpoints) == 0
-		recent := now.Sub(j.StartedAt) < resumeWithin
+		recent := now.Sub(j.StartedAt) < runs.ResumeWithin
 		if !wasLocal && recent && j.Baseline.Leader != "" {
 			return j.Baseline.Leader
 		}
@@ -166,7 +167,7 @@ func (r *remains) checks() (checks []api.Check) {
 
 // offer describes r, and prompts with question if there is anything to undo.
 func (o *drillOptions) offer(ctx context.Context, r *remains, question string) error {
-	lines := warnings(r.checks()...)
+	lines := runs.Warnings(r.checks()...)
 	asked := false
 	var err error
 	if len(r.undos()) > 0 {
@@ -236,7 +237,7 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) (s
 	if undoes && r.status != nil {
 		// The next prompt should show the cluster after it has recovered. The error is ignored because drills
 		// check health themselves.
-		_ = s.own(ctx, []string{"wait", "healthy", "--timeout", "10s"})
+		_ = s.Own(ctx, []string{"wait", "healthy", "--timeout", "10s"})
 	}
 	return stillDisplaced, nil
 }

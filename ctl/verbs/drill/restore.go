@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/runbooks"
@@ -87,15 +88,15 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 		started.Verdict = runbooks.Aborted
 	}
 	started.TookMS = time.Since(report.StartedAt).Milliseconds()
-	tellResult(o.f, started)
+	runs.TellResult(o.f, started)
 	report.Verdict, report.Steps = started.Verdict, []runbooks.Result{started}
 	if started.Verdict == runbooks.Pass {
 		c, err := o.f.At(member.Endpoint, 0)
 		if err != nil {
 			return report, err
 		}
-		s := &stage{shell: shell{f: o.f, endpoints: []string{member.Endpoint}}, client: c}
-		rest := o.perform(ctx, s, newRun(o.f, s.endpoints, c, book, runbooks.Args{Index: max(b.Index, target.Index), Hold: o.Hold}))
+		s := &stage{Shell: runs.Shell{Factory: o.f, Endpoints: []string{member.Endpoint}}, client: c}
+		rest := o.perform(ctx, s, runs.New(o.f, s.Endpoints, c, book, runbooks.Args{Index: max(b.Index, target.Index), Hold: o.Hold}))
 		rest.StartedAt = report.StartedAt
 		rest.Steps = append(report.Steps, rest.Steps...)
 		report = rest

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
@@ -17,7 +18,7 @@ const localNodes = 3
 
 // stage is the cluster on which drills run: the operator's, or one that was started for them.
 type stage struct {
-	shell
+	runs.Shell
 	client  *client.Client
 	cluster *local.Cluster // nil for the operator's cluster
 	args    runbooks.Args
@@ -33,7 +34,7 @@ func (o *drillOptions) connect() (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{shell: shell{f: o.f, endpoints: endpoints}, args: runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold}}
+	s := &stage{Shell: runs.Shell{Factory: o.f, Endpoints: endpoints}, args: runbooks.Args{Restart: runs.FillIn(o.Restart), Hold: o.Hold}}
 	s.client, err = o.f.On(endpoints, o.f.IO).Client(0)
 	return s, err
 }
@@ -61,15 +62,15 @@ func (o *drillOptions) startLocal(ctx context.Context, d runbooks.Runbook) (*sta
 	if spec.Secure {
 		o.f.Note("The cluster has TLS and keys: $TIDALCTL_CA_FILE, $TIDALCTL_TOKEN_FILE")
 	}
-	s := &stage{shell: shell{f: localFactory(o.f, cluster), endpoints: cluster.Endpoints(), leftovers: new(leftovers)}, cluster: cluster}
-	s.args = runbooks.Args{Restart: fillIn(cmp.Or(o.Restart, localRestart)), Hold: o.Hold, Disks: s}
+	s := &stage{Shell: runs.Shell{Factory: localFactory(o.f, cluster), Endpoints: cluster.Endpoints(), Leftovers: new(runs.Leftovers)}, cluster: cluster}
+	s.args = runbooks.Args{Restart: runs.FillIn(cmp.Or(o.Restart, localRestart)), Hold: o.Hold, Disks: s}
 	s.restarts = o.Restart == ""
-	s.control, err = cluster.Serve()
+	s.Control, err = cluster.Serve()
 	if err == nil && d.Runs == runbooks.Scale().Runs {
 		err = s.startSpares(ctx, "eu-west", "eu-north")
 	}
 	if err == nil {
-		s.client, err = s.f.Client(0)
+		s.client, err = s.Factory.Client(0)
 	}
 	if err != nil {
 		s.stop()
@@ -96,7 +97,7 @@ func (s *stage) startSpares(ctx context.Context, names ...string) error {
 // stop ends a local cluster and removes its data. s may be nil.
 func (s *stage) stop() {
 	if s != nil && s.cluster != nil {
-		s.leftovers.kill()
+		s.Leftovers.Kill()
 		s.cluster.Stop()
 	}
 }
@@ -105,18 +106,18 @@ func (s *stage) stop() {
 func (s *stage) newRun(book runbooks.Runbook) *runbooks.Run {
 	// Shards are created for the check only where they do not outlive the drill.
 	book.Sharded = book.Sharded || book.Linearizable && s.cluster != nil
-	run := newRun(s.f, s.endpoints, s.client, book, s.args)
-	sh := s.shell
-	sh.dir = book.Dir
-	run.Command, run.Beside = sh.run, sh.beside
-	run.Effects = func(line string, members []string) []harm.Effect { return effectsOf(s.f, line, members) }
+	run := runs.New(s.Factory, s.Endpoints, s.client, book, s.args)
+	sh := s.Shell
+	sh.Dir = book.Dir
+	run.Command, run.Beside = sh.Run, sh.Beside
+	run.Effects = func(line string, members []string) []harm.Effect { return effectsOf(s.Factory, line, members) }
 	if s.cluster != nil {
 		run.Repair = s.cluster.Repair
 	}
 
 	// A local member is back within a second, which no probe with a tolerance would notice.
 	if down := book.FaultForProbes(); s.restarts && down > 0 {
-		run.Args.Restart, run.Args.Down = fillIn(localRestart+" --for "+down.String()), down
+		run.Args.Restart, run.Args.Down = runs.FillIn(localRestart+" --for "+down.String()), down
 	}
 	return run
 }
@@ -124,7 +125,7 @@ func (s *stage) newRun(book runbooks.Runbook) *runbooks.Run {
 // Compacted implements runbooks.Disks.
 func (s *stage) Compacted(ctx context.Context, index uint64) error {
 	for _, m := range s.cluster.Members() {
-		c, err := s.f.At(m.HTTP, 0)
+		c, err := s.Factory.At(m.HTTP, 0)
 		if err != nil {
 			return err
 		}

@@ -26,7 +26,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/verbs/about"
-	"github.com/tidaldb/tidal/ctl/verbs/drill"
 	"github.com/tidaldb/tidal/ctl/verbs/hosts"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -111,7 +110,7 @@ func (l *lab) addMember(operator, name string) {
 func (l *lab) commands(base *ctl.Factory) []*cobra.Command {
 	f := kit.NewFactory(base, l.commands)
 	return []*cobra.Command{
-		install.NewInitCmd(f), install.NewBundleCmd(f), drill.NewRotateCmd(f), hosts.NewHostsCmd(f), hosts.NewCertificatesCmd(f),
+		install.NewInitCmd(f), install.NewBundleCmd(f), hosts.NewRotateCmd(f), hosts.NewHostsCmd(f), hosts.NewCertificatesCmd(f),
 		about.NewKeysCmd(f, hosts.NewKeysCmds(f)...), about.NewConfigCmd(f, hosts.NewConfigCmds(f, l.restart)...),
 	}
 }

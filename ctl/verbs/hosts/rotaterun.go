@@ -1,4 +1,4 @@
-package drill
+package hosts
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/words"
@@ -360,13 +361,13 @@ func (o *rotateOptions) confirmRevocation(ctx context.Context, used survey.Chang
 
 // installer returns the function that runs --exec for a member.
 func (o *rotateOptions) installer(endpoints []string) func(context.Context, rotation.Lag) error {
-	sh := shell{f: o.f, endpoints: endpoints}
+	sh := runs.Shell{Factory: o.f, Endpoints: endpoints}
 	limit := max(installTimeout, o.f.Timeout(0))
 	return func(ctx context.Context, lag rotation.Lag) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 
-		err := sh.run(ctx, runbooks.FillInBundle(o.Exec, lag))
+		err := sh.Run(ctx, runbooks.FillInBundle(o.Exec, lag))
 		if ctx.Err() != nil {
 			return fmt.Errorf("--exec did not finish within %s", limit)
 		}

@@ -1,11 +1,10 @@
-package drill
+package hosts
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -13,99 +12,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
-
-// fillIn returns a function that expands the operator's command template for a member.
-func fillIn(template string) func(api.Region) string {
-	return func(m api.Region) string {
-		host, _, err := net.SplitHostPort(m.HTTPAddr)
-		if err != nil {
-			host = m.HTTPAddr
-		}
-		return strings.NewReplacer("{name}", m.Name, "{host}", host).Replace(template)
-	}
-}
-
-// tellAfter is how long a step may wait before its progress is shown.
-const tellAfter = 2 * time.Second
-
-// newRun prepares a runbook for a cluster. The result of each step is written to the notes.
-func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Runbook, args runbooks.Args) *runbooks.Run {
-	var p *kit.Progress // the current step's progress; nil until it has something to report
-	sh := shell{f: f, endpoints: endpoints}
-	args.TLS = usesTLS(endpoints)
-	return &runbooks.Run{
-		Book: book, Args: args, Limit: f.Timeout(0), Beside: sh.beside,
-		Command: func(ctx context.Context, line string) error {
-			// The step may stop a member, which would wait for these connections until the end of its http.drain.
-			c.CloseIdleConnections()
-			return sh.run(ctx, line)
-		},
-		Status: kit.StatusOf(c),
-		Write:  func(ctx context.Context) (runbooks.Writes, error) { return runbooks.StartWritesOf(ctx, c, book) },
-		See: func(s runbooks.Step, seen string) {
-			if p == nil {
-				p = f.Progress("      " + s.Name)
-			}
-			if time.Since(p.Start) > tellAfter {
-				p.Show(seen)
-			}
-		},
-		End: func(r runbooks.Result) {
-			if p != nil {
-				p.End()
-				p = nil
-			}
-			tellResult(f, r)
-		},
-	}
-}
-
-func usesTLS(endpoints []string) bool {
-	return len(endpoints) > 0 && strings.HasPrefix(endpoints[0], "https://")
-}
-
-// tellResult prints a finished step's result.
-func tellResult(f *kit.Factory, r runbooks.Result) {
-	sign := mark(r.Verdict)
-	if r.Warning {
-		sign = "WARN"
-	}
-	line := fmt.Sprintf("%-4s  %s", sign, r.Name)
-	switch {
-	case r.Verdict == runbooks.Skipped:
-	case r.LimitMS == 0: // a limit, a probe or the load
-		line = fmt.Sprintf("%-52s %15s %s", line, "", r.Detail)
-	default:
-		line = fmt.Sprintf("%-52s %6s of %-5s %s", line, kit.Age(r.TookMS), kit.Age(r.LimitMS), r.Detail)
-	}
-	f.Note(strings.TrimRight(line, " "))
-}
-
-func mark(v runbooks.Verdict) string {
-	switch v {
-	case runbooks.Pass:
-		return "ok"
-	case runbooks.Skipped:
-		return "-"
-	case runbooks.Inconclusive:
-		return "?"
-	case runbooks.Aborted:
-		return "stop"
-	}
-	return "FAIL"
-}
 
 type rollingOptions struct {
 	f *kit.Factory
@@ -201,8 +118,8 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		return ctl.Failed(notDone, err)
 	}
 	setups := o.f.ReadSetups(ctx, c, s)
-	args := runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version, Down: longestDrain(setups)}
-	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), args)
+	args := runbooks.Args{Restart: runs.FillIn(o.Exec), Version: o.Version, Down: longestDrain(setups)}
+	run := runs.New(o.f, endpoints, c, runbooks.RollingRestart(), args)
 	if o.hosts != nil {
 		restartOnHosts(run, c, o.hosts)
 	}
@@ -217,7 +134,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		steps = append(steps, runbooks.LeaderBack(leader))
 	}
 
-	healthy := healthCheck(s)
+	healthy := runs.HealthCheck(s)
 	if o.DryRun && !healthy.OK {
 		return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
 	}
@@ -233,11 +150,11 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), worst, checks...))
 	}
 	if o.Yes { // Then there is no summary.
-		for _, line := range warnings(survives...) {
+		for _, line := range runs.Warnings(survives...) {
 			o.f.Note(line)
 		}
 	}
-	summary := slices.Concat([]string{kit.HealthLine(s)}, viewmodel.Forecast(worst), warnings(checks...))
+	summary := slices.Concat([]string{kit.HealthLine(s)}, viewmodel.Forecast(worst), runs.Warnings(checks...))
 	for _, step := range steps {
 		summary = append(summary, step.Name+": "+step.Command)
 	}
@@ -336,29 +253,8 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 		for _, s := range r.Steps {
 			kit.AddRow(&t, s.Name, s.Command)
 		}
-		return output.View{Notes: slices.Concat(viewmodel.Forecast(worst), warnings(checks...), []string{"dry run: nothing changed"}), Sections: []output.Section{t}}
+		return output.View{Notes: slices.Concat(viewmodel.Forecast(worst), runs.Warnings(checks...), []string{"dry run: nothing changed"}), Sections: []output.Section{t}}
 	}}
-}
-
-// healthCheck evaluates the condition that a runbook waits for before its first step.
-func healthCheck(s api.Status) api.Check {
-	v := verdict.OfStatus(s)
-	check := api.Check{Code: "healthy", OK: v.Healthy, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
-	stopping := slices.IndexFunc(s.Regions, doctor.IsStopping)
-	switch late := doctor.LateVoters(&s); {
-	case !v.Healthy:
-	case stopping >= 0:
-		check.OK = false
-		check.Detail += "; " + s.Regions[stopping].Name + " is stopping"
-	case len(late) > 0:
-		check.OK = false
-		check.Detail += "; writes would be delayed by " + strings.Join(late, ", ")
-	case v.CanLose == 0:
-		check.Warning, check.Detail = true, check.Detail+"; writes or shards are unavailable during each restart"
-	case len(v.Failed) > 0:
-		check.Warning, check.Detail = true, check.Detail+"; the check "+v.Failed[0].Check+" fails"
-	}
-	return check
 }
 
 // restartChecks returns doctor's restart checks, or a refusal if one fails and is not overridden. An unknown
@@ -386,16 +282,6 @@ func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
 		return nil, refusal
 	}
 	return checks, nil
-}
-
-// warnings returns a line for each check that predicts harm.
-func warnings(checks ...api.Check) (lines []string) {
-	for _, c := range checks {
-		if c.Warning {
-			lines = append(lines, "warning: "+c.Detail)
-		}
-	}
-	return lines
 }
 
 // notHealthy returns a retryable refusal of a rolling restart.

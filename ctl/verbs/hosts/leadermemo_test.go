@@ -1,13 +1,12 @@
-package drill
+package hosts
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/runbooks/past"
 )
 
 func statusLedBy(leader string, term uint64) api.Status {
@@ -41,26 +40,7 @@ func TestLeaderMemo_OutlivesAnUnfinishedRestart(t *testing.T) {
 		second.observe(statusLedBy("c", 6))
 		expect("in a second rerun", statusLedBy("c", 6), "a")
 
-		<-time.After(resumeWithin)
+		<-time.After(runs.ResumeWithin)
 		expect("a day later", statusLedBy("c", 6), "c")
 	})
-}
-
-func TestRemains_IncludeTheLeaderChange(t *testing.T) {
-	for name, tc := range map[string]struct {
-		leader string
-		age    time.Duration
-		want   int
-	}{
-		"moved":           {"a", time.Hour, 1},
-		"not moved":       {"b", time.Hour, 0},
-		"long ago":        {"a", 2 * resumeWithin, 0},
-		"earlier release": {"", time.Hour, 0},
-	} {
-		header := past.Header{StartedAt: time.Now().Add(-tc.age), Endpoints: []string{"http://a"}, Baseline: runbooks.Baseline{Leader: tc.leader}}
-		r := remains{journals: []*past.Journal{{Header: header}}, status: new(statusLedBy("b", 5))}
-		if got := r.undos(); len(got) != tc.want {
-			t.Errorf("%s: the undo commands are %+v, want %d", name, got, tc.want)
-		}
-	}
 }

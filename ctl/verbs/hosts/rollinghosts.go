@@ -1,24 +1,21 @@
-package drill
+package hosts
 
 import (
 	"context"
-	"os"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// This file lets rolling restarts and rotations use the connection settings from "tidalctl hosts set" instead
-// of --exec.
+// This file lets rolling restarts use the connection settings from "tidalctl hosts set" instead of --exec.
 
 // restartOnHosts makes a rolling restart run its restarts on the hosts. Its other commands run as before.
 func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *reach.Runner) {
@@ -77,16 +74,16 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 	if err != nil {
 		return err
 	}
-	if healthy := healthCheck(s); healthy.Warning {
+	if healthy := runs.HealthCheck(s); healthy.Warning {
 		f.Note("warning: " + healthy.Detail)
 	}
 
 	// Applying pending settings is the point of this restart, so do not warn about it.
-	for _, line := range warnings(slices.DeleteFunc(checks, func(c api.Check) bool { return c.Code == "restart_pending" })...) {
+	for _, line := range runs.Warnings(slices.DeleteFunc(checks, func(c api.Check) bool { return c.Code == "restart_pending" })...) {
 		f.Note(line)
 	}
 
-	run := newRun(f, c.Endpoints(), c, runbooks.RollingRestart(), runbooks.Args{Only: members, Down: longestDrain(setups)})
+	run := runs.New(f, c.Endpoints(), c, runbooks.RollingRestart(), runbooks.Args{Only: members, Down: longestDrain(setups)})
 	restartOnHosts(run, c, hosts)
 	memo := newLeaderMemo(f)
 	memo.attach(run)
@@ -117,47 +114,7 @@ func finishEarlierRestart(ctx context.Context, f *kit.Factory, c *client.Client)
 	}
 
 	noteDisplaced(f, leader)
-	run := newRun(f, c.Endpoints(), c, runbooks.Runbook{}, runbooks.Args{})
+	run := runs.New(f, c.Endpoints(), c, runbooks.Runbook{}, runbooks.Args{})
 	memo.attach(run)
 	run.ReturnLeadership(ctx, memo.begin(s))
-}
-
-// refresh returns dir after updating it with the hosts' latest change.
-func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Dir, err error) {
-	o.hosts, err = o.f.Hosts(dir)
-	if err != nil {
-		return nil, err
-	}
-	options := o.f.JobOptions(o.hosts, o.DryRun)
-	options.Rotating = o.Key
-	j, err := o.f.OpenJob(ctx, dir, options)
-	if err != nil {
-		return nil, err
-	}
-	if err := j.FollowRoster(); err != nil {
-		return nil, err
-	}
-	for _, warning := range j.EditWarnings() {
-		o.f.Note("warning: " + warning)
-	}
-
-	if !o.DryRun {
-		o.f.FollowDir(j.Dir, dir.Members)
-	}
-	return j.Dir, nil
-}
-
-// install installs the bundle of a member that a rotation step is waiting for.
-func (o *rotateOptions) install(ctx context.Context, dir *setup.Dir, lag rotation.Lag) error {
-	archive, err := os.ReadFile(lag.Bundle)
-	if err != nil {
-		return err
-	}
-
-	m, _ := dir.Member(lag.Member) // Only a member of the directory has a bundle.
-	warnings, err := o.hosts.Install(ctx, m, archive, false)
-	for _, warning := range warnings {
-		o.f.Note("warning: " + m.Name + ": " + warning)
-	}
-	return err
 }

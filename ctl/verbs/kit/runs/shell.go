@@ -1,4 +1,4 @@
-package drill
+package runs
 
 import (
 	"cmp"
@@ -21,39 +21,40 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// shell runs steps' command lines against one cluster, as an operator would but without prompts.
-type shell struct {
-	f         *kit.Factory
-	endpoints []string
-	control   string // a local cluster's control socket; defaults to the one in the environment, if any
-	dir       string // the steps' working directory; defaults to this process's
-	// leftovers tracks the processes that a drill file's steps leave running. If it is nil, they outlive the
+// Shell runs steps' command lines against one cluster, as an operator would but without prompts.
+type Shell struct {
+	Factory   *kit.Factory
+	Endpoints []string
+	Control   string // a local cluster's control socket; defaults to the one in the environment, if any
+	Dir       string // the steps' working directory; defaults to this process's
+	// Leftovers tracks the processes that a drill file's steps leave running. If it is nil, they outlive the
 	// drill, which is necessary when a step starts a member of the operator's cluster.
-	leftovers *leftovers
-	// grace is how long the command of a step has between SIGTERM and SIGKILL; 0 means stepGrace.
-	grace time.Duration
-	// guarded makes a running command die if tidalctl is killed.
-	guarded bool
-	// loadOutput receives the output of the load. It may be nil.
-	loadOutput *tail
+	Leftovers *Leftovers
+	// Grace is how long the command of a step has between SIGTERM and SIGKILL; 0 means stepGrace.
+	Grace time.Duration
+	// Guarded makes a running command die if tidalctl is killed.
+	Guarded bool
+	// LoadOutput receives the output of the load. It may be nil.
+	LoadOutput *Tail
 }
 
 // stepGrace gives a script time to clean up in a trap.
 const stepGrace = 5 * time.Second
 
-// leftovers holds one function per step, which kills that step's remaining processes.
-type leftovers []func()
+// Leftovers holds one function per step, which kills that step's remaining processes.
+type Leftovers []func()
 
-func (l *leftovers) kill() {
+// Kill kills the remaining processes of all steps.
+func (l *Leftovers) Kill() {
 	for _, release := range *l {
 		release()
 	}
 	*l = nil
 }
 
-// tidalctlArgs returns line's arguments if it is a single tidalctl command that needs no shell features
+// TidalctlArgs returns line's arguments if it is a single tidalctl command that needs no shell features
 // beyond word splitting.
-func tidalctlArgs(line string) (args []string, plain bool) {
+func TidalctlArgs(line string) (args []string, plain bool) {
 	args = strings.Fields(line)
 	if len(args) < 2 || args[0] != "tidalctl" || slices.Contains(args, "--") || strings.ContainsAny(strings.TrimSpace(line), "|&;<>()$`\\\"'*?[#~{\n") {
 		return nil, false
@@ -61,35 +62,35 @@ func tidalctlArgs(line string) (args []string, plain bool) {
 	return args[1:], true
 }
 
-// run runs one command line. It returns a *runbooks.CommandError if the command fails, and another error if
+// Run runs one command line. It returns a *runbooks.CommandError if the command fails, and another error if
 // it could not be run.
-func (s shell) run(ctx context.Context, line string) error {
+func (s Shell) Run(ctx context.Context, line string) error {
 	// This process cannot change its directory, so for a file it runs only the commands that take no paths.
-	args, plain := tidalctlArgs(line)
-	if plain && (s.dir == "" || slices.Contains([]string{"faults", "partition", "heal", "reseed", "promote", "members", "wait", "verify"}, args[0])) {
-		return s.own(ctx, args)
+	args, plain := TidalctlArgs(line)
+	if plain && (s.Dir == "" || slices.Contains([]string{"faults", "partition", "heal", "reseed", "promote", "members", "wait", "verify"}, args[0])) {
+		return s.Own(ctx, args)
 	}
-	said := &tail{echo: s.f.IO.Notes}
-	cmd := s.command(ctx, line, s.dir, said)
+	said := &Tail{echo: s.Factory.IO.Notes}
+	cmd := s.command(ctx, line, s.Dir, said)
 	// On a terminal, only the foreground process group receives Ctrl-C and can prompt for a password.
 	// Elsewhere, the command gets its own process group, so that its children are terminated with it.
-	owned := s.leftovers != nil && s.dir != ""
-	killRest := terminateOnCancel(cmd, owned || !s.f.IO.InTTY)
-	cmd.WaitDelay = cmp.Or(s.grace, stepGrace)
-	if owned || s.guarded {
+	owned := s.Leftovers != nil && s.Dir != ""
+	killRest := terminateOnCancel(cmd, owned || !s.Factory.IO.InTTY)
+	cmd.WaitDelay = cmp.Or(s.Grace, stepGrace)
+	if owned || s.Guarded {
 		release, spare, err := guard(cmd)
 		if err != nil {
 			return err
 		}
 		if owned {
-			*s.leftovers = append(*s.leftovers, release)
+			*s.Leftovers = append(*s.Leftovers, release)
 		} else {
 			defer spare()
 		}
 	}
 	err := commandError(cmd.Run(), said)
 	killRest() // A process that has survived the end of its step could cause a fault after the undo commands.
-	if failed, ok := errors.AsType[*runbooks.CommandError](err); ok && s.dir != "" && isForeign(line, failed.Exit) {
+	if failed, ok := errors.AsType[*runbooks.CommandError](err); ok && s.Dir != "" && isForeign(line, failed.Exit) {
 		failed.Exit = ctl.ExitDrillFailed
 	}
 	return err
@@ -105,16 +106,16 @@ func isForeign(line string, exit int) bool {
 // besideGrace is how long the processes of a load or a probe have between SIGTERM and SIGKILL.
 const besideGrace = 2 * time.Second
 
-// beside implements runbooks.Run.Beside, running a load command or one probe attempt. It shows no output, and
+// Beside implements runbooks.Run.Beside, running a load command or one probe attempt. It shows no output, and
 // leaves no processes behind.
-func (s shell) beside(ctx context.Context, line, dir string) error {
-	said := &tail{}
+func (s Shell) Beside(ctx context.Context, line, dir string) error {
+	said := &Tail{}
 	cmd := s.command(ctx, line, dir, said)
 	terminateOnCancel(cmd, true) // Ctrl-C must reach only the drill, which would otherwise treat the load's exit as a failure.
 	cmd.WaitDelay = besideGrace
 	if _, brief := ctx.Deadline(); !brief {
-		if s.loadOutput != nil {
-			said.echo = s.loadOutput
+		if s.LoadOutput != nil {
+			said.echo = s.LoadOutput
 		}
 		release, _, err := guard(cmd)
 		if err != nil {
@@ -128,16 +129,16 @@ func (s shell) beside(ctx context.Context, line, dir string) error {
 }
 
 // command prepares a shell for a line, with the environment in which tidalctl finds the cluster.
-func (s shell) command(ctx context.Context, line, dir string, out io.Writer) *exec.Cmd {
+func (s Shell) command(ctx context.Context, line, dir string, out io.Writer) *exec.Cmd {
 	flag := "-c"
 	if strings.Contains(strings.TrimSpace(line), "\n") { // A failing line aborts a script, as in a CI job.
 		flag = "-ec"
 	}
 	cmd := exec.CommandContext(ctx, "sh", flag, line)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
-	cmd.Env = append(cmd.Environ(), s.f.Connection(s.endpoints)...)
-	if s.control != "" {
-		cmd.Env = append(cmd.Env, local.EnvControl+"="+s.control)
+	cmd.Env = append(cmd.Environ(), s.Factory.Connection(s.Endpoints)...)
+	if s.Control != "" {
+		cmd.Env = append(cmd.Env, local.EnvControl+"="+s.Control)
 	}
 	if exe, err := os.Executable(); err == nil { // let scripts fall back to this tidalctl
 		cmd.Env = append(cmd.Env, "PATH="+os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Dir(exe))
@@ -145,7 +146,7 @@ func (s shell) command(ctx context.Context, line, dir string, out io.Writer) *ex
 	return cmd
 }
 
-func commandError(err error, said *tail) error {
+func commandError(err error, said *Tail) error {
 	if errors.Is(err, exec.ErrWaitDelay) { // It exited with 0, but a child kept its output open.
 		return nil
 	}
@@ -155,26 +156,26 @@ func commandError(err error, said *tail) error {
 	return err
 }
 
-// own runs a tidalctl command in this process.
-func (s shell) own(ctx context.Context, args []string) error {
-	_, err := s.output(ctx, args)
+// Own runs a tidalctl command in this process.
+func (s Shell) Own(ctx context.Context, args []string) error {
+	_, err := s.Output(ctx, args)
 	return err
 }
 
-// output is like own, but also returns what the command printed.
-func (s shell) output(ctx context.Context, args []string) (string, error) {
+// Output is like Own, but also returns what the command printed.
+func (s Shell) Output(ctx context.Context, args []string) (string, error) {
 	streams, out, errs := iostreams.Test()
 	ctx = kit.WithAsked(ctx, new(string)) // A step's confirmation is separate from the drill's.
-	f := s.f.On(s.endpoints, streams)
-	if env := f.Env; s.control != "" {
+	f := s.Factory.On(s.Endpoints, streams)
+	if env := f.Env; s.Control != "" {
 		f.Env = func(name string) string {
 			if name == local.EnvControl {
-				return s.control
+				return s.Control
 			}
 			return env(name)
 		}
 	}
-	exit := ctl.Run(ctx, f, s.f.Tree, append(args, "-o", "json"))
+	exit := ctl.Run(ctx, f, s.Factory.Tree, append(args, "-o", "json"))
 	if exit == ctl.ExitOK {
 		return out.String(), nil
 	}
@@ -195,7 +196,7 @@ func (s shell) output(ctx context.Context, args []string) (string, error) {
 		Checks []api.Check
 	}
 	if json.Unmarshal(out.Bytes(), &partial) == nil {
-		why := notTaken(partial.Errors)
+		why := NotTaken(partial.Errors)
 		for _, c := range partial.Checks {
 			if !c.OK && len(partial.Errors) == 0 {
 				why = append(why, c.Detail)

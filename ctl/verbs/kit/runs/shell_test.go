@@ -1,6 +1,6 @@
 //go:build unix
 
-package drill
+package runs
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func TestTidalctlArgs_LeavesShellSyntaxToTheShell(t *testing.T) {
 		"tidalctl heal --all && true": false, "tidalctl status | grep ok": false, "tidalctl search 'a b'": false, "tidalctl faults kill $NAME": false,
 		"tidalctl heal --all\ntidalctl status": false, "tidalctl drill run -- true": false,
 	} {
-		if _, plain := tidalctlArgs(line); plain != want {
+		if _, plain := TidalctlArgs(line); plain != want {
 			t.Errorf("%q is plain: %t, want %t", line, plain, want)
 		}
 	}
@@ -40,7 +40,7 @@ func TestBeside_LeavesNoProcess(t *testing.T) {
 	s := shellIn("")
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error)
-	go func() { ended <- s.beside(ctx, "(trap '' TERM; exec sleep 1000 >pipe 2>&1) & wait", dir) }()
+	go func() { ended <- s.Beside(ctx, "(trap '' TERM; exec sleep 1000 >pipe 2>&1) & wait", dir) }()
 	pipe, err := os.Open(filepath.Join(dir, "pipe"))
 	if err != nil {
 		t.Fatal(err)
@@ -55,9 +55,9 @@ func TestBeside_LeavesNoProcess(t *testing.T) {
 	}
 }
 
-func shellIn(dir string) shell {
+func shellIn(dir string) Shell {
 	streams, _, _ := iostreams.Test()
-	return shell{dir: dir, f: kit.NewFactory(&ctl.Factory{IO: streams, Env: func(name string) string {
+	return Shell{Dir: dir, Factory: kit.NewFactory(&ctl.Factory{IO: streams, Env: func(name string) string {
 		return map[string]string{ctl.EnvEndpoints: "http://member.invalid"}[name]
 	}}, nil)}
 }
@@ -74,7 +74,7 @@ func TestRun_OnlyTidalctlHasItsExitCodes(t *testing.T) {
 		{t.TempDir(), "./absent.sh", runbooks.Inconclusive},
 		{"", "exit 7", runbooks.Inconclusive}, // The script of "drill run --" passes on the codes of tidalctl.
 	} {
-		err := shellIn(tc.dir).run(t.Context(), tc.line)
+		err := shellIn(tc.dir).Run(t.Context(), tc.line)
 		if failed, ok := errors.AsType[*runbooks.CommandError](err); !ok || runbooks.Judge(failed.Exit) != tc.want {
 			t.Errorf("%q in %q: %v, want the verdict %s", tc.line, tc.dir, err, tc.want)
 		}
@@ -85,27 +85,27 @@ func TestRun_OnlyTidalctlHasItsExitCodes(t *testing.T) {
 func TestRun_ABackgroundProcessLastsAsLongAsTheLocalCluster(t *testing.T) {
 	t.Parallel()
 	s := shellIn(t.TempDir())
-	s.leftovers = new(leftovers)
+	s.Leftovers = new(Leftovers)
 	for _, name := range []string{"in", "out"} {
-		if err := syscall.Mkfifo(filepath.Join(s.dir, name), 0o600); err != nil {
+		if err := syscall.Mkfifo(filepath.Join(s.Dir, name), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.run(t.Context(), "(exec >out; cat in; exec sleep 1000) >/dev/null 2>&1 &"); err != nil {
+	if err := s.Run(t.Context(), "(exec >out; cat in; exec sleep 1000) >/dev/null 2>&1 &"); err != nil {
 		t.Fatal(err)
 	}
-	out, err := os.Open(filepath.Join(s.dir, "out"))
+	out, err := os.Open(filepath.Join(s.Dir, "out"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = out.Close() }()
-	if err := os.WriteFile(filepath.Join(s.dir, "in"), []byte("x"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.Dir, "in"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := out.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	s.leftovers.kill()
+	s.Leftovers.Kill()
 	if _, err := io.ReadAll(out); err != nil {
 		t.Error(err)
 	}
@@ -119,14 +119,14 @@ func TestRun_AStoppedStepLeavesNoProcess(t *testing.T) {
 	}
 	for _, terminal := range []bool{false, true} {
 		s := shellIn(t.TempDir())
-		s.f.IO.InTTY = terminal
-		if err := syscall.Mkfifo(filepath.Join(s.dir, "pipe"), 0o600); err != nil {
+		s.Factory.IO.InTTY = terminal
+		if err := syscall.Mkfifo(filepath.Join(s.Dir, "pipe"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
-		go func() { ended <- s.run(ctx, "(trap '' TERM; exec sleep 1000 >pipe 2>&1) & wait") }()
-		pipe, err := os.Open(filepath.Join(s.dir, "pipe"))
+		go func() { ended <- s.Run(ctx, "(trap '' TERM; exec sleep 1000 >pipe 2>&1) & wait") }()
+		pipe, err := os.Open(filepath.Join(s.Dir, "pipe"))
 		stop()
 		if err != nil || <-ended == nil {
 			t.Fatalf("the step was not stopped: %v", err)

@@ -1,4 +1,4 @@
-package drill
+package runs
 
 import (
 	"os/exec"

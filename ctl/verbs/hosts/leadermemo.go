@@ -1,4 +1,4 @@
-package drill
+package hosts
 
 import (
 	"context"
@@ -10,13 +10,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 )
-
-// resumeWithin is how long after an unfinished restart or drill a later command still returns leadership. After
-// that, the operator is assumed to have accepted the new leader.
-const resumeWithin = 24 * time.Hour
 
 // displacement records that a rolling restart has moved leadership away from a member.
 type displacement struct {
@@ -28,7 +25,7 @@ type displacement struct {
 // appliesTo reports whether d explains the leader in s. A later term may be the operator's own choice, which
 // must not be undone.
 func (d displacement) appliesTo(s api.Status, now time.Time) bool {
-	return d.Term == s.Term && now.Sub(d.At) < resumeWithin
+	return d.Term == s.Term && now.Sub(d.At) < runs.ResumeWithin
 }
 
 // leaderMemo keeps a displacement on disk for as long as it lasts. Without it, the rerun of a restart that failed

@@ -1,6 +1,6 @@
 //go:build unix
 
-package drill
+package runs
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 )
 
 // terminateOnCancel sends SIGTERM to cmd and its descendants when its context is done. If group is set, they
-// run in their own process group. After cmd has exited, killRest may be called to kill any signalled
+// Run in their own process group. After cmd has exited, killRest may be called to kill any signalled
 // processes that remain.
 func terminateOnCancel(cmd *exec.Cmd, group bool) (killRest func()) {
 	var targets []int

@@ -1,4 +1,4 @@
-package drill
+package hosts
 
 import (
 	"context"
@@ -18,9 +18,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/runbooks"
 )
-
-// maxValidDays is the lifetime of a generated CA.
-const maxValidDays = 3650
 
 const rotateHelp = `
 

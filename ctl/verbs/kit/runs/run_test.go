@@ -1,6 +1,6 @@
 //go:build unix
 
-package drill
+package runs
 
 import (
 	"io"
@@ -16,7 +16,7 @@ import (
 )
 
 // A member that a step stops would wait for the idle connection until the end of its drain.
-func TestNewRun_AStepLeavesNoIdleConnectionToAMember(t *testing.T) {
+func TestNew_AStepLeavesNoIdleConnectionToAMember(t *testing.T) {
 	t.Parallel()
 	var connections atomic.Int32
 	member := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -36,7 +36,7 @@ func TestNewRun_AStepLeavesNoIdleConnectionToAMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := newRun(shellIn("").f, endpoints, c, runbooks.Runbook{}, runbooks.Args{})
+	run := New(shellIn("").Factory, endpoints, c, runbooks.Runbook{}, runbooks.Args{})
 
 	const steps = 3
 	for range steps {

@@ -1,0 +1,49 @@
+package hosts
+
+import (
+	"context"
+	"os"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+)
+
+// refresh returns dir after updating it with the hosts' latest change.
+func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Dir, err error) {
+	o.hosts, err = o.f.Hosts(dir)
+	if err != nil {
+		return nil, err
+	}
+	options := o.f.JobOptions(o.hosts, o.DryRun)
+	options.Rotating = o.Key
+	j, err := o.f.OpenJob(ctx, dir, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := j.FollowRoster(); err != nil {
+		return nil, err
+	}
+	for _, warning := range j.EditWarnings() {
+		o.f.Note("warning: " + warning)
+	}
+
+	if !o.DryRun {
+		o.f.FollowDir(j.Dir, dir.Members)
+	}
+	return j.Dir, nil
+}
+
+// install installs the bundle of a member that a rotation step is waiting for.
+func (o *rotateOptions) install(ctx context.Context, dir *setup.Dir, lag rotation.Lag) error {
+	archive, err := os.ReadFile(lag.Bundle)
+	if err != nil {
+		return err
+	}
+
+	m, _ := dir.Member(lag.Member) // Only a member of the directory has a bundle.
+	warnings, err := o.hosts.Install(ctx, m, archive, false)
+	for _, warning := range warnings {
+		o.f.Note("warning: " + m.Name + ": " + warning)
+	}
+	return err
+}
