@@ -3,15 +3,9 @@ package setup
 import (
 	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"os"
-	"path/filepath"
 	"runtime"
-	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
@@ -20,119 +14,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/config"
 )
-
-// writeLock is the lock file that stops two commands from writing bundles at once. It is only held while
-// writing.
-const writeLock = ".write.lock"
-
-// WriteBundles calls TakeEdits and then Publish.
-func (d *Dir) WriteBundles() error {
-	if err := d.TakeEdits(); err != nil {
-		return err
-	}
-	return d.Publish()
-}
-
-// Publish saves the changes made since Open, and writes every member's bundle with the next serial number.
-// After an error, the directory must be reopened.
-func (d *Dir) Publish() error {
-	lock, err := d.lock()
-	if err != nil {
-		return err
-	}
-	defer func() { _ = lock.Close() }() // The file has no content.
-
-	d.Serial++
-	d.Recorded = true
-	if d.changed {
-		d.record.Lineage = d.record.Next()
-	}
-	after := d.inFiles()
-	d.record.Revoked = bundle.Revoke(d.record.Revoked, d.before, after)
-	d.before = after
-	if d.reconfigured {
-		d.record.SettingsSince = d.record.Edition
-		d.record.FormerSettings = ""
-	}
-
-	archives := map[string][]byte{}
-	for _, m := range d.Members {
-		b, err := d.Bundle(m)
-		if err != nil {
-			return err
-		}
-		archives[filepath.Base(d.BundlePath(m.Name))], err = b.Encode()
-		if err != nil {
-			return fmt.Errorf("the bundle of %s: %w", m.Name, err)
-		}
-	}
-	d.stage(ClientTrust, d.clientTrust())
-
-	// Write the operator's files first: if the record were ahead of them after a crash, a revoked key would
-	// look like an edit. Save the serial number before the bundles, so that it is never reused for a
-	// different bundle.
-	if err := d.writeAll(d.staged); err != nil {
-		return err
-	}
-	if err := d.Save(); err != nil {
-		return err
-	}
-	if err := d.saveRecord(); err != nil {
-		return err
-	}
-
-	d.staged, d.changed, d.reconfigured = nil, false, false
-	return errors.Join(d.writeAll(archives), d.deleteLeftovers())
-}
-
-func (d *Dir) writeAll(files map[string][]byte) error {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if err := os.MkdirAll(filepath.Dir(d.File(name)), 0o700); err != nil {
-			return err
-		}
-		if err := d.Write(name, files[name]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// deleteLeftovers deletes the files that the changes have made obsolete.
-func (d *Dir) deleteLeftovers() (err error) {
-	for _, name := range d.obsolete {
-		err = errors.Join(err, d.Delete(name))
-	}
-	d.obsolete = nil
-	return err
-}
-
-// lock acquires writeLock. It fails if another command has written bundles since Open, because d would undo
-// those changes.
-func (d *Dir) lock() (io.Closer, error) {
-	file, err := os.OpenFile(d.File(writeLock), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, err
-	}
-
-	locked, err := filelock.Wait(file, 5*time.Second)
-	stored, unreadable := openState(d.Path)
-	if overtaken := unreadable == nil && stored.Serial > d.Serial; err == nil && (!locked || overtaken) {
-		err = fmt.Errorf("another command has written bundles in %s in the meantime; rerun this one", d.Path)
-	}
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return file, nil
-}
-
-// whileLocked calls write, which saves d's state, while holding the lock from d.lock.
-func (d *Dir) whileLocked(write func() error) error {
-	lock, err := d.lock()
-	if err != nil {
-		return err
-	}
-	return errors.Join(write(), lock.Close())
-}
 
 // Shared returns the part of the next bundles that is the same for all members.
 func (d *Dir) Shared() *bundle.Bundle {

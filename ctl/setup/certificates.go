@@ -39,20 +39,20 @@ func (d *Dir) Authority() (*Authority, error) {
 // SetAuthority makes a the signing CA, without changing the set of trusted CAs. After an error, it must be
 // called again. A key from LoadAuthority stays in its original file, unless that file is inside the
 // directory.
-func (d *Dir) SetAuthority(a *Authority) error {
+func (tx *Tx) SetAuthority(a *Authority) error {
 	keyPath, err := filepath.Abs(a.keyPath)
 	if err != nil {
 		return err
 	}
 
-	return d.whileLocked(func() error {
-		if a.keyPath != "" && filepath.Dir(keyPath) != d.Path {
-			d.OwnKey = keyPath
-			return errors.Join(d.Write(AuthorityCert, EncodeCertificates(a.Chain...)), d.Save(), removeIfExists(d.File(AuthorityKey)))
+	return tx.whileLocked(func() error {
+		if a.keyPath != "" && filepath.Dir(keyPath) != tx.Path {
+			tx.OwnKey = keyPath
+			return errors.Join(tx.Write(AuthorityCert, EncodeCertificates(a.Chain...)), tx.Save(), removeIfExists(tx.File(AuthorityKey)))
 		}
 
-		d.OwnKey = ""
-		return errors.Join(d.WriteAuthority(a, AuthorityCert, AuthorityKey), d.Save())
+		tx.OwnKey = ""
+		return errors.Join(tx.WriteAuthority(a, AuthorityCert, AuthorityKey), tx.Save())
 	})
 }
 
@@ -93,32 +93,32 @@ func (d *Dir) StoredAuthority() *StoredAuthority {
 }
 
 // RestoreAuthority reinstates a as the signing CA. After an error, it must be called again.
-func (d *Dir) RestoreAuthority(a *StoredAuthority) error {
-	return d.whileLocked(func() error {
-		d.OwnKey = a.OwnKey
+func (tx *Tx) RestoreAuthority(a *StoredAuthority) error {
+	return tx.whileLocked(func() error {
+		tx.OwnKey = a.OwnKey
 		if a.OwnKey != "" {
-			return errors.Join(d.Write(AuthorityCert, a.Chain), d.Save(), d.Delete(AuthorityKey))
+			return errors.Join(tx.Write(AuthorityCert, a.Chain), tx.Save(), tx.Delete(AuthorityKey))
 		}
-		return errors.Join(d.Write(AuthorityKey, a.Key), d.Write(AuthorityCert, a.Chain), d.Save())
+		return errors.Join(tx.Write(AuthorityKey, a.Key), tx.Write(AuthorityCert, a.Chain), tx.Save())
 	})
 }
 
 // PutCertificate replaces member's certificate chain and private key with text. Publish stores them.
-func (d *Dir) PutCertificate(member string, text []byte) {
-	if former, err := d.Certificate(member); err == nil {
-		d.NoteReplaced(auth.CertificateFingerprint(former))
+func (tx *Tx) PutCertificate(member string, text []byte) {
+	if former, err := tx.Certificate(member); err == nil {
+		tx.NoteReplaced(auth.CertificateFingerprint(former))
 	}
 
-	d.Put(CertificateFile(member), text)
-	d.record.Spare = slices.DeleteFunc(d.record.Spare, func(name string) bool { return name == member })
+	tx.Put(CertificateFile(member), text)
+	tx.record.Spare = slices.DeleteFunc(tx.record.Spare, func(name string) bool { return name == member })
 }
 
 // NoteReplaced marks a certificate as deliberately replaced, so that its host accepts a successor that
 // expires sooner. Publish stores the mark.
-func (d *Dir) NoteReplaced(fingerprint string) {
+func (tx *Tx) NoteReplaced(fingerprint string) {
 	const most = 64 // A host that misses this many keeps the longer-lived certificate, with a warning.
-	all := union(d.record.ReplacedCertificates, []string{fingerprint})
-	d.record.ReplacedCertificates = all[max(len(all)-most, 0):]
+	all := union(tx.record.ReplacedCertificates, []string{fingerprint})
+	tx.record.ReplacedCertificates = all[max(len(all)-most, 0):]
 }
 
 // IsSpare reports whether the directory lacks the certificate that member is using, because the directory was

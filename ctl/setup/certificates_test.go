@@ -14,7 +14,7 @@ func TestAuthority_ChangesUndoNoOtherCommand(t *testing.T) {
 	stored := stale.StoredAuthority()
 	next := must(NewAuthority("next", time.Now()))
 
-	other := must(Open(stale.Path))
+	other := must(Begin(stale.Path))
 	added := must(bundle.ParseMember("b"))
 	check(t, other.Add(added, must(other.NewCertificate(added, "", nil, time.Now()))))
 	check(t, other.Publish())
@@ -26,7 +26,7 @@ func TestAuthority_ChangesUndoNoOtherCommand(t *testing.T) {
 			t.Errorf("%s has saved an outdated state", name)
 		}
 	}
-	if _, kept := must(Open(stale.Path)).Member("b"); !kept {
+	if _, kept := must(Begin(stale.Path)).Member("b"); !kept {
 		t.Error("the member that was added is lost")
 	}
 }

@@ -28,24 +28,24 @@ const (
 )
 
 // KnowIssuers registers the PEM certificates in text as possible issuers of the directory's CAs.
-func (d *Dir) KnowIssuers(text []byte) { d.issuers = append(d.issuers, certificatesIn(text)...) }
+func (tx *Tx) KnowIssuers(text []byte) { tx.issuers = append(tx.issuers, certificatesIn(text)...) }
 
 // clientTrust returns the content of ClientTrust.
-func (d *Dir) clientTrust() []byte { return EncodeCertificates(d.clientAuthorities()...) }
+func (tx *Tx) clientTrust() []byte { return EncodeCertificates(tx.clientAuthorities()...) }
 
 // clientAuthorities returns the members' CAs, followed by their known issuers. Members can trust an
 // intermediate CA directly, but by default OpenSSL accepts only a chain that ends in a root.
-func (d *Dir) clientAuthorities() []*x509.Certificate {
-	known := slices.Clone(d.issuers)
+func (tx *Tx) clientAuthorities() []*x509.Certificate {
+	known := slices.Clone(tx.issuers)
 	for _, name := range []string{ClientTrust, AuthorityCert} {
-		text, _ := d.Read(name) // Either may be absent.
+		text, _ := tx.Read(name) // Either may be absent.
 		known = append(known, certificatesIn(text)...)
 	}
-	for _, m := range d.Members {
-		known = append(known, certificatesIn(d.Written(CertificateFile(m.Name)))...)
+	for _, m := range tx.Members {
+		known = append(known, certificatesIn(tx.Written(CertificateFile(m.Name)))...)
 	}
 
-	all := certificatesIn(d.Written(bundle.Authorities))
+	all := certificatesIn(tx.Written(bundle.Authorities))
 	for i := 0; i < len(all); i++ {
 		if issuer := issuerOf(all[i], known); issuer != nil && issuerOf(all[i], all) == nil {
 			all = append(all, issuer)
@@ -72,18 +72,18 @@ func issuerOf(c *x509.Certificate, some []*x509.Certificate) *x509.Certificate {
 }
 
 // HasIntermediate reports whether clients need more certificates than the CAs that the members trust.
-func (d *Dir) HasIntermediate() bool {
-	return len(d.clientAuthorities()) > len(certificatesIn(d.Written(bundle.Authorities)))
+func (tx *Tx) HasIntermediate() bool {
+	return len(tx.clientAuthorities()) > len(certificatesIn(tx.Written(bundle.Authorities)))
 }
 
 // ClientWarnings returns a warning for each reason why common clients would reject certificates that members
 // and tidalctl accept.
-func (d *Dir) ClientWarnings() (warnings []string) {
-	if d.Plain() {
+func (tx *Tx) ClientWarnings() (warnings []string) {
+	if tx.Plain() {
 		return nil
 	}
 
-	authorities := d.clientAuthorities()
+	authorities := tx.clientAuthorities()
 	warn := func(format string, args ...any) {
 		if text := fmt.Sprintf(format, args...); !slices.Contains(warnings, text) {
 			warnings = append(warnings, text)
@@ -92,13 +92,13 @@ func (d *Dir) ClientWarnings() (warnings []string) {
 	for _, c := range authorities {
 		if issuerOf(c, authorities) == nil {
 			warn("%q is an intermediate CA, so applications that use Node, nginx or Python also need its root, %q; append that to %s",
-				c.Subject, c.Issuer, d.File(ClientTrust))
+				c.Subject, c.Issuer, tx.File(ClientTrust))
 		}
 	}
 
-	for _, m := range d.Members {
-		chain := certificatesIn(d.Written(CertificateFile(m.Name)))
-		if len(chain) == 0 || d.IsSpare(m.Name) {
+	for _, m := range tx.Members {
+		chain := certificatesIn(tx.Written(CertificateFile(m.Name)))
+		if len(chain) == 0 || tx.IsSpare(m.Name) {
 			continue
 		}
 

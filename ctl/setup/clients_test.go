@@ -45,7 +45,7 @@ func authorityBelow(parent *Authority, name string, key crypto.Signer, usage x50
 func newKey() crypto.Signer { return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
 
 // create runs init for some hosts. a may be nil.
-func create(t *testing.T, a *Authority, hosts ...string) *Dir {
+func create(t *testing.T, a *Authority, hosts ...string) *Tx {
 	t.Helper()
 	o := Options{Path: filepath.Join(t.TempDir(), "prod"), Name: "prod"}
 	for _, host := range hosts {
@@ -59,7 +59,7 @@ func create(t *testing.T, a *Authority, hosts ...string) *Dir {
 	return must(must(Plan(o, time.Now())).Create())
 }
 
-func subjects(t *testing.T, d *Dir, name string) (all []string) {
+func subjects(t *testing.T, d *Tx, name string) (all []string) {
 	t.Helper()
 	for _, c := range certificatesIn(must(d.Read(name))) {
 		all = append(all, c.Subject.CommonName)
@@ -98,7 +98,7 @@ func TestClientWarnings_NameWhatClientsRefuse(t *testing.T) {
 	_, edwards, err := ed25519.GenerateKey(rand.Reader)
 	check(t, err)
 
-	for want, d := range map[string]*Dir{
+	for want, d := range map[string]*Tx{
 		"":            create(t, nil, "a"),
 		"no keyUsage": create(t, authorityBelow(nil, "own", newKey(), 0), "a"),
 		"Ed25519":     create(t, authorityBelow(nil, "own", edwards, x509.KeyUsageCertSign), "a"),

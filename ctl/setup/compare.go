@@ -13,13 +13,13 @@ import (
 )
 
 // Compare returns what the next bundles would change for the members that have reported.
-func (d *Dir) Compare(members survey.Members) survey.Changes {
-	changes := members.Compare(d.Shared().Credentials())
+func (tx *Tx) Compare(members survey.Members) survey.Changes {
+	changes := members.Compare(tx.Shared().Credentials())
 	for _, m := range members.Reporting() {
-		if d.ReplacesCertificate(m.Name, m.Setup) {
+		if tx.ReplacesCertificate(m.Name, m.Setup) {
 			changes = changes.With(credential.Change{Action: credential.Replace, Kind: credential.Certificate, What: "the certificate"}, m.Name)
 		}
-		if d.Reconfigures(m.Edition) {
+		if tx.Reconfigures(m.Edition) {
 			changes = changes.With(credential.Change{Action: credential.Replace, Kind: KindSettings, What: bundle.Settings}, m.Name)
 		}
 	}
@@ -47,36 +47,36 @@ func (d *Dir) ReplacesCertificate(member string, s api.Setup) bool {
 // Uninstalled returns the changes in earlier bundles that have not been installed yet, and that the next
 // bundles would therefore carry too. Members that already have the directory's edition are skipped, because
 // any differences there are local edits, which their hosts keep.
-func (d *Dir) Uninstalled(members survey.Members) survey.Changes {
-	behind := members.Where(func(m survey.Member) bool { return m.Edition != d.record.Edition })
-	return slices.DeleteFunc(d.Compare(behind), func(c credential.Change) bool { return c.Kind == credential.Certificate })
+func (tx *Tx) Uninstalled(members survey.Members) survey.Changes {
+	behind := members.Where(func(m survey.Member) bool { return m.Edition != tx.record.Edition })
+	return slices.DeleteFunc(tx.Compare(behind), func(c credential.Change) bool { return c.Kind == credential.Certificate })
 }
 
 // CheckCurrent returns a *judge.Refusal if the members show that the directory is an old copy.
-func (d *Dir) CheckCurrent(members survey.Members) error {
-	return d.Judge(judge.Write, members, nil)
+func (tx *Tx) CheckCurrent(members survey.Members) error {
+	return tx.Judge(judge.Write, members, nil)
 }
 
 // Judge returns a *judge.Refusal if the survey result in members and surveyErr shows that the directory is
 // too stale for purpose.
-func (d *Dir) Judge(purpose judge.Purpose, members survey.Members, surveyErr error) error {
-	c := judge.Case{Purpose: purpose, Bundle: d.Shared().ToJudge(d.Path), Members: members, SurveyErr: surveyErr}
-	c.Bundle.Imported = d.record.Imported
+func (tx *Tx) Judge(purpose judge.Purpose, members survey.Members, surveyErr error) error {
+	c := judge.Case{Purpose: purpose, Bundle: tx.Shared().ToJudge(tx.Path), Members: members, SurveyErr: surveyErr}
+	c.Bundle.Imported = tx.record.Imported
 	if refusal := judge.Judge(c); refusal != nil {
 		return refusal
 	}
 
 	if len(members.Reporting()) > 0 {
-		d.record.Imported = nil
+		tx.record.Imported = nil
 	}
 	return nil
 }
 
 // Vouch marks the credentials in fresh as new, so that CheckCurrent does not mistake them for revoked ones
 // when no member accepts them.
-func (d *Dir) Vouch(fresh credential.Set) {
+func (tx *Tx) Vouch(fresh credential.Set) {
 	for _, grant := range fresh.Beyond(credential.Set{}) {
-		d.record.Imported = slices.DeleteFunc(d.record.Imported, func(id string) bool { return id == grant.ID })
+		tx.record.Imported = slices.DeleteFunc(tx.record.Imported, func(id string) bool { return id == grant.ID })
 	}
 }
 
@@ -86,12 +86,12 @@ func (d *Dir) inFiles() credential.Set {
 }
 
 // Difference returns what the next bundles grant and revoke, compared with the last ones.
-func (d *Dir) Difference() (granted, revoked []credential.Grant) {
-	after := d.inFiles()
-	return after.CredentialsBeyond(d.before), d.before.CredentialsBeyond(after)
+func (tx *Tx) Difference() (granted, revoked []credential.Grant) {
+	after := tx.inFiles()
+	return after.CredentialsBeyond(tx.before), tx.before.CredentialsBeyond(after)
 }
 
 // Returning returns the grants in set that are absent from the last bundles because they were revoked.
-func (d *Dir) Returning(set credential.Set) []credential.Grant {
-	return slices.DeleteFunc(set.CredentialsBeyond(d.before), func(g credential.Grant) bool { return !slices.Contains(d.record.Revoked, g.ID) })
+func (tx *Tx) Returning(set credential.Set) []credential.Grant {
+	return slices.DeleteFunc(set.CredentialsBeyond(tx.before), func(g credential.Grant) bool { return !slices.Contains(tx.record.Revoked, g.ID) })
 }

@@ -48,7 +48,7 @@ type Options struct {
 
 // Draft is a cluster directory that has been validated but not yet written.
 type Draft struct {
-	dir       Dir
+	tx        *Tx
 	authority *Authority // nil if the certificates are issued externally
 }
 
@@ -71,12 +71,12 @@ func Plan(o Options, now time.Time) (*Draft, error) {
 
 	operatorKey := NewAPIKey()
 	draft := &Draft{
-		dir: Dir{
+		tx: &Tx{Dir: &Dir{
 			Path: path, Version: stateVersion, Name: o.Name, Origin: rand.Text(), Members: o.Members,
 			CreateUntil:   now.Add(CreateWindow).UTC().Truncate(time.Second),
 			LifetimeHours: int64(source.lifetime / time.Hour),
 			record:        record{Traits: bundle.Traits{Names: o.Names}, Files: map[string][]byte{}},
-		},
+		}},
 		authority: source.authority,
 	}
 	files := map[string][]byte{
@@ -98,7 +98,7 @@ func Plan(o Options, now time.Time) (*Draft, error) {
 		}
 	}
 
-	d := &draft.dir
+	d := draft.tx
 	d.stage(gitignoreFile, []byte(gitignore))
 	for name, content := range files {
 		d.Put(name, content)
@@ -106,8 +106,8 @@ func Plan(o Options, now time.Time) (*Draft, error) {
 	return draft, d.Check(now)
 }
 
-// ClientWarnings is Dir.ClientWarnings for the directory that Create would write.
-func (draft *Draft) ClientWarnings() []string { return draft.dir.ClientWarnings() }
+// ClientWarnings is Tx.ClientWarnings for the directory that Create would write.
+func (draft *Draft) ClientWarnings() []string { return draft.tx.ClientWarnings() }
 
 func (o Options) certificateSource(now time.Time) (s certificateSource, err error) {
 	s.lifetime = cmp.Or(o.Lifetime, DefaultLifetime)
@@ -146,8 +146,8 @@ func ReadAuthorities(path string) ([]byte, error) {
 }
 
 // Create writes the directory with its bundles. After an error, it removes what it has written.
-func (draft *Draft) Create() (*Dir, error) {
-	d := &draft.dir
+func (draft *Draft) Create() (*Tx, error) {
+	d := draft.tx
 	if err := checkEmpty(d.Path); err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (draft *Draft) Create() (*Dir, error) {
 }
 
 func (draft *Draft) write() error {
-	d := &draft.dir
+	d := draft.tx
 	if draft.authority != nil {
 		if err := d.SetAuthority(draft.authority); err != nil {
 			return err

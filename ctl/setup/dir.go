@@ -11,15 +11,14 @@
 //	NAME.bundle      everything that a member's host needs
 //
 // The hosts are the source of truth, and the directory is only a copy: everything but the CA's key can be
-// rebuilt from their files. A command changes a Dir in memory, and Publish stores the result. Each file is
-// replaced atomically.
+// rebuilt from their files. Open returns a Dir for reading. Begin returns a Tx, which collects changes in memory
+// until Publish stores them. Each file is replaced atomically.
 //
 // DESIGN.md explains how the directory, the bundles and the hosts prevent a revoked credential from coming
 // back.
 package setup
 
 import (
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,7 +28,6 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
@@ -59,7 +57,8 @@ var ErrNeedsRefresh = errors.New("refresh it from a host's files with tidalctl i
 // stateVersion is the newest version of StateFile that this program reads.
 const stateVersion = 1
 
-// Dir is a cluster directory. Its fields are stored by Save and Publish.
+// Dir is a stored cluster directory, as it was when it was read. None of its methods changes the members, settings
+// or credentials in the bundles; that takes a Tx.
 type Dir struct {
 	Path string `json:"-"` // absolute
 
@@ -83,34 +82,17 @@ type Dir struct {
 	Recorded bool `json:"recorded,omitempty"`
 
 	record record
-	before credential.Set // the credentials in the last bundles
-
-	// These are the changes that Publish stores.
-	staged       map[string][]byte // the operator's files, by name
-	obsolete     []string          // the names of files to delete
-	changed      bool              // the bundles need a new edition
-	reconfigured bool              // that edition changes the settings
-
-	schemeChanged bool                // see ChangesScheme
-	removed       []string            // see HasRemoved
-	issuers       []*x509.Certificate // see KnowIssuers
-	aside         string              // see Aside
 }
 
 // Open reads the cluster directory at path. The error wraps fs.ErrNotExist if path is not a cluster
 // directory.
 func Open(path string) (*Dir, error) {
-	d, err := openState(path)
+	// A directory from an earlier version is migrated in a transaction that is never published.
+	tx, err := Begin(path)
 	if err != nil {
 		return nil, err
 	}
-
-	if err := d.loadRecord(); err != nil {
-		return nil, err
-	}
-
-	d.before = d.inFiles()
-	return d, nil
+	return tx.Dir, nil
 }
 
 // openState reads StateFile.
@@ -132,15 +114,6 @@ func openState(path string) (*Dir, error) {
 		return nil, fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", d.File(StateFile), d.Version, stateVersion)
 	}
 	return d, nil
-}
-
-// Save writes d's exported fields to StateFile.
-func (d *Dir) Save() error {
-	text, err := json.MarshalIndent(d, "", "  ")
-	if err != nil {
-		return err
-	}
-	return d.Write(StateFile, append(text, '\n'))
 }
 
 // File returns the absolute path of the named file in the directory.

@@ -25,36 +25,36 @@ func (d *Dir) Member(name string) (bundle.Member, bool) {
 // Add adds m to the member list and gives it a bundle with certificate. An existing member with the same name
 // is moved to m's address. If certificate is empty, the host must already have one or not need one. Publish
 // stores the change.
-func (d *Dir) Add(m bundle.Member, certificate []byte) error {
-	m.Plain = d.Plain()
-	if i := slices.IndexFunc(d.Members, func(other bundle.Member) bool { return other.Name == m.Name }); i >= 0 {
-		d.Members[i] = m
+func (tx *Tx) Add(m bundle.Member, certificate []byte) error {
+	m.Plain = tx.Plain()
+	if i := slices.IndexFunc(tx.Members, func(other bundle.Member) bool { return other.Name == m.Name }); i >= 0 {
+		tx.Members[i] = m
 	} else {
-		d.Members = append(d.Members, m)
+		tx.Members = append(tx.Members, m)
 	}
 
 	// The other members need no new bundles, so do not create a new edition.
-	changed := d.changed
-	d.PutCertificate(m.Name, certificate)
-	d.changed = changed
+	changed := tx.changed
+	tx.PutCertificate(m.Name, certificate)
+	tx.changed = changed
 	if certificate == nil {
-		d.record.Spare = append(d.record.Spare, m.Name)
+		tx.record.Spare = append(tx.record.Spare, m.Name)
 	}
 
 	// If the operator has already listed the member by hand, it is meant to be an initial member.
-	draft, err := d.Draft(bundle.Settings)
+	draft, err := tx.Draft(bundle.Settings)
 	if err != nil {
 		return err
 	}
 	if _, listed := memberlist.Find(draft, m.Name); !listed {
-		d.markLater(m.Name)
+		tx.markLater(m.Name)
 	}
-	return d.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return enter(text, m) })
+	return tx.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return enter(text, m) })
 }
 
-func (d *Dir) markLater(name string) {
-	if !slices.Contains(d.record.Later, name) {
-		d.record.Later = append(d.record.Later, name)
+func (tx *Tx) markLater(name string) {
+	if !slices.Contains(tx.record.Later, name) {
+		tx.record.Later = append(tx.record.Later, name)
 	}
 }
 
@@ -66,13 +66,13 @@ func enter(text []byte, m bundle.Member) ([]byte, error) {
 
 // SetRole records whether a member that was added later is a non-voter, so that it keeps its role in a new
 // cluster. An initial member's role is a setting, which only the operator changes.
-func (d *Dir) SetRole(name string, nonVoter bool) error {
-	written, _ := memberlist.Find(d.Written(bundle.Settings), name)
-	if !slices.Contains(d.record.Later, name) || written.NonVoter == nonVoter {
+func (tx *Tx) SetRole(name string, nonVoter bool) error {
+	written, _ := memberlist.Find(tx.Written(bundle.Settings), name)
+	if !slices.Contains(tx.record.Later, name) || written.NonVoter == nonVoter {
 		return nil
 	}
 
-	return d.Edit(bundle.Settings, func(text []byte) ([]byte, error) {
+	return tx.Edit(bundle.Settings, func(text []byte) ([]byte, error) {
 		entry, listed := memberlist.Find(text, name)
 		if !listed {
 			return text, nil
@@ -83,53 +83,53 @@ func (d *Dir) SetRole(name string, nonVoter bool) error {
 }
 
 // FollowRoles calls SetRole for every member in roster whose role is settled.
-func (d *Dir) FollowRoles(roster survey.Members) (err error) {
+func (tx *Tx) FollowRoles(roster survey.Members) (err error) {
 	for _, m := range roster {
 		if m.Role == api.RoleVoter || m.Role == api.RoleNonVoter {
-			err = errors.Join(err, d.SetRole(m.Name, m.Role == api.RoleNonVoter))
+			err = errors.Join(err, tx.SetRole(m.Name, m.Role == api.RoleNonVoter))
 		}
 	}
 	return err
 }
 
-// HasRemoved reports whether Remove was called for a member since Open.
-func (d *Dir) HasRemoved(name string) bool { return slices.Contains(d.removed, name) }
+// HasRemoved reports whether Remove was called for a member since Begin.
+func (tx *Tx) HasRemoved(name string) bool { return slices.Contains(tx.removed, name) }
 
 // Remove removes the named member from the list, along with its bundle and certificate. Publish stores the
 // change.
-func (d *Dir) Remove(name string) error {
-	d.forget(name)
-	d.removed = append(d.removed, name)
-	return d.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return memberlist.Remove(text, name) })
+func (tx *Tx) Remove(name string) error {
+	tx.forget(name)
+	tx.removed = append(tx.removed, name)
+	return tx.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return memberlist.Remove(text, name) })
 }
 
-func (d *Dir) forget(name string) {
+func (tx *Tx) forget(name string) {
 	named := func(other string) bool { return other == name }
-	d.Members = slices.DeleteFunc(d.Members, func(m bundle.Member) bool { return named(m.Name) })
-	d.record.Later = slices.DeleteFunc(d.record.Later, named)
-	d.record.Spare = slices.DeleteFunc(d.record.Spare, named)
+	tx.Members = slices.DeleteFunc(tx.Members, func(m bundle.Member) bool { return named(m.Name) })
+	tx.record.Later = slices.DeleteFunc(tx.record.Later, named)
+	tx.record.Spare = slices.DeleteFunc(tx.record.Spare, named)
 
-	delete(d.record.Files, CertificateFile(name))
-	d.obsolete = append(d.obsolete, filepath.Base(d.BundlePath(name)), CertificateFile(name))
+	delete(tx.record.Files, CertificateFile(name))
+	tx.obsolete = append(tx.obsolete, filepath.Base(tx.BundlePath(name)), CertificateFile(name))
 }
 
 // followMembers updates the list in tidal.yaml to match the members that have bundles. Earlier versions never
 // updated it after init.
-func (d *Dir) followMembers() {
-	for _, m := range d.Members {
-		if _, listed := memberlist.Find(d.Written(bundle.Settings), m.Name); !listed {
-			d.markLater(m.Name)
+func (tx *Tx) followMembers() {
+	for _, m := range tx.Members {
+		if _, listed := memberlist.Find(tx.Written(bundle.Settings), m.Name); !listed {
+			tx.markLater(m.Name)
 		}
 	}
 
 	follow := func(text []byte) ([]byte, error) {
 		entries, err := memberlist.Entries(text)
 		for _, entry := range entries {
-			if _, hasBundle := d.Member(entry.Name); err == nil && !hasBundle {
+			if _, hasBundle := tx.Member(entry.Name); err == nil && !hasBundle {
 				text, err = memberlist.Remove(text, entry.Name)
 			}
 		}
-		for _, m := range d.Members {
+		for _, m := range tx.Members {
 			if err == nil {
 				text, err = enter(text, m)
 			}
@@ -138,14 +138,14 @@ func (d *Dir) followMembers() {
 	}
 
 	// If the operator has edited the list, keep that version for the next TakeEdits.
-	draft, err := d.Draft(bundle.Settings)
+	draft, err := tx.Draft(bundle.Settings)
 	drafted, _ := memberlist.Entries(draft)
-	written, _ := memberlist.Entries(d.Written(bundle.Settings))
-	if err == nil && slices.Equal(drafted, written) && d.Edit(bundle.Settings, follow) == nil {
+	written, _ := memberlist.Entries(tx.Written(bundle.Settings))
+	if err == nil && slices.Equal(drafted, written) && tx.Edit(bundle.Settings, follow) == nil {
 		return
 	}
-	if followed, err := follow(d.Written(bundle.Settings)); err == nil { // Bundle reports settings that are not YAML.
-		d.setWritten(bundle.Settings, followed)
+	if followed, err := follow(tx.Written(bundle.Settings)); err == nil { // Bundle reports settings that are not YAML.
+		tx.setWritten(bundle.Settings, followed)
 	}
 }
 
@@ -155,25 +155,25 @@ func (d *Dir) Plain() bool {
 }
 
 // followScheme switches the members' endpoints between http and https to match the settings.
-func (d *Dir) followScheme() error {
-	if _, err := memberlist.Entries(d.Written(bundle.Settings)); err != nil {
-		return fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
+func (tx *Tx) followScheme() error {
+	if _, err := memberlist.Entries(tx.Written(bundle.Settings)); err != nil {
+		return fmt.Errorf("%s: %w", tx.File(bundle.Settings), err)
 	}
 
-	for i := range d.Members {
-		d.schemeChanged = d.schemeChanged || d.Members[i].Plain != d.Plain()
-		d.Members[i].Plain = d.Plain()
+	for i := range tx.Members {
+		tx.schemeChanged = tx.schemeChanged || tx.Members[i].Plain != tx.Plain()
+		tx.Members[i].Plain = tx.Plain()
 	}
 	return nil
 }
 
 // ChangesScheme reports whether TakeEdits has turned TLS on or off.
-func (d *Dir) ChangesScheme() bool { return d.schemeChanged }
+func (tx *Tx) ChangesScheme() bool { return tx.schemeChanged }
 
 // NoteCreated records that the cluster exists, so that later bundles cannot bootstrap a second one on empty
 // disks.
-func (d *Dir) NoteCreated(now time.Time) {
-	if d.CreateUntil.After(now) {
-		d.CreateUntil = time.Unix(0, 0).UTC()
+func (tx *Tx) NoteCreated(now time.Time) {
+	if tx.CreateUntil.After(now) {
+		tx.CreateUntil = time.Unix(0, 0).UTC()
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
@@ -52,53 +51,53 @@ type Renewal struct {
 }
 
 // loadRecord reads RecordFile, or reconstructs it if an earlier version wrote the bundles.
-func (d *Dir) loadRecord() error {
-	text, err := d.Read(RecordFile)
+func (tx *Tx) loadRecord() error {
+	text, err := tx.Read(RecordFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.importRecord()
+		return tx.importRecord()
 	}
 	if err != nil {
 		return err
 	}
 
-	if json.Unmarshal(text, &d.record) != nil || d.record.Files == nil { // The error could quote a secret.
-		return fmt.Errorf("%s is corrupt; %w", d.File(RecordFile), ErrNeedsRefresh)
+	if json.Unmarshal(text, &tx.record) != nil || tx.record.Files == nil { // The error could quote a secret.
+		return fmt.Errorf("%s is corrupt; %w", tx.File(RecordFile), ErrNeedsRefresh)
 	}
-	if d.record.Version > recordVersion {
-		return fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", d.File(RecordFile), d.record.Version, recordVersion)
+	if tx.record.Version > recordVersion {
+		return fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", tx.File(RecordFile), tx.record.Version, recordVersion)
 	}
 
 	// StateFile is always written first. If it is behind, someone has copied older files over the directory,
 	// and they would be mistaken for edits.
-	if d.record.Serial > d.Serial {
-		return fmt.Errorf("%s is older than %s, so the directory mixes files from two copies; %w", d.File(StateFile), RecordFile, ErrNeedsRefresh)
+	if tx.record.Serial > tx.Serial {
+		return fmt.Errorf("%s is older than %s, so the directory mixes files from two copies; %w", tx.File(StateFile), RecordFile, ErrNeedsRefresh)
 	}
-	if !d.Recorded && d.record.Serial < d.Serial {
-		return d.importRecord()
+	if !tx.Recorded && tx.record.Serial < tx.Serial {
+		return tx.importRecord()
 	}
-	if !d.Recorded {
-		d.followMembers()
+	if !tx.Recorded {
+		tx.followMembers()
 	}
 	return nil
 }
 
 // importRecord rebuilds the record from the bundles in the directory. If they were deleted, it falls back to
 // the operator's files.
-func (d *Dir) importRecord() error {
-	former := d.record
-	d.record = record{Traits: former.Traits, Revoked: former.Revoked, Files: map[string][]byte{}}
+func (tx *Tx) importRecord() error {
+	former := tx.record
+	tx.record = record{Traits: former.Traits, Revoked: former.Revoked, Files: map[string][]byte{}}
 
 	var newest *bundle.Bundle
-	for _, m := range d.Members {
-		b := d.readBundle(m.Name)
+	for _, m := range tx.Members {
+		b := tx.readBundle(m.Name)
 		if b == nil {
-			d.record.Files[CertificateFile(m.Name)], _ = d.Read(CertificateFile(m.Name)) // Check reports a missing one.
+			tx.record.Files[CertificateFile(m.Name)], _ = tx.Read(CertificateFile(m.Name)) // Check reports a missing one.
 			continue
 		}
 
-		d.record.Files[CertificateFile(m.Name)] = b.Files[bundle.Certificate]
+		tx.record.Files[CertificateFile(m.Name)] = b.Files[bundle.Certificate]
 		if b.Spare {
-			d.record.Spare = append(d.record.Spare, m.Name)
+			tx.record.Spare = append(tx.record.Spare, m.Name)
 		}
 		if newest == nil || b.Serial > newest.Serial {
 			newest = b
@@ -107,16 +106,16 @@ func (d *Dir) importRecord() error {
 
 	if newest != nil && newest.Inferred {
 		for _, grant := range newest.Credentials().Beyond(credential.Set{}) {
-			d.record.Imported = append(d.record.Imported, grant.ID)
+			tx.record.Imported = append(tx.record.Imported, grant.ID)
 		}
 	}
 	if newest == nil {
 		// These files may have been edited, so they need not match a host with the last serial number.
-		newest = &bundle.Bundle{Manifest: bundle.Manifest{Serial: d.Serial + 1}, Files: map[string][]byte{}}
+		newest = &bundle.Bundle{Manifest: bundle.Manifest{Serial: tx.Serial + 1}, Files: map[string][]byte{}}
 		for _, name := range bundle.SharedFiles() {
-			content, err := d.Read(name)
+			content, err := tx.Read(name)
 			if err != nil {
-				return fmt.Errorf("%s cannot be read; %w", d.File(name), ErrNeedsRefresh)
+				return fmt.Errorf("%s cannot be read; %w", tx.File(name), ErrNeedsRefresh)
 			}
 			newest.Files[name] = content
 		}
@@ -124,20 +123,20 @@ func (d *Dir) importRecord() error {
 		newest.Convert()
 	}
 
-	if err := d.record.take(newest); err != nil {
-		return fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
+	if err := tx.record.take(newest); err != nil {
+		return fmt.Errorf("%s: %w", tx.File(bundle.Settings), err)
 	}
 	if !newest.Inferred {
-		d.record.Lineage = d.record.After(former.Lineage)
+		tx.record.Lineage = tx.record.After(former.Lineage)
 		return nil
 	}
 
 	// The files may have returned to an earlier state. If their hash became the hosts' edition again, any
 	// copy with that hash in its lineage could undo later revocations.
 	if former.Edition != "" {
-		d.record.Lineage = former.Next(d.record.Lineage)
+		tx.record.Lineage = former.Next(tx.record.Lineage)
 	}
-	d.followMembers()
+	tx.followMembers()
 	return nil
 }
 
@@ -173,141 +172,18 @@ func (r *record) take(b *bundle.Bundle) (err error) {
 	return err
 }
 
-func (d *Dir) saveRecord() error {
-	d.record.Version = recordVersion
-	d.record.Serial = d.Serial
-	text, err := json.MarshalIndent(d.record, "", "  ")
+func (tx *Tx) saveRecord() error {
+	tx.record.Version = recordVersion
+	tx.record.Serial = tx.Serial
+	text, err := json.MarshalIndent(tx.record, "", "  ")
 	if err != nil {
 		return err
 	}
-	return d.Write(RecordFile, append(text, '\n'))
+	return tx.Write(RecordFile, append(text, '\n'))
 }
 
 // Lineage returns the last bundles' edition and its ancestors.
 func (d *Dir) Lineage() edition.Lineage { return d.record.Lineage }
 
-// Written returns the bundles' version of the named file, including changes made since Open, or nil if there
-// is none.
+// Written returns the bundles' version of the named file, or nil if there is none.
 func (d *Dir) Written(name string) []byte { return d.record.Files[name] }
-
-// Draft returns the operator's working copy of the named file, including changes made since Open.
-func (d *Dir) Draft(name string) ([]byte, error) {
-	if content, staged := d.staged[name]; staged {
-		return content, nil
-	}
-	return d.Read(name)
-}
-
-// Put replaces both the operator's working copy of the named file and the bundles' version. Publish stores
-// them.
-func (d *Dir) Put(name string, content []byte) {
-	d.stage(name, content)
-	d.setWritten(name, content)
-}
-
-// PutOwn replaces the operator's copy of the named file, without affecting the bundles. Publish stores it.
-func (d *Dir) PutOwn(name string, content []byte) { d.stage(name, content) }
-
-// Edit applies change separately to the bundles' version of the named file and to the operator's working
-// copy, so that the operator's own edits stay out of the bundles. Publish stores both.
-func (d *Dir) Edit(name string, change func([]byte) ([]byte, error)) error {
-	draft, err := d.Draft(name)
-	if err != nil {
-		return err
-	}
-	edited, err := change(draft)
-	if err != nil {
-		return fmt.Errorf("%s: %w", d.File(name), err)
-	}
-	written, err := change(d.Written(name))
-	if err != nil {
-		return fmt.Errorf("%s: %w", d.File(RecordFile), err)
-	}
-
-	if !bytes.Equal(edited, draft) {
-		d.stage(name, edited)
-	}
-	d.setWritten(name, written)
-	return nil
-}
-
-func (d *Dir) stage(name string, content []byte) {
-	if d.staged == nil {
-		d.staged = map[string][]byte{}
-	}
-	d.staged[name] = content
-}
-
-// setWritten updates a file in the record, and notes whether that requires a new edition.
-func (d *Dir) setWritten(name string, content []byte) {
-	former := d.record.Files[name]
-	d.record.Files[name] = content
-
-	if name != bundle.Settings {
-		d.changed = d.changed || !bytes.Equal(former, content)
-	} else if !bytes.Equal(memberlist.Rest(former), memberlist.Rest(content)) {
-		d.changed = true
-		d.reconfigured = true
-	}
-}
-
-// Edits returns the files that the operator has changed since the bundles were written.
-func (d *Dir) Edits() (names []string) {
-	all := bundle.SharedFiles()
-	for _, m := range d.Members {
-		all = append(all, CertificateFile(m.Name))
-	}
-
-	for _, name := range all {
-		if draft, err := d.Draft(name); err == nil && !bytes.Equal(draft, d.Written(name)) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// TakeEdits puts the files that the operator has changed into the next bundles.
-func (d *Dir) TakeEdits() error {
-	for _, name := range bundle.SharedFiles() {
-		content, err := d.Draft(name)
-		if err != nil {
-			return err
-		}
-		d.setWritten(name, content)
-	}
-
-	for _, m := range d.Members {
-		name := CertificateFile(m.Name)
-		content, err := d.Draft(name)
-		if errors.Is(err, fs.ErrNotExist) && d.IsSpare(m.Name) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if !bytes.Equal(content, d.Written(name)) {
-			d.PutCertificate(m.Name, content)
-		}
-	}
-
-	return d.followScheme()
-}
-
-// Absorb records that the directory has adopted some hosts' local edits, so that the next bundles may
-// overwrite them. edits holds ids from bundle.Bundle.Edits. Publish stores them.
-func (d *Dir) Absorb(edits []string) {
-	d.record.Absorbed = union(d.record.Absorbed, edits)
-	d.changed = true
-}
-
-// Reconfigures reports whether the next bundles change the settings of a member whose current edition is
-// installed, which may be empty.
-func (d *Dir) Reconfigures(installed string) bool {
-	if d.reconfigured {
-		return true
-	}
-
-	editions := append(slices.Clip(d.record.Replaces), d.record.Edition)
-	at := slices.Index(editions, installed)
-	return at >= 0 && at < slices.Index(editions, d.record.SettingsSince)
-}

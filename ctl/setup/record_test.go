@@ -17,7 +17,7 @@ import (
 )
 
 // writeAsReleased writes the bundles as 0.4.0 does: from the operator's files, without editions, and with the list as it is.
-func writeAsReleased(t *testing.T, d *Dir) {
+func writeAsReleased(t *testing.T, d *Tx) {
 	t.Helper()
 	d.Serial++
 	d.Recorded = false
@@ -53,7 +53,7 @@ func TestOpen_TakesTheDirectoryOfAnEarlierVersion(t *testing.T) {
 	installOn(t, d, "b", host)
 	check(t, d.Write(bundle.APIKeys, append(must(d.Read(bundle.APIKeys)), "draft read 0123456789abcdef0001\n"...)))
 
-	d = must(Open(d.Path))
+	d = must(Begin(d.Path))
 	check(t, d.Publish())
 	in := installOn(t, d, "b", host)
 	if bytes.Contains(in.Bundle.Files[bundle.APIKeys], []byte("draft")) || !slices.Equal(d.Edits(), []string{bundle.APIKeys}) {
@@ -72,7 +72,7 @@ func TestOpen_TakesTheDirectoryOfAnEarlierVersion(t *testing.T) {
 		t.Errorf("a bundle of the earlier version: %v", err)
 	}
 
-	d = must(Open(d.Path))
+	d = must(Begin(d.Path))
 	d.Put(bundle.PeerKeys, NewPeerKey())
 	check(t, d.Publish())
 	if in := installOn(t, d, "b", host); !slices.Contains(in.Changed, bundle.PeerKeys) || !must(d.Bundle(later)).Joins {
@@ -96,8 +96,8 @@ func TestCheckCurrent_PresumesWhatNoMemberAcceptsRevoked(t *testing.T) {
 	writeAsReleased(t, d)
 
 	// Bundles that are written while no member runs prove nothing.
-	check(t, must(Open(d.Path)).WriteBundles())
-	d = must(Open(d.Path))
+	check(t, must(Begin(d.Path)).WriteBundles())
+	d = must(Begin(d.Path))
 	if err := d.CheckCurrent(accepting(keys)); err == nil || !strings.Contains(err.Error(), "add the API key contractor on a") {
 		t.Errorf("got %v", err)
 	}
@@ -118,7 +118,7 @@ func TestReturning_SurvivesTheLossOfTheDirectory(t *testing.T) {
 
 	host := t.TempDir()
 	installOn(t, d, "a", host)
-	d = must(Open(refreshFrom(t, t.TempDir(), must(ReadSource(host, nil))).Path))
+	d = must(Begin(refreshFrom(t, t.TempDir(), must(ReadSource(host, nil))).Path))
 	if grants := d.Returning(retired); len(grants) != 1 || !strings.HasPrefix(grants[0].What, "the CA") {
 		t.Errorf("these would return: %v", grants)
 	}
@@ -132,7 +132,7 @@ func TestRefresh_KeepsAListThatTheHostsDoNotHaveYet(t *testing.T) {
 
 	later := must(bundle.ParseMember("c"))
 	check(t, errors.Join(d.Remove("b"), d.Add(later, must(d.NewCertificate(later, "", nil, time.Now()))), d.Publish()))
-	d = refreshFrom(t, d.Path, must(ReadSource(host, nil))).Dir
+	d = refreshFrom(t, d.Path, must(ReadSource(host, nil))).Tx
 	if names := listed(must(d.Read(bundle.Settings))); !slices.Equal(names, []string{"a", "c"}) || !must(d.Bundle(later)).Joins {
 		t.Errorf("the directory lists %q", names)
 	}

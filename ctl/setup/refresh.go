@@ -22,10 +22,10 @@ import (
 
 // Refresh is a cluster directory that has been rebuilt from hosts' files but not yet written.
 type Refresh struct {
-	*Dir
+	*Tx
 	// Former is the existing directory at the same path, or nil if there is none. Its record is empty if it
 	// could not be read.
-	Former *Dir
+	Former *Tx
 
 	truth     *Truth
 	authority *Authority // nil if the CA's key is unavailable
@@ -44,13 +44,13 @@ func PlanRefresh(o Options, t *Truth) (*Refresh, error) {
 		return nil, err
 	}
 
-	former := cmp.Or(r.Former, &Dir{})
-	r.Dir = &Dir{
+	former := cmp.Or(r.Former, &Tx{Dir: &Dir{}})
+	r.Tx = &Tx{Dir: &Dir{
 		Path: path, Version: stateVersion, Name: cmp.Or(t.Cluster, o.Name), Origin: t.Origin, CreateUntil: t.CreateUntil,
 		Serial:        max(t.Serial, former.Serial),
 		LifetimeHours: cmp.Or(int64(o.Lifetime/time.Hour), t.LifetimeHours, former.LifetimeHours, int64(DefaultLifetime/time.Hour)),
 		record:        record{Lineage: t.Lineage, Traits: t.Traits, Revoked: t.Revoked, Files: map[string][]byte{}},
-	}
+	}}
 	for _, name := range bundle.SharedFiles() {
 		r.record.Files[name] = t.Files[name]
 		r.stage(name, t.Files[name])
@@ -70,14 +70,15 @@ func (r *Refresh) openFormer(path string) error {
 		return nil
 	}
 
-	former, err := openState(path)
+	stored, err := openState(path)
 	if err != nil {
 		return fmt.Errorf("%s %w", path, ErrExists)
 	}
-	if former.Origin != r.truth.Origin {
+	if stored.Origin != r.truth.Origin {
 		return fmt.Errorf("%s belongs to another cluster; it %w", path, ErrExists)
 	}
 
+	former := &Tx{Dir: stored}
 	if former.loadRecord() != nil { // A refresh is how an unreadable record is repaired.
 		former.record = record{}
 	}
@@ -384,32 +385,32 @@ func (r *Refresh) replaceAuthority() error {
 }
 
 // SetAside moves the named file, if it exists, to the Aside directory.
-func (d *Dir) SetAside(name string) error {
-	content, err := d.Read(name)
+func (tx *Tx) SetAside(name string) error {
+	content, err := tx.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err == nil {
-		err = d.keep(name, content)
+		err = tx.keep(name, content)
 	}
 	if err != nil {
 		return err
 	}
-	return d.Delete(name)
+	return tx.Delete(name)
 }
 
-// Aside returns the absolute path of the directory that holds the files replaced since Open, or an empty
+// Aside returns the absolute path of the directory that holds the files replaced since Begin, or an empty
 // string if there are none.
-func (d *Dir) Aside() string { return d.aside }
+func (tx *Tx) Aside() string { return tx.aside }
 
-func (d *Dir) keep(name string, content []byte) (err error) {
-	if d.aside == "" {
-		d.aside, err = os.MkdirTemp(d.Path, "replaced-"+time.Now().UTC().Format("20060102")+"-")
+func (tx *Tx) keep(name string, content []byte) (err error) {
+	if tx.aside == "" {
+		tx.aside, err = os.MkdirTemp(tx.Path, "replaced-"+time.Now().UTC().Format("20060102")+"-")
 		if err != nil {
 			return err
 		}
 	}
-	return bundle.WriteFile(filepath.Join(d.aside, name), content, 0o600, bundle.NoGroup)
+	return bundle.WriteFile(filepath.Join(tx.aside, name), content, 0o600, bundle.NoGroup)
 }
 
 // union concatenates lists, dropping duplicates and preserving order.

@@ -13,7 +13,7 @@ import (
 )
 
 // renewAsReleased renews the certificate of a as 0.4.0 does, and returns it.
-func renewAsReleased(t *testing.T, d *Dir, now time.Time, names ...string) []byte {
+func renewAsReleased(t *testing.T, d *Tx, now time.Time, names ...string) []byte {
 	t.Helper()
 	text := must(must(d.Authority()).Issue(d.Members[0], now, DefaultLifetime, names...))
 	check(t, d.Write(CertificateFile("a"), text))
@@ -21,11 +21,11 @@ func renewAsReleased(t *testing.T, d *Dir, now time.Time, names ...string) []byt
 	return text
 }
 
-func copyOf(t *testing.T, d *Dir) *Dir {
+func copyOf(t *testing.T, d *Tx) *Tx {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "copy")
 	check(t, os.CopyFS(path, os.DirFS(d.Path)))
-	return must(Open(path))
+	return must(Begin(path))
 }
 
 func expectConflict(t *testing.T, host string, b *bundle.Bundle, want string) {
@@ -78,7 +78,7 @@ func TestPlan_KeepsARenewalThatNoEditionShows(t *testing.T) {
 	installOn(t, timer, "a", host)
 	hasRenewal := func() bool { return bytes.Equal(must(os.ReadFile(filepath.Join(host, bundle.Certificate))), renewed) }
 
-	d = must(Open(d.Path))
+	d = must(Begin(d.Path))
 	for i := range 2 {
 		d.Put(bundle.PeerKeys, NewPeerKey())
 		check(t, d.Publish())
@@ -104,7 +104,7 @@ func TestOpen_ReusesNoEditionAfterAnEarlierVersion(t *testing.T) {
 	check(t, d.Delete(RecordFile))
 	writeAsReleased(t, d)
 
-	d = must(Open(d.Path))
+	d = must(Begin(d.Path))
 	d.Put(bundle.APIKeys, append(slices.Clone(keys), "contractor read 0123456789abcdef0001\n"...))
 	check(t, d.Publish())
 	withKey := d.readBundle("a")
@@ -116,7 +116,7 @@ func TestOpen_ReusesNoEditionAfterAnEarlierVersion(t *testing.T) {
 	installOn(t, d, "a", host)
 
 	writeAsReleased(t, d)
-	d = must(Open(d.Path))
+	d = must(Begin(d.Path))
 	check(t, d.Publish())
 	installOn(t, d, "a", host)
 	expectConflict(t, host, withKey, bundle.CodeOlderBundle)

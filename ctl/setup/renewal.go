@@ -40,10 +40,10 @@ func (d *Dir) CheckCertificates(trusted []byte, now time.Time) error {
 
 // RemoveAuthority deletes the signing CA, so that certificates must be issued externally. It never deletes a
 // key outside the directory.
-func (d *Dir) RemoveAuthority() error {
-	return d.whileLocked(func() error {
-		d.OwnKey = ""
-		return errors.Join(d.Delete(AuthorityCert), d.Delete(AuthorityKey), d.Save())
+func (tx *Tx) RemoveAuthority() error {
+	return tx.whileLocked(func() error {
+		tx.OwnKey = ""
+		return errors.Join(tx.Delete(AuthorityCert), tx.Delete(AuthorityKey), tx.Save())
 	})
 }
 
@@ -51,24 +51,24 @@ func (d *Dir) RemoveAuthority() error {
 func (d *Dir) Names() []string { return slices.Clone(d.record.Names) }
 
 // SetNames sets the additional names (SANs) for future certificates. Publish stores them.
-func (d *Dir) SetNames(names []string) { d.record.Names = names }
+func (tx *Tx) SetNames(names []string) { tx.record.Names = names }
 
 // Renewal returns the last renewal, or the zero value once the members have been seen using its certificates.
 func (d *Dir) Renewal() Renewal { return d.record.Renewal }
 
 // SetRenewal records r as the pending renewal. Publish stores it.
-func (d *Dir) SetRenewal(r Renewal) { d.record.Renewal = r }
+func (tx *Tx) SetRenewal(r Renewal) { tx.record.Renewal = r }
 
 // ConfirmRenewal records that the members are using the directory's certificates.
-func (d *Dir) ConfirmRenewal() error {
-	if d.record.Renewal == (Renewal{}) {
+func (tx *Tx) ConfirmRenewal() error {
+	if tx.record.Renewal == (Renewal{}) {
 		return nil
 	}
 
-	lock, err := d.lock()
+	lock, err := tx.lock()
 	if err != nil {
 		return err
 	}
-	d.record.Renewal = Renewal{}
-	return errors.Join(d.saveRecord(), lock.Close())
+	tx.record.Renewal = Renewal{}
+	return errors.Join(tx.saveRecord(), lock.Close())
 }

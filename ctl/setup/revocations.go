@@ -15,13 +15,13 @@ import (
 // working. All other edits are left out, as are edits to the key named except, which may be empty.
 //
 // After an error, the bundles are unchanged and still contain the deleted keys.
-func (d *Dir) TakeRevocations(except string) ([]credential.Grant, error) {
-	text, err := d.Draft(bundle.APIKeys)
+func (tx *Tx) TakeRevocations(except string) ([]credential.Grant, error) {
+	text, err := tx.Draft(bundle.APIKeys)
 	if err != nil { // An unreadable file revokes nothing.
 		return nil, nil
 	}
 
-	written := credential.KeyFileOf(d.Written(bundle.APIKeys))
+	written := credential.KeyFileOf(tx.Written(bundle.APIKeys))
 	draft := credential.KeyFileOf(text)
 	next := written.WithRevocationsOf(draft, except)
 	if next == written {
@@ -30,28 +30,28 @@ func (d *Dir) TakeRevocations(except string) ([]credential.Grant, error) {
 
 	after := credential.Parse(nil, nil, []byte(next))
 	revoked := credential.Parse(nil, nil, []byte(written)).CredentialsBeyond(after)
-	if err := d.checkRemaining(next); err != nil {
-		return nil, fmt.Errorf("an edit of %s revokes %s, but %w", d.File(bundle.APIKeys), credential.Describe(revoked), err)
+	if err := tx.checkRemaining(next); err != nil {
+		return nil, fmt.Errorf("an edit of %s revokes %s, but %w", tx.File(bundle.APIKeys), credential.Describe(revoked), err)
 	}
 
 	// If the operator has changed nothing else, the file no longer counts as edited.
 	if _, err := auth.ParseKeys(text); err != nil || !next.HasSameKeys(draft) {
 		text = []byte(next)
 	}
-	d.setWritten(bundle.APIKeys, text)
+	tx.setWritten(bundle.APIKeys, text)
 	return revoked, nil
 }
 
 // NoteRevoked marks grants that were never in a bundle as revoked, such as a key that was added on one host.
 // It ignores grants that the next bundles contain, and reports whether any revocation is new. Publish stores
 // them.
-func (d *Dir) NoteRevoked(grants []credential.Grant) (isNew bool) {
-	granted := d.inFiles().Beyond(credential.Set{})
+func (tx *Tx) NoteRevoked(grants []credential.Grant) (isNew bool) {
+	granted := tx.inFiles().Beyond(credential.Set{})
 	for _, g := range grants {
 		isGranted := slices.ContainsFunc(granted, func(own credential.Grant) bool { return own.ID == g.ID })
-		if !isGranted && !slices.Contains(d.record.Revoked, g.ID) {
-			d.record.Revoked = append(d.record.Revoked, g.ID)
-			d.changed = true
+		if !isGranted && !slices.Contains(tx.record.Revoked, g.ID) {
+			tx.record.Revoked = append(tx.record.Revoked, g.ID)
+			tx.changed = true
 			isNew = true
 		}
 	}
@@ -60,14 +60,14 @@ func (d *Dir) NoteRevoked(grants []credential.Grant) (isNew bool) {
 
 // checkRemaining returns an error if keys, the API keys left after a revocation, are not safe to deploy
 // without an explicit request.
-func (d *Dir) checkRemaining(keys credential.KeyFile) error {
-	if !keys.Has(d.OperatorKey()) {
+func (tx *Tx) checkRemaining(keys credential.KeyFile) error {
+	if !keys.Has(tx.OperatorKey()) {
 		return fmt.Errorf("the members would then refuse %s", bundle.OperatorKey)
 	}
 	if _, err := auth.ParseKeys([]byte(keys)); err != nil {
 		return errors.New("the lines that replace it are invalid")
 	}
-	if returning := d.Returning(credential.Parse(nil, nil, []byte(keys))); len(returning) > 0 {
+	if returning := tx.Returning(credential.Parse(nil, nil, []byte(keys))); len(returning) > 0 {
 		return fmt.Errorf("it also brings back %s", credential.Describe(returning))
 	}
 	return nil

@@ -57,7 +57,7 @@ func refreshFrom(t *testing.T, path string, s Source) *Refresh {
 	return r
 }
 
-func installOn(t *testing.T, d *Dir, member, dir string) *bundle.Installation {
+func installOn(t *testing.T, d *Tx, member, dir string) *bundle.Installation {
 	t.Helper()
 	in := must(bundle.Plan(dir, must(bundle.Read(bytes.NewReader(must(os.ReadFile(d.BundlePath(member)))))), false))
 	check(t, in.Apply(bundle.NoGroup))
@@ -74,7 +74,7 @@ func TestRefresh_AdoptsHostsWithTheirOwnFileNames(t *testing.T) {
 	for name, content := range files {
 		inArchive["etc/tidal/"+name] = content
 	}
-	d := refreshFrom(t, filepath.Join(t.TempDir(), "prod"), must(ReadSource("-", bytes.NewReader(archiveOf(inArchive))))).Dir
+	d := refreshFrom(t, filepath.Join(t.TempDir(), "prod"), must(ReadSource("-", bytes.NewReader(archiveOf(inArchive))))).Tx
 	if d.OperatorKey() != "0123456789abcdef0002" {
 		t.Errorf("the operator has the key %q", d.OperatorKey())
 	}
@@ -112,7 +112,7 @@ func TestRefresh_LosesNoEditAndNoKeyOfAnAuthority(t *testing.T) {
 	if kept := must(os.ReadFile(filepath.Join(r.Aside(), bundle.APIKeys))); !bytes.Equal(kept, edited) || bytes.Equal(must(d.Read(bundle.APIKeys)), edited) {
 		t.Errorf("it has set aside %q", kept)
 	}
-	if in := installOn(t, r.Dir, "a", host); len(in.Changed) > 0 || !r.HasAuthority() {
+	if in := installOn(t, r.Tx, "a", host); len(in.Changed) > 0 || !r.HasAuthority() {
 		t.Errorf("the next bundle changes %q, and the directory has its authority: %t", in.Changed, r.HasAuthority())
 	}
 	if again := refreshFrom(t, d.Path, must(ReadSource(host, nil))); again.Aside() != "" {
@@ -139,7 +139,7 @@ func TestCombine_KeepsARevocationByHand(t *testing.T) {
 	r := must(PlanRefresh(Options{Path: d.Path, Name: "prod"}, truth))
 	check(t, errors.Join(r.Complete(time.Now()), r.Write()))
 	for member, host := range map[string]string{"a": a, "b": b} {
-		installOn(t, r.Dir, member, host)
+		installOn(t, r.Tx, member, host)
 		if got := string(must(os.ReadFile(filepath.Join(host, bundle.APIKeys)))); got != keys {
 			t.Errorf("%s has the keys %q", member, credential.KeyFile(got).Names())
 		}
@@ -190,17 +190,17 @@ func TestOpen_RefusesTheFilesOfTwoCopies(t *testing.T) {
 	check(t, d.WriteBundles())
 	check(t, d.Write(StateFile, older))
 
-	if _, err := Open(d.Path); !errors.Is(err, ErrNeedsRefresh) {
+	if _, err := Begin(d.Path); !errors.Is(err, ErrNeedsRefresh) {
 		t.Errorf("got %v", err)
 	}
 	refreshFrom(t, d.Path, must(ReadSource(d.BundlePath("a"), nil)))
-	must(Open(d.Path))
+	must(Begin(d.Path))
 }
 
 func TestPublish_UndoesNoChangeOfAnotherCommand(t *testing.T) {
 	t.Parallel()
 	first := create(t, nil, "a")
-	second := must(Open(first.Path))
+	second := must(Begin(first.Path))
 	check(t, first.Publish())
 	if err := second.Publish(); err == nil || !strings.Contains(err.Error(), "in the meantime") {
 		t.Errorf("got %v", err)

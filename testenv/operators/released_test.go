@@ -87,7 +87,7 @@ func (w *world) renewWithRelease(home string) {
 
 func (w *world) renewIn(home string) {
 	w.check(client.Sleep(w.t.Context(), time.Hour))
-	d, err := setup.Open(filepath.Join(home, "prod"))
+	d, err := setup.Begin(filepath.Join(home, "prod"))
 	w.check(err)
 	authority, err := d.Authority()
 	if unfinished, _ := filepath.Glob(d.File("rotation-*")); err != nil || len(unfinished) > 0 {

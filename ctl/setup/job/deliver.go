@@ -101,7 +101,7 @@ func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
 
 	// Update the directory first, so that the next run has the change even if this one fails.
 	if j.changed || len(behind) > 0 {
-		if err := j.Dir.Publish(); err != nil {
+		if err := j.Tx.Publish(); err != nil {
 			return nil, err
 		}
 		j.changed = false

@@ -41,7 +41,7 @@ func (j *Job) absorbComments() {
 			continue
 		}
 		if edit := h.files.EditOfComments(); edit != "" && !slices.Contains(own.Absorbed, edit) {
-			j.Dir.Absorb([]string{edit})
+			j.Tx.Absorb([]string{edit})
 			j.changed = true
 		}
 	}
@@ -62,7 +62,7 @@ func (j *Job) takeEdits(now time.Time) error {
 	if h == nil {
 		return nil
 	}
-	if drafts := j.Dir.Edits(); len(drafts) > 0 {
+	if drafts := j.Tx.Edits(); len(drafts) > 0 {
 		detail := "your own edit of " + strings.Join(drafts, " and ") + " in " + j.Dir.Path + " is not in the bundles yet; undo it, or run tidalctl bundle write first"
 		return &RefusedError{rotation.CodeUnwritten, detail}
 	}
@@ -72,13 +72,13 @@ func (j *Job) takeEdits(now time.Time) error {
 		if err != nil {
 			return &RefusedError{bundle.CodeEditedFile, fmt.Sprintf("the edit of %s on %s cannot be adopted: %v; --overwrite discards it", name, h.Name, err)}
 		}
-		j.Dir.PutOwn(name, content)
+		j.Tx.PutOwn(name, content)
 	}
-	if err := j.Dir.TakeEdits(); err != nil {
+	if err := j.Tx.TakeEdits(); err != nil {
 		return err
 	}
 
-	if returning := j.Dir.Returning(credentialsOf(j.Dir.Shared())); len(returning) > 0 {
+	if returning := j.Tx.Returning(credentialsOf(j.Dir.Shared())); len(returning) > 0 {
 		detail := "the edit on " + h.Name + " brings back " + credential.Describe(returning) + ", which was revoked; --overwrite discards it"
 		return &RefusedError{bundle.CodeEditedFile, detail}
 	}
@@ -86,7 +86,7 @@ func (j *Job) takeEdits(now time.Time) error {
 		return &RefusedError{bundle.CodeEditedFile, fmt.Sprintf("with the edit on %s, a member would not start: %v", h.Name, err)}
 	}
 
-	j.Dir.Absorb(h.files.Edits())
+	j.Tx.Absorb(h.files.Edits())
 	j.changed = true
 	return nil
 }
@@ -194,7 +194,7 @@ func (j *Job) harmOfEdits(h *host) string {
 		kept.Files[name] = h.files.Files[name]
 	}
 
-	if returning := j.Dir.Returning(credentialsOf(kept)); len(returning) > 0 {
+	if returning := j.Tx.Returning(credentialsOf(kept)); len(returning) > 0 {
 		return "an edit on this host contains " + credential.Describe(returning) + ", which was revoked"
 	}
 	if keys := kept.Files[bundle.APIKeys]; keys != nil {

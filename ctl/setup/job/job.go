@@ -61,7 +61,9 @@ type Options struct {
 // rotation.Lock.
 type Job struct {
 	Options
-	// Dir is the cluster directory. A refresh replaces it.
+	// Tx holds the changes to the cluster directory, and Dir is its view of that directory. A refresh replaces
+	// both. Tx is nil after Look.
+	Tx  *setup.Tx
 	Dir *setup.Dir
 
 	// Roster lists the cluster's members. If none responded, it is empty and RosterErr holds the reason.
@@ -112,11 +114,12 @@ func Look(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 
 // Open is like Look, but also brings the directory up to date. It returns a *judge.Refusal if a member has a
 // change that is not on any host that could be read.
-func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
-	j, err := Look(ctx, d, o)
+func Open(ctx context.Context, tx *setup.Tx, o Options) (*Job, error) {
+	j, err := Look(ctx, tx.Dir, o)
 	if err != nil {
 		return nil, err
 	}
+	j.Tx = tx
 
 	if err := j.takeRevocations(); err != nil {
 		return nil, err
@@ -138,7 +141,7 @@ func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	if err := j.checkEditedHosts(); err != nil {
 		return nil, err
 	}
-	if err := j.Dir.CheckCurrent(j.Roster); err != nil {
+	if err := j.Tx.CheckCurrent(j.Roster); err != nil {
 		return j, err
 	}
 	return j, j.takeEdits(time.Now())
@@ -147,7 +150,7 @@ func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 // takeRevocations revokes the keys that the operator deleted from the key file, like every command that
 // writes bundles. The revocations are stored before a refresh, which would set that file aside.
 func (j *Job) takeRevocations() error {
-	revoked, err := j.Dir.TakeRevocations(j.Rotating)
+	revoked, err := j.Tx.TakeRevocations(j.Rotating)
 	if err != nil {
 		j.Note("warning: " + err.Error())
 	}
@@ -159,7 +162,7 @@ func (j *Job) takeRevocations() error {
 	if j.DryRun {
 		return nil
 	}
-	return j.Dir.Publish()
+	return j.Tx.Publish()
 }
 
 // read fetches the roster, and reads any of its members' hosts that are not cached yet.
@@ -282,7 +285,7 @@ func (j *Job) FollowRoster() error {
 		if h.err == nil && h.Verify(h.files.Files[bundle.Certificate], j.Dir.Written(bundle.Authorities), time.Now()) == nil {
 			certificate = h.files.Files[bundle.Certificate]
 		}
-		if err := j.Dir.Add(h.Member, certificate); err != nil {
+		if err := j.Tx.Add(h.Member, certificate); err != nil {
 			return err
 		}
 		j.Note(j.Dir.Path + " now lists " + h.Name + " at " + h.HTTPAddr + ", to match the cluster")
@@ -292,9 +295,9 @@ func (j *Job) FollowRoster() error {
 		return nil
 	}
 
-	j.Dir.NoteCreated(time.Now())
-	if err := j.Dir.FollowRoles(j.Roster); err != nil || j.DryRun || !differs {
+	j.Tx.NoteCreated(time.Now())
+	if err := j.Tx.FollowRoles(j.Roster); err != nil || j.DryRun || !differs {
 		return err
 	}
-	return j.Dir.Publish()
+	return j.Tx.Publish()
 }

@@ -39,7 +39,7 @@ func (j *Job) keys() credential.KeyFile { return credential.KeyFileOf(j.Dir.Writ
 // editKeys applies change to both the bundles' key file and the operator's copy.
 func (j *Job) editKeys(change func(credential.KeyFile) credential.KeyFile) error {
 	j.changed = true
-	return j.Dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) { return []byte(change(credential.KeyFileOf(text))), nil })
+	return j.Tx.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) { return []byte(change(credential.KeyFileOf(text))), nil })
 }
 
 // IssueKey adds an API key with a new secret, and also writes the secret to rotation.KeyFile. If the key
@@ -56,7 +56,7 @@ func (j *Job) IssueKey(name string, roles []string) error {
 		return j.handOut(name, roles, secrets)
 	}
 
-	draft, err := j.Dir.Draft(bundle.APIKeys)
+	draft, err := j.Tx.Draft(bundle.APIKeys)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (j *Job) IssueKey(name string, roles []string) error {
 	}
 
 	secret := setup.NewAPIKey()
-	j.Dir.PutOwn(rotation.KeyFile(name), []byte(secret+"\n"))
+	j.Tx.PutOwn(rotation.KeyFile(name), []byte(secret+"\n"))
 	err = j.editKeys(func(keys credential.KeyFile) credential.KeyFile {
 		return appendLine(forgetRevocations(keys, name), name+" "+strings.Join(roles, ",")+" "+secret)
 	})
@@ -91,8 +91,8 @@ func (j *Job) handOut(name string, roles []string, secrets map[string]string) er
 	if j.DryRun {
 		return nil
 	}
-	j.Dir.PutOwn(rotation.KeyFile(name), []byte(secrets[""]+"\n"))
-	return j.Dir.Publish()
+	j.Tx.PutOwn(rotation.KeyFile(name), []byte(secrets[""]+"\n"))
+	return j.Tx.Publish()
 }
 
 // rolesOf returns the named key's roles, sorted.
@@ -150,7 +150,7 @@ func (j *Job) revokeEdited(name string) (found bool) {
 
 		keys := credential.KeyFileOf(h.files.Files[bundle.APIKeys])
 		ofName := apiKeysIn(keys).Beyond(apiKeysIn(keys.With(name, nil)))
-		found = j.Dir.NoteRevoked(ofName) || found
+		found = j.Tx.NoteRevoked(ofName) || found
 	}
 	return found
 }
@@ -177,7 +177,7 @@ func (j *Job) DiscardKey(ctx context.Context, name string) error {
 		return err
 	}
 
-	r, err := rotation.Open(j.Dir, rotation.Request{Kind: rotation.APIKey, Key: name}, time.Now())
+	r, err := rotation.Open(j.Tx, rotation.Request{Kind: rotation.APIKey, Key: name}, time.Now())
 	if unfinished := err == nil && r.Void(); !unfinished {
 		return nil
 	}

@@ -82,12 +82,13 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	}
 	notes = slices.Concat([]string{j.Dir.Path + " was outdated, and has been refreshed from the hosts"}, remarksOn(r, truth), notes)
 
+	j.Tx = r.Tx
 	j.Dir = r.Dir
 	if !j.DryRun {
 		if err := r.Write(); err != nil {
 			return err
 		}
-		if _, err := rotation.Reconcile(r.Dir); err != nil {
+		if _, err := rotation.Reconcile(r.Tx); err != nil {
 			return err
 		}
 	}

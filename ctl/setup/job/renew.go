@@ -47,7 +47,7 @@ func (j *Job) Renew(lifetime time.Duration, now time.Time) (Renewal, error) {
 		return r, err
 	}
 	if lifetime > 0 {
-		j.Dir.LifetimeHours = int64(lifetime / time.Hour)
+		j.Tx.LifetimeHours = int64(lifetime / time.Hour)
 	}
 
 	var limited []string
@@ -116,7 +116,7 @@ func (j *Job) renewOne(h *host, present *x509.Certificate, now time.Time) (*x509
 		return nil, nil
 	}
 
-	j.Dir.PutCertificate(h.Name, text)
+	j.Tx.PutCertificate(h.Name, text)
 	j.changed = true
 	return chain[0], nil
 }

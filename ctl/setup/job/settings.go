@@ -44,11 +44,11 @@ func (j *Job) Configure(settings []Setting, hasCertificate bool) (undo func(), _
 		return nil, nil
 	}
 
-	draft, err := j.Dir.Draft(bundle.Settings)
+	draft, err := j.Tx.Draft(bundle.Settings)
 	if err != nil {
 		return nil, err
 	}
-	if err := j.Dir.Edit(bundle.Settings, apply); err != nil {
+	if err := j.Tx.Edit(bundle.Settings, apply); err != nil {
 		return nil, err
 	}
 	if err := j.Dir.Check(time.Now()); err != nil {
@@ -57,8 +57,8 @@ func (j *Job) Configure(settings []Setting, hasCertificate bool) (undo func(), _
 
 	j.changed = true
 	return func() {
-		j.Dir.Put(bundle.Settings, former)
-		j.Dir.PutOwn(bundle.Settings, draft)
+		j.Tx.Put(bundle.Settings, former)
+		j.Tx.PutOwn(bundle.Settings, draft)
 		j.changed = true
 	}, nil
 }

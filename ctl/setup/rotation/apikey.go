@@ -36,7 +36,7 @@ func apiKeyProcedure(name string) procedure {
 		differs: apiKeyDiffers,
 		parts:   func(secret []byte) []string { return []string{string(secret)} },
 		written: func(r *Rotation) []string { return slices.Collect(maps.Values(r.keyFile().Secrets(name))) },
-		usesNew: func(r *Rotation, _ api.Setup) bool { return r.dir.OperatorKey() == string(r.state.New) },
+		usesNew: func(r *Rotation, _ api.Setup) bool { return r.tx.OperatorKey() == string(r.state.New) },
 	}
 }
 
@@ -44,17 +44,17 @@ func apiKeyProcedure(name string) procedure {
 // another copy of the directory, it resumes that one.
 func prepareAPIKey(r *Rotation, now time.Time) error {
 	name := r.state.Key
-	draft, err := r.dir.Draft(bundle.APIKeys)
+	draft, err := r.tx.Draft(bundle.APIKeys)
 	if err != nil {
 		return err
 	}
 
 	secrets := r.keyFile().Secrets(name)
 	if !maps.Equal(secrets, credential.KeyFileOf(draft).Secrets(name)) {
-		return r.unwritten("the key " + name + " in " + r.dir.File(bundle.APIKeys))
+		return r.unwritten("the key " + name + " in " + r.tx.File(bundle.APIKeys))
 	}
 	if len(secrets) == 0 {
-		detail := fmt.Sprintf("%s has no key %q; it has %s", r.dir.File(bundle.APIKeys), name, strings.Join(r.keyFile().Names(), ", "))
+		detail := fmt.Sprintf("%s has no key %q; it has %s", r.tx.File(bundle.APIKeys), name, strings.Join(r.keyFile().Names(), ", "))
 		return &RefusedError{CodeUnknownKey, detail}
 	}
 
@@ -62,7 +62,7 @@ func prepareAPIKey(r *Rotation, now time.Time) error {
 	switch {
 	case own == "" || len(secrets) > 2:
 		detail := fmt.Sprintf("%s has the lines %s%s and %[2]s%[4]s, or one of them alone; delete the one that no client uses, or its suffix",
-			r.dir.File(bundle.APIKeys), name, auth.NextSuffix, auth.OldSuffix)
+			r.tx.File(bundle.APIKeys), name, auth.NextSuffix, auth.OldSuffix)
 		return &RefusedError{CodeUnfinished, detail}
 	case next != "":
 		r.state.Old, r.state.New = []byte(own), []byte(next)
@@ -91,26 +91,26 @@ func acceptBothKeys(r *Rotation, _ time.Time) error {
 // whether its host has the new bundle.
 func handOutKey(r *Rotation, _ time.Time) error {
 	line := []byte(string(r.state.New) + "\n")
-	r.dir.PutOwn(KeyFile(r.state.Key), line)
+	r.tx.PutOwn(KeyFile(r.state.Key), line)
 	if !r.isOperatorKey() {
 		return nil
 	}
 
-	r.dir.Put(bundle.OperatorKey, line)
+	r.tx.Put(bundle.OperatorKey, line)
 	return r.writeSecrets(map[string]string{"": string(r.state.New), auth.OldSuffix: string(r.state.Old)})
 }
 
 func (r *Rotation) isOperatorKey() bool {
-	return r.dir.OperatorKey() == string(r.state.Old) || r.dir.OperatorKey() == string(r.state.New)
+	return r.tx.OperatorKey() == string(r.state.Old) || r.tx.OperatorKey() == string(r.state.New)
 }
 
 func revokeOldKey(r *Rotation, now time.Time) error {
-	if r.dir.OperatorKey() == string(r.state.Old) {
-		return fmt.Errorf("%s contains the key that is about to be revoked", r.dir.File(bundle.OperatorKey))
+	if r.tx.OperatorKey() == string(r.state.Old) {
+		return fmt.Errorf("%s contains the key that is about to be revoked", r.tx.File(bundle.OperatorKey))
 	}
 
 	if !r.state.Abandoned { // The step before may have been skipped.
-		r.dir.PutOwn(KeyFile(r.state.Key), []byte(string(r.state.New)+"\n"))
+		r.tx.PutOwn(KeyFile(r.state.Key), []byte(string(r.state.New)+"\n"))
 	}
 	if err := r.writeSecrets(map[string]string{"": string(r.state.New)}); err != nil {
 		return err
@@ -123,14 +123,14 @@ func revokeOldKey(r *Rotation, now time.Time) error {
 func (r *Rotation) keepFormerSecret(now time.Time) error {
 	// Seal only once: sealing is randomized, and the operator's file must get the same line as the bundles.
 	replaced := former.Seal(string(r.state.Old), string(r.state.New), now)
-	return r.dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
+	return r.tx.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
 		return []byte(credential.KeyFileOf(text).WithFormer(replaced, string(r.state.New), now)), nil
 	})
 }
 
 // writeSecrets replaces the rotating key's lines with one line per entry in bySuffix.
 func (r *Rotation) writeSecrets(bySuffix map[string]string) error {
-	draft, err := r.dir.Draft(bundle.APIKeys)
+	draft, err := r.tx.Draft(bundle.APIKeys)
 	if err != nil {
 		return err
 	}
@@ -140,16 +140,16 @@ func (r *Rotation) writeSecrets(bySuffix map[string]string) error {
 	drafted := setOf(slices.Collect(maps.Values(credential.KeyFileOf(draft).Secrets(r.state.Key))))
 	repeated := slices.Equal(drafted, setOf(slices.Collect(maps.Values(bySuffix)))) // The last attempt was interrupted.
 	if !slices.Equal(drafted, written) && !repeated {
-		return r.unwritten("the key " + r.state.Key + " in " + r.dir.File(bundle.APIKeys))
+		return r.unwritten("the key " + r.state.Key + " in " + r.tx.File(bundle.APIKeys))
 	}
 
-	return r.dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
+	return r.tx.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
 		return []byte(credential.KeyFileOf(text).With(r.state.Key, bySuffix)), nil
 	})
 }
 
 func apiKeyDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
-	set := r.dir.Shared().Credentials()
+	set := r.tx.Shared().Credentials()
 	want := map[string]string{}
 	for suffix, secret := range r.keyFile().Secrets(r.state.Key) {
 		want[r.state.Key+suffix] = set.Fingerprint(secret, s)
@@ -170,7 +170,7 @@ func apiKeyDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
 }
 
 func (r *Rotation) keyFile() credential.KeyFile {
-	return credential.KeyFileOf(r.dir.Written(bundle.APIKeys))
+	return credential.KeyFileOf(r.tx.Written(bundle.APIKeys))
 }
 
 // checkRevocation asks the caller to confirm the last step of an API key rotation if a client recently used
@@ -180,7 +180,7 @@ func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
 		return nil
 	}
 	if o.Token != nil && o.Token() == string(r.state.Old) {
-		return fmt.Errorf("this tidalctl still sends the key that is about to be revoked; copy %s over its token file", r.dir.File(KeyFile(r.state.Key)))
+		return fmt.Errorf("this tidalctl still sends the key that is about to be revoked; copy %s over its token file", r.tx.File(KeyFile(r.state.Key)))
 	}
 	if o.Revoking == nil {
 		return nil
@@ -209,11 +209,11 @@ func (r *Rotation) InUse(abandon bool) survey.Changes {
 }
 
 func (r *Rotation) usesOf(secret []byte, members survey.Members) (used survey.Changes) {
-	if r.dir.OperatorKey() == string(secret) { // This command has just sent it.
+	if r.tx.OperatorKey() == string(secret) { // This command has just sent it.
 		return nil
 	}
 
-	set := r.dir.Shared().Credentials()
+	set := r.tx.Shared().Credentials()
 	for _, m := range members.Reporting() {
 		fingerprint := set.Fingerprint(string(secret), m.Setup)
 		for _, key := range m.Setup.APIKeys {

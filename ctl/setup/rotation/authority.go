@@ -32,7 +32,7 @@ func authorityProcedure() procedure {
 		},
 		differs: authorityDiffers,
 		parts:   authorityFingerprints,
-		written: func(r *Rotation) []string { return authorityFingerprints(r.dir.Written(bundle.Authorities)) },
+		written: func(r *Rotation) []string { return authorityFingerprints(r.tx.Written(bundle.Authorities)) },
 		usesNew: func(r *Rotation, s api.Setup) bool { return !chainsTo(s, r.state.Old) },
 	}
 }
@@ -49,7 +49,7 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 	r.state.Expired = !slices.ContainsFunc(old, func(c *x509.Certificate) bool { return now.Before(c.NotAfter) })
 
 	if r.state.CAFile == "" {
-		r.generated, err = setup.NewAuthority(r.dir.Name, now)
+		r.generated, err = setup.NewAuthority(r.tx.Name, now)
 		if err != nil {
 			return err
 		}
@@ -57,11 +57,11 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 		return nil
 	}
 
-	r.state.New, err = r.dir.CheckAuthority(setup.Options{CAFile: r.state.CAFile, CAKeyFile: r.state.CAKeyFile, Certs: r.state.Certs}, now)
+	r.state.New, err = r.tx.CheckAuthority(setup.Options{CAFile: r.state.CAFile, CAKeyFile: r.state.CAKeyFile, Certs: r.state.Certs}, now)
 	if err == nil && bytes.Equal(r.state.New, r.state.Old) {
 		return errors.New(r.state.CAFile + " contains the CA that is already in use; to renew only the certificates, run tidalctl rotate certificates")
 	}
-	for _, grant := range r.dir.Returning(credential.Parse(r.state.New, nil, nil)) {
+	for _, grant := range r.tx.Returning(credential.Parse(r.state.New, nil, nil)) {
 		r.warn("this brings back " + grant.What + ", which the cluster once trusted and then retired; do not continue if its key may have leaked")
 	}
 	return err
@@ -74,7 +74,7 @@ func (r *Rotation) warnOfLastingTrust() {
 	next, _ := credential.ParseCertificates(r.state.New)
 
 	// The CAs between an intermediate and its root are in the clients' CA file.
-	text, _ := r.dir.Read(setup.ClientTrust)
+	text, _ := r.tx.Read(setup.ClientTrust)
 	above, _ := credential.ParseCertificates(text)
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	for _, c := range above {
@@ -100,10 +100,10 @@ func (r *Rotation) warnOfLastingTrust() {
 func trustBoth(r *Rotation, _ time.Time) error {
 	if r.state.CAFile != "" {
 		chain, _ := setup.ReadAuthorities(r.state.CAFile) // Only the next step needs the file.
-		r.dir.KnowIssuers(chain)
+		r.tx.KnowIssuers(chain)
 	}
 
-	r.dir.Put(bundle.Authorities, slices.Concat(r.state.Old, r.state.New))
+	r.tx.Put(bundle.Authorities, slices.Concat(r.state.Old, r.state.New))
 	return nil
 }
 
@@ -116,14 +116,14 @@ func switchAuthority(r *Rotation, now time.Time) error {
 	}
 
 	if r.state.Certs != "" {
-		if err := r.dir.RemoveAuthority(); err != nil {
+		if err := r.tx.RemoveAuthority(); err != nil {
 			return err
 		}
 		return r.issueUnder(r.state.Certs, now)
 	}
 
-	certPath := cmp.Or(r.state.CAFile, r.dir.File(setup.NextAuthorityCert))
-	keyPath := cmp.Or(r.state.CAKeyFile, r.dir.File(setup.NextAuthorityKey))
+	certPath := cmp.Or(r.state.CAFile, r.tx.File(setup.NextAuthorityCert))
+	keyPath := cmp.Or(r.state.CAKeyFile, r.tx.File(setup.NextAuthorityKey))
 	next, err := setup.LoadAuthority(certPath, keyPath)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func switchAuthority(r *Rotation, now time.Time) error {
 		return fmt.Errorf("%s no longer contains the CA that the rotation was started with", certPath)
 	}
 
-	if err := r.dir.SetAuthority(next); err != nil {
+	if err := r.tx.SetAuthority(next); err != nil {
 		return err
 	}
 	return r.issueUnder("", now)
@@ -143,14 +143,14 @@ func (r *Rotation) issueUnder(certs string, now time.Time) error {
 	if err := issueCertificates(r, certs, now); err != nil {
 		return err
 	}
-	return r.dir.CheckCertificates(r.state.New, now)
+	return r.tx.CheckCertificates(r.state.New, now)
 }
 
 // rememberAuthority saves the old CA and its certificates in the state before they are replaced, so that the
 // rotation can still be rolled back.
 func (r *Rotation) rememberAuthority() error {
 	if r.state.Former == nil && r.signsUnder(r.state.Old) {
-		r.state.Former = r.dir.StoredAuthority()
+		r.state.Former = r.tx.StoredAuthority()
 	}
 	if r.state.FormerCertificates == nil {
 		r.state.FormerCertificates = r.formerCertificates(r.state.Old)
@@ -162,8 +162,8 @@ func (r *Rotation) rememberAuthority() error {
 // authorities.
 func (r *Rotation) formerCertificates(authorities []byte) map[string][]byte {
 	all := map[string][]byte{}
-	for _, m := range r.dir.Members {
-		for _, text := range [][]byte{r.dir.Written(setup.CertificateFile(m.Name)), r.state.FormerCertificates[m.Name]} {
+	for _, m := range r.tx.Members {
+		for _, text := range [][]byte{r.tx.Written(setup.CertificateFile(m.Name)), r.state.FormerCertificates[m.Name]} {
 			if m.Verify(text, authorities, time.Now()) == nil {
 				all[m.Name] = text
 			}
@@ -174,7 +174,7 @@ func (r *Rotation) formerCertificates(authorities []byte) map[string][]byte {
 
 // signsUnder reports whether the directory's signing CA is among the PEM-encoded authorities.
 func (r *Rotation) signsUnder(authorities []byte) bool {
-	stored := r.dir.StoredAuthority()
+	stored := r.tx.StoredAuthority()
 	if stored == nil {
 		return false
 	}
@@ -186,14 +186,14 @@ func (r *Rotation) canSwitchBack() bool {
 	old, _ := credential.ParseCertificates(r.state.Old) // We encoded these ourselves.
 	valid := slices.ContainsFunc(old, func(c *x509.Certificate) bool { return time.Now().Before(c.NotAfter) })
 	canSign := valid && (r.state.Former != nil || r.signsUnder(r.state.Old))
-	return canSign || len(r.formerCertificates(r.state.Old)) == len(r.dir.Members)
+	return canSign || len(r.formerCertificates(r.state.Old)) == len(r.tx.Members)
 }
 
 // switchBack returns the members to certificates from the original CA. It runs after Old and New have been
 // swapped.
 func switchBack(r *Rotation, now time.Time) error {
 	if r.state.Former != nil {
-		if err := r.dir.RestoreAuthority(r.state.Former); err != nil {
+		if err := r.tx.RestoreAuthority(r.state.Former); err != nil {
 			return err
 		}
 	}
@@ -203,21 +203,21 @@ func switchBack(r *Rotation, now time.Time) error {
 
 	// The old certificates were issued elsewhere.
 	for member, text := range r.formerCertificates(r.state.New) {
-		r.dir.PutCertificate(member, text)
+		r.tx.PutCertificate(member, text)
 	}
-	if err := r.dir.CheckCertificates(r.state.New, now); err != nil {
+	if err := r.tx.CheckCertificates(r.state.New, now); err != nil {
 		return err
 	}
-	return r.dir.RemoveAuthority()
+	return r.tx.RemoveAuthority()
 }
 
 func trustOnlyNew(r *Rotation, now time.Time) error {
 	// A member that was added in the meantime may have a certificate from the old CA.
-	if err := r.dir.CheckCertificates(r.state.New, now); err != nil {
+	if err := r.tx.CheckCertificates(r.state.New, now); err != nil {
 		return fmt.Errorf("the other CA is still needed: %w", err)
 	}
 
-	r.dir.Put(bundle.Authorities, r.state.New)
+	r.tx.Put(bundle.Authorities, r.state.New)
 	return nil
 }
 
@@ -228,14 +228,14 @@ func authorityDiffers(r *Rotation, member string, s api.Setup) (string, error) {
 	}
 
 	// Even if the directory lacks a member's certificate, the rotation must not drop the CA that issued it.
-	if r.state.Step > 0 && r.dir.IsSpare(member) && !chainsTo(s, r.state.New) {
+	if r.state.Step > 0 && r.tx.IsSpare(member) && !chainsTo(s, r.state.New) {
 		return "its certificate is from the CA that is being retired", nil
 	}
 	return certificateDiffers(r, member, s)
 }
 
 func trustDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
-	if !slices.Equal(fingerprints(s.Authorities), authorityFingerprints(r.dir.Written(bundle.Authorities))) {
+	if !slices.Equal(fingerprints(s.Authorities), authorityFingerprints(r.tx.Written(bundle.Authorities))) {
 		return "its trusted CAs do not match " + bundle.Authorities, nil
 	}
 	return "", nil
@@ -249,9 +249,9 @@ func chainsTo(s api.Setup, authorities []byte) bool {
 
 // trusted returns the CAs in the bundles.
 func (r *Rotation) trusted() ([]*x509.Certificate, error) {
-	certificates, err := credential.ParseCertificates(keyfile.Text(r.dir.Written(bundle.Authorities)))
+	certificates, err := credential.ParseCertificates(keyfile.Text(r.tx.Written(bundle.Authorities)))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", r.dir.File(bundle.Authorities), err)
+		return nil, fmt.Errorf("%s: %w", r.tx.File(bundle.Authorities), err)
 	}
 	return certificates, nil
 }

@@ -27,10 +27,10 @@ func certificatesProcedure() procedure {
 // harmless. It resumes with the last certificates only if they are recent and not yet confirmed on all
 // members, as when an operator installs the bundles by hand.
 func (r *Rotation) openCertificates(now time.Time) error {
-	renewal := r.dir.Renewal()
+	renewal := r.tx.Renewal()
 	r.state.Expired = renewal.Expired
 
-	lifetime := time.Duration(r.dir.LifetimeHours) * time.Hour
+	lifetime := time.Duration(r.tx.LifetimeHours) * time.Hour
 	recent := !renewal.At.IsZero() && now.Sub(renewal.At).Abs() < min(forgottenAfter, lifetime/10)
 	if !recent || !r.hasCertificatesAskedFor(now) {
 		return r.plan(now)
@@ -45,19 +45,19 @@ func (r *Rotation) openCertificates(now time.Time) error {
 // hasCertificatesAskedFor reports whether the request's flags are absent or match the last renewal.
 func (r *Rotation) hasCertificatesAskedFor(now time.Time) bool {
 	q := r.state.Request
-	if q.ValidDays > 0 && 24*int64(q.ValidDays) != r.dir.LifetimeHours || !slices.Equal(r.sharedNames(), r.dir.Names()) {
+	if q.ValidDays > 0 && 24*int64(q.ValidDays) != r.tx.LifetimeHours || !slices.Equal(r.sharedNames(), r.tx.Names()) {
 		return false
 	}
 
-	return !slices.ContainsFunc(r.dir.Members, func(m bundle.Member) bool {
-		has := r.dir.Written(setup.CertificateFile(m.Name))
+	return !slices.ContainsFunc(r.tx.Members, func(m bundle.Member) bool {
+		has := r.tx.Written(setup.CertificateFile(m.Name))
 		if slices.ContainsFunc(bundle.NamesIn(has), r.drops) {
 			return true
 		}
 		if q.Certs == "" {
 			return false
 		}
-		offered, err := r.dir.NewCertificate(m, q.Certs, nil, now)
+		offered, err := r.tx.NewCertificate(m, q.Certs, nil, now)
 		return err != nil || !bytes.Equal(offered, has)
 	})
 }
@@ -72,7 +72,7 @@ func (r *Rotation) drops(name string) bool {
 
 // sharedNames returns the SANs for every new certificate, after applying AddNames and DropNames.
 func (r *Rotation) sharedNames() []string {
-	names := slices.DeleteFunc(r.dir.Names(), r.drops)
+	names := slices.DeleteFunc(r.tx.Names(), r.drops)
 	for _, name := range splitNames(r.state.AddNames) {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
@@ -87,21 +87,21 @@ func (r *Rotation) namesOf(member string) []string {
 	if m, ok := r.members.Reporting().Named(member); ok && len(m.Setup.Names) > 0 {
 		return m.Setup.Names
 	}
-	return bundle.NamesIn(r.dir.Written(setup.CertificateFile(member)))
+	return bundle.NamesIn(r.tx.Written(setup.CertificateFile(member)))
 }
 
 // newCertificates returns a new certificate for each member, keyed by name. It also updates the directory's
 // lifetime and SANs in memory.
 func (r *Rotation) newCertificates(certs string, now time.Time) (map[string][]byte, error) {
 	if r.state.ValidDays > 0 && !r.state.Abandoned {
-		r.dir.LifetimeHours = 24 * int64(r.state.ValidDays)
+		r.tx.LifetimeHours = 24 * int64(r.state.ValidDays)
 	}
-	r.dir.SetNames(r.sharedNames())
+	r.tx.SetNames(r.sharedNames())
 
 	all := map[string][]byte{}
-	for _, m := range r.dir.Members {
+	for _, m := range r.tx.Members {
 		keep := slices.DeleteFunc(slices.Clone(r.namesOf(m.Name)), r.drops)
-		text, err := r.dir.NewCertificate(m, certs, keep, now)
+		text, err := r.tx.NewCertificate(m, certs, keep, now)
 		if err != nil {
 			return nil, err
 		}
@@ -118,9 +118,9 @@ func (r *Rotation) newCertificates(certs string, now time.Time) (map[string][]by
 // warnOfReuse warns if an externally issued certificate reuses member's current private key, or is older than
 // its current certificate.
 func (r *Rotation) warnOfReuse(member string, text []byte) {
-	present, err := r.dir.Certificate(member)
+	present, err := r.tx.Certificate(member)
 	offered, _ := credential.ParseCertificates(text) // NewCertificate has verified it.
-	if err != nil || r.dir.IsSpare(member) || r.state.Certs == "" || r.state.Abandoned || present.Equal(offered[0]) {
+	if err != nil || r.tx.IsSpare(member) || r.state.Certs == "" || r.state.Abandoned || present.Equal(offered[0]) {
 		return
 	}
 
@@ -133,7 +133,7 @@ func (r *Rotation) warnOfReuse(member string, text []byte) {
 }
 
 func prepareCertificates(r *Rotation, _ time.Time) error {
-	for _, m := range r.dir.Members {
+	for _, m := range r.tx.Members {
 		if r.drops(m.Host()) {
 			return &RefusedError{CodeUnknownName, fmt.Sprintf("%s is the host of %s, at which the other members reach it", m.Host(), m.Name)}
 		}
@@ -143,14 +143,14 @@ func prepareCertificates(r *Rotation, _ time.Time) error {
 	if r.state.Certs != "" {
 		return nil
 	}
-	_, err := r.dir.Authority()
+	_, err := r.tx.Authority()
 	return err
 }
 
 // checkCertificates refuses a renewal that cannot do what was requested. It needs the members' reports.
 func (r *Rotation) checkCertificates(now time.Time) error {
-	known := r.dir.Names()
-	for _, m := range r.dir.Members {
+	known := r.tx.Names()
+	for _, m := range r.tx.Members {
 		known = append(known, r.namesOf(m.Name)...)
 	}
 	for _, name := range splitNames(r.state.DropNames) {
@@ -175,32 +175,32 @@ func (r *Rotation) checkCertificates(now time.Time) error {
 }
 
 func renewCertificates(r *Rotation, now time.Time) error {
-	r.dir.SetRenewal(setup.Renewal{At: now, Expired: r.state.Expired})
+	r.tx.SetRenewal(setup.Renewal{At: now, Expired: r.state.Expired})
 	return issueCertificates(r, r.state.Certs, now)
 }
 
 func issueCertificates(r *Rotation, certs string, now time.Time) error {
 	all, err := r.newCertificates(certs, now)
 	for member, text := range all {
-		r.dir.PutCertificate(member, text)
+		r.tx.PutCertificate(member, text)
 	}
 
 	// A member may have a certificate that the directory never had.
 	for _, m := range r.members.Where(func(m survey.Member) bool { return len(m.Setup.Chain) > 0 }) {
-		r.dir.NoteReplaced(m.Setup.Chain[0].Fingerprint)
+		r.tx.NoteReplaced(m.Setup.Chain[0].Fingerprint)
 	}
 	return err
 }
 
 func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error) {
-	if r.dir.IsSpare(member) {
+	if r.tx.IsSpare(member) {
 		return "", nil
 	}
-	if _, err := r.dir.Certificate(member); err != nil {
+	if _, err := r.tx.Certificate(member); err != nil {
 		return "", err
 	}
 
-	if len(s.Chain) == 0 || r.dir.ReplacesCertificate(member, s) {
+	if len(s.Chain) == 0 || r.tx.ReplacesCertificate(member, s) {
 		return "its certificate does not match its bundle", nil
 	}
 	return "", nil
@@ -208,8 +208,8 @@ func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error)
 
 // hasExpiredCertificate reports whether any member's certificate in the directory has expired.
 func (r *Rotation) hasExpiredCertificate(now time.Time) bool {
-	return slices.ContainsFunc(r.dir.Members, func(m bundle.Member) bool {
-		c, err := r.dir.Certificate(m.Name)
+	return slices.ContainsFunc(r.tx.Members, func(m bundle.Member) bool {
+		c, err := r.tx.Certificate(m.Name)
 		return err == nil && now.After(c.NotAfter)
 	})
 }
@@ -217,9 +217,9 @@ func (r *Rotation) hasExpiredCertificate(now time.Time) bool {
 // FirstExpiry returns the earliest expiry among the members' certificates, or nil if it is unknown.
 func (r *Rotation) FirstExpiry() *time.Time {
 	var first *time.Time
-	for _, m := range r.dir.Members {
-		c, err := r.dir.Certificate(m.Name)
-		if err != nil || r.dir.IsSpare(m.Name) {
+	for _, m := range r.tx.Members {
+		c, err := r.tx.Certificate(m.Name)
+		if err != nil || r.tx.IsSpare(m.Name) {
 			return nil
 		}
 		if first == nil || c.NotAfter.Before(*first) {
@@ -231,6 +231,6 @@ func (r *Rotation) FirstExpiry() *time.Time {
 
 // EndsWithAuthority reports whether the signing CA expires no later than expiry.
 func (r *Rotation) EndsWithAuthority(expiry time.Time) bool {
-	a, err := r.dir.Authority()
+	a, err := r.tx.Authority()
 	return err == nil && !a.Chain[0].NotAfter.After(expiry)
 }

@@ -85,10 +85,10 @@ func newCluster(t *testing.T) *fakeCluster {
 	return c
 }
 
-func (c *fakeCluster) dir() *setup.Dir { return must(setup.Open(c.path)) }
+func (c *fakeCluster) dir() *setup.Tx { return must(setup.Begin(c.path)) }
 
 func (c *fakeCluster) join(name string, archive []byte) {
-	h := &host{name: name, dir: c.t.TempDir(), reloader: auth.NewReloader(nil, prometheus.NewRegistry())}
+	h := &host{name: name, tx: c.t.TempDir(), reloader: auth.NewReloader(nil, prometheus.NewRegistry())}
 	h.unpack(c.t, archive)
 
 	certificate := h.file(bundle.Certificate)

@@ -73,7 +73,7 @@ func (r *Rotation) orDirectory(members survey.Members, err error) (survey.Member
 	}
 
 	members = nil
-	for _, m := range r.dir.Members {
+	for _, m := range r.tx.Members {
 		members = append(members, survey.Member{Name: m.Name, Err: err})
 	}
 	return members, nil
@@ -83,15 +83,15 @@ func (r *Rotation) orDirectory(members survey.Members, err error) (survey.Member
 // because the directory may also list members that have left or not yet joined.
 func (r *Rotation) lagging(members survey.Members, differs comparison) (lags Lags, err error) {
 	for _, s := range members {
-		m, listed := r.dir.Member(s.Name)
+		m, listed := r.tx.Member(s.Name)
 		if !listed {
 			reason := fmt.Sprintf("%s has no bundle for it; if it has one elsewhere, refresh the directory with tidalctl init --from, and "+
-				"otherwise make one with tidalctl bundle add", r.dir.Path)
+				"otherwise make one with tidalctl bundle add", r.tx.Path)
 			lags = append(lags, Lag{Member: s.Name, Reason: reason})
 			continue
 		}
 
-		lag := Lag{Member: m.Name, Host: m.Host(), Bundle: r.dir.BundlePath(m.Name), unknown: s.Err != nil}
+		lag := Lag{Member: m.Name, Host: m.Host(), Bundle: r.tx.BundlePath(m.Name), unknown: s.Err != nil}
 		if lag.unknown {
 			lag.Reason = s.Err.Error()
 		} else {
@@ -143,9 +143,9 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 
 	// An earlier version may have written the first step, which no host has yet.
 	if r.begun && r.state.Step == 0 {
-		r.dir.Vouch(r.newCredential())
+		r.tx.Vouch(r.newCredential())
 	}
-	if err := r.dir.CheckCurrent(r.members); err != nil {
+	if err := r.tx.CheckCurrent(r.members); err != nil {
 		return err
 	}
 	if r.void {
@@ -241,5 +241,5 @@ func (r *Rotation) checkMembers() error {
 	if len(lags) == 0 {
 		return nil
 	}
-	return &RefusedError{CodeMembersDiffer, "every member must respond, and have the credentials of " + r.dir.Path + "; " + lags.String()}
+	return &RefusedError{CodeMembersDiffer, "every member must respond, and have the credentials of " + r.tx.Path + "; " + lags.String()}
 }

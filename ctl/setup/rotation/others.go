@@ -31,14 +31,14 @@ func (r *Rotation) OtherChanges() []string {
 // checkOthers collects the unrelated changes in the bundles, and returns an error if any is unsafe to deploy
 // with a rotation.
 func (r *Rotation) checkOthers() (err error) {
-	r.others.uninstalled = r.dir.Uninstalled(r.members).Where(func(c credential.Change) bool { return !r.begun || !r.concerns(c) })
+	r.others.uninstalled = r.tx.Uninstalled(r.members).Where(func(c credential.Change) bool { return !r.begun || !r.concerns(c) })
 	if unsafe := r.others.uninstalled.Where(r.mustNotCarry); len(unsafe) > 0 {
 		detail := fmt.Sprintf("the bundles in %s would also %s; if that is intended, install them first, and otherwise refresh the directory "+
-			"with tidalctl init --from", r.dir.Path, unsafe)
+			"with tidalctl init --from", r.tx.Path, unsafe)
 		return &RefusedError{CodeMembersDiffer, detail}
 	}
 
-	r.others.deleted, err = r.dir.TakeRevocations(r.state.Key)
+	r.others.deleted, err = r.tx.TakeRevocations(r.state.Key)
 	if err != nil {
 		return &RefusedError{CodeUnwritten, err.Error() + "; undo the edit, or run tidalctl bundle write and install the bundles"}
 	}
@@ -80,10 +80,10 @@ func (r *Rotation) publishRevocations() error {
 	if err := r.reopen(); err != nil {
 		return err
 	}
-	if _, err := r.dir.TakeRevocations(r.state.Key); err != nil {
+	if _, err := r.tx.TakeRevocations(r.state.Key); err != nil {
 		return err
 	}
-	return r.dir.Publish()
+	return r.tx.Publish()
 }
 
 // unrevoked returns the members whose files still have an API key that the bundles revoke.
@@ -98,9 +98,9 @@ func (r *Rotation) unrevoked(ctx context.Context, c Cluster) (Lags, error) {
 	}
 
 	// If a member with the latest edition differs, its host has a local edit, which no bundle removes.
-	behind := members.Where(func(m survey.Member) bool { return m.Edition != r.dir.Lineage().Edition })
+	behind := members.Where(func(m survey.Member) bool { return m.Edition != r.tx.Lineage().Edition })
 	return r.lagging(behind, func(r *Rotation, _ string, s api.Setup) (string, error) {
-		changes := r.dir.Shared().Credentials().Compare(s)
+		changes := r.tx.Shared().Credentials().Compare(s)
 		if i := slices.IndexFunc(changes, revokesKey); i >= 0 {
 			return "it still accepts " + changes[i].What, nil
 		}

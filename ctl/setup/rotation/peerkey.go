@@ -33,7 +33,7 @@ func peerKeyProcedure() procedure {
 		}},
 		differs: peerKeysDiffer,
 		parts:   credential.PeerKeys,
-		written: func(r *Rotation) []string { return credential.PeerKeys(r.dir.Written(bundle.PeerKeys)) },
+		written: func(r *Rotation) []string { return credential.PeerKeys(r.tx.Written(bundle.PeerKeys)) },
 		usesNew: func(r *Rotation, s api.Setup) bool {
 			return slices.Index(s.PeerKeys, auth.PeerKeyFingerprint(credential.PeerKeys(r.state.New)[0])) == 0
 		},
@@ -45,10 +45,10 @@ func preparePeerKey(r *Rotation, _ time.Time) error {
 		return err
 	}
 
-	old := r.dir.Written(bundle.PeerKeys)
+	old := r.tx.Written(bundle.PeerKeys)
 	count := len(old) / auth.PeerKeyBytes
 	if len(old)%auth.PeerKeyBytes != 0 || count < 1 || count > maxOldPeerKeys {
-		return fmt.Errorf("%s has %d bytes; expected 1 to %d keys of %d bytes", r.dir.File(bundle.PeerKeys), len(old), maxOldPeerKeys, auth.PeerKeyBytes)
+		return fmt.Errorf("%s has %d bytes; expected 1 to %d keys of %d bytes", r.tx.File(bundle.PeerKeys), len(old), maxOldPeerKeys, auth.PeerKeyBytes)
 	}
 
 	r.state.Old = old
@@ -57,13 +57,13 @@ func preparePeerKey(r *Rotation, _ time.Time) error {
 }
 
 func (r *Rotation) writePeerKeys(keys ...[]byte) error {
-	r.dir.Put(bundle.PeerKeys, slices.Concat(keys...))
+	r.tx.Put(bundle.PeerKeys, slices.Concat(keys...))
 	return nil
 }
 
 func peerKeysDiffer(r *Rotation, _ string, s api.Setup) (string, error) {
 	same := func(key, fingerprint string) bool { return auth.PeerKeyFingerprint(key) == fingerprint }
-	if !slices.EqualFunc(credential.PeerKeys(r.dir.Written(bundle.PeerKeys)), s.PeerKeys, same) {
+	if !slices.EqualFunc(credential.PeerKeys(r.tx.Written(bundle.PeerKeys)), s.PeerKeys, same) {
 		return "its peer keys do not match " + bundle.PeerKeys, nil
 	}
 	return "", nil

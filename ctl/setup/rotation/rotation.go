@@ -99,7 +99,7 @@ func (q Request) Steps() []Step { return q.procedure().steps }
 
 // Rotation is one rotation in a cluster directory. It is not safe for concurrent use.
 type Rotation struct {
-	dir   *setup.Dir
+	tx    *setup.Tx
 	state state
 	begun bool
 	// void is set if the operator has changed the credential by hand since the rotation began.
@@ -133,13 +133,13 @@ const (
 
 // Open resumes the unfinished rotation for q's credential, or plans a new one if there is none. It writes
 // nothing.
-func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
-	r := &Rotation{dir: dir, state: state{Version: stateVersion, Request: q}}
+func Open(tx *setup.Tx, q Request, now time.Time) (*Rotation, error) {
+	r := &Rotation{tx: tx, state: state{Version: stateVersion, Request: q}}
 	if q.Kind == Certificates {
 		return r, r.openCertificates(now)
 	}
 
-	stored, err := readState(dir, q)
+	stored, err := readState(tx.Dir, q)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, r.plan(now)
 	}
@@ -168,8 +168,8 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 // plan prepares a new rotation.
 func (r *Rotation) plan(now time.Time) error {
 	name := map[Kind]string{Certificates: bundle.Certificate, Authority: bundle.Authorities, PeerKey: bundle.PeerKeys, APIKey: bundle.APIKeys}[r.state.Kind]
-	if bundle.LayoutOf(r.dir.Written(bundle.Settings))[name] == "" {
-		return &RefusedError{CodeNotUsed, "the members do not use " + name + ", because " + r.dir.File(bundle.Settings) + " does not refer to it"}
+	if bundle.LayoutOf(r.tx.Written(bundle.Settings))[name] == "" {
+		return &RefusedError{CodeNotUsed, "the members do not use " + name + ", because " + r.tx.File(bundle.Settings) + " does not refer to it"}
 	}
 
 	r.state.Began = now
@@ -179,8 +179,8 @@ func (r *Rotation) plan(now time.Time) error {
 
 // refuseEdit keeps a rotation from overwriting a file that the operator has edited.
 func (r *Rotation) refuseEdit(name string) error {
-	if slices.Contains(r.dir.Edits(), name) {
-		return r.unwritten(r.dir.File(name))
+	if slices.Contains(r.tx.Edits(), name) {
+		return r.unwritten(r.tx.File(name))
 	}
 	return nil
 }
@@ -215,7 +215,10 @@ func (r *Rotation) Void() bool { return r.void }
 func (r *Rotation) Abandoned() bool { return r.state.Abandoned }
 
 // Dir returns the directory, as it was last read.
-func (r *Rotation) Dir() *setup.Dir { return r.dir }
+func (r *Rotation) Dir() *setup.Dir { return r.tx.Dir }
+
+// Tx returns the transaction in which the rotation changes the directory.
+func (r *Rotation) Tx() *setup.Tx { return r.tx }
 
 // Request returns the request that started the rotation.
 func (r *Rotation) Request() Request { return r.state.Request }
@@ -250,7 +253,7 @@ func (r *Rotation) warn(text string) {
 // begin stores the new secrets.
 func (r *Rotation) begin() error {
 	if r.generated != nil {
-		if err := r.dir.WriteAuthority(r.generated, setup.NextAuthorityCert, setup.NextAuthorityKey); err != nil {
+		if err := r.tx.WriteAuthority(r.generated, setup.NextAuthorityCert, setup.NextAuthorityKey); err != nil {
 			return err
 		}
 	}
@@ -277,8 +280,8 @@ func (r *Rotation) write(now time.Time) error {
 		return err
 	}
 
-	r.dir.NoteCreated(now)
-	if err := r.dir.Publish(); err != nil {
+	r.tx.NoteCreated(now)
+	if err := r.tx.Publish(); err != nil {
 		return err
 	}
 
@@ -289,9 +292,9 @@ func (r *Rotation) write(now time.Time) error {
 
 // reopen reads the directory again, because "bundle add" may have run during a wait.
 func (r *Rotation) reopen() error {
-	dir, err := setup.Open(r.dir.Path)
+	dir, err := setup.Begin(r.tx.Path)
 	if err == nil {
-		r.dir = dir
+		r.tx = dir
 	}
 	return err
 }
@@ -306,13 +309,13 @@ func (r *Rotation) advance() error {
 // rotations too, because an earlier release kept a state file for them.
 func (r *Rotation) finish() (err error) {
 	if r.renews() && !r.void {
-		err = r.dir.ConfirmRenewal()
+		err = r.tx.ConfirmRenewal()
 	}
 	if r.state.Kind == Authority {
-		err = errors.Join(err, r.dir.Delete(setup.NextAuthorityKey), r.dir.Delete(setup.NextAuthorityCert))
+		err = errors.Join(err, r.tx.Delete(setup.NextAuthorityKey), r.tx.Delete(setup.NextAuthorityCert))
 	}
 	if err != nil {
 		return err
 	}
-	return r.dir.Delete(r.state.stateFile())
+	return r.tx.Delete(r.state.stateFile())
 }

@@ -140,7 +140,7 @@ func (r *Rotation) start(ctx context.Context, o Options) error {
 		if err != nil {
 			return err
 		}
-		_, err = r.dir.Authority()
+		_, err = r.tx.Authority()
 		r.state.Written = len(lags) > 0 || err != nil
 	}
 	return r.begin()

@@ -113,7 +113,7 @@ func (r *Rotation) save() error {
 	if err != nil {
 		return err
 	}
-	return r.dir.Write(r.state.stateFile(), append(text, '\n'))
+	return r.tx.Write(r.state.stateFile(), append(text, '\n'))
 }
 
 // holding indicates which of a rotation's credentials the bundles contain.
@@ -196,14 +196,14 @@ func requestsIn(dir *setup.Dir) []Request {
 	return all
 }
 
-// Reconcile updates the unfinished rotations after dir has been refreshed from the hosts. A rotation that is
+// Reconcile updates the unfinished rotations after tx has been refreshed from the hosts. A rotation that is
 // still in progress on the hosts repeats its steps, because the directory may have been ahead of them. Any
 // other rotation is over, and its files are set aside.
-func Reconcile(dir *setup.Dir) (continuing []Request, err error) {
-	for _, q := range requestsIn(dir) {
-		r := &Rotation{dir: dir}
+func Reconcile(tx *setup.Tx) (continuing []Request, err error) {
+	for _, q := range requestsIn(tx.Dir) {
+		r := &Rotation{tx: tx}
 		var unreadable error
-		r.state, unreadable = readState(dir, q)
+		r.state, unreadable = readState(tx.Dir, q)
 		if unreadable == nil && r.holding() == holdsBoth {
 			r.state.Step = min(r.state.Step, 1)
 			r.state.Written = false
@@ -212,9 +212,9 @@ func Reconcile(dir *setup.Dir) (continuing []Request, err error) {
 			continue
 		}
 
-		err = errors.Join(err, dir.SetAside(q.stateFile()))
+		err = errors.Join(err, tx.SetAside(q.stateFile()))
 		if q.Kind == Authority {
-			err = errors.Join(err, dir.SetAside(setup.NextAuthorityCert), dir.SetAside(setup.NextAuthorityKey))
+			err = errors.Join(err, tx.SetAside(setup.NextAuthorityCert), tx.SetAside(setup.NextAuthorityKey))
 		}
 	}
 	return continuing, err

@@ -16,7 +16,7 @@ import (
 // age gives the members certificates that were issued some days ago, and are also valid for further.example.
 func (l *lab) age(days int) {
 	l.t.Helper()
-	d, err := setup.Open(l.path("ann/prod"))
+	d, err := setup.Begin(l.path("ann/prod"))
 	l.check(err)
 	authority, err := d.Authority()
 	l.check(err)

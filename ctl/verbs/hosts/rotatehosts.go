@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 )
 
-// refresh returns dir after updating it with the hosts' latest change.
-func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Dir, err error) {
+// refresh returns a transaction on dir after updating it with the hosts' latest change.
+func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Tx, err error) {
 	o.hosts, err = o.f.Hosts(dir)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.D
 	if !o.DryRun {
 		o.f.FollowDir(j.Dir, dir.Members)
 	}
-	return j.Dir, nil
+	return j.Tx, nil
 }
 
 // install installs the bundle of a member that a rotation step is waiting for.

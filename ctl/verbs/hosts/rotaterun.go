@@ -38,11 +38,11 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 		}
 	}
 
-	dir, err := o.f.SetupDir(o.Dir)
+	tx, err := o.f.SetupTx(o.Dir)
 	if err != nil {
 		return ctl.Failed(notRotated, err)
 	}
-	o.warnOfOtherCluster(dir)
+	o.warnOfOtherCluster(tx.Dir)
 
 	c, err := o.f.Client(0)
 	if err != nil {
@@ -50,21 +50,21 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 	}
 
 	if !o.DryRun {
-		lock, err := rotation.Lock(dir)
+		lock, err := rotation.Lock(tx.Dir)
 		if err != nil {
-			return notBegun(dir, err)
+			return notBegun(tx.Dir, err)
 		}
 		defer func() { _ = lock.Close() }() // The file has no content.
 	}
 
 	if o.Install {
-		dir, err = o.refresh(ctx, dir)
+		tx, err = o.refresh(ctx, tx.Dir)
 		if err != nil {
 			return ctl.Failed(notRotated, err)
 		}
 	}
 
-	r, err := o.open(ctx, c, dir)
+	r, err := o.open(ctx, c, tx)
 	if err != nil {
 		return err
 	}
@@ -104,13 +104,13 @@ func (o *rotateOptions) warnOfOtherCluster(dir *setup.Dir) {
 }
 
 // open returns the rotation that the command begins or continues, once it has passed all checks.
-func (o *rotateOptions) open(ctx context.Context, c *client.Client, dir *setup.Dir) (*rotation.Rotation, error) {
-	r, err := rotation.Open(dir, o.Request, time.Now())
+func (o *rotateOptions) open(ctx context.Context, c *client.Client, tx *setup.Tx) (*rotation.Rotation, error) {
+	r, err := rotation.Open(tx, o.Request, time.Now())
 	if err != nil {
-		return nil, notBegun(dir, outdatedOr(ctx, c, dir, err))
+		return nil, notBegun(tx.Dir, outdatedOr(ctx, c, tx, err))
 	}
 	if err := r.CheckStart(ctx, c); err != nil {
-		return nil, notBegun(dir, err)
+		return nil, notBegun(tx.Dir, err)
 	}
 
 	// Repeating the last command of a rotation must not revoke what the clients have just been given.
@@ -126,7 +126,7 @@ func (o *rotateOptions) open(ctx context.Context, c *client.Client, dir *setup.D
 		err = r.CheckContinue()
 	}
 	if err != nil {
-		return nil, notBegun(dir, err)
+		return nil, notBegun(tx.Dir, err)
 	}
 
 	if o.ClientsReady && !o.Now {
@@ -135,11 +135,11 @@ func (o *rotateOptions) open(ctx context.Context, c *client.Client, dir *setup.D
 	return r, nil
 }
 
-// outdatedOr returns a staleness error if dir is outdated, and otherwise err. Any other problem with an
+// outdatedOr returns a staleness error if tx is outdated, and otherwise err. Any other problem with an
 // outdated directory is beside the point.
-func outdatedOr(ctx context.Context, c *client.Client, dir *setup.Dir, err error) error {
+func outdatedOr(ctx context.Context, c *client.Client, tx *setup.Tx, err error) error {
 	members, _ := survey.InFiles(ctx, c) // Without members, err stands.
-	return cmp.Or(dir.CheckCurrent(members), err)
+	return cmp.Or(tx.CheckCurrent(members), err)
 }
 
 // confirm prompts before a rotation is started or rolled back. Otherwise, it prints what is being resumed.
@@ -175,13 +175,13 @@ func (o *rotateOptions) confirm(ctx context.Context, r *rotation.Rotation) (err 
 // runAgain starts a new rotation after earlier has completed with the result finished.
 func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier *rotation.Rotation, finished rotationAnswer) error {
 	o.f.Note("that completed an earlier rotation, whose credential may have been in use for a long time; starting a new rotation")
-	dir, err := setup.Open(earlier.Dir().Path)
+	tx, err := setup.Begin(earlier.Dir().Path)
 	if err != nil {
 		return ctl.Failed("the new rotation has not begun", err)
 	}
 
 	o.ClientsReady = false
-	r, err := o.open(ctx, c, dir)
+	r, err := o.open(ctx, c, tx)
 	if err != nil {
 		return err
 	}
@@ -244,7 +244,7 @@ func (o *rotateOptions) remarks(r *rotation.Rotation) (lines []string) {
 	if silence := r.Members().Silence(); silence != "" {
 		lines = append(lines, "could not compare with all members: "+silence)
 	}
-	if edits := r.Dir().Edits(); len(edits) > 0 {
+	if edits := r.Tx().Edits(); len(edits) > 0 {
 		lines = append(lines, "your edit of "+strings.Join(edits, " and ")+" stays out of the bundles until you run tidalctl bundle write")
 	}
 	if r.Forgotten() && time.Since(r.Began()) > time.Hour {

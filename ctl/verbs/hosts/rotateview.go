@@ -70,7 +70,7 @@ func newRotationAnswer(r *rotation.Rotation, state string) rotationAnswer {
 
 	a.Warnings = r.Warnings()
 	if state != statePlanned && (q.Kind == rotation.Certificates || q.Kind == rotation.Authority) {
-		a.Warnings = slices.Concat(a.Warnings, r.Dir().ClientWarnings())
+		a.Warnings = slices.Concat(a.Warnings, r.Tx().ClientWarnings())
 	}
 	return a
 }

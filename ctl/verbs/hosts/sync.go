@@ -49,7 +49,7 @@ func (o *syncOptions) task() *task {
 	}
 
 	t.change = func(_ context.Context, j *job.Job) (string, error) {
-		return strings.Join(append([]string{"each host that is behind would get its bundle"}, j.Dir.Compare(j.Roster).Lines()...), "; "), nil
+		return strings.Join(append([]string{"each host that is behind would get its bundle"}, j.Tx.Compare(j.Roster).Lines()...), "; "), nil
 	}
 	t.deliver = func(ctx context.Context, j *job.Job, a *answer) error {
 		a.headline = "all hosts are up to date"
@@ -75,7 +75,7 @@ func (o *syncOptions) confirm(ctx context.Context, planned *job.Job) error {
 	}
 
 	lines := []string{"the hosts would all get the same files"}
-	for _, line := range planned.Dir.Compare(planned.Roster).Lines() {
+	for _, line := range planned.Tx.Compare(planned.Roster).Lines() {
 		lines = append(lines, "that would "+line)
 	}
 	return o.f.Confirm(ctx, o.Yes, "Change the hosts?", ctl.Lines(lines...))

@@ -174,10 +174,10 @@ func (t *task) open(ctx context.Context, d *setup.Dir, options job.Options) (*jo
 		return nil, err
 	}
 
-	for _, line := range j.Dir.Uninstalled(j.Roster).Lines() {
+	for _, line := range j.Tx.Uninstalled(j.Roster).Lines() {
 		t.f.Note("still to be installed: " + line)
 	}
-	if edits := j.Dir.Edits(); len(edits) > 0 {
+	if edits := j.Tx.Edits(); len(edits) > 0 {
 		t.f.Note("your edit of " + strings.Join(edits, " and ") + " stays out of the bundles until you run tidalctl bundle write")
 	}
 	return j, nil

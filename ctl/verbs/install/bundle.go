@@ -35,11 +35,11 @@ func dirFlag(cmd *cobra.Command, path *string) {
 
 // report prints what the next bundles change. It is for commands that ignore all of the operator's edits
 // except revocations.
-func report(f *kit.Factory, d *setup.Dir, compared *comparison) {
-	for _, line := range compared.lines(d) {
+func report(f *kit.Factory, tx *setup.Tx, compared *comparison) {
+	for _, line := range compared.lines(tx) {
 		f.Note(line)
 	}
-	if edits := d.Edits(); len(edits) > 0 {
+	if edits := tx.Edits(); len(edits) > 0 {
 		f.Note("your edit of " + strings.Join(edits, " and ") + " stays out of the bundles until you run tidalctl bundle write")
 	}
 }
@@ -91,9 +91,9 @@ type bundleInfo struct {
 }
 
 // printBundles prints the bundles of some members. compared is nil for a new cluster.
-func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compared *comparison, notes ...string) error {
+func printBundles(f *kit.Factory, tx *setup.Tx, members []bundle.Member, compared *comparison, notes ...string) error {
 	a := bundlesAnswer{
-		Cluster: d.Name, Dir: d.Path, Serial: d.Serial, Bundles: []bundleInfo{}, ClientFile: d.File(setup.ClientTrust), Warnings: d.ClientWarnings(),
+		Cluster: tx.Name, Dir: tx.Path, Serial: tx.Serial, Bundles: []bundleInfo{}, ClientFile: tx.File(setup.ClientTrust), Warnings: tx.ClientWarnings(),
 		Notes: notes,
 	}
 	if compared != nil {
@@ -101,7 +101,7 @@ func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compare
 		a.Uncompared = compared.uncompared()
 		a.Notes = append(a.Notes, compared.warnings...)
 	}
-	for _, warning := range addressWarnings(d.Members) {
+	for _, warning := range addressWarnings(tx.Members) {
 		f.Note("warning: " + warning)
 		a.Notes = append(a.Notes, "warning: "+warning)
 	}
@@ -109,7 +109,7 @@ func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compare
 	t := kit.Table("member", "endpoint", "peers", "bundle")
 	var names []string
 	for _, m := range members {
-		file := d.BundlePath(m.Name)
+		file := tx.BundlePath(m.Name)
 		a.Bundles = append(a.Bundles, bundleInfo{Member: m.Name, Host: m.Host(), Endpoint: m.URL(), GRPCAddr: m.GRPCAddr, File: file})
 		kit.AddRow(&t, m.Name, m.URL(), m.GRPCAddr, shortPath(file))
 		names = append(names, m.Name)

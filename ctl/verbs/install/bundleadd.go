@@ -30,7 +30,7 @@ type addOptions struct {
 
 // addition is a new member that has been validated but not yet stored in the directory.
 type addition struct {
-	dir       *setup.Dir
+	tx        *setup.Tx
 	member    bundle.Member
 	formerURL string // the previous URL, if the member is moving
 	compared  *comparison
@@ -64,8 +64,8 @@ If the member already has a bundle, the command refuses unless you pass --move t
 		if err != nil {
 			return nil, err
 		}
-		effect := kit.Effect("%s would be written, for %s at %s", a.dir.BundlePath(a.member.Name), a.member.Name, a.member.URL())
-		return slices.Concat(a.compared.checks(a.dir), addressChecks(a.dir.Members), []api.Check{effect}), nil
+		effect := kit.Effect("%s would be written, for %s at %s", a.tx.BundlePath(a.member.Name), a.member.Name, a.member.URL())
+		return slices.Concat(a.compared.checks(a.tx), addressChecks(a.tx.Members), []api.Check{effect}), nil
 	})
 }
 
@@ -74,62 +74,62 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	if err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
-	d, err := o.f.SetupDir(o.Path)
+	tx, err := o.f.SetupTx(o.Path)
 	if err != nil {
 		return nil, err
 	}
 
-	m.Plain = d.Plain()
-	a := &addition{dir: d, member: m}
-	former, exists := d.Member(m.Name)
+	m.Plain = tx.Plain()
+	a := &addition{tx: tx, member: m}
+	former, exists := tx.Member(m.Name)
 	switch {
 	case exists && former == m && !o.Move:
-		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s already has a bundle, which you can also use to replace a lost disk: %s", m.Name, d.BundlePath(m.Name))}
+		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s already has a bundle, which you can also use to replace a lost disk: %s", m.Name, tx.BundlePath(m.Name))}
 	case exists && !o.Move:
 		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s is the name of the member at %s; choose another one with NAME=HOST, or move that member with --move", m.Name, former.HTTPAddr)}
 	case exists:
 		a.formerURL = former.URL()
 	case o.Move:
-		return nil, &ctl.NotFoundError{Kind: "bundle", Name: m.Name, Nearest: api.Nearest(m.Name, memberNames(d)), Try: []string{"tidalctl bundle add NAME=HOST --move"}}
+		return nil, &ctl.NotFoundError{Kind: "bundle", Name: m.Name, Nearest: api.Nearest(m.Name, memberNames(tx.Dir)), Try: []string{"tidalctl bundle add NAME=HOST --move"}}
 	}
 
-	others := slices.DeleteFunc(slices.Clone(d.Members), func(other bundle.Member) bool { return other.Name == m.Name })
+	others := slices.DeleteFunc(slices.Clone(tx.Members), func(other bundle.Member) bool { return other.Name == m.Name })
 	if err := setup.CheckDistinct(append(others, m)); err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
 
-	a.compared = askAbout(ctx, o.f, d)
-	a.compared.takeRevocations(d)
-	if err := a.compared.check(ctx, d, judge.AddMember); err != nil {
+	a.compared = askAbout(ctx, o.f, tx.Dir)
+	a.compared.takeRevocations(tx)
+	if err := a.compared.check(ctx, tx, judge.AddMember); err != nil {
 		return nil, err
 	}
-	return a, unusable(d, o.add(a, former))
+	return a, unusable(tx.Dir, o.add(a, former))
 }
 
 // add adds the member to the directory. If the member is moving, former holds its previous address.
 func (o *addOptions) add(a *addition, former bundle.Member) error {
-	d := a.dir
+	tx := a.tx
 
 	// A member that moves keeps its additional SANs.
-	keep := slices.DeleteFunc(bundle.NamesIn(d.Written(setup.CertificateFile(former.Name))), func(name string) bool { return name == former.Host() })
-	certificate, err := d.NewCertificate(a.member, o.Certs, keep, time.Now())
-	if unneeded := errors.Is(err, setup.ErrNoAuthority) && d.Plain(); err != nil && !unneeded {
+	keep := slices.DeleteFunc(bundle.NamesIn(tx.Written(setup.CertificateFile(former.Name))), func(name string) bool { return name == former.Host() })
+	certificate, err := tx.NewCertificate(a.member, o.Certs, keep, time.Now())
+	if unneeded := errors.Is(err, setup.ErrNoAuthority) && tx.Plain(); err != nil && !unneeded {
 		return err
 	}
 	if lost := setup.Uncovered(keep, certificate); len(lost) > 0 {
 		o.f.Note("warning: the new certificate is not valid for " + strings.Join(lost, ", ") + ", unlike the previous one")
 	}
 
-	if err := d.Add(a.member, certificate); err != nil {
+	if err := tx.Add(a.member, certificate); err != nil {
 		return err
 	}
 	if o.NonVoter {
-		if err := d.SetRole(a.member.Name, true); err != nil {
+		if err := tx.SetRole(a.member.Name, true); err != nil {
 			return err
 		}
 	}
 
-	_, err = d.Bundle(a.member)
+	_, err = tx.Bundle(a.member)
 	return err
 }
 
@@ -140,14 +140,14 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 		return ctl.Failed(notWritten, err)
 	}
 
-	d := a.dir
-	report(o.f, d, a.compared)
-	if err := d.Publish(); err != nil {
+	tx := a.tx
+	report(o.f, tx, a.compared)
+	if err := tx.Publish(); err != nil {
 		return ctl.Failed(notWritten, err)
 	}
-	o.f.UpdateContexts(d, []string{a.formerURL}, []string{a.member.URL()})
+	o.f.UpdateContexts(tx.Dir, []string{a.formerURL}, []string{a.member.URL()})
 
-	if err := printBundles(o.f, d, []bundle.Member{a.member}, a.compared); err != nil {
+	if err := printBundles(o.f, tx, []bundle.Member{a.member}, a.compared); err != nil {
 		return err
 	}
 	o.advise(a)
@@ -155,14 +155,14 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 }
 
 func (o *addOptions) advise(a *addition) {
-	f := o.f.ForDir(a.dir)
-	next := "copy the bundle to " + a.member.Host() + " and, on that host, run: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
-	if f.FindsDir(a.dir) {
+	f := o.f.ForDir(a.tx.Dir)
+	next := "copy the bundle to " + a.member.Host() + " and, on that host, run: sudo tidalctl start " + filepath.Base(a.tx.BundlePath(a.member.Name))
+	if f.FindsDir(a.tx.Dir) {
 		next = "run tidalctl hosts start " + a.member.Name + ", or " + next
 	}
 	next = "next, " + next
 
-	b, err := a.dir.Bundle(a.member)
+	b, err := a.tx.Bundle(a.member)
 	switch {
 	case err != nil || !b.Joins || a.formerURL != "":
 		f.Note(next)
@@ -173,7 +173,7 @@ func (o *addOptions) advise(a *addition) {
 		f.Note(next + ", and then: sudo tidalctl join")
 	}
 
-	if a.compared.err != nil && time.Now().Before(a.dir.CreateUntil) {
+	if a.compared.err != nil && time.Now().Before(a.tx.CreateUntil) {
 		o.f.Note("if the cluster has not been bootstrapped yet, " + a.member.Name + " takes part in the bootstrap only if you start all members with --new-cluster")
 	}
 }

@@ -23,7 +23,7 @@ type removeOptions struct {
 
 // removal is a directory from which a member has been removed in memory only.
 type removal struct {
-	dir      *setup.Dir
+	tx       *setup.Tx
 	member   bundle.Member
 	compared *comparison
 }
@@ -48,7 +48,7 @@ It does not revoke anything: if you no longer control the host, rotate the keys 
 		if err != nil {
 			return nil, err
 		}
-		return append(r.compared.checks(r.dir), kit.Effect("the bundle and the certificate of %s would be deleted", args[0])), nil
+		return append(r.compared.checks(r.tx), kit.Effect("the bundle and the certificate of %s would be deleted", args[0])), nil
 	})
 }
 
@@ -61,27 +61,27 @@ func (o *removeOptions) offer(ctx context.Context) []kit.Offer {
 }
 
 func (o *removeOptions) plan(ctx context.Context, name string) (*removal, error) {
-	d, err := o.f.SetupDir(o.Path)
+	tx, err := o.f.SetupTx(o.Path)
 	if err != nil {
 		return nil, err
 	}
-	if names := memberNames(d); !slices.Contains(names, name) {
+	if names := memberNames(tx.Dir); !slices.Contains(names, name) {
 		return nil, &ctl.NotFoundError{Kind: "bundle", Name: name, Nearest: api.Nearest(name, names)}
 	}
 
-	r := &removal{dir: d, compared: askAbout(ctx, o.f, d)}
-	r.member, _ = d.Member(name)
+	r := &removal{tx: tx, compared: askAbout(ctx, o.f, tx.Dir)}
+	r.member, _ = tx.Member(name)
 
 	// With a shorter list, fewer empty disks could create the cluster again.
 	if r.compared.err == nil {
-		d.NoteCreated(time.Now())
+		tx.NoteCreated(time.Now())
 	}
-	if err := d.Remove(name); err != nil {
-		return nil, unusable(d, err)
+	if err := tx.Remove(name); err != nil {
+		return nil, unusable(tx.Dir, err)
 	}
 
-	r.compared.takeRevocations(d)
-	return r, r.compared.check(ctx, d, judge.Write)
+	r.compared.takeRevocations(tx)
+	return r, r.compared.check(ctx, tx, judge.Write)
 }
 
 func (o *removeOptions) run(ctx context.Context, name string) error {
@@ -91,15 +91,15 @@ func (o *removeOptions) run(ctx context.Context, name string) error {
 		return ctl.Failed(notRemoved, err)
 	}
 
-	report(o.f, r.dir, r.compared)
+	report(o.f, r.tx, r.compared)
 	if _, belongs := r.compared.members.Named(name); belongs {
 		o.f.Note("warning: " + name + " is still a member, and no rotation can finish without its bundle; to remove it: tidalctl members remove " + name)
 	}
-	if err := r.dir.Publish(); err != nil {
+	if err := r.tx.Publish(); err != nil {
 		return ctl.Failed(notRemoved, err)
 	}
 
-	o.f.UpdateContexts(r.dir, []string{r.member.URL()}, nil)
+	o.f.UpdateContexts(r.tx.Dir, []string{r.member.URL()}, nil)
 	o.f.Note("removed the bundle of " + name + "; these remain:")
-	return printBundles(o.f, r.dir, r.dir.Members, r.compared)
+	return printBundles(o.f, r.tx, r.tx.Members, r.compared)
 }

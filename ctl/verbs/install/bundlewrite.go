@@ -50,54 +50,54 @@ undo that change. Refresh the directory with "tidalctl init NAME --from".`,
 	dirFlag(cmd, &o.Path)
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
-		d, compared, err := o.plan(ctx)
+		tx, compared, err := o.plan(ctx)
 		if err != nil {
 			return nil, err
 		}
-		checks := compared.checks(d)
-		for _, line := range remarksOnEdits(d, compared) {
+		checks := compared.checks(tx)
+		for _, line := range remarksOnEdits(tx, compared) {
 			checks = append(checks, kit.Passed("files", "%s", line))
 		}
-		return append(checks, kit.Effect("the bundles in %s would be rewritten", d.Path)), nil
+		return append(checks, kit.Effect("the bundles in %s would be rewritten", tx.Path)), nil
 	})
 }
 
 // plan returns the directory with the operator's edits, and writes nothing.
-func (o *writeOptions) plan(ctx context.Context) (*setup.Dir, *comparison, error) {
-	d, err := o.f.SetupDir(o.Path)
+func (o *writeOptions) plan(ctx context.Context) (*setup.Tx, *comparison, error) {
+	tx, err := o.f.SetupTx(o.Path)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	compared := askAbout(ctx, o.f, d)
-	if err := d.TakeEdits(); err != nil {
-		return nil, nil, unusable(d, err)
+	compared := askAbout(ctx, o.f, tx.Dir)
+	if err := tx.TakeEdits(); err != nil {
+		return nil, nil, unusable(tx.Dir, err)
 	}
 
 	// Check for staleness first. An old copy may also have expired certificates, but renewing them is not the
 	// fix.
-	if err := compared.check(ctx, d, judge.Write); err != nil {
+	if err := compared.check(ctx, tx, judge.Write); err != nil {
 		return nil, nil, err
 	}
-	if err := d.Check(time.Now()); err != nil {
-		return nil, nil, unusable(d, err)
+	if err := tx.Check(time.Now()); err != nil {
+		return nil, nil, unusable(tx.Dir, err)
 	}
-	return d, compared, unusable(d, d.CheckKeyFiles())
+	return tx, compared, unusable(tx.Dir, tx.CheckKeyFiles())
 }
 
 func (o *writeOptions) run(ctx context.Context) error {
-	d, compared, err := o.plan(ctx)
+	tx, compared, err := o.plan(ctx)
 	if err != nil {
 		return err
 	}
 
-	lines := append(compared.lines(d), remarksOnEdits(d, compared)...)
+	lines := append(compared.lines(tx), remarksOnEdits(tx, compared)...)
 
 	// A script that revokes a stolen key must not block on a prompt, so ask only in interactive sessions.
 	question := ""
 	if len(compared.changes.InUse()) > 0 {
 		question = "Clients that still use that key will fail. Write the bundles?"
-	} else if len(d.Returning(d.Shared().Credentials())) > 0 {
+	} else if len(tx.Returning(tx.Shared().Credentials())) > 0 {
 		question = "Write the bundles?"
 	}
 	if question != "" && !o.Yes && o.f.CanAsk() {
@@ -110,30 +110,30 @@ func (o *writeOptions) run(ctx context.Context) error {
 		o.f.Note(line)
 	}
 
-	if err := d.Publish(); err != nil {
+	if err := tx.Publish(); err != nil {
 		return err
 	}
 
-	f := o.f.ForDir(d)
+	f := o.f.ForDir(tx.Dir)
 	next := "copy each bundle to its host and, on that host, run: sudo tidalctl bundle install BUNDLE"
-	if f.FindsDir(d) {
+	if f.FindsDir(tx.Dir) {
 		next = "run tidalctl hosts sync; or " + next
 	}
 	defer f.Note("next, " + next)
-	return printBundles(o.f, d, d.Members, compared)
+	return printBundles(o.f, tx, tx.Members, compared)
 }
 
 // remarksOnEdits returns warnings about edits that may be unintended. If no member responded, it also
 // describes their effect.
-func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
-	if keys, err := auth.ParseKeys(d.Written(bundle.APIKeys)); err == nil {
+func remarksOnEdits(tx *setup.Tx, compared *comparison) (lines []string) {
+	if keys, err := auth.ParseKeys(tx.Written(bundle.APIKeys)); err == nil {
 		for _, doubt := range keys.FormerDoubts() {
-			lines = append(lines, "warning: "+d.File(bundle.APIKeys)+": "+doubt)
+			lines = append(lines, "warning: "+tx.File(bundle.APIKeys)+": "+doubt)
 		}
 	}
 
 	if len(compared.members.Reporting()) == 0 {
-		granted, revoked := d.Difference()
+		granted, revoked := tx.Difference()
 		for _, grant := range granted {
 			lines = append(lines, "compared with the last ones, the bundles add "+grant.What)
 		}
@@ -142,10 +142,10 @@ func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
 		}
 	}
 
-	for _, grant := range d.Returning(d.Shared().Credentials()) {
+	for _, grant := range tx.Returning(tx.Shared().Credentials()) {
 		lines = append(lines, "warning: your edit brings back "+grant.What+", which was revoked")
 	}
-	keys := credential.KeyFileOf(d.Written(bundle.APIKeys))
+	keys := credential.KeyFileOf(tx.Written(bundle.APIKeys))
 	for _, name := range keys.Names() {
 		for _, suffix := range []string{auth.NextSuffix, auth.OldSuffix} {
 			if secrets := keys.Secrets(name); secrets[""] == "" && secrets[suffix] != "" {
@@ -154,11 +154,11 @@ func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
 		}
 	}
 
-	if d.ChangesScheme() {
-		lines = append(lines, "this turns TLS on or off, so restart all members together, and then correct the context with: "+kit.RefreshCommand(d, ""))
+	if tx.ChangesScheme() {
+		lines = append(lines, "this turns TLS on or off, so restart all members together, and then correct the context with: "+kit.RefreshCommand(tx.Dir, ""))
 	}
 
-	for _, m := range d.Members {
+	for _, m := range tx.Members {
 		if _, belongs := compared.members.Named(m.Name); !belongs && compared.err == nil {
 			lines = append(lines, m.Name+" has not joined yet, or has left; if it has left, a restore will wait for it until you run: tidalctl bundle remove "+m.Name)
 		}

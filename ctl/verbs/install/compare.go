@@ -80,8 +80,8 @@ func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 }
 
 // takeRevocations keeps the keys that the operator has deleted out of the next bundles. If it cannot, the command still does its own job.
-func (c *comparison) takeRevocations(d *setup.Dir) {
-	revoked, err := d.TakeRevocations("")
+func (c *comparison) takeRevocations(tx *setup.Tx) {
+	revoked, err := tx.TakeRevocations("")
 	if err != nil {
 		c.warnings = append(c.warnings, err.Error())
 	}
@@ -90,26 +90,26 @@ func (c *comparison) takeRevocations(d *setup.Dir) {
 	}
 }
 
-// check determines what d's next bundles would change, and refuses them if d is too stale for purpose. It
-// also records the members' current roles in d.
-func (c *comparison) check(ctx context.Context, d *setup.Dir, purpose judge.Purpose) error {
+// check determines what tx's next bundles would change, and refuses them if tx is too stale for purpose. It
+// also records the members' current roles in tx.
+func (c *comparison) check(ctx context.Context, tx *setup.Tx, purpose judge.Purpose) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
 
-	refusal, refused := errors.AsType[*judge.Refusal](d.Judge(purpose, c.members, c.err))
+	refusal, refused := errors.AsType[*judge.Refusal](tx.Judge(purpose, c.members, c.err))
 	if refused && refusal.Reason == judge.Outdated {
-		return kit.Outdated(d, refusal)
+		return kit.Outdated(tx.Dir, refusal)
 	}
 	if refused {
 		return &ctl.RefusedError{
 			Code: codeMembersDiffer, Detail: refusal.Detail,
-			Try: []string{kit.RefreshCommand(d, "") + "  # if the directory is an old copy; otherwise install its latest bundles on the members first"},
+			Try: []string{kit.RefreshCommand(tx.Dir, "") + "  # if the directory is an old copy; otherwise install its latest bundles on the members first"},
 		}
 	}
 
-	c.changes = d.Compare(c.members)
-	return unusable(d, d.FollowRoles(c.members))
+	c.changes = tx.Compare(c.members)
+	return unusable(tx.Dir, tx.FollowRoles(c.members))
 }
 
 // uncompared describes which members could not be compared with the directory, and why. It is empty if all
@@ -125,7 +125,7 @@ func (c *comparison) uncompared() string {
 }
 
 // lines returns what the operator should read before the bundles are written.
-func (c *comparison) lines(d *setup.Dir) (lines []string) {
+func (c *comparison) lines(tx *setup.Tx) (lines []string) {
 	if reporting := c.members.Reporting(); len(reporting) > 0 && len(c.changes) == 0 {
 		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change no keys or certificates")
 	}
@@ -140,20 +140,20 @@ func (c *comparison) lines(d *setup.Dir) (lines []string) {
 		lines = append(lines, why)
 	}
 	if survey.RefusesKey(c.err) || survey.HasOtherAuthority(c.err) {
-		lines = append(lines, "warning: if "+d.Path+" is an old copy, the hosts will refuse its bundles; to refresh it: "+kit.RefreshCommand(d, ""))
+		lines = append(lines, "warning: if "+tx.Path+" is an old copy, the hosts will refuse its bundles; to refresh it: "+kit.RefreshCommand(tx.Dir, ""))
 	}
 
 	for _, m := range c.members {
-		if _, listed := d.Member(m.Name); !listed && !d.HasRemoved(m.Name) {
-			lines = append(lines, fmt.Sprintf("warning: the member %s has no bundle here; to get one: %s", m.Name, kit.RefreshCommand(d, "")))
+		if _, listed := tx.Member(m.Name); !listed && !tx.HasRemoved(m.Name) {
+			lines = append(lines, fmt.Sprintf("warning: the member %s has no bundle here; to get one: %s", m.Name, kit.RefreshCommand(tx.Dir, "")))
 		}
 	}
 	return lines
 }
 
 // checks returns the lines for a dry run.
-func (c *comparison) checks(d *setup.Dir) (checks []api.Check) {
-	for _, line := range c.lines(d) {
+func (c *comparison) checks(tx *setup.Tx) (checks []api.Check) {
+	for _, line := range c.lines(tx) {
 		checks = append(checks, kit.Passed("members", "%s", line))
 	}
 	return checks

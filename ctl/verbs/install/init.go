@@ -244,7 +244,7 @@ func (o *initOptions) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return ctl.Failed(notInitialized, err)
 	}
-	if err := o.storeContext(d, c, replaces); err != nil {
+	if err := o.storeContext(d.Dir, c, replaces); err != nil {
 		return ctl.Failed(notInitialized, errors.Join(err, d.Discard()))
 	}
 
@@ -285,30 +285,30 @@ func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces boo
 	return contexts.Add(c, contexts.Current == c.Name || contexts.Current == "" || o.Former != nil)
 }
 
-func (o *initOptions) advise(d *setup.Dir) {
-	o.f.Note(d.Name + " is the default context; keep " + d.Path + ", which contains its secrets")
+func (o *initOptions) advise(tx *setup.Tx) {
+	o.f.Note(tx.Name + " is the default context; keep " + tx.Path + ", which contains its secrets")
 	if variable := o.f.Overriding(); variable != "" {
 		o.f.Note("but in this terminal " + variable + " is set, which takes precedence")
 	}
-	if len(d.Members) < 3 {
+	if len(tx.Members) < 3 {
 		o.f.Note("with fewer than three members, the cluster stops when one of them fails")
 	}
 
-	first, err := d.Certificate(d.Members[0].Name)
-	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < time.Duration(d.LifetimeHours)*time.Hour-day {
-		o.f.ForDir(d).Note("warning: the CA expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and so do the certificates; before then, run: tidalctl rotate authority")
+	first, err := tx.Certificate(tx.Members[0].Name)
+	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < time.Duration(tx.LifetimeHours)*time.Hour-day {
+		o.f.ForDir(tx.Dir).Note("warning: the CA expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and so do the certificates; before then, run: tidalctl rotate authority")
 	}
 
-	if d.HasIntermediate() {
-		o.f.Note("give applications " + d.File(setup.ClientTrust) + ", which includes the root CA that many clients need; the members trust only " + bundle.Authorities)
+	if tx.HasIntermediate() {
+		o.f.Note("give applications " + tx.File(setup.ClientTrust) + ", which includes the root CA that many clients need; the members trust only " + bundle.Authorities)
 	}
-	for _, warning := range d.ClientWarnings() {
+	for _, warning := range tx.ClientWarnings() {
 		o.f.Note("warning: " + warning)
 	}
 	if o.Former != nil && o.CAFile == "" {
-		o.f.Note("applications keep their keys, but the CA is new: give them " + d.File(setup.ClientTrust))
+		o.f.Note("applications keep their keys, but the CA is new: give them " + tx.File(setup.ClientTrust))
 	}
 
-	example := words.Quote(filepath.Base(d.BundlePath(d.Members[0].Name)))
-	o.f.ForDir(d).Note("next, run tidalctl hosts start; or copy each bundle to its host and start it there, for example: sudo tidalctl start " + example)
+	example := words.Quote(filepath.Base(tx.BundlePath(tx.Members[0].Name)))
+	o.f.ForDir(tx.Dir).Note("next, run tidalctl hosts start; or copy each bundle to its host and start it there, for example: sudo tidalctl start " + example)
 }

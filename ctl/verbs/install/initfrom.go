@@ -208,7 +208,7 @@ func (o *initOptions) previewRefresh(ctx context.Context) ([]api.Check, error) {
 		return nil, err
 	}
 
-	checks := r.compared.checks(r.Dir)
+	checks := r.compared.checks(r.Tx)
 	for _, note := range r.notes {
 		checks = append(checks, kit.Passed("files", "%s", note))
 	}
@@ -226,7 +226,7 @@ func (o *initOptions) runRefresh(ctx context.Context) error {
 	}
 
 	if r.Former != nil {
-		lock, err := rotation.Lock(r.Former)
+		lock, err := rotation.Lock(r.Former.Dir)
 		if err != nil {
 			return ctl.Failed(notRefreshed, kit.RotationRefusal(err))
 		}
@@ -239,7 +239,7 @@ func (o *initOptions) runRefresh(ctx context.Context) error {
 	} else if err != nil {
 		return kit.Halfway(notRefreshed+" completely", err, again)
 	}
-	continuing, err := rotation.Reconcile(r.Dir)
+	continuing, err := rotation.Reconcile(r.Tx)
 	if err != nil {
 		return kit.Halfway(notRefreshed+" completely", err, again)
 	}
@@ -248,11 +248,11 @@ func (o *initOptions) runRefresh(ctx context.Context) error {
 	}
 
 	o.reportRefresh(r, continuing)
-	return printBundles(o.f, r.Dir, r.Members, r.compared, r.notes...)
+	return printBundles(o.f, r.Tx, r.Members, r.compared, r.notes...)
 }
 
 func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
-	for _, line := range append(r.notes, r.compared.lines(r.Dir)...) {
+	for _, line := range append(r.notes, r.compared.lines(r.Tx)...) {
 		o.f.Note(line)
 	}
 	o.f.Note(r.Path + " now contains the hosts' files, and the context " + o.Name + " uses it")

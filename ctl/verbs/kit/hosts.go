@@ -111,7 +111,7 @@ func (f *Factory) JobOptions(hosts *reach.Runner, dryRun bool) job.Options {
 // OpenJob calls job.Open and converts its errors to command errors. It rereads the cluster directory, which
 // may have changed before the caller acquired the lock.
 func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*job.Job, error) {
-	current, err := setup.Open(d.Path)
+	current, err := setup.Begin(d.Path)
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: d.Path, Err: err}
 	}

@@ -24,12 +24,21 @@ const UsageSetupDir = "the cluster `directory` created by init (default: from th
 // SetupDir opens the cluster directory at path. If path is empty, it opens the directory that contains the
 // current context's CA file.
 func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
+	tx, err := f.SetupTx(path)
+	if err != nil {
+		return nil, err
+	}
+	return tx.Dir, nil
+}
+
+// SetupTx is like SetupDir, but begins a transaction on the directory.
+func (f *Factory) SetupTx(path string) (*setup.Tx, error) {
 	if path != "" {
-		d, err := setup.Open(path)
+		tx, err := setup.Begin(path)
 		if err != nil {
 			return nil, &ctl.ConfigError{Where: "--dir", Err: err}
 		}
-		return d, nil
+		return tx, nil
 	}
 
 	authorities, err := f.AuthorityFile()
@@ -42,14 +51,14 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 		return nil, BadArgument("no context created by tidalctl init is in use; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
 	}
 
-	d, err := setup.Open(filepath.Dir(authorities))
+	tx, err := setup.Begin(filepath.Dir(authorities))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, BadArgument(authorities+" is not in a cluster directory; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
 	}
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: filepath.Dir(authorities), Err: err}
 	}
-	return d, nil
+	return tx, nil
 }
 
 // ForDir returns a factory whose suggested commands target d's cluster. Suggestions normally use the current
