@@ -26,6 +26,8 @@ const (
 	// hostTimeout limits each command run on a host, unless --timeout is longer. It leaves time to answer an
 	// ssh prompt.
 	hostTimeout = 2 * time.Minute
+	// minResponseTimeout keeps a short --timeout, which may be meant for the members, from failing normal logins.
+	minResponseTimeout = 5 * time.Second
 	// MembersTimeout is the default time to wait for the members to reload their files.
 	MembersTimeout = 30 * time.Second
 )
@@ -43,6 +45,9 @@ func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
 // HostsBy returns a runner that connects to hosts using the settings in ways.
 func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
 	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0))}
+	if timeout := f.Timeout(0); timeout > 0 {
+		r.ResponseTimeout = min(max(timeout, minResponseTimeout), hostTimeout)
+	}
 	if f.CanAsk() {
 		r.AskPassword = f.askPassword
 	}
@@ -111,7 +116,7 @@ func (f *Factory) JobOptions(hosts *reach.Runner, dryRun bool) job.Options {
 // OpenJob calls job.Open and converts its errors to command errors. It rereads the cluster directory, which
 // may have changed before the caller acquired the lock.
 func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*job.Job, error) {
-	current, err := setup.Open(d.Path)
+	current, err := setup.Begin(d.Path)
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: d.Path, Err: err}
 	}
