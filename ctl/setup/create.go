@@ -238,7 +238,7 @@ func random(n int) []byte {
 func settings(cluster string, members []bundle.Member) []byte {
 	const text = `# The settings of the cluster %s. Edit them in the directory of tidalctl init, and run tidalctl bundle write.
 
-# These members would begin a new cluster, as in a restore. tidalctl bundle add and bundle remove keep the list current.
+# These members would begin a new cluster, as in a restore. tidalctl members add and members remove keep the list current.
 members:
 %s
 auth:

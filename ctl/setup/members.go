@@ -26,6 +26,8 @@ func (d *Dir) Member(name string) (bundle.Member, bool) {
 // is moved to m's address. If certificate is empty, the host must already have one or not need one. Publish
 // stores the change.
 func (tx *Tx) Add(m bundle.Member, certificate []byte) error {
+	tx.record.Removals = tx.Removals().Undo(m.Name)
+
 	m.Plain = tx.Plain()
 	if i := slices.IndexFunc(tx.Members, func(other bundle.Member) bool { return other.Name == m.Name }); i >= 0 {
 		tx.Members[i] = m
@@ -92,12 +94,18 @@ func (tx *Tx) FollowRoles(roster survey.Members) (err error) {
 	return err
 }
 
-// HasRemoved reports whether Remove was called for a member since Begin.
+// HasRemoved reports whether the named member was taken off the list since Begin.
 func (tx *Tx) HasRemoved(name string) bool { return slices.Contains(tx.removed, name) }
 
 // Remove removes the named member from the list, along with its bundle and certificate. Publish stores the
 // change.
 func (tx *Tx) Remove(name string) error {
+	tx.discardFilesOf(name)
+	return tx.unlist(name)
+}
+
+// unlist removes the named member from the list, but leaves its files on disk.
+func (tx *Tx) unlist(name string) error {
 	tx.forget(name)
 	tx.removed = append(tx.removed, name)
 	return tx.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return memberlist.Remove(text, name) })
@@ -110,6 +118,9 @@ func (tx *Tx) forget(name string) {
 	tx.record.Spare = slices.DeleteFunc(tx.record.Spare, named)
 
 	delete(tx.record.Files, CertificateFile(name))
+}
+
+func (tx *Tx) discardFilesOf(name string) {
 	tx.obsolete = append(tx.obsolete, filepath.Base(tx.BundlePath(name)), CertificateFile(name))
 }
 

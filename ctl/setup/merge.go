@@ -64,6 +64,7 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 
 	for _, s := range latest {
 		t.Absorbed = union(t.Absorbed, s.Absorbed, s.Edits())
+		t.Removals = t.Removals.Merge(s.Removals...)
 	}
 	if edited := first.Edited(); len(edited) > 0 {
 		t.Lineage = t.Next()

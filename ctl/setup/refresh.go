@@ -62,6 +62,12 @@ func PlanRefresh(o Options, t *Truth) (*Refresh, error) {
 	if err := r.takeList(); err != nil {
 		return nil, err
 	}
+
+	// The hosts may not have received a removal that the existing directory has recorded.
+	r.record.Removals = t.Removals.Merge(former.Removals()...)
+	if err := r.dropRemoved(); err != nil {
+		return nil, err
+	}
 	return r, r.chooseAuthority(o)
 }
 
@@ -219,7 +225,7 @@ func (r *Refresh) FollowRoster(roster survey.Members, now time.Time) (notes []st
 	r.NoteCreated(now)
 	for _, m := range slices.Clone(r.Members) {
 		if _, belongs := roster.Named(m.Name); !belongs {
-			notes = append(notes, m.Name+" is not a member of the cluster, so it gets no bundle; if it has yet to join, run tidalctl bundle add for it again")
+			notes = append(notes, m.Name+" is not a member of the cluster, so it gets no bundle; if it has yet to join, run tidalctl members add for it")
 			err = errors.Join(err, r.Remove(m.Name))
 		}
 	}
@@ -272,6 +278,7 @@ func (r *Refresh) Complete(now time.Time) error {
 		for _, m := range r.Former.Members {
 			if _, stays := r.Member(m.Name); !stays {
 				r.forget(m.Name)
+				r.discardFilesOf(m.Name)
 			}
 		}
 	}

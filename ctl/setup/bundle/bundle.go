@@ -104,6 +104,9 @@ type Traits struct {
 	// Later lists the members that were added after init. They wait for "tidalctl join", so tidal.yaml on the
 	// hosts omits them.
 	Later []string `json:"later,omitempty"`
+	// Removals records the members that have left the cluster, so that an older member list cannot bring them
+	// back.
+	Removals Removals `json:"removals,omitempty"`
 	// Names lists the additional host names and IP addresses (SANs) in every member's certificate.
 	Names []string `json:"names,omitempty"`
 	// Adopted holds the Sums of the original files of a cluster that was set up by hand, whose hosts keep

@@ -16,7 +16,7 @@ const MaxRemembered = 10_000
 // because a revocation returns the files to an earlier state.
 type Lineage struct {
 	// Edition is shared by all of a cluster's bundles, and changes with its keys, certificates or settings.
-	// The member list does not affect it, because adding a member requires no new bundles for the others.
+	// The member list affects it only when a job installs the list on all hosts.
 	Edition string `json:"edition,omitempty"`
 	// Replaces lists this edition's ancestors, oldest first.
 	Replaces []string `json:"replaces,omitempty"`

@@ -76,6 +76,8 @@ func (j *Job) States() (all []Outcome) {
 			o.State = Ahead
 		case j.changed, h.incomplete, h.files.Inferred, h.files.Edition != j.Dir.Lineage().Edition, j.Overwrite && len(o.Edited) > 0:
 			o.State = Behind
+		case j.hasStaleList(h):
+			o.State = Behind
 		default:
 			o.State = Current
 		}
@@ -89,6 +91,7 @@ func (j *Job) States() (all []Outcome) {
 // outcomes are valid even after an interruption. Deliver may be called again after another change.
 func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
 	j.absorbComments()
+	j.shareList()
 
 	outcomes := j.States()
 	var behind []bundle.Member

@@ -51,6 +51,8 @@ type Options struct {
 	Overwrite bool
 	// Rotating names an API key whose edits are left to its rotation.
 	Rotating string
+	// Added names a member that has just joined, and that every host's member list must contain.
+	Added string
 
 	// Note prints a message. Waiting, which may be nil, receives the members that Deliver is waiting for.
 	Note    func(string)
@@ -76,6 +78,8 @@ type Job struct {
 	targets []*host
 	// changed is set if Dir has a change that Deliver has to store.
 	changed bool
+	// relisted is set if the roster has shown a removal or a rejoin that Open has to store.
+	relisted bool
 	// lacks, if not nil, describes the part of this job's change that a member has not loaded yet, or returns
 	// an empty string.
 	lacks func(survey.Member) string
@@ -115,11 +119,10 @@ func Look(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 // Open is like Look, but also brings the directory up to date. It returns a *judge.Refusal if a member has a
 // change that is not on any host that could be read.
 func Open(ctx context.Context, tx *setup.Tx, o Options) (*Job, error) {
-	j, err := Look(ctx, tx.Dir, o)
-	if err != nil {
+	j := &Job{Options: o, Tx: tx, Dir: tx.Dir, hosts: map[bundle.Member]*host{}}
+	if err := j.read(ctx); err != nil {
 		return nil, err
 	}
-	j.Tx = tx
 
 	if err := j.takeRevocations(); err != nil {
 		return nil, err
@@ -143,6 +146,11 @@ func Open(ctx context.Context, tx *setup.Tx, o Options) (*Job, error) {
 	}
 	if err := j.Tx.CheckCurrent(j.Roster); err != nil {
 		return j, err
+	}
+	if j.relisted && !j.DryRun {
+		if err := j.Tx.Publish(); err != nil {
+			return nil, err
+		}
 	}
 	return j, j.takeEdits(time.Now())
 }
@@ -172,6 +180,9 @@ func (j *Job) read(ctx context.Context) error {
 		return err
 	}
 	j.Roster, j.RosterErr = survey.InFiles(ctx, cluster)
+	if err := j.followRemovals(ctx, cluster); err != nil {
+		return err
+	}
 
 	var unread []bundle.Member
 	j.targets = nil

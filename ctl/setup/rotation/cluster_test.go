@@ -138,6 +138,10 @@ func (c *fakeCluster) Setups(context.Context) (all []client.MemberSetup, err err
 	return all, nil
 }
 
+func (c *fakeCluster) Members(context.Context) (api.Members, client.Source, error) {
+	return api.Members{}, client.Source{}, nil
+}
+
 func (c *fakeCluster) Places(context.Context) ([]client.Place, error) { return nil, nil }
 
 func (c *fakeCluster) CheckRestartAt(ctx context.Context, _ []client.Place) []client.MemberSetup {

@@ -19,6 +19,7 @@ import (
 // Cluster is the part of *client.Client that a survey uses.
 type Cluster interface {
 	Status(ctx context.Context) (api.Status, client.Source, error)
+	Members(ctx context.Context) (api.Members, client.Source, error)
 	Setups(ctx context.Context) ([]client.MemberSetup, error)
 	Places(ctx context.Context) ([]client.Place, error)
 	CheckRestartAt(ctx context.Context, places []client.Place) []client.MemberSetup

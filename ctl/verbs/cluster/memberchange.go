@@ -69,7 +69,8 @@ If the member holds a shard's last replica, the command reports the shard and re
 
 The command returns once a majority of the remaining voters has applied the removal. The
 removed member stops serving as soon as it is notified, and its id is never reused. To join
-again, it needs an empty data directory and --rejoin.
+again, it needs an empty data directory and --rejoin. If the context has a cluster directory,
+the member is removed from that too, so it gets no new secrets and takes no part in a restore.
 
 While a member is being replaced, a voter and a learner share its name. The command then lists
 and removes both, unless the voter is reachable. Use --id to pick one.`,
@@ -174,7 +175,12 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 					Document: func(done api.MemberChanged, source client.Source, s *api.Status) output.Document {
 						return memberChangeDocument(done, holdShards, source, s)
 					},
-					Exit: func(done api.MemberChanged) error { return kit.RefusedUnless(done.OK) },
+					Exit: func(done api.MemberChanged) error {
+						if v.name == "remove" && done.OK && !o.DryRun {
+							recordRemoval(cmd.Context(), f, done)
+						}
+						return kit.RefusedUnless(done.OK)
+					},
 				}
 				if v.impact == ctl.ImpactDestroy {
 					plan.Target = name
@@ -199,6 +205,14 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 		cmd.Flags().BoolVar(&holdShards, "hold-shards", false, usageHoldShards)
 	}
 	return ctl.Offer(cmd, v.action)
+}
+
+// recordRemoval takes a removed member off the cluster directory's list, if the context has a directory.
+func recordRemoval(ctx context.Context, f *kit.Factory, done api.MemberChanged) {
+	ids := kit.NamesOf(done.Removed, func(m api.RemovedMember) string { return m.ID })
+	if f.RecordRemovals(ctx, "", append(ids, done.ID)...) {
+		f.Note("the cluster directory is updated; the hosts get the new member list with the next change, or with tidalctl hosts sync")
+	}
 }
 
 // seenIn returns the member's role and id if the roster m already reflects req, and empty strings otherwise.

@@ -38,6 +38,11 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 		}
 	}
 
+	// With --install, the refresh does this.
+	if !o.DryRun && !o.Install {
+		o.f.RecordRemovals(ctx, o.Dir)
+	}
+
 	tx, err := o.f.SetupTx(o.Dir)
 	if err != nil {
 		return ctl.Failed(notRotated, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,7 @@ import (
 func newStartCmd(f *kit.Factory) *cobra.Command {
 	return newTaskCmd(f, &cobra.Command{
 		Use:   "start [MEMBER...]",
-		Short: "Copy the bundles to their hosts and start the members",
+		Short: "Start the members on their hosts",
 		Long: `Run "tidalctl start" on each member's host, with that member's bundle. The Tidal package must be
 installed on the hosts. Pass MEMBER to start a new member, or one whose machine was replaced. The
 command is safe to rerun, and never restarts a member that is serving.
@@ -37,6 +38,10 @@ func startTask(f *kit.Factory, names []string) *task {
 
 	var members []bundle.Member
 	t.change = func(_ context.Context, j *job.Job) (_ string, err error) {
+		if err := reinstate(f, j, names); err != nil {
+			return "", err
+		}
+
 		members, err = membersToStart(j, names)
 		started := kit.NamesOf(members, func(m bundle.Member) string { return m.Name })
 		return strings.Join(started, ", ") + " would be started", err
@@ -51,6 +56,34 @@ func startTask(f *kit.Factory, names []string) *task {
 		return err
 	}
 	return t
+}
+
+// reinstate puts any removed members among names back on the member list, so that they can rejoin.
+func reinstate(f *kit.Factory, j *job.Job, names []string) error {
+	former := slices.Clone(j.Dir.Members)
+	for _, name := range names {
+		m, err := memberNamed(j.Dir, name)
+		if err != nil {
+			return err
+		}
+		if !j.Dir.Removals().Has(name) {
+			continue
+		}
+
+		f.Note("warning: " + name + " was removed from the cluster, so it needs an empty data directory and join --rejoin")
+		if err := j.Tx.Reinstate(m, time.Now()); err != nil {
+			return err
+		}
+	}
+	if j.DryRun || slices.Equal(former, j.Dir.Members) {
+		return nil
+	}
+
+	if err := j.Tx.Publish(); err != nil {
+		return err
+	}
+	f.FollowDir(j.Dir, former)
+	return nil
 }
 
 // membersToStart returns the named members. If names is empty, it returns all members except any that are

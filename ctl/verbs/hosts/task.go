@@ -330,8 +330,12 @@ func commandLine(args []string) string {
 	return line
 }
 
-// memberNamed looks up the named member in d.
+// memberNamed looks up the named member in d. It also finds a removed member whose address is recorded.
 func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
+	if removed, _ := d.Removals().Find(name); removed.HTTPAddr != "" {
+		return removed, nil
+	}
+
 	m, listed := d.Member(name)
 	if !listed {
 		names := kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })

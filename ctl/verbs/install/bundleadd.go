@@ -89,7 +89,7 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s is the name of the member at %s; choose another one with NAME=HOST, or move that member with --move", m.Name, former.HTTPAddr)}
 	case exists:
 		a.formerURL = former.URL()
-	case o.Move:
+	case o.Move && !tx.Removals().Has(m.Name):
 		return nil, &ctl.NotFoundError{Kind: "bundle", Name: m.Name, Nearest: api.Nearest(m.Name, memberNames(tx.Dir)), Try: []string{"tidalctl bundle add NAME=HOST --move"}}
 	}
 
@@ -145,6 +145,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 	if err := tx.Publish(); err != nil {
 		return ctl.Failed(notWritten, err)
 	}
+	a.compared.updateContexts(o.f, tx.Dir)
 	o.f.UpdateContexts(tx.Dir, []string{a.formerURL}, []string{a.member.URL()})
 
 	if err := printBundles(o.f, tx, []bundle.Member{a.member}, a.compared); err != nil {

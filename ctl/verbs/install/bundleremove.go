@@ -34,7 +34,8 @@ func newBundleRemoveCmd(f *kit.Factory) *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Delete the bundle of a member that has left the cluster",
 		Long: `Delete a member's bundle and certificate from the cluster directory, and remove the member from
-the list in tidal.yaml and from the context. Run this after "tidalctl members remove".
+the list in tidal.yaml and from the context. You need this only for a member that never joined,
+or that is lost while the cluster is down, because "tidalctl members remove" updates the list itself.
 It does not revoke anything: if you no longer control the host, rotate the keys and the CA.`,
 		Example:           "  tidalctl bundle remove db4",
 		Annotations:       ctl.ImpactChange.Annotation(),
@@ -65,7 +66,7 @@ func (o *removeOptions) plan(ctx context.Context, name string) (*removal, error)
 	if err != nil {
 		return nil, err
 	}
-	if names := memberNames(tx.Dir); !slices.Contains(names, name) {
+	if names := memberNames(tx.Dir); !slices.Contains(names, name) && !tx.Removals().Has(name) {
 		return nil, &ctl.NotFoundError{Kind: "bundle", Name: name, Nearest: api.Nearest(name, names)}
 	}
 
@@ -99,6 +100,7 @@ func (o *removeOptions) run(ctx context.Context, name string) error {
 		return ctl.Failed(notRemoved, err)
 	}
 
+	r.compared.updateContexts(o.f, r.tx.Dir)
 	o.f.UpdateContexts(r.tx.Dir, []string{r.member.URL()}, nil)
 	o.f.Note("removed the bundle of " + name + "; these remain:")
 	return printBundles(o.f, r.tx, r.tx.Members, r.compared)

@@ -113,6 +113,7 @@ func (o *writeOptions) run(ctx context.Context) error {
 	if err := tx.Publish(); err != nil {
 		return err
 	}
+	compared.updateContexts(o.f, tx.Dir)
 
 	f := o.f.ForDir(tx.Dir)
 	next := "copy each bundle to its host and, on that host, run: sudo tidalctl bundle install BUNDLE"

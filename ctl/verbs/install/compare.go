@@ -27,6 +27,15 @@ const codeMembersDiffer = "members_differ"
 // askMembers surveys the members at endpoints using the credentials in a bundle's files. It avoids the
 // command's context, which may belong to another cluster or not exist yet.
 func askMembers(ctx context.Context, f *kit.Factory, endpoints []string, files map[string][]byte) (survey.Members, error) {
+	c, err := connectWith(f, endpoints, files)
+	if err != nil {
+		return nil, err
+	}
+	return survey.InFiles(ctx, c)
+}
+
+// connectWith returns a client for endpoints that uses the credentials in a bundle's files.
+func connectWith(f *kit.Factory, endpoints []string, files map[string][]byte) (*client.Client, error) {
 	if len(endpoints) == 0 {
 		return nil, errors.New("no member is known")
 	}
@@ -37,14 +46,10 @@ func askMembers(ctx context.Context, f *kit.Factory, endpoints []string, files m
 		secure.Certificates = []tls.Certificate{pair}
 	}
 
-	c, err := client.New(client.Options{
+	return client.New(client.Options{
 		Endpoints: endpoints, Token: keyfile.ClientKey(files[bundle.OperatorKey]), TLS: secure,
 		UserAgent: "tidalctl/" + f.Build.Version, Timeout: f.Timeout(0), Transport: f.Transport, Wrap: f.Observed,
 	})
-	if err != nil {
-		return nil, err
-	}
-	return survey.InFiles(ctx, c)
 }
 
 // comparison is the result of comparing a cluster directory with the running members.
@@ -52,6 +57,8 @@ type comparison struct {
 	members survey.Members
 	err     error // set if no member reported
 	changes survey.Changes
+	roster  api.Roster
+	listed  []bundle.Member // the directory's members before the roster was applied
 	// warnings are about the keys that the operator has deleted. See takeRevocations.
 	warnings []string
 }
@@ -75,8 +82,17 @@ func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 		}
 	}
 
-	members, err := askMembers(ctx, f, endpoints, files)
-	return &comparison{members: members, err: err}
+	c, err := connectWith(f, endpoints, files)
+	if err != nil {
+		return &comparison{err: err}
+	}
+	members, err := survey.InFiles(ctx, c)
+	if err != nil {
+		return &comparison{err: err}
+	}
+
+	roster, _, _ := c.Members(ctx) // Without it, a later command records the removals.
+	return &comparison{members: members, roster: roster.Roster, listed: slices.Clone(d.Members)}
 }
 
 // takeRevocations keeps the keys that the operator has deleted out of the next bundles. If it cannot, the command still does its own job.
@@ -91,7 +107,7 @@ func (c *comparison) takeRevocations(tx *setup.Tx) {
 }
 
 // check determines what tx's next bundles would change, and refuses them if tx is too stale for purpose. It
-// also records the members' current roles in tx.
+// also records the members' removals and current roles in tx.
 func (c *comparison) check(ctx context.Context, tx *setup.Tx, purpose judge.Purpose) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
@@ -108,8 +124,19 @@ func (c *comparison) check(ctx context.Context, tx *setup.Tx, purpose judge.Purp
 		}
 	}
 
+	if _, err := tx.FollowRemovals(c.roster, time.Now()); err != nil {
+		return unusable(tx.Dir, err)
+	}
+
 	c.changes = tx.Compare(c.members)
 	return unusable(tx.Dir, tx.FollowRoles(c.members))
+}
+
+// updateContexts applies the changes in d's member list to the contexts that use d.
+func (c *comparison) updateContexts(f *kit.Factory, d *setup.Dir) {
+	if c.err == nil {
+		f.FollowDir(d, c.listed)
+	}
 }
 
 // uncompared describes which members could not be compared with the directory, and why. It is empty if all

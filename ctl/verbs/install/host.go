@@ -42,6 +42,16 @@ func (o *hostOptions) hostDir() (string, error) {
 	return filepath.Abs(dir)
 }
 
+// olderBundleError is the refusal of a bundle that precedes the installed one. Such a bundle may still record
+// removals that have not reached the host.
+type olderBundleError struct {
+	refusal  error
+	removals bundle.Removals
+}
+
+func (e *olderBundleError) Error() string { return e.refusal.Error() }
+func (e *olderBundleError) Unwrap() error { return e.refusal }
+
 // plan reads a bundle, and compares it with the member's directory and with the other members.
 func (o *hostOptions) plan(ctx context.Context, path string) (*bundle.Installation, error) {
 	dir, err := o.hostDir()
@@ -182,7 +192,10 @@ func refusal(err error, b *bundle.Bundle) error {
 
 	refused := &ctl.RefusedError{Code: conflict.Code, Detail: conflict.Detail}
 	switch conflict.Code {
-	case bundle.CodeOlderBundle, bundle.CodeStaleBundle:
+	case bundle.CodeOlderBundle:
+		refused.Try = refreshAdvice(b, b.Member.Host())
+		return &olderBundleError{refusal: refused, removals: b.Removals}
+	case bundle.CodeStaleBundle:
 		refused.Try = refreshAdvice(b, b.Member.Host())
 	case bundle.CodeEditedFile:
 		refused.Detail += "; to keep the edit, refresh the cluster directory from this host; --overwrite discards it"

@@ -230,6 +230,7 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 
 // files returns a launch for the bundle in args, or else for the installed bundle.
 func (o *startOptions) files(ctx context.Context, args []string) (*launch, error) {
+	var removals bundle.Removals
 	if len(args) > 0 {
 		in, err := o.plan(ctx, args[0])
 		conflict, refused := errors.AsType[*ctl.RefusedError](err)
@@ -239,6 +240,9 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 
 		// The original start command must keep working after a rotation has made its bundle outdated.
 		o.f.Note(conflict.Detail + "; keeping the newer files")
+		if older, ok := errors.AsType[*olderBundleError](err); ok {
+			removals = older.removals
+		}
 	}
 
 	dir, err := o.hostDir()
@@ -252,6 +256,9 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 	manifest, err := bundle.Installed(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, kit.BadArgument("no bundle was unpacked into "+dir+"; pass the file that tidalctl init wrote for this host", "tidalctl start BUNDLE")
+	}
+	if err == nil {
+		err = manifest.TakeRemovals(removals)
 	}
 	return &launch{Installation: &bundle.Installation{Dir: dir, Bundle: &bundle.Bundle{Manifest: manifest}}}, err
 }
