@@ -199,6 +199,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	maps.Copy(line, map[string]string{
 		"hosts set":          "", // These two change only files on this machine.
 		"hosts fetch":        "",
+		"members add":        "d --yes",
 		"hosts start":        "a",
 		"hosts sync":         "--yes",
 		"keys issue":         "shop --roles read",

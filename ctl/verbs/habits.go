@@ -19,7 +19,6 @@ var foreignWords = map[string]string{
 	"members":            "node nodes pod pods peer peers servers replicas voters",
 	"members drain":      "stepdown step-down resign cordon maintenance evict",
 	"members remove":     "kick leave decommission",
-	"join":               "add",
 	"promote":            "transfer move-leader elect",
 	"rolling":            "rollout",
 	"rotate":             "rekey",

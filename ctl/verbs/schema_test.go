@@ -184,7 +184,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	}
 	for _, line := range []string{
 		"hosts list", "hosts set --reset", "hosts start", "hosts sync", "hosts fetch prod", "keys issue shop --roles read", "keys revoke shop",
-		"config set drills.enabled=true", "config unset drills.enabled", "certificates renew",
+		"config set drills.enabled=true", "config unset drills.enabled", "certificates renew", "members add d",
 	} {
 		// Without a directory of init, these reach no host. Package hosts tests their results.
 		lines["tidalctl "+strings.Join(strings.Fields(line)[:2], " ")] = []string{line}

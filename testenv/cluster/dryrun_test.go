@@ -166,6 +166,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"config set":          {"drills.enabled=true": 64},
 		"config unset":        {"drills.enabled": 64},
 		"hosts set":           {"--via false": 64},
+		"members add":         {"d": 64},
 		"hosts start":         {"": 64},
 		"hosts sync":          {"": 64},
 		"keys issue":          {"shop --roles read": 64},

@@ -72,7 +72,7 @@ func (s *session) operate() {
 		s.exits(ctl.ExitUsage, "rotate "+credential, "tidalctl init") // It reads what keys list reads, and needs a cluster of init.
 	}
 	for _, job := range []string{
-		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled",
+		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled", "members add d",
 		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync",
 	} {
 		s.exits(ctl.ExitUsage, job, "tidalctl init") // So do these.

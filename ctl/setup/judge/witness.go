@@ -95,6 +95,14 @@ func (c Case) membersAhead() witness {
 	if added := additions(changes); len(added) > 0 {
 		detail = fmt.Sprintf("%s is outdated: it still has %s, which %s no longer accept", c.Bundle.Name, added[0].What, strings.Join(added[0].Members, ", "))
 		w.revives = outdated(detail, ahead...)
+		return w
+	}
+
+	// Clients would get 401 from the new member for a key that works on the others.
+	lacking := changes.Where(func(c credential.Change) bool { return c.Action == credential.Remove && c.Kind == credential.APIKey })
+	if c.Purpose == Join && !c.Bundle.Inferred && len(lacking) > 0 {
+		w.excuses = false
+		w.behind = outdated(c.Bundle.Name+" is outdated: it lacks "+lacking[0].What+", which is in use on "+strings.Join(lacking[0].Members, ", "), ahead...)
 	}
 	return w
 }

@@ -61,7 +61,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"context_exists", "A context with this name already exists", "tidalctl context list"},
 	{"declined", "The confirmation prompt was declined, and nothing changed", "run the command again"},
 	{"deletes_target_data", "The input deletes a collection in which the target has data of its own", "to discard that data, delete the collection on the target; to keep it, see the error message"},
-	{"directory_exists", "The directory for a new cluster is not empty, or belongs to another cluster", "to add a member: tidalctl bundle add HOST"},
+	{"directory_exists", "The directory for a new cluster is not empty, or belongs to another cluster", "to add a member: tidalctl members add HOST"},
 	{"edited_file", "A file was edited on the host, and the bundle changes it too", "to keep the edit, refresh the cluster directory from that host with tidalctl init NAME --from DIR; --overwrite discards it"},
 	{"faults_remain", "A drill's injected faults may remain active until they expire", "tidalctl heal --all"},
 	{"file_elsewhere", "The member reads a credential from outside its directory, so bundles cannot update it", "move the file into that directory, update its path in the settings, and restart the member"},

@@ -19,9 +19,6 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// stallTimeout is the default for how long the command watches a join that makes no progress.
-const stallTimeout = 5 * time.Minute
-
 // startsWithin is how long to wait for the local member's first response.
 const startsWithin = 10 * time.Second
 
@@ -46,6 +43,8 @@ type joinOptions struct {
 	// ShardsGiven is set if --hold-shards is on the command line, true or false. Otherwise the member keeps its setting.
 	ShardsGiven bool
 
+	// again is the command that resumes watching the join.
+	again string
 	// moved is when the join last made progress, or when the operator confirmed it.
 	moved time.Time
 }
@@ -53,14 +52,15 @@ type joinOptions struct {
 // NewJoinCmd returns the "tidalctl join" command.
 func NewJoinCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("join", "A member that has joined or is joining: join.", joinAnswer{})
-	o := &joinOptions{f: f}
+	o := &joinOptions{f: f, again: "tidalctl join"}
 	cmd := &cobra.Command{
 		Use:   "join [--seed URL]",
 		Short: "Join the member on this machine to a cluster",
 		Long: `Join the member on this machine to a cluster. Start it first, either with "tidalctl start" or
 with "tidald serve" and --await-join or --seed. The command gives it the address of a seed,
 which can be any existing member, and shows its progress until it becomes a voter: admit,
-snapshot, catch up, promote.
+snapshot, catch up, promote. To start and join a member from your own machine, use
+"tidalctl members add".
 
 A member started from a bundle needs no flags, because its address, CA, key and seeds are
 already on this machine. Otherwise, the joining member is the first --endpoint, or a local
@@ -80,7 +80,7 @@ It is always safe to run the command again. Ctrl-C only stops the progress displ
 member keeps joining. There is no time limit unless you pass --timeout, but the command exits
 with 124 if there is no progress for --stall-timeout. Exit 6: the member belongs to a
 different cluster from the seed, was removed, cannot join as a non-voter, has keys that the
-cluster rejects, or is unreachable from the leader.`,
+cluster rejects, lacks a newly issued API key, or is unreachable from the leader.`,
 		Example: `  tidalctl join --seed https://db1.example:9500
   tidalctl join --seed https://db1.example:9500 --non-voter --yes
   tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
@@ -99,7 +99,7 @@ cluster rejects, or is unreachable from the leader.`,
 	flags.BoolVar(&o.HoldShards, "hold-shards", false, usageHoldShards)
 	flags.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 	flags.BoolVar(&o.NoWait, "no-wait", false, "send the seeds and return")
-	flags.DurationVar(&o.Stall, "stall-timeout", stallTimeout, "stop after this `duration` without progress")
+	flags.DurationVar(&o.Stall, "stall-timeout", kit.StallTimeout, "stop after this `duration` without progress")
 	return f.WithPreview(cmd, o.preview)
 }
 
@@ -129,7 +129,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
 	}
-	c, s, err = o.find(ctx, candidates)
+	c, s, err = o.find(ctx, "the member on this machine", candidates)
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && silent.Tried[0].Proxy() == "" && !silent.Expired() && silent.Corrected() == "" {
 		seed, other := "URL", words.OtherEndpoint(candidates[0].Endpoints()[0])
 		if len(o.Seeds) > 0 {
@@ -147,13 +147,8 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if err := o.checkHost(c, s); err != nil {
 		return nil, s, ctl.Failed(notDone, err)
 	}
-	if s.Phase == phaseRemoved {
-		return nil, s, ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
-	}
-	if o.NonVoter {
-		if err := cmp.Or(canBeNonVoter(s), o.canHaveShards(s)); err != nil {
-			return nil, s, ctl.Failed(s.Name+" did not join as a non-voter", err)
-		}
+	if err := o.checkRole(s); err != nil {
+		return nil, s, err
 	}
 	if len(o.Seeds) == 0 && joins(s) && !admitted(s) {
 		o.Seeds = o.seedsOfBundle(s.Name)
@@ -170,6 +165,19 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 		return nil, s, ctl.Failed(s.Name+" did not join", err)
 	}
 	return c, s, nil
+}
+
+// checkRole rejects a member that was removed, or that cannot take the requested role.
+func (o *joinOptions) checkRole(s api.LocalStatus) error {
+	if s.Phase == phaseRemoved {
+		return ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
+	}
+	if o.NonVoter {
+		if err := cmp.Or(canBeNonVoter(s), o.canHaveShards(s)); err != nil {
+			return ctl.Failed(s.Name+" did not join as a non-voter", err)
+		}
+	}
+	return nil
 }
 
 // joins reports whether a member has yet to join.
@@ -226,7 +234,12 @@ func runJoin(ctx context.Context, o *joinOptions) error {
 	if o.NoWait {
 		return o.f.Printer().Print(joinDocument(o.step(s)))
 	}
-	return o.watch(ctx, c, s.Name, start)
+
+	a, err := o.watch(ctx, c, s.Name, start)
+	if err != nil {
+		return err
+	}
+	return o.f.Printer().Print(joinDocument(a))
 }
 
 // compare rejects a seed that is the local member itself, or that belongs to a different cluster. If joins is
@@ -271,9 +284,10 @@ func (o *joinOptions) candidates() ([]*client.Client, error) {
 	return all, nil
 }
 
-// find returns the first candidate that responds, retrying briefly in case the member is still starting.
-func (o *joinOptions) find(ctx context.Context, candidates []*client.Client) (*client.Client, api.LocalStatus, error) {
-	p := o.f.Progress("waiting for the member on this machine")
+// find returns the first candidate that responds, retrying briefly in case the member is still starting. who
+// names the member in the progress line.
+func (o *joinOptions) find(ctx context.Context, who string, candidates []*client.Client) (*client.Client, api.LocalStatus, error) {
+	p := o.f.Progress("waiting for " + who)
 	defer p.End()
 	ctx, cancel := context.WithTimeout(ctx, min(startsWithin, o.Stall))
 	defer cancel()
@@ -319,7 +333,7 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 }
 
 // watch shows the member's progress until it becomes a voter or, for a non-voter, until it is ready.
-func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, start time.Time) error {
+func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, start time.Time) (joinAnswer, error) {
 	p := o.f.Progress("joining " + name)
 	p.Start = start
 	defer p.End()
@@ -332,10 +346,10 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 		switch {
 		case ctx.Err() != nil:
 			p.End()
-			o.f.Note(name + " is still joining; to see its progress: tidalctl join")
-			return ctl.Doubtful("it is unknown whether "+name+" has joined", context.Cause(ctx), "tidalctl join")
+			o.f.Note(name + " is still joining; to see its progress: " + o.again)
+			return last, ctl.Doubtful("it is unknown whether "+name+" has joined", context.Cause(ctx), o.again)
 		case retry.Check(err) != nil:
-			return ctl.Doubtful("the progress of "+name+" is unknown", err, "tidalctl join")
+			return last, ctl.Doubtful("the progress of "+name+" is unknown", err, o.again)
 		case err != nil:
 			p.ShowPhase("no response", "no response")
 		default:
@@ -347,13 +361,13 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			if a.Phase == joinDone {
 				p.End()
 				if o.NonVoter && a.Role != api.RoleNonVoter {
-					return joinedAsVoter(name)
+					return last, joinedAsVoter(name)
 				}
 				if o.shardsDiffer(s) {
-					return o.joinedWithOtherShards(s)
+					return last, o.joinedWithOtherShards(s)
 				}
 				a.TookMS = time.Since(start).Milliseconds()
-				return o.f.Printer().Print(joinDocument(a))
+				return a, nil
 			}
 			p.ShowPhase(joinPhase(s, a), a.Phase+": "+a.Detail)
 		}
@@ -366,7 +380,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			if err == nil && joins(s) && !admitted(s) {
 				late.Last = cmp.Or(o.diagnose(ctx, c, name), late.Last)
 			}
-			return ctl.Doubtful(name+" has not joined yet, and is still trying", late, "tidalctl why "+name, "tidalctl join")
+			return last, ctl.Doubtful(name+" has not joined yet, and is still trying", late, "tidalctl why "+name, o.again)
 		}
 		_ = client.Sleep(ctx, joinPoll) // The next iteration handles cancellation.
 	}

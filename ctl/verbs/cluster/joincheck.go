@@ -251,8 +251,8 @@ func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error 
 	}
 }
 
-// checkBundle rejects a joining member that still accepts a credential revoked since it was started. This can
-// happen because members receive no new bundles until they are in the roster.
+// checkBundle rejects a joining member that still accepts a credential revoked since it was started, or lacks
+// an API key issued since then. Members receive no new bundles until they are in the roster.
 func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error {
 	b, err := bundle.InUse(o.f.HostDir())
 	if hasBundle := err == nil && b.Member.Name == s.Name; !hasBundle || !joins(s) || admitted(s) {
@@ -269,8 +269,10 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 		if refusal != nil {
 			return &ctl.RefusedError{
 				Code: bundle.CodeOf(refusal), Detail: refusal.Detail,
-				Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from an up-to-date cluster directory; if the bundle is missing, first run tidalctl bundle add",
-					b.Member.Host(), b.Cluster, s.Name)},
+				Try: []string{
+					o.addCommand(b.Member) + "  # where you ran init; it updates the member and joins it",
+					"sudo tidalctl bundle install BUNDLE  # or install its current bundle here, and rerun the command",
+				},
 			}
 		}
 		if err == nil { // The dry run reports a seed that does not respond.
@@ -278,6 +280,11 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 		}
 	}
 	return nil
+}
+
+// addCommand returns the "members add" command that is equivalent to this join.
+func (o *joinOptions) addCommand(m bundle.Member) string {
+	return kit.JoinRequest{Member: m, NonVoter: o.NonVoter, HoldShards: o.HoldShards, Rejoin: o.Rejoin}.Command()
 }
 
 // seedsOfBundle returns the seeds from the locally installed bundle, if it belongs to the named member.

@@ -19,8 +19,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewMembersCmd makes "tidalctl members".
-func NewMembersCmd(f *kit.Factory) *cobra.Command {
+// NewMembersCmd makes "tidalctl members", with the subcommands in more that other groups implement.
+func NewMembersCmd(f *kit.Factory, more ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "members",
 		Aliases:     []string{"m"},
@@ -29,6 +29,7 @@ func NewMembersCmd(f *kit.Factory) *cobra.Command {
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
 	cmd.AddCommand(newMembersListCmd(f), newMembersShowCmd(f), newMembersScaleCmd(f), newDrainCmd(f))
+	cmd.AddCommand(more...)
 	for _, v := range memberVerbs() {
 		cmd.AddCommand(newMemberChangeCmd(f, v))
 	}

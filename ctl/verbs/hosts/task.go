@@ -339,7 +339,7 @@ func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
 	m, listed := d.Member(name)
 	if !listed {
 		names := kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })
-		return m, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl bundle add HOST  # for a new one"}}
+		return m, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl members add HOST  # for a new one"}}
 	}
 	return m, nil
 }

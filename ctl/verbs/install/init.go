@@ -138,7 +138,7 @@ func (o *initOptions) elsewhere() []string {
 	if len(o.From) > 0 {
 		return []string{"tidalctl init OTHER HOST... --from DIR  # a new cluster needs a name and a directory of its own"}
 	}
-	return []string{"tidalctl bundle add HOST  # to add a member"}
+	return []string{"tidalctl members add HOST  # to add a member"}
 }
 
 // lostContext returns the previous cluster's context if the new cluster reuses its name and its directory is
