@@ -330,12 +330,16 @@ func commandLine(args []string) string {
 	return line
 }
 
-// memberNamed looks up the named member in d.
+// memberNamed looks up the named member in d. It also finds a removed member whose address is recorded.
 func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
+	if removed, _ := d.Removals().Find(name); removed.HTTPAddr != "" {
+		return removed, nil
+	}
+
 	m, listed := d.Member(name)
 	if !listed {
 		names := kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })
-		return m, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl bundle add HOST  # for a new one"}}
+		return m, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl members add HOST  # for a new one"}}
 	}
 	return m, nil
 }
