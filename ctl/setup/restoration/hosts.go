@@ -12,8 +12,8 @@ import (
 
 // Hosts runs steps on the hosts.
 type Hosts interface {
-	// Each calls do with each member and its index, possibly concurrently.
-	Each(members []bundle.Member, do func(int, bundle.Member))
+	// Each calls do with each member and its index, possibly concurrently, to run step.
+	Each(step Step, members []bundle.Member, do func(int, bundle.Member))
 	// Do runs step on m's host. After an error, the step may or may not have taken effect.
 	Do(ctx context.Context, m bundle.Member, step Step, request Request) (Response, error)
 }
@@ -59,7 +59,7 @@ func refusal(code string, err error) error {
 func (r *Restore) onEach(ctx context.Context, members []bundle.Member, step Step, complete func(*Request)) (map[string]Response, error) {
 	responses := make([]Response, len(members))
 	errs := make([]error, len(members))
-	r.Hosts.Each(members, func(i int, m bundle.Member) {
+	r.Hosts.Each(step, members, func(i int, m bundle.Member) {
 		request := Request{Member: m.Name, Plan: r.Plan, Former: r.Report(m).Record.Plan.ID, ClusterID: r.ClusterID}
 		if complete != nil {
 			complete(&request)

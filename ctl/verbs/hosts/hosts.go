@@ -22,7 +22,7 @@ func NewHostsCmd(f *kit.Factory) *cobra.Command {
 "keys revoke", "config set", "certificates renew", "rolling restart" and "rotate --install".
 They connect with "` + reach.DefaultVia + `" unless you configure another command with "tidalctl hosts set".`,
 		Example: "  tidalctl hosts set --via 'ssh -J bastion admin@{host} sudo'\n  tidalctl hosts start\n  tidalctl hosts list",
-	}, newListCmd(f), newSetCmd(f), newStartCmd(f), newSyncCmd(f), newFetchCmd(f))
+	}, newListCmd(f), newSetCmd(f), newStartCmd(f), newSyncCmd(f), newFetchCmd(f), newRestoreCmd(f))
 }
 
 func newListCmd(f *kit.Factory) *cobra.Command {

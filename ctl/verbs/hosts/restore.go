@@ -1,0 +1,201 @@
+package hosts
+
+import (
+	"context"
+	"path"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/daemon/backup/place"
+)
+
+const notRestored = "the cluster was not restored"
+
+type restoreOptions struct {
+	f *kit.Factory
+
+	Source   string
+	Identity string
+	Without  []string
+	Again    string
+	Confirm  string
+}
+
+func newRestoreCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("hosts-restore", "A cluster that was restored: hosts restore.", restoredCluster{})
+	o := &restoreOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "restore STORE[@ID|MOMENT]",
+		Short: "Restore the whole cluster from a backup",
+		Long: `Replace the cluster with a new one that has a backup's data. All later writes are lost.
+
+STORE is a bucket or an absolute path on the hosts, at least one of which must be able to read it.
+After the @, give a backup id, a timestamp with a time zone, index=N, or latest for the end of the
+log. The default is the newest full backup.
+
+Before it stops anything, the command refreshes the keys and members from the hosts, asks you to type
+the cluster's name, and puts a verified copy of the backup on each voter's host. It then stops the
+members, moves their data aside, starts them from the backup, and resumes the backup jobs. It never
+deletes the old data. A new machine needs only the Tidal package.
+
+After an error or an interruption, rerun the command to continue with the same target. Once the
+restore has finished, the same command is refused, because it would discard newer writes.
+
+Exit 0: restored. 3: begun, but not finished. 6: refused; no member was stopped.
+124: the members were not ready within --timeout. By default, there is no time limit.`,
+		Example: `  tidalctl hosts restore /backups/orders@latest --dry-run
+  tidalctl hosts restore /backups/orders@2026-12-25T14:02:59Z
+  tidalctl hosts restore s3://backups/orders@latest --identity identity.key --confirm=prod`,
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(stores.CompleteBackup(f)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Source = args[0]
+			if err := o.run(cmd.Context()); err != nil {
+				return ctl.Failed(notRestored, o.explained(err))
+			}
+			return nil
+		},
+	}
+
+	flags := cmd.Flags()
+	flags.StringVar(&o.Identity, "identity", "", "decrypt the store with this age identity `file`, which is on this machine")
+	flags.StringSliceVar(&o.Without, "without", nil, "leave out this `member`, whose host is gone")
+	flags.StringVar(&o.Again, "again", "", "start over, discarding the result of the restore with this `id`")
+	flags.StringVar(&o.Confirm, "confirm", "", "the cluster's `name`, to skip the prompt")
+	kit.FlagFiles(cmd, "identity")
+	offerMembers(f).Complete(cmd, "without")
+
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		o.Source = args[0]
+		d, err := f.SetupDir("")
+		if err != nil {
+			return nil, err
+		}
+		r, files, err := o.prepare(ctx, d)
+		if err != nil {
+			return nil, o.explained(err)
+		}
+		return restoreChecks(r, files.job), nil
+	})
+}
+
+func (o *restoreOptions) run(ctx context.Context) error {
+	if err := o.f.MayChange(); err != nil {
+		return err
+	}
+	d, err := o.f.SetupDir("")
+	if err != nil {
+		return err
+	}
+	lock, err := (&task{f: o.f}).lock(ctx, d)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Close() }() // The file has no content.
+
+	r, files, err := o.prepare(ctx, d)
+	if err != nil {
+		return err
+	}
+	if err := o.confirm(ctx, r, files); err != nil {
+		return err
+	}
+
+	if err := r.Run(ctx, files); err != nil {
+		return o.unfinished(r, err)
+	}
+	return o.f.Finish(restoredDocument(r))
+}
+
+// prepare plans the restore and checks the hosts. It changes nothing, not even the directory.
+func (o *restoreOptions) prepare(ctx context.Context, d *setup.Dir) (*restoration.Restore, *restoreFiles, error) {
+	options, err := o.parse()
+	if err != nil {
+		return nil, nil, err
+	}
+	runner, err := o.f.Hosts(d)
+	if err != nil {
+		return nil, nil, err
+	}
+	options.Hosts = restoration.Over(runner)
+
+	files := &restoreFiles{f: o.f, runner: runner, original: d}
+	cluster, err := files.survey(ctx, o.Without)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := restoration.Prepare(ctx, cluster, options)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	files.restore = r
+	if err := files.adapt(); err != nil {
+		return nil, nil, err
+	}
+	return r, files, r.Check(ctx, files)
+}
+
+// parse converts the command line to a restore's options.
+func (o *restoreOptions) parse() (restoration.Options, error) {
+	options := restoration.Options{Without: o.Without, Again: o.Again, Timeout: o.f.Timeout(0), Note: o.f.Note}
+	store, target, err := archive.Split(o.Source)
+	if err != nil {
+		return options, kit.BadArgument(err.Error(), "tidalctl hosts restore --help")
+	}
+
+	// A repeated command must be recognized however it is spelled.
+	switch {
+	case place.IsBucket(store):
+		options.Store = strings.TrimRight(store, "/")
+	case path.IsAbs(store):
+		options.Store = path.Clean(store)
+	default:
+		return options, kit.BadArgument("the store is read on the hosts, so it must be an absolute path or s3://BUCKET/PREFIX", "tidalctl hosts restore --help")
+	}
+	options.Source = options.Store
+	if target.String() != "" || strings.Contains(path.Base(store), "@") {
+		options.Source += "@" + target.String()
+	}
+
+	if o.Identity != "" {
+		options.Identity, err = crypt.ReadIdentityLines(o.Identity)
+		if err != nil {
+			return options, kit.BadArgument("--identity: " + err.Error())
+		}
+	}
+	return options, nil
+}
+
+// confirm prints the plan, and asks for confirmation if any data would be moved aside. The plan is printed
+// even with --confirm, because it may be the only record of which keys became valid.
+func (o *restoreOptions) confirm(ctx context.Context, r *restoration.Restore, files *restoreFiles) error {
+	var lines []string
+	for _, check := range restoreChecks(r, files.job) {
+		if check.Warning {
+			check.Detail = "warning: " + check.Detail
+		}
+		lines = append(lines, check.Detail)
+	}
+
+	prompts := r.MovesData() && o.Confirm == "" && o.f.CanAsk()
+	if !prompts {
+		for _, line := range lines {
+			o.f.Note(line)
+		}
+	}
+	if !r.MovesData() && o.Confirm == "" {
+		return nil
+	}
+	return o.f.ConfirmName(ctx, o.Confirm, files.original.Name, ctl.Lines(lines...))
+}

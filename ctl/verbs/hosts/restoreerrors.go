@@ -1,0 +1,82 @@
+package hosts
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// line returns the command line with other values for --again and --without. It omits --confirm, so that the
+// operator sees the plan again.
+func (o *restoreOptions) line(again string, without []string) string {
+	args := []string{"hosts", "restore", o.Source}
+	if o.Identity != "" {
+		args = append(args, "--identity", o.Identity)
+	}
+	if len(without) > 0 {
+		args = append(args, "--without", strings.Join(without, ","))
+	}
+	if again != "" {
+		args = append(args, "--again", again)
+	}
+	return commandLine(args)
+}
+
+// explained adds an exit code and advice to a restore's refusal, and returns other errors unchanged.
+func (o *restoreOptions) explained(err error) error {
+	refused, ok := errors.AsType[*restoration.RefusedError](err)
+	if !ok {
+		return explained(err)
+	}
+
+	e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
+	if refused.Again != "" {
+		e.Try = []string{"tidalctl status", o.line(refused.Again, o.Without) + "  # only to start over, and lose all writes since that restore"}
+	}
+
+	unreached := slices.DeleteFunc(slices.Sorted(maps.Keys(refused.Hosts)), func(name string) bool { return !reach.IsUnreached(refused.Hosts[name]) })
+	if len(unreached) > 0 {
+		e.Retryable = true
+		e.Try = []string{"tidalctl hosts list", o.line(o.Again, slices.Concat(o.Without, unreached)) + "  # only for hosts that are gone for good"}
+	}
+	return e
+}
+
+// unfinished returns the error for a restore that failed with err after it was confirmed.
+func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
+	if inner, ok := errors.AsType[*ctl.ActionError](err); ok {
+		err = inner.Err
+	}
+	err = o.explained(err)
+	if !r.Stopped {
+		return &ctl.ActionError{
+			What: notRestored, Err: err, Effect: api.EffectNone,
+			State: "no member was stopped; the hosts keep what they have copied, in *.restore-copy, for the next run",
+		}
+	}
+
+	e := &ctl.ActionError{
+		What: "the restore is not finished", Err: err, Effect: api.EffectApplied, Try: []string{o.line(o.Again, o.Without)},
+		State: "the cluster may be down, but no data was deleted; rerun the command to continue",
+	}
+	if r.ClusterID != "" {
+		e.State = "the restored cluster is serving; rerun the command to finish, which keeps any new writes"
+	}
+
+	late, timedOut := errors.AsType[*restoration.NotReadyError](err)
+	_, interrupted := errors.AsType[*ctl.InterruptedError](err)
+	switch {
+	case timedOut:
+		e.Err = &ctl.TimeoutError{After: r.Timeout, Last: late.Detail}
+	case !interrupted:
+		e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: err.Error(), Retryable: true}
+		e.Exit = ctl.ExitPartial
+	}
+	return e
+}

@@ -1,0 +1,207 @@
+package hosts
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const clusterIDSetting = "cluster_id"
+
+// restoreFiles implements restoration.Files with host jobs.
+type restoreFiles struct {
+	f      *kit.Factory
+	runner *reach.Runner
+	// original is the directory as the command found it.
+	original *setup.Dir
+	restore  *restoration.Restore
+	// job is a dry run until Refresh is called.
+	job *job.Job
+}
+
+func (files *restoreFiles) open(ctx context.Context, options job.Options) (err error) {
+	files.job, err = files.f.OpenJob(ctx, files.original, options)
+	if err != nil {
+		return err
+	}
+	return files.job.FollowRoster()
+}
+
+// survey refreshes the directory in memory, and describes the cluster. without names the members that the
+// operator wants to leave out.
+func (files *restoreFiles) survey(ctx context.Context, without []string) (c restoration.Cluster, _ error) {
+	options := files.f.JobOptions(files.runner, true)
+	options.Note = func(string) {} // Refresh prints the same notes.
+	if err := files.open(ctx, options); err != nil {
+		return c, err
+	}
+
+	j := files.job
+	for _, name := range without {
+		if _, responds := j.Roster.Reporting().Named(name); responds {
+			detail := name + " is still running, and would keep the others from creating a new cluster; stop it, or restore it too"
+			return c, &ctl.RefusedError{Code: "still_running", Detail: detail}
+		}
+	}
+	return clusterOf(j)
+}
+
+// clusterOf returns the members of j's cluster. If the roster is available, it decides membership and roles.
+func clusterOf(j *job.Job) (c restoration.Cluster, _ error) {
+	settings := j.Dir.Written(bundle.Settings)
+	list, err := memberlist.Cut(settings)
+	if err != nil {
+		return c, err
+	}
+
+	for _, m := range j.Dir.Members {
+		current, inRoster := j.Roster.Named(m.Name)
+		hasLeft := j.RosterErr == nil && !inRoster
+		if hasLeft {
+			list, err = memberlist.Remove(list, m.Name)
+		} else {
+			c.Members = append(c.Members, m)
+			list, err = withRole(list, m.Name, current.Role)
+		}
+		if err != nil {
+			return c, err
+		}
+	}
+
+	c.List = string(list)
+	c.PinsCluster = restoration.PinsCluster(settings)
+	return c, nil
+}
+
+// withRole sets the named member's role in list, unless role is unknown or transitional.
+func withRole(list []byte, name, role string) ([]byte, error) {
+	entry, listed := memberlist.Find(list, name)
+	isSettled := role == api.RoleVoter || role == api.RoleNonVoter
+	if !listed || !isSettled {
+		return list, nil
+	}
+
+	entry.NonVoter = role == api.RoleNonVoter
+	return memberlist.Set(list, entry)
+}
+
+// withoutRoster makes a job rely on the hosts' files alone.
+type withoutRoster struct{ survey.Cluster }
+
+func (withoutRoster) Status(context.Context) (api.Status, client.Source, error) {
+	return api.Status{}, client.Source{}, survey.ErrNoCluster
+}
+
+func (files *restoreFiles) Refresh(ctx context.Context) error {
+	options := files.f.JobOptions(files.runner, false)
+	if files.restore.Continues {
+		// A non-voter that has yet to join the new cluster would look as if it had been removed.
+		options.Connect = func(*setup.Dir) (survey.Cluster, error) { return withoutRoster{}, nil }
+	}
+	if err := files.open(ctx, options); err != nil {
+		return err
+	}
+
+	if err := files.checkMembers(); err != nil {
+		return err
+	}
+	return files.adapt()
+}
+
+// checkMembers refuses a new restore if a member has joined or left since the operator confirmed it.
+func (files *restoreFiles) checkMembers() error {
+	r := files.restore
+	now, err := clusterOf(files.job)
+	if err != nil || r.Continues {
+		return err
+	}
+
+	members := slices.DeleteFunc(now.Members, func(m bundle.Member) bool { return slices.Contains(r.Without, m.Name) })
+	hasNew := slices.ContainsFunc(members, func(m bundle.Member) bool { return !r.Plan.Has(m.Name) })
+	if hasNew || len(members) != len(r.Plan.Members) {
+		return &ctl.RefusedError{Code: "members_changed", Detail: "the members changed while the backup was being copied; rerun the command", Retryable: true}
+	}
+	return nil
+}
+
+// adapt changes the directory, in memory, to describe the new cluster.
+func (files *restoreFiles) adapt() error {
+	j, r := files.job, files.restore
+	now := time.Now()
+
+	for _, m := range r.Unstarted() {
+		if _, listed := j.Dir.Member(m.Name); listed {
+			continue
+		}
+		certificate := files.original.Written(setup.CertificateFile(m.Name))
+		if err := errors.Join(j.Tx.Add(m, certificate), j.Tx.SetRole(m.Name, !r.Plan.Votes(m.Name))); err != nil {
+			return err
+		}
+	}
+	for _, m := range slices.Clone(j.Dir.Members) {
+		if r.Plan.Has(m.Name) {
+			continue
+		}
+		if err := j.Tx.Remove(m.Name); err != nil {
+			return err
+		}
+	}
+
+	j.Tx.NoteCreated(now)
+	if restoration.PinsCluster(j.Dir.Written(bundle.Settings)) {
+		if _, err := j.Configure([]job.Setting{{Key: clusterIDSetting}}, true); err != nil {
+			return err
+		}
+	}
+	return j.Dir.Check(now)
+}
+
+func (files *restoreFiles) Publish() error {
+	if err := files.job.Tx.Publish(); err != nil {
+		return err
+	}
+
+	files.f.FollowDir(files.job.Dir, files.original.Members)
+	return nil
+}
+
+func (files *restoreFiles) Bundle(m bundle.Member) ([]byte, error) {
+	b, err := files.job.Dir.Bundle(m)
+	if err != nil {
+		return nil, err
+	}
+
+	// The voters bootstrap only if their lists are identical, even if two operators have started them.
+	b.List = files.restore.Plan.List
+	return b.Encode()
+}
+
+func (files *restoreFiles) Pin(ctx context.Context, clusterID string) error {
+	if err := files.open(ctx, files.f.JobOptions(files.runner, false)); err != nil {
+		return err
+	}
+	if _, err := files.job.Configure([]job.Setting{{Key: clusterIDSetting, Value: strconv.Quote(clusterID)}}, true); err != nil {
+		return err
+	}
+
+	outcomes, err := files.job.Deliver(ctx)
+	left := slices.DeleteFunc(outcomes, func(o job.Outcome) bool { return o.Done() || slices.Contains(files.restore.Without, o.Member) })
+	if err == nil && len(left) > 0 {
+		return errors.New(clusterIDSetting + " is not set on all hosts: " + describe(left))
+	}
+	return err
+}

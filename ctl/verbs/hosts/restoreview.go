@@ -1,0 +1,160 @@
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// restoreChecks describes what r would do, for the dry run and the confirmation.
+func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
+	p := r.Plan
+	effect := kit.Effect("%s will be replaced by a new cluster with the data of %s", j.Dir.Name, p.Pinned())
+	if r.Continues {
+		effect = kit.Effect("this continues the restore %s of %s", p.ID, p.Pinned())
+	}
+	if !r.MovesData() {
+		return []api.Check{effect}
+	}
+
+	checks := []api.Check{kit.Passed("backup", "the restore starts from backup %.8s, and reads %s", p.Point.Backup, words.Bytes(p.Point.Bytes))}
+	for _, m := range r.Members {
+		checks = append(checks, restoreHostCheck(r, m))
+	}
+	for _, name := range r.Without {
+		checks = append(checks, restoreWarning("host", name+" is left out; if its host comes back, stop tidald there at once, because it still has the old cluster's data and keys"))
+	}
+	for _, o := range j.States() {
+		if slices.Contains(o.Edited, bundle.APIKeys) {
+			checks = append(checks, restoreWarning("keys", o.Member+" keeps its own edit of "+bundle.APIKeys+", which does not apply to the other hosts"))
+		}
+	}
+	if len(r.BackupHosts()) == 0 {
+		checks = append(checks, restoreWarning("backups", "none of these hosts runs the backup jobs, so you will have to turn backups on afterwards"))
+	}
+	return append(checks, restoreKeysCheck(j), restoreLossCheck(r), effect)
+}
+
+func restoreWarning(code, detail string) api.Check {
+	return api.Check{Code: code, OK: true, Warning: true, Detail: detail}
+}
+
+func restoreHostCheck(r *restoration.Restore, m bundle.Member) api.Check {
+	data := "it has no old data"
+	if report := r.Report(m); report.HasData && r.Phase(m) < restoration.Emptied {
+		data = "its data in " + report.DataDir + " is moved aside"
+	}
+
+	switch unreadable := r.Unreadable[m.Name]; {
+	case !r.Plan.Votes(m.Name):
+		return kit.Passed("host", "%s rejoins as a non-voter; %s", m.Name, data)
+	case unreadable != nil:
+		return kit.Passed("host", "%s gets the backup from another host (%v); %s", m.Name, unreadable, data)
+	}
+	return kit.Passed("host", "%s restores the backup; %s", m.Name, data)
+}
+
+func restoreKeysCheck(j *job.Job) api.Check {
+	keys := strings.Join(credential.KeyFileOf(j.Dir.Written(bundle.APIKeys)).Names(), ", ")
+	if j.Reached() {
+		return kit.Passed("keys", "these API keys will be valid: %s", keys)
+	}
+	return restoreWarning("keys", "no host has the cluster's files, so any key that another operator has revoked becomes valid again; these API keys will be valid: "+keys)
+}
+
+// restoreLossCheck says which writes the new cluster will not have.
+func restoreLossCheck(r *restoration.Restore) api.Check {
+	point := r.Plan.Point
+	lost := fmt.Sprintf("all writes after index %d will be lost", point.Index)
+	if !point.Time.IsZero() {
+		lost = fmt.Sprintf("all writes after %s (index %d) will be lost", point.Time.UTC().Format(time.RFC3339), point.Index)
+	}
+
+	var running restoration.Status
+	for _, m := range r.Members {
+		if s := r.Report(m).Status; s.Index > running.Index && r.Phase(m) < restoration.Emptied {
+			running = s
+		}
+	}
+	switch running.ClusterID {
+	case "":
+	case point.ClusterID:
+		lost += fmt.Sprintf("; the cluster is still running, and has reached index %d", running.Index)
+	default:
+		lost += fmt.Sprintf(", and so will every write to the running cluster %.8s, because the backup is from cluster %.8s", running.ClusterID, point.ClusterID)
+	}
+	return restoreWarning("loss", lost)
+}
+
+// restoredCluster is the output of "hosts restore".
+type restoredCluster struct {
+	ID        string `json:"id"` // the value for --again
+	Store     string `json:"store"`
+	Target    string `json:"target"`     // the pinned TARGET in STORE@TARGET; never "latest"
+	Index     uint64 `json:"index"`      // the old cluster's last log entry that was restored
+	ClusterID string `json:"cluster_id"` // the new cluster's id
+
+	Members []restoredMember `json:"members"`
+}
+
+type restoredMember struct {
+	Member string `json:"member"`
+	Host   string `json:"host"`
+	Role   string `json:"role"`
+	// OldData is the directory on the host to which the data was moved, if there was any.
+	OldData string `json:"old_data,omitempty"`
+	// Backups is set if the host's backup jobs were resumed.
+	Backups bool `json:"backups"`
+}
+
+func restoredDocument(r *restoration.Restore) output.Document {
+	p := r.Plan
+	result := restoredCluster{ID: p.ID, Store: p.Store, Target: p.Point.Target, Index: p.Point.Index, ClusterID: r.ClusterID}
+	for _, m := range r.Members {
+		report := r.Report(m)
+		member := restoredMember{Member: m.Name, Host: m.Host(), Role: api.RoleNonVoter, OldData: report.Record.Aside, Backups: report.RunsBackups}
+		if p.Votes(m.Name) {
+			member.Role = api.RoleVoter
+		}
+		result.Members = append(result.Members, member)
+	}
+
+	names := kit.NamesOf(result.Members, func(m restoredMember) string { return m.Member })
+	return output.Document{Kind: "hosts-restore", Value: result, Names: names, View: func(bool) output.View {
+		t := kit.Table("member", "host", "role", "old data")
+		for _, m := range result.Members {
+			kit.AddRow(&t, m.Member, m.Host, m.Role, cmp.Or(m.OldData, "-"))
+		}
+		return output.View{Headline: p.Pinned() + " was restored as cluster " + r.ClusterID, Notes: restoredNotes(r), Sections: []output.Section{t}}
+	}}
+}
+
+// restoredNotes returns what is left for the operator to do.
+func restoredNotes(r *restoration.Restore) []string {
+	notes := []string{"backups have resumed"}
+	if len(r.BackupHosts()) == 0 {
+		store := words.Quote(r.Plan.Store)
+		notes = []string{
+			"backups are off; if no other cluster uses the store, run these commands on " + cmp.Or(r.Reader.Host(), "a host that can write to it") + ":",
+			"  sudo tidalctl backup save " + store + " --override=other_cluster",
+			"  sudo tidalctl backup enable " + store,
+		}
+	}
+
+	pinnedOnHost := slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Report(m).Record.PinsCluster })
+	if r.Plan.PinsCluster || pinnedOnHost {
+		notes = append(notes, "cluster_id is set to the new id, which takes effect at the next restart: tidalctl rolling restart")
+	}
+	return append(notes, "keep any old data until you have checked the cluster, because it may be the only copy of later writes")
+}

@@ -1,0 +1,115 @@
+//go:build full || soak
+
+package guides
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/testenv/hosts"
+)
+
+// killingLogin stands between tidalctl and ssh. As soon as one host has completed the step in $KILL_AFTER, it
+// kills tidalctl, which leaves that step running on the other hosts.
+const killingLogin = `cat > login <<'END'
+#!/bin/sh
+ssh "$@"
+code=$?
+case "$*" in *"restore-step $KILL_AFTER "*) kill -9 $PPID ;; esac
+exit $code
+END
+chmod +x login`
+
+// asColleague prefixes a command to run it in a second operator's cluster directory.
+const asColleague = "HOME=$PWD/colleague "
+
+func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db2", "db3", "db4"))
+	if o == nil {
+		return
+	}
+
+	// db1 alone has the store, db2 has its data in a mount point, and db4 is a non-voter with shards.
+	const store = "/srv/all orders"
+	const via = ` --via "$PWD/login {host} sudo"`
+	o.RunAsRoot("db2", "mkdir -p /mnt/disk /var/lib/tidal && mount --bind /mnt/disk /var/lib/tidal")
+	o.run(killingLogin, "tidalctl init prod db1 db2 db3",
+		"tidalctl keys new backup --roles backup >> prod/api.keys", "tidalctl keys new contractor --roles read >> prod/api.keys",
+		"tidalctl bundle write", "tidalctl hosts set"+via, "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl bundle add db4 --non-voter", "tidalctl hosts start db4", "ssh db4 sudo tidalctl join --non-voter --hold-shards --yes",
+		"tidalctl config set --no-restart --yes cluster_id="+o.clusterID(), "tidalctl collections create books --sharded --yes")
+
+	o.writeBook("saved")
+	o.RunAsRoot("db1", "tidalctl backup enable '"+store+"'")
+	o.writeBook("followed")
+	index := strings.TrimSpace(o.Run(`tidalctl status -o 'template={{.relay_log_len}}'`))
+	o.until(`ssh db1 "sudo tidalctl backup restore '`+store+`@index=`+index+`'" && echo covered`, "covered\n")
+	o.RunAsRoot("db1", "systemctl stop tidal-backup-follow")
+	o.writeBook("lost")
+
+	// The operator's directory misses a revocation, and db3 is a new machine.
+	o.run("mkdir colleague", asColleague+"tidalctl hosts fetch prod db1 --dir colleague/prod"+via, asColleague+"tidalctl keys revoke contractor --yes")
+	o.Replace("db3")
+	for _, host := range []string{"db1", "db2", "db3", "db4"} {
+		o.RunAsRoot(host, "echo 'admin ALL=(root) NOPASSWD: /usr/bin/tar, /usr/bin/tidalctl' > /etc/sudoers.d/admin")
+	}
+
+	const restore = "tidalctl hosts restore '" + store + "@latest'"
+	const confirmed = restore + " --confirm=prod"
+	killAfter := func(step, who string) {
+		t.Helper()
+		o.refused(who+"KILL_AFTER="+step+" "+confirmed+" || exit", 137, "")
+	}
+
+	o.expect(restore+" --dry-run", "will be lost")
+	o.refused(restore, ctl.ExitUsage, "--confirm=prod")
+	killAfter("copy", "")
+	killAfter("receive", "")
+	o.expectBooks("saved", "followed", "lost")
+
+	killAfter("stop", "")
+	killAfter("start", "")
+	killAfter("await", asColleague)
+	o.run("tidalctl wait --for=leader")
+	killAfter("tidy", "")
+	o.writeBook("newer")
+	o.run(asColleague + confirmed)
+
+	o.waitHealthy()
+	o.refused(confirmed, ctl.ExitRefused, "--again")
+	o.expectBooks("saved", "followed", "newer")
+	o.expect("tidalctl members show db4 -o json", `"hold_shards": true`)
+	o.until(stoppedBackups, "result: ok")
+	o.RunAsRoot("db1", "test -d /var/lib/tidal.before-*/groups && test ! -e /var/lib/tidal.restore-copy")
+	o.RunAsRoot("db2", "test -d /var/lib/tidal/lost+found/tidal.before-*/groups")
+	o.RunAsRoot("db3", "grep "+o.clusterID()+" /etc/tidal/tidal.yaml && ! grep -e ^contractor -e TIDAL_RESTORE /etc/tidal/api.keys /etc/tidal/tidald.env")
+
+	// A deliberate second restore returns to the old cluster's log, without a host that is gone.
+	o.PowerOff("db3")
+	refusal, _ := o.Try(confirmed) // Only its advice is needed.
+	again := "tidalctl hosts restore '" + store + "@index=" + index + "' --confirm=prod " + regexp.MustCompile(`--again \S+`).FindString(refusal)
+	o.refused(again, ctl.ExitRefused, "--without db3")
+	o.run(again + " --without db3")
+	o.expectBooks("saved", "followed")
+	o.refused(again+" --without db3", ctl.ExitRefused, "already finished")
+}
+
+func (o *operator) writeBook(id string) {
+	o.t.Helper()
+	o.until("tidalctl items set "+id+" n=1 --collection books --replace --yes && echo written", "written\n")
+}
+
+// expectBooks requires that the collection has exactly the given ones of the test's items.
+func (o *operator) expectBooks(want ...string) {
+	o.t.Helper()
+	export := o.Run("tidalctl export --collection books")
+	for _, id := range []string{"saved", "followed", "lost", "newer"} {
+		if strings.Contains(export, `"`+id+`"`) != slices.Contains(want, id) {
+			o.t.Fatalf("want exactly the items %q:\n%s", want, export)
+		}
+	}
+}
