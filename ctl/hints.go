@@ -236,7 +236,7 @@ func guessCommands(cmd *cobra.Command, args []string) []guess {
 		return nil // Every error suggests --help.
 	}
 	if len(found) == 0 && !onlyReads(word) {
-		found = children(cmd.Root(), word) // "members add" is "join"
+		found = children(cmd.Root(), word) // "members join" is "join"
 	}
 	var guesses []guess
 	for _, one := range found {

@@ -15,8 +15,8 @@ import (
 // joinWithin is how long a page waits for a new member: most of it is the transfer of a snapshot.
 const joinWithin = time.Hour
 
-// withoutBundles says how a member is added to a cluster that "tidalctl init" has not made.
-const withoutBundles = "If the cluster does not use bundles, set `TIDAL_SEED`, `TIDAL_ADVERTISE_GRPC` and `TIDAL_ADVERTISE_HTTP` in the new member's `/etc/tidal/tidald.env` " +
+// withoutInit says how a member is added to a cluster that "tidalctl init" has not made.
+const withoutInit = "If the cluster was set up without `tidalctl init`, set `TIDAL_SEED`, `TIDAL_ADVERTISE_GRPC` and `TIDAL_ADVERTISE_HTTP` in the new member's `/etc/tidal/tidald.env` " +
 	"and start the service instead. For a non-voter, also set `TIDAL_NON_VOTER=true`."
 
 // Books returns the runbooks beside the drills.
@@ -81,8 +81,7 @@ func replaceLost() Runbook {
 		Name: "replace-a-lost-member",
 		Goal: "Replace a failed node whose machine or disk is lost.",
 		When: "If only the process has exited, restart it with its existing data instead. If the replacement does not become a voter, `tidalctl why NAME` shows what it is waiting for. The replacement for a non-voter remains a non-voter.\n\n" +
-			"If the new machine has a different address, first run `tidalctl bundle add NAME=HOST --move`. If the member was added after `init`, " +
-			"also run `tidalctl join --seed URL` on its host.\n\n" + withoutBundles,
+			"If the new machine has a different address, [record that address](../docs/reference/membership.md#changing-a-members-address) first.\n\n" + withoutInit,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, func(m api.Region) bool { return !m.Reachable })
 			if !found {
@@ -99,7 +98,7 @@ func growAndShrink() Runbook {
 	return Runbook{
 		Name: "grow-and-shrink",
 		Goal: "Scale out from three members to five, so that the cluster tolerates two failures, and then scale back in.",
-		When: "Keep the number of voters odd: four voters tolerate no more failures than three. To add read capacity, [add non-voters (read replicas)](add-a-region-for-reads.md) instead.\n\nWith sharded collections, the replication factor also limits fault tolerance: a shard with three replicas survives the loss of two members. The replication factor defaults to 3 in clusters of five or more members, so a seven-member cluster can lose three members only with `shards.copies: 4`.\n\n" + withoutBundles,
+		When: "Keep the number of voters odd: four voters tolerate no more failures than three. To add read capacity, [add non-voters (read replicas)](add-a-region-for-reads.md) instead.\n\nWith sharded collections, the replication factor also limits fault tolerance: a shard with three replicas survives the loss of two members. The replication factor defaults to 3 in clusters of five or more members, so a seven-member cluster can lose three members only with `shards.copies: 4`.\n\n" + withoutInit,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, add(s, a, name))
@@ -118,7 +117,7 @@ func addRegion() Runbook {
 		Goal: "Add read replicas in another region, to serve local reads without increasing write latency.",
 		When: "The new members are [non-voters](../docs/operate/non-voters.md). They replicate the data and forward writes to the leader, but writes never wait for them, and they do not change how many voters can fail. " +
 			"Add two, so that the region can still serve reads while one restarts. Every member must run a version that supports non-voters.\n\n" +
-			"Afterwards, configure the clients in that region with the new members' addresses, followed by a voter's address as a fallback. To undo the change, use `tidalctl members remove`.\n\n" + withoutBundles,
+			"Afterwards, configure the clients in that region with the new members' addresses, followed by a voter's address as a fallback. To undo the change, use `tidalctl members remove`.\n\n" + withoutInit,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, addNonVoter(s, a, name))
@@ -132,7 +131,7 @@ func moveAll() Runbook {
 	return Runbook{
 		Name: "move-to-other-machines",
 		Goal: "Migrate a cluster to new machines without downtime, replacing one member at a time.",
-		When: "The new members get new names. Give clients their addresses before you remove the last old member; `tidalctl bundle` updates your own context for you. To replace a non-voter, join its replacement with `--non-voter`.\n\n" + withoutBundles,
+		When: "The new members get new names. Give clients their addresses before you remove the last old member; `tidalctl` updates your own context for you. To replace a non-voter, join its replacement with `--non-voter`.\n\n" + withoutInit,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			old := leaderLast(s)
 			if len(a.New) < len(old) {
@@ -159,8 +158,7 @@ func recoverMajority() Runbook {
 			"A Kubernetes pod has no writable directory for the plan, so keep it on your own machine. Run `kubectl -n tidal exec tidal-0 -- tidalctl recover plan --out - > plan.json`, " +
 			"and then `kubectl -n tidal exec -i tidal-0 -- tidalctl recover apply - --confirm=NAME < plan.json`.\n\n" +
 			"Recovery starts a new log history, so every change feed expires and its consumer has to read all the data again.\n\n" +
-			"The steps below add replacements under new names. To reuse a lost member's name, also pass `--rejoin` (`TIDAL_REJOIN=true`). " +
-			"Afterwards, run `tidalctl bundle remove NAME` for each member that you have abandoned.\n\n" + withoutBundles,
+			"The steps below add replacements under new names. To reuse a lost member's name, also pass `--rejoin` (`TIDAL_REJOIN=true`).\n\n" + withoutInit,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, responding)
 			if !found {

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,16 +41,11 @@ func byBundle(name, flags string) string {
 			ssh + "tidalctl start --new-cluster - < prod/" + name + ".bundle"
 	}
 
-	start := ssh + "tidalctl start - < prod/" + name + ".bundle"
-	if slices.Contains(firstMembers(), name) {
-		return start
-	}
-	join := ssh + "tidalctl join " + strings.Replace(flags, "http://", "https://", 1) + " --yes"
-	add := "tidalctl bundle add " + name + ".example"
+	add := "tidalctl members add " + name + ".example"
 	if strings.Contains(flags, "--non-voter") {
 		add += " --non-voter"
 	}
-	return add + "\n" + start + "\n" + join
+	return add + " --yes"
 }
 
 func firstMembers() []string { return []string{"us-east", "us-west", "ap-south"} }
@@ -66,7 +60,7 @@ func onPages() Args {
 		RestartWaits: true,
 		Start:        byBundle,
 		Stop: func(name string) string {
-			return "ssh " + name + ".example sudo systemctl disable --now tidald\ntidalctl bundle remove " + name
+			return "ssh -t " + name + ".example sudo systemctl disable --now tidald"
 		},
 		New: []string{"eu-west", "eu-north", "sa-east"},
 	}

@@ -17,9 +17,9 @@ func TestGuides_FromInitToRotation(t *testing.T) {
 	o.follow(startPage, "Generate the configuration")
 	o.startCluster()
 
-	add := section(t, membersPage, "Add a member")
-	o.run(add...)
-	o.run(renamed(add, "db4", "db5")...)
+	o.follow(membersPage, "Add a member")
+	o.run("tidalctl bundle add db5.example", "tidalctl hosts start db5")
+	o.run(renamed(section(t, membersPage, "Join from the new host"), "db4", "db5")...)
 	o.load.useMembers("db1", "db2", "db3", "db4", "db5")
 	o.run("tidalctl wait --for=member=db4:voter --for=member=db5:voter --for=healthy")
 	o.run("ssh db5.example sudo tidalctl wait --for=healthy")
@@ -87,7 +87,7 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	o.follow(startPage, "Generate the configuration")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
-	o.run(section(t, membersPage, "Add a member")[:2]...)
+	o.refused("tidalctl members add db4.example --yes --stall-timeout 5s", ctl.ExitPartial, "cannot connect to db4")
 
 	const join = "ssh db4.example sudo tidalctl join --seed https://db1.example:9500"
 	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed https://db1.example:9501", ctl.ExitRefused, "no process is listening")

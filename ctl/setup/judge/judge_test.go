@@ -158,6 +158,7 @@ func TestJudge_Cases(t *testing.T) {
 		{"an old bundle on a new machine", among(NewHost, bundle(first, withoutKey), current), Outdated},
 		{"a harmless bundle of 0.4.0 on a new machine", among(NewHost, bundle(released(1, withoutKey), withoutKey), current), passes},
 		{"a harmless old bundle that joins", among(Join, bundle(first, withoutKey), current), passes},
+		{"a join without a new key", among(Join, bundle(first, withoutKey), member("a", added, withKey)), Outdated},
 		{"a revoked key that joins", among(Join, bundle(added, withKey), current), Outdated},
 		{"the copy of a host that is behind", among(Refresh, bundle(first, withoutKey), current), Outdated},
 		{"that copy for a new cluster", among(Inherit, bundle(first, withoutKey), current), Outdated},

@@ -49,7 +49,7 @@ func TestAbandon_GoesBackWithoutAFailingRequest(t *testing.T) {
 				expectRefusal(t, err, CodeTooLate, "cannot be restored")
 				continue
 			}
-			if outcome != Abandoned || len(Unfinished(c.dir())) > 0 {
+			if outcome != Abandoned || len(Unfinished(c.dir().Dir)) > 0 {
 				t.Fatalf("after %d installations: %q, %v", installs, outcome, err)
 			}
 

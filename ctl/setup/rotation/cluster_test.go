@@ -88,7 +88,7 @@ func newCluster(t *testing.T) *fakeCluster {
 func (c *fakeCluster) dir() *setup.Tx { return must(setup.Begin(c.path)) }
 
 func (c *fakeCluster) join(name string, archive []byte) {
-	h := &host{name: name, tx: c.t.TempDir(), reloader: auth.NewReloader(nil, prometheus.NewRegistry())}
+	h := &host{name: name, dir: c.t.TempDir(), reloader: auth.NewReloader(nil, prometheus.NewRegistry())}
 	h.unpack(c.t, archive)
 
 	certificate := h.file(bundle.Certificate)

@@ -49,6 +49,7 @@ if [ "$*" = "tar -chf - -C /etc/tidal ." ]; then exec tar -chf - -C "$host" .; f
 if [ "$1" = tar ]; then exec "$@"; fi
 if [ -e "$host.read-only" ]; then echo "Connection closed by remote host" >&2; exit 255; fi
 shift
+if [ "$*" = "start -" ]; then set -- bundle install -; fi
 exec "$program" ` + onHost + ` "$PWD" "$host" "$@"
 `
 
@@ -68,6 +69,7 @@ func runOnHost(l *lab, host string, args []string) int {
 // lab is a cluster and its operators in a directory. All of its state is in files, because the hosts are processes of their own.
 //
 //	roster           the names of the members
+//	removed          the names of the members that have a tombstone
 //	commands         what was run on the hosts
 //	restarts         the members that were restarted
 //	NAME/            the files of a host, which its member reads for each request
@@ -77,6 +79,9 @@ func runOnHost(l *lab, host string, args []string) int {
 type lab struct {
 	t    *testing.T
 	root string
+
+	// duringJoin, if not nil, runs before a member is admitted. Its error fails the join.
+	duringJoin func() error
 }
 
 // newLab starts the members a, b and c for the operator ann. flags are those of init.
@@ -112,6 +117,7 @@ func (l *lab) commands(base *ctl.Factory) []*cobra.Command {
 	return []*cobra.Command{
 		install.NewInitCmd(f), install.NewBundleCmd(f), hosts.NewRotateCmd(f), hosts.NewHostsCmd(f), hosts.NewCertificatesCmd(f),
 		about.NewKeysCmd(f, hosts.NewKeysCmds(f)...), about.NewConfigCmd(f, hosts.NewConfigCmds(f, l.restart)...),
+		kit.Noun(&cobra.Command{Use: "members"}, hosts.NewMembersAddCmd(f, l.join)),
 	}
 }
 
@@ -261,6 +267,10 @@ func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 		m.HTTPAddr = m.Name + ":9500"
 		m.GRPCAddr = m.Name + ":9600"
 		members.Members = append(members.Members, api.Member{Name: m.Name, Role: m.Role, HTTPAddr: m.HTTPAddr, GRPCAddr: m.GRPCAddr})
+	}
+
+	for removed := range strings.FieldsSeq(l.read("removed")) {
+		members.Tombstones = append(members.Tombstones, api.Tombstone{Name: removed, Incarnation: "former-" + removed})
 	}
 
 	w := httptest.NewRecorder()
