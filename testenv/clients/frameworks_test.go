@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/testenv/cluster"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
@@ -40,28 +39,6 @@ func (b bed) commonJS(t *testing.T) {
 	// With two copies of the package in one process, instanceof would miss the other copy's errors.
 	const oneCopy = `import("tidaldb").then((esm) => assert.equal(esm.TidalError, require("tidaldb").TidalError))`
 	run(t, dir, nil, "node", "--eval", oneCopy)
-}
-
-func (b bed) nextJS(t *testing.T) {
-	const next = "node_modules/next/dist/bin/next"
-	dir := b.nodeProject(t, "apps/next")
-	c := cluster.Start(t, b.tidald, cluster.Options{})
-	run(t, dir, appEnv(siteOf(c)), "node", next, "build")
-
-	port := freePort(t)
-	app := startApp(t, c, dir, port, "node", next, "start", "--hostname", "127.0.0.1", "--port", fmt.Sprint(port))
-
-	shop := siteOf(c).collection(t, "default")
-	for _, title := range []string{"Blue mug", "Red mug"} {
-		_, err := shop.PutItems(patient(t), []client.Item[map[string]any]{{ID: "mug", Attrs: map[string]any{"title": title}}})
-		must(t, err)
-
-		page, err := fetch(t.Context(), app+"/shop")
-		if err != nil || !strings.Contains(string(page), title) {
-			t.Errorf("the page does not show %q: %v\n%s", title, err, page)
-		}
-	}
-	visitDuringFailures(t, c, app)
 }
 
 // nodeProject copies an application out of the checkout, and installs its dependencies and the client.

@@ -4,7 +4,7 @@ import { InvalidError } from "./errors.js";
 import { Pacer } from "./pacer.js";
 import { Preference } from "./preference.js";
 import { Retries, leastRetryMs } from "./retry.js";
-import { isRenderingSignal, uncached } from "./runtime.js";
+import { allowsNoStore, cacheOptions, isRenderingSignal } from "./runtime.js";
 import * as tables from "./tables.js";
 import { Watchdog, sleep } from "./timers.js";
 import { byteLength, toJSON } from "./values.js";
@@ -63,7 +63,7 @@ export class Connection {
   readonly #credentials: Credentials;
   readonly #keepalive: boolean;
   readonly #pacer = new Pacer();
-  readonly #uncached = uncached();
+  readonly #allowsNoStore = allowsNoStore();
 
   /** With keepalive, a browser completes a write after the visitor has left the page. */
   constructor(options: ConnectionOptions, credentials: Credentials, keepalive: boolean) {
@@ -192,9 +192,11 @@ export class Connection {
     if (request.body !== undefined) headers["Content-Type"] = "application/json";
 
     const send = this.#fetch ?? fetch;
-    const keepalive = this.#keepalive && request.writes === true;
+    const writes = request.writes === true;
+    const keepalive = this.#keepalive && writes;
+    const caching = this.#allowsNoStore ? cacheOptions(writes) : {};
     // Members never redirect, and another server that does so must not get the request.
-    return send(url, { method: request.method, headers, body: request.body ?? null, signal, keepalive, redirect: "manual", ...this.#uncached });
+    return send(url, { method: request.method, headers, body: request.body ?? null, signal, keepalive, redirect: "manual", ...caching });
   }
 }
 

@@ -116,6 +116,28 @@ test("requests opt out of caching, and a framework's rendering signal passes thr
   await assert.rejects(building.collection().search("mug"), (thrown) => thrown === dynamic);
 });
 
+test("the cache option follows the current Next.js render", async (t) => {
+  const { shop, requests } = connect("http://a");
+  const cacheDuring = async (render: object | undefined): Promise<string | undefined> => {
+    Object.assign(fetch, { __nextGetStaticStore: () => ({ getStore: () => render }) });
+    await shop.search("mug");
+    return requests.at(-1)!.cache;
+  };
+  const next15 = Symbol.for("next-patch");
+  t.after(() => {
+    Reflect.deleteProperty(fetch, "__nextGetStaticStore");
+    Reflect.deleteProperty(globalThis, next15);
+  });
+
+  assert.equal(await cacheDuring({ isStaticGeneration: true }), undefined);
+  assert.equal(await cacheDuring({ isStaticGeneration: false }), "no-store");
+  assert.equal(await cacheDuring({ fetchCache: "only-cache" }), undefined);
+
+  Reflect.set(globalThis, next15, true);
+  assert.equal(await cacheDuring(undefined), undefined);
+  assert.equal(await cacheDuring({ fetchCache: "auto" }), "no-store");
+});
+
 test("a page works without Tidal's headers, but takes no other JSON for an acknowledgement", async () => {
   const bodies = [{ index: 7, ack: "quorum", accepted: 1, refused: [] }, { results: [], applied_index: 7 }, { status: "ok" }];
   let lastURL = "";

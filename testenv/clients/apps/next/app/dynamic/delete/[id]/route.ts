@@ -1,0 +1,1 @@
+export { deleteCup as GET } from "../../../tidal";

@@ -1,0 +1,3 @@
+export { deleteCup as GET } from "../../../tidal";
+
+export const fetchCache = "force-cache";
