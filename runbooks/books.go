@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor"
@@ -183,71 +182,6 @@ func recoverMajority() Runbook {
 			return steps, nil
 		},
 	}
-}
-
-func restoreBackup() Runbook {
-	const store = "/backups/orders"
-	return Runbook{
-		Name: "restore-a-backup",
-		Goal: "Start a new cluster from a backup, or use point-in-time recovery to return to just before a mistake.",
-		When: "Do this if every member's data is lost, or if a mistake has corrupted it. Writes made after the restore point are lost. If only one shard has lost its replicas, keep the cluster and run `tidald restore-shard NUMBER STORE` on a voter's machine instead.\n\n" +
-			"`tidalctl backup restore " + store + "@2026-12-25T14:02:59Z` checks that the backup store covers that time and prints the steps to restore it, without changing anything. " +
-			"The steps below restore the newest full backup. If `tidalctl backup follow` has been copying the log, you can instead set `TIDAL_RESTORE` to a recovery target, which must be the same on every member: " +
-			"`" + store + "@latest` loses the least data, and `" + store + "@2026-12-25T14:02:59Z` excludes all writes after that time. " +
-			"See the [restore guide](../docs/operate/restore.md) for details, including object storage and Kubernetes.\n\n" +
-			"A member that already has data ignores `TIDAL_RESTORE`. Move the old data aside, and keep it until you have checked the new cluster, because it may be the only copy of the later writes. " +
-			"You need enough disk space for both the old and the restored data. If you use a different data directory, move that one. If `/var/lib/tidal` is a mount point, move its contents, including hidden files, to another disk.\n\n" +
-			"The voters listed in `prod/tidal.yaml` bootstrap the new cluster, and all other members join afterwards. Before you start, check whether any of these cases applies:\n\n- If one of those voters has left the cluster, run `tidalctl bundle remove NAME`.\n- If the bundles were last written by version 0.4.0, run `tidalctl bundle write`.\n" +
-			"- To restore onto different hosts, [create a new cluster directory with the same keys](../docs/operate/directory.md#new-hosts).\n" +
-			"- If `prod/tidal.yaml` sets `cluster_id`, remove the setting and run `tidalctl bundle write`. Set it to the new cluster's id afterwards.\n" +
-			"- If the cluster does not use bundles, run `systemctl start tidald` instead of `tidalctl start --new-cluster`.",
-		Plan: func(s api.Status, a Args) ([]Step, error) {
-			// Only the user of the service and root can read a store in a directory.
-			onStore := func(verb string) string { return onHosts(s.Regions[:1], "sudo tidalctl backup "+verb) }
-			steps := []Step{
-				{Name: "list the backups and the time ranges that can be restored", Command: onStore("list " + store), Within: time.Minute},
-				{Name: "verify every file in the backups", Command: onStore("verify " + store), Within: joinWithin},
-				{
-					Name:    "stop the backup follower, if there is one, and any jobs that save or prune backups. In this example, they run on " + s.Regions[0].Name,
-					Command: onHosts(s.Regions[:1], "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
-				},
-				{
-					Name:    "stop every member, including non-voters, and move its data aside. Finish this on all members before you start any of them",
-					Command: onHosts(s.Regions, "'sudo systemctl stop tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
-				},
-			}
-			var nonVoters []Step
-			var voters []api.Region
-			for _, m := range s.Regions {
-				if m.Role == api.RoleNonVoter { // They join the restored cluster.
-					nonVoters = append(nonVoters, addNonVoter(s, a, m.Name))
-					continue
-				}
-				voters = append(voters, m)
-				steps = append(steps, Step{
-					Name: "start " + m.Name + " from the backup", Command: a.Start(m.Name, "--restore "+store), Within: time.Minute,
-				})
-			}
-			steps[len(steps)-1].Until, steps[len(steps)-1].Within = []string{"healthy"}, joinWithin // they wait for each other
-			return append(append(steps, nonVoters...), Step{
-				Name: "save the new cluster's first backup to the store that the old cluster used", Command: onStore("save " + store + " --override=other_cluster"), Within: joinWithin,
-			}, Step{
-				Name:    "remove `TIDAL_RESTORE`, so that a member does not restore the backup again if its disk is replaced",
-				Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
-			}, Step{
-				Name: "restart the backup follower, the enabled timers and any other jobs that you stopped", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow timers.target"), Within: time.Minute,
-			}), nil
-		},
-	}
-}
-
-// onHosts returns a line for each member that runs a command on its host.
-func onHosts(members []api.Region, command string) string {
-	var lines []string
-	for _, m := range members {
-		lines = append(lines, "ssh "+hostOf(m)+" "+command)
-	}
-	return strings.Join(lines, "\n")
 }
 
 // add starts a new member and waits until it is a voter.

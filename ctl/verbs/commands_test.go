@@ -230,6 +230,8 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	defer s.Close()
 	contexts := "current_context: prod\ncontexts: [{name: prod, endpoints: ['" + s.URL + "'], protected: true}]"
 	line["backup restore"] = "store --collection songs --yes"
+	line["hosts restore"] = "/backups/orders --confirm=prod"
+	line["backup restore-step"] = "" // It changes only this host, whatever the context.
 	line["backup enable"] = "/backups/orders"
 	line["backup disable"] = "--yes"
 	io, _, _ := iostreams.Test()

@@ -189,6 +189,8 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		// Without a directory of init, these reach no host. Package hosts tests their results.
 		lines["tidalctl "+strings.Join(strings.Fields(line)[:2], " ")] = []string{line}
 	}
+	lines["tidalctl hosts restore"] = []string{"hosts restore /backups/orders"}
+	lines["tidalctl backup restore-step"] = []string{"backup restore-step inspect"} // It fails without a request.
 	lines["tidalctl drill show"] = []string{"drill show leader-loss", "drill show restore"}
 	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty", "slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
 		lines["tidalctl faults "+action] = []string{"faults " + action + " us-east"}

@@ -50,12 +50,7 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 
 	former := o.clusterID()
 	o.run("tidalctl items delete kept also-kept --confirm=default")
-	restore := section(t, restoreRunbook, "")
-	for example, name := range map[string]string{"us-east.example": "db1", "us-west.example": "db2", "ap-south.example": "db3"} {
-		restore = renamed(restore, example, name)
-		restore = renamed(restore, strings.TrimSuffix(example, ".example")+".bundle", name+".bundle")
-	}
-	o.run(restore...)
+	o.run(section(t, restoreRunbook, "")[0] + " --confirm=prod") // Package pages follows the manual steps.
 	o.run("tidalctl items show kept", "tidalctl items show also-kept")
 	if o.clusterID() == former {
 		t.Error("the restored cluster has the id of the old one")

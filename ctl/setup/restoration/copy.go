@@ -58,9 +58,8 @@ func (r *Restore) relay(ctx context.Context, from bundle.Member, to []bundle.Mem
 		}
 
 		for _, piece := range pieces {
-			size := int64(len(piece.Content))
-			next = Position{File: piece.File, Offset: piece.Offset + size}
-			relayed += size
+			next = piece.End()
+			relayed += int64(len(piece.Content))
 		}
 
 		percent := 100 * relayed / max(r.Plan.Point.Bytes, 1)

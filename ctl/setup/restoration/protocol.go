@@ -154,6 +154,11 @@ type Piece struct {
 	Content []byte `json:"content"`
 }
 
+// End returns the position that follows p.
+func (p Piece) End() Position {
+	return Position{File: p.File, Offset: p.Offset + int64(len(p.Content))}
+}
+
 // Request is a step's input. It travels on stdin, because it contains secrets and arbitrary paths.
 type Request struct {
 	Member string `json:"member"`

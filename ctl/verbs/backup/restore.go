@@ -33,7 +33,7 @@ func newBackupRestoreCmd(f *kit.Factory) *cobra.Command {
 		Short: "Print the steps to restore a cluster, or restore one collection",
 		Long: `Check that a backup or point in time can be restored, and print the steps for systemd and
 Kubernetes. The command reads every file that the restore needs. Without --collection, it
-changes nothing.
+changes nothing. On systemd hosts, "tidalctl hosts restore" carries out the steps for you.
 
 After the @, give a backup id, a timestamp with a time zone, index=N, or latest for the end of
 the log. The default is the newest full backup. The printed steps pin the exact target, so
@@ -238,6 +238,7 @@ func restoreDocument(r restorePlan) output.Document {
 			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, words.Plural(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
 			Notes:    append([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Warnings...),
 		}
+		v.Notes = append(v.Notes, "for a cluster created by init, one command does all of this: tidalctl hosts restore "+words.Quote(r.Store+"@"+r.Target))
 		for _, s := range r.Steps {
 			v.Sections = append(v.Sections, output.Section{Title: fmt.Sprintf("%s %d. %s", s.Platform, s.Number, s.Title), Lines: s.Commands})
 		}

@@ -44,6 +44,9 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 
 	platform = "systemd"
 	add(quiet)
+	add("If you created the cluster with tidalctl init, give every host, including any new machine, the current keys and member list, so that a revoked key stays revoked. "+
+		"Continue if these commands report only that members are missing, down or unable to start. If no host has survived, first delete any revoked keys from api.keys. Run them where you ran init:",
+		"tidalctl hosts sync", "tidalctl hosts start")
 	directory := r.Store
 	if bucket || identity != "" {
 		directory = serviceRestore
@@ -64,7 +67,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	add("Stop all members before restarting any of them, and remove the cluster_id setting if you use it:", "sudo systemctl stop tidald")
 	add("On each member, move the data aside, because a member that has data ignores the backup. If you use a different data directory, move that instead; if it is a mount point, move its contents:",
 		"sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
-	add("If members were added or removed since tidalctl init, first run tidalctl bundle write and install the bundles, so that they list the current members. Start only the voters listed in "+
+	add("Start only the voters listed in "+
 		"the cluster directory's tidal.yaml. If you did not set up the cluster with tidalctl init, use systemctl start tidald, "+
 		"or tidald serve --restore "+words.Quote(restore)+":",
 		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+environmentEscaper.Replace(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo tidalctl start --new-cluster")

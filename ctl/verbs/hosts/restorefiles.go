@@ -159,6 +159,7 @@ func (files *restoreFiles) adapt() error {
 		if err := j.Tx.Remove(m.Name); err != nil {
 			return err
 		}
+		j.Tx.NewEdition() // The new roster has no tombstone from which other operators could learn of this.
 	}
 
 	j.Tx.NoteCreated(now)

@@ -1,0 +1,206 @@
+//go:build linux
+
+package restoration_test
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/setup/restoration/onhost"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+func (w *world) mustRestore(o restoration.Options) *restoration.Restore {
+	w.t.Helper()
+	r, err := w.restore(o)
+	w.check(err)
+	return r
+}
+
+func (w *world) expectRefusal(o restoration.Options, code string) *restoration.RefusedError {
+	w.t.Helper()
+	_, err := w.restore(o)
+	refused, ok := errors.AsType[*restoration.RefusedError](err)
+	if !ok || refused.Code != code {
+		w.t.Fatalf("the restore returned %v, want the refusal %s", err, code)
+	}
+	return refused
+}
+
+func (w *world) expectData(want string) {
+	w.t.Helper()
+	for _, m := range w.machines {
+		if !m.down && (m.data() != want || !m.running) {
+			w.t.Fatalf("%s has %q, want %q; running: %t", m.member.Name, m.data(), want, m.running)
+		}
+	}
+}
+
+func (m *machine) record() restoration.Record {
+	response, err := m.Do(m.w.t.Context(), restoration.Inspect, restoration.Request{})
+	m.w.check(err)
+	return response.Report.Record
+}
+
+// killOnce runs ever longer parts of a restore, until the last host has reached phase.
+func (w *world) killOnce(phase restoration.Phase) {
+	for fuse := 0; w.machines[2].record().Phase < phase; fuse++ {
+		w.fuse = fuse
+		if _, err := w.restore(restoration.Options{Source: latest}); err == nil || fuse > 1000 {
+			w.t.Fatalf("the restore was not interrupted in phase %d: %v", phase, err)
+		}
+	}
+	w.fuse = -1
+}
+
+func TestRestore_EndsWithTheExpectedWritesAfterAnyInterruption(t *testing.T) {
+	testenv.Slow(t)
+	const plenty = 1000
+	whole := newWorld(t)
+	whole.fuse = plenty
+	whole.mustRestore(restoration.Options{Source: latest})
+
+	for fuse := range plenty - whole.fuse {
+		t.Run(fmt.Sprint(fuse), func(t *testing.T) {
+			t.Parallel()
+			interruptAndRerun(newWorld(t), fuse)
+		})
+	}
+}
+
+func interruptAndRerun(w *world, fuse int) {
+	a, c := w.machines[0], w.machines[2]
+	w.writeFile(filepath.Join(a.Dir, bundle.OwnEnvFile), "GOGC=50\nTIDAL_CLUSTER_ID=old")
+	o := restoration.Options{Source: latest}
+
+	w.fuse = fuse
+	if _, err := w.restore(o); err == nil {
+		w.t.Fatal("the restore was not interrupted")
+	}
+	w.fuse = -1
+
+	// Before the rerun, the store grows, and a client writes to the new cluster if there is one.
+	want := "new1 AB"
+	w.archived += "C"
+	if a.record().Phase == restoration.Untouched {
+		w.expectData("old ABCD")
+		want += "C"
+	}
+	if w.write("N") {
+		want += "N"
+	}
+
+	if c.record().Phase < restoration.Finished {
+		w.mustRestore(o)
+	}
+	w.expectRefusal(o, restoration.CodeAlreadyRestored)
+	w.expectData(want)
+
+	for _, m := range w.machines {
+		if old := read(m.record().Aside, "groups", "0"); old != "old ABCD" {
+			w.t.Errorf("the old data of %s is %q", m.member.Name, old)
+		}
+	}
+	if variables := read(a.Dir, bundle.OwnEnvFile); variables != "GOGC=50\nTIDAL_CLUSTER_ID='new1'\n" {
+		w.t.Errorf("the variables are %q", variables)
+	}
+	if !a.following || !c.holdsShards || w.pinned != "new1" {
+		w.t.Errorf("backups: %t, the non-voter's shards: %t, cluster_id: %q", a.following, c.holdsShards, w.pinned)
+	}
+}
+
+func TestRestore_RefusesBeforeStoppingAnything(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault func(*machine)
+		code  string
+	}{
+		"a host is down":     {func(m *machine) { m.down = true }, restoration.CodeHostNotReady},
+		"a disk is full":     {func(m *machine) { m.Disk.FreeBytes = 1 }, restoration.CodeHostNotReady},
+		"the files are data": {func(m *machine) { m.Dir = m.Disk.DataDir }, restoration.CodeHostNotReady},
+		"there is no backup": {func(m *machine) { m.w.archived = "" }, restoration.CodeNoBackup},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			c.fault(w.machines[2])
+			w.expectRefusal(restoration.Options{Source: latest}, c.code)
+			w.expectData("old ABCD")
+		})
+	}
+}
+
+func TestRestore_ASecondOneIsDeliberate(t *testing.T) {
+	w := newWorld(t)
+	first := w.mustRestore(restoration.Options{Source: latest})
+	w.write("N")
+	w.expectRefusal(restoration.Options{Source: first.Plan.Pinned()}, restoration.CodeAlreadyRestored)
+
+	again := restoration.Options{Source: latest, Again: first.Plan.ID}
+	w.mustRestore(again)
+	w.write("M")
+	w.expectRefusal(again, restoration.CodeAlreadyRestored)
+	w.expectData("new2 ABM")
+
+	w.mustRestore(restoration.Options{Source: store + "@index=1"})
+	w.expectData("new3 A")
+}
+
+func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
+	w := newWorld(t)
+	w.killOnce(restoration.Emptied)
+	w.expectRefusal(restoration.Options{Source: store + "@index=1"}, restoration.CodeUnfinished)
+
+	w.machines[1].down = true
+	o := restoration.Options{Source: latest, Without: []string{"b"}}
+	o.Again = w.expectRefusal(o, restoration.CodeUnfinished).Again
+	w.mustRestore(o)
+
+	w.expectData("new1 AB")
+	if !w.machines[0].following {
+		t.Error("the backups that the first attempt stopped have not resumed")
+	}
+}
+
+func TestRestore_DoesNotContinueOverDataFromAManualStart(t *testing.T) {
+	w := newWorld(t)
+	w.killOnce(restoration.Emptied)
+	w.machines[0].setData("old ABCDE")
+	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeUnfinished)
+}
+
+func TestRestore_ContinuesOnAReplacedMachine(t *testing.T) {
+	for _, hasJoined := range []bool{false, true} {
+		w := newWorld(t)
+		w.killOnce(restoration.Starting)
+		w.write("N")
+
+		b := w.machines[1]
+		b.replace()
+		if hasJoined {
+			w.check(b.Start(t.Context()))
+		}
+
+		w.mustRestore(restoration.Options{Source: latest})
+		w.expectData("new1 ABN")
+		if b.record().Aside != "" || b.variable(onhost.EnvRestore) != "" {
+			t.Errorf("joined: %t: the replacement's data was moved, or it would restore again", hasJoined)
+		}
+	}
+}
+
+func TestRestore_AnOvertakenOperatorChangesNothing(t *testing.T) {
+	w := newWorld(t)
+	c := restoration.Cluster{List: list, Members: []bundle.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	slow, err := restoration.Prepare(t.Context(), c, restoration.Options{Hosts: w, Source: latest, Store: store, Note: func(string) {}})
+	w.check(err)
+
+	w.mustRestore(restoration.Options{Source: latest})
+	w.write("N")
+	if slow.Run(t.Context(), w) == nil {
+		t.Error("both restores succeeded")
+	}
+	w.expectData("new1 ABN")
+}

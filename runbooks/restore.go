@@ -1,0 +1,89 @@
+package runbooks
+
+import (
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const exampleStore = "/backups/orders"
+
+const restoreIntro = "Do this if every member's data is lost, or if a mistake has corrupted it. Writes made after the restore point are lost.\n\n" +
+	"Without a suffix, you get the newest full backup. If `tidalctl backup follow` has been copying the log, `" + exampleStore + "@latest` loses the least data, " +
+	"and `" + exampleStore + "@2026-12-25T14:02:59Z` excludes all writes after that time (point-in-time recovery). " +
+	"The [restore guide](../docs/operate/restore.md) covers new machines, buckets, encrypted stores and Kubernetes, and how to restore just one collection or shard.\n\n" +
+	"The old data is moved aside. Keep it until you have checked the new cluster, because it may be the only copy of the later writes. " +
+	"Before you work by hand, check the [special cases](../docs/reference/restore-rules.md#restoring-by-hand), such as a `cluster_id` setting or a host that is gone."
+
+func restoreBackup() Runbook {
+	const command = "tidalctl hosts restore " + exampleStore
+	return Runbook{
+		Name: "restore-a-backup",
+		Goal: "`" + command + "` replaces the cluster with a new one that has the backup's data.",
+		When: restoreIntro,
+		Runs: command,
+		Plan: restoreByHand,
+	}
+}
+
+func restoreByHand(s api.Status, a Args) ([]Step, error) {
+	// Only the service's user and root can read a store in a directory.
+	backupHost := s.Regions[:1]
+	onStore := func(command string) string { return onHosts(backupHost, "sudo tidalctl backup "+command) }
+
+	steps := []Step{{
+		Name: "list the backups and the time ranges that can be restored", Command: onStore("list " + exampleStore), Within: time.Minute,
+	}, {
+		Name: "verify every file in the backups", Command: onStore("verify " + exampleStore), Within: joinWithin,
+	}, {
+		Name: "give every host, including any new machine, the current keys and member list, so that a revoked key stays revoked. " +
+			"Continue if these commands report only that members are missing, down or unable to start. " +
+			"If no host has survived, first delete any revoked keys from `prod/api.keys`",
+		Command: "tidalctl hosts sync\ntidalctl hosts start", Within: time.Minute,
+	}, {
+		Name:    "stop the backup follower, if there is one, and any jobs that save or prune backups. In this example, they run on " + backupHost[0].Name,
+		Command: onHosts(backupHost, "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
+	}, {
+		Name:    "stop every member, including non-voters, and move its data aside. Finish this on all members before you start any of them",
+		Command: onHosts(s.Regions, "'sudo systemctl stop tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
+	}}
+
+	var voters []api.Region
+	var joins []Step
+	for _, m := range s.Regions {
+		if m.Role == api.RoleNonVoter {
+			joins = append(joins, addNonVoter(s, a, m.Name))
+			continue
+		}
+		voters = append(voters, m)
+		steps = append(steps, Step{Name: "start " + m.Name + " from the backup", Command: a.Start(m.Name, "--restore "+exampleStore), Within: time.Minute})
+	}
+
+	// The voters wait for each other, so only the last one can wait for the cluster.
+	last := &steps[len(steps)-1]
+	last.Until = []string{"healthy"}
+	last.Within = joinWithin
+
+	steps = append(steps, joins...)
+	return append(steps, Step{
+		Name:    "save the new cluster's first backup to the store that the old cluster used",
+		Command: onStore("save " + exampleStore + " --override=other_cluster"), Within: joinWithin,
+	}, Step{
+		Name:    "remove `TIDAL_RESTORE`, so that a member does not restore the backup again if its disk is replaced",
+		Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
+	}, Step{
+		Name:    "restart the backup follower, the enabled timers and any other jobs that you stopped",
+		Command: onHosts(backupHost, "sudo systemctl start tidal-backup-follow timers.target"), Within: time.Minute,
+	}), nil
+}
+
+// onHosts returns one line for each member, which runs command on its host. With -t, sudo has a terminal on
+// which to ask for a password.
+func onHosts(members []api.Region, command string) string {
+	var lines []string
+	for _, m := range members {
+		lines = append(lines, "ssh -t "+hostOf(m)+" "+command)
+	}
+	return strings.Join(lines, "\n")
+}
