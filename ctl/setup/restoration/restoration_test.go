@@ -46,15 +46,13 @@ func (m *machine) record() restoration.Record {
 	return response.Report.Record
 }
 
-// killOnce runs ever longer parts of a restore, until the last host has reached phase.
-func (w *world) killOnce(phase restoration.Phase) {
-	for fuse := 0; w.machines[2].record().Phase < phase; fuse++ {
-		w.fuse = fuse
-		if _, err := w.restore(restoration.Options{Source: latest}); err == nil || fuse > 1000 {
-			w.t.Fatalf("the restore was not interrupted in phase %d: %v", phase, err)
-		}
+// killBefore runs a restore until it reaches step.
+func (w *world) killBefore(step restoration.Step) {
+	w.fatalStep = step
+	if _, err := w.restore(restoration.Options{Source: latest}); err == nil {
+		w.t.Fatalf("the restore was not interrupted before %s", step)
 	}
-	w.fuse = -1
+	w.fatalStep = ""
 }
 
 func TestRestore_EndsWithTheExpectedWritesAfterAnyInterruption(t *testing.T) {
@@ -150,7 +148,7 @@ func TestRestore_ASecondOneIsDeliberate(t *testing.T) {
 
 func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
 	w := newWorld(t)
-	w.killOnce(restoration.Emptied)
+	w.killBefore(restoration.Start)
 	w.expectRefusal(restoration.Options{Source: store + "@index=1"}, restoration.CodeUnfinished)
 
 	w.machines[1].down = true
@@ -166,7 +164,7 @@ func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
 
 func TestRestore_DoesNotContinueOverDataFromAManualStart(t *testing.T) {
 	w := newWorld(t)
-	w.killOnce(restoration.Emptied)
+	w.killBefore(restoration.Start)
 	w.machines[0].setData("old ABCDE")
 	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeUnfinished)
 }
@@ -174,7 +172,7 @@ func TestRestore_DoesNotContinueOverDataFromAManualStart(t *testing.T) {
 func TestRestore_ContinuesOnAReplacedMachine(t *testing.T) {
 	for _, hasJoined := range []bool{false, true} {
 		w := newWorld(t)
-		w.killOnce(restoration.Starting)
+		w.killBefore(restoration.Await)
 		w.write("N")
 
 		b := w.machines[1]

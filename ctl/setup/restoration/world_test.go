@@ -39,6 +39,8 @@ type world struct {
 
 	// fuse is the number of actions until the operator and all steps are killed. If it is negative, they never are.
 	fuse int
+	// fatalStep, if set, is a step that reaches no host.
+	fatalStep restoration.Step
 }
 
 type machine struct {
@@ -149,7 +151,7 @@ func (w *world) Each(_ restoration.Step, members []bundle.Member, do func(int, b
 
 func (w *world) Do(ctx context.Context, member bundle.Member, step restoration.Step, request restoration.Request) (response restoration.Response, err error) {
 	m := w.machines[member.Name[0]-'a']
-	if m.down {
+	if m.down || step == w.fatalStep {
 		return response, errors.New("no route to host")
 	}
 
