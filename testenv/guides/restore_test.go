@@ -40,7 +40,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 		"tidalctl keys new backup --roles backup >> prod/api.keys", "tidalctl keys new contractor --roles read >> prod/api.keys",
 		"tidalctl bundle write", "tidalctl hosts set"+via, "tidalctl hosts start")
 	o.waitHealthy()
-	o.run("tidalctl bundle add db4 --non-voter", "tidalctl hosts start db4", "ssh db4 sudo tidalctl join --non-voter --hold-shards --yes",
+	o.run("tidalctl members add db4 --non-voter --hold-shards --yes",
 		"tidalctl config set --no-restart --yes cluster_id="+o.clusterID(), "tidalctl collections create books --sharded --yes")
 
 	o.writeBook("saved")

@@ -2,10 +2,11 @@ package restoration
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // copies reports whether the named member's host gets a copy of the backup. A non-voter needs one only to
@@ -43,10 +44,11 @@ func (r *Restore) copyBackup(ctx context.Context) error {
 
 // relay transfers a copy between hosts, which cannot log in to each other.
 func (r *Restore) relay(ctx context.Context, from bundle.Member, to []bundle.Member) error {
-	const noteEveryPercent = 10
+	const noteEvery = 15 * time.Second
 
 	var next Position
-	var relayed, notedPercent int64
+	var relayed int64
+	noted := time.Now()
 	for {
 		responses, err := r.onEach(ctx, []bundle.Member{from}, Send, func(request *Request) { request.From = next })
 		pieces := responses[from.Name].Pieces
@@ -62,10 +64,9 @@ func (r *Restore) relay(ctx context.Context, from bundle.Member, to []bundle.Mem
 			relayed += int64(len(piece.Content))
 		}
 
-		percent := 100 * relayed / max(r.Plan.Point.Bytes, 1)
-		if percent < 100 && percent >= notedPercent+noteEveryPercent {
-			r.Note(fmt.Sprintf("relayed %d %%", percent))
-			notedPercent = percent
+		if time.Since(noted) >= noteEvery {
+			r.Note("relayed " + words.Bytes(relayed) + " of about " + words.Bytes(r.Plan.Point.Bytes))
+			noted = time.Now()
 		}
 	}
 }

@@ -52,6 +52,10 @@ func (d Disk) copyOf(p restoration.Plan) string { return filepath.Join(d.copies(
 
 // makeDir creates dir, a result of beside, so that only its owner can read it.
 func (d Disk) makeDir(dir string) error {
+	// The member's user can create links in its data directory, which root must not follow.
+	if place.RealPath(dir) != dir {
+		return errors.New(dir + " leads through a symbolic link; remove the link")
+	}
 	if err := bundle.MakeDataDir(dir); err != nil || !d.IsMount {
 		return err
 	}
