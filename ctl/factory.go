@@ -273,8 +273,10 @@ func (f *Factory) connect(text, context string, endpoints []string) string {
 			})
 		}
 
-		// Under sudo, the context is root's. A command that visits the hosts is for the operator's own machine.
-		if f.UnderSudo() && context != "" && !strings.Contains(line, "{host}") {
+		// Under sudo, the context is root's. A command that visits the hosts, or whose comment says where to
+		// run it, is for the operator's own machine.
+		runsElsewhere := strings.Contains(line, "{host}") || strings.Contains(line, "  # where ")
+		if f.UnderSudo() && context != "" && !runsElsewhere {
 			lines[i] = withSudo(lines[i], named)
 		}
 	}

@@ -62,7 +62,7 @@ const example = "\nThe examples assume a cluster with the members us-east (the l
 // onPages are the commands that pages show where an operator's own belong.
 func onPages() Args {
 	return Args{
-		Restart:      func(m api.Region) string { return "ssh " + m.Name + ".example sudo systemctl restart tidald" },
+		Restart:      func(m api.Region) string { return "ssh -t " + m.Name + ".example sudo systemctl restart tidald" },
 		RestartWaits: true,
 		Start:        byBundle,
 		Stop: func(name string) string {

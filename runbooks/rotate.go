@@ -11,12 +11,17 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// InstallOverSSH is the usual --exec of a rotation.
-const InstallOverSSH = "ssh {host} sudo tidalctl bundle install - < {bundle}"
+// InstallOverSSH is the usual --exec of a rotation. It copies the bundle first, because sudo can ask for a
+// password only if ssh's input is the terminal.
+const InstallOverSSH = `scp {bundle} {host}: && ssh -t {host} "sudo tidalctl bundle install {name}.bundle && rm {name}.bundle"`
 
 // FillInBundle expands a command template for the member in lag. The name and host need no quoting, because
 // they come from the cluster directory, which accepts only plain text.
 func FillInBundle(template string, lag rotation.Lag) string {
+	// scp needs brackets around an IPv6 address, whereas ssh rejects them.
+	if template == InstallOverSSH && strings.Contains(lag.Host, ":") {
+		template = strings.Replace(template, "{host}:", "'[{host}]:'", 1)
+	}
 	return strings.NewReplacer("{name}", lag.Member, "{host}", lag.Host, "{bundle}", words.Quote(lag.Bundle)).Replace(template)
 }
 

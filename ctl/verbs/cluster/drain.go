@@ -56,7 +56,7 @@ re-elected, so stop it right away, and drain only one member at a time.
 Exit 0: the member can be stopped. 6: it cannot; the error explains why, and whether
 leadership has already moved.`,
 		Example: `  tidalctl members drain eu-west --dry-run
-  tidalctl members drain eu-west --yes && ssh eu-west sudo reboot`,
+  tidalctl members drain eu-west --yes && ssh -t eu-west sudo reboot`,
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),

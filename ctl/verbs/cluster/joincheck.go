@@ -269,8 +269,7 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 		if refusal != nil {
 			return &ctl.RefusedError{
 				Code: bundle.CodeOf(refusal), Detail: refusal.Detail,
-				Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from an up-to-date cluster directory; if the bundle is missing, first run tidalctl bundle add",
-					b.Member.Host(), b.Cluster, s.Name)},
+				Try: []string{"tidalctl hosts start " + s.Name + "  # where you ran init; if the member is not listed there, first run tidalctl bundle add"},
 			}
 		}
 		if err == nil { // The dry run reports a seed that does not respond.

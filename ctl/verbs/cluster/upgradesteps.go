@@ -16,7 +16,7 @@ func restartCommand(hasDirectory bool) string {
 	if hasDirectory {
 		return "tidalctl rolling restart"
 	}
-	return "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'"
+	return "tidalctl rolling restart --exec 'ssh -t {host} sudo systemctl restart tidald'"
 }
 
 // upgradeStep is a remaining task during or after an upgrade.

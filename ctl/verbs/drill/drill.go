@@ -209,7 +209,7 @@ func (o *drillOptions) check() error {
 	case d.DeletesData:
 		return kit.BadArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs)
 	case o.Restart == "" && slices.ContainsFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Runs == "tidalctl drill run rolling-restart" }):
-		return kit.BadArgument("rolling-restart needs --exec, the command that restarts a member; or --local", "tidalctl drill run rolling-restart --exec 'ssh {host} systemctl restart tidald'")
+		return kit.BadArgument("rolling-restart needs --exec, the command that restarts a member; or --local", "tidalctl drill run rolling-restart --exec 'ssh -t {host} sudo systemctl restart tidald'")
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ Exit 0: all members were restarted. 1: a member failed to restart or did not com
 --timeout); the message shows which. 6: the cluster is not healthy or a check failed; nothing
 changed.`,
 		Example: `  tidalctl rolling restart
-  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'
+  tidalctl rolling restart --exec 'ssh -t {host} sudo systemctl restart tidald'
   tidalctl rolling restart --exec './upgrade.sh {name}' --expect-version 1.4.3 --dry-run`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -84,7 +84,7 @@ changed.`,
 				return err
 			}
 			if strings.TrimSpace(o.Exec) == "" && o.hosts == nil {
-				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'")
+				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh -t {host} sudo systemctl restart tidald'")
 			}
 			for _, check := range o.Override {
 				if !slices.Contains(doctor.RestartGates(), check) {

@@ -40,7 +40,7 @@ setting applies only to that member's host.
 
 --via is a command prefix that runs its arguments as root on a host and forwards stdin.
 {host} is replaced with the member's host, and {name} with its name. The command is run directly,
-without a shell. The only programs that tidalctl runs through it are tar and tidalctl, and true to test sudo.
+without a shell. The only programs that tidalctl runs through it are tar and tidalctl.
 
 If sudo needs a password, tidalctl prompts for it once per command and never stores it.
 Without a terminal, both sudo and ssh must work without prompting. If you log in with an SSH

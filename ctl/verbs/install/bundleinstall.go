@@ -32,7 +32,7 @@ command warns if the member would not start with the new files.
 A file that was edited on the host is left alone. If the bundle also changes that file, the command
 refuses (exit 6). It also refuses another member's bundle, an older bundle, and a bundle that
 was written without the latest changes on this host or on the other members.`,
-		Example:           "  tidalctl bundle install db1.bundle\n  ssh db1.example sudo tidalctl bundle install - < prod/db1.bundle",
+		Example:           "  tidalctl bundle install db1.bundle\n  ssh root@db1.example tidalctl bundle install - < prod/db1.bundle",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(kit.Files),

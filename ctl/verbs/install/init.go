@@ -70,7 +70,7 @@ Use this to restore onto new hosts.`,
 		Example: `  tidalctl init prod db1.example db2.example db3.example
   tidalctl init prod us-east=10.0.0.1 us-west=10.0.1.1 ap-south=10.0.2.1 --protected
   tidalctl init prod db1.example db2.example db3.example --ca-file ca.pem --ca-key-file ca.key
-  ssh db1.example sudo tar -chC /etc/tidal . | tidalctl init prod --from -`,
+  ssh root@db1.example tar -chC /etc/tidal . | tidalctl init prod --from -`,
 		Annotations:       ctl.ImpactChange.Annotation(),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Args: func(_ *cobra.Command, args []string) error {

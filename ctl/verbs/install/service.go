@@ -135,7 +135,7 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 		Code:   codeRestartNeeded,
 		Detail: fmt.Sprintf("%s has changed since %s was started, but serving members are restarted only with --restart, one at a time", changed, s.Name),
 		Try: []string{
-			"tidalctl rolling restart --exec 'ssh {host} sudo tidalctl start --restart - < " + l.Bundle.Cluster + "/{name}.bundle'  # where you ran init",
+			"tidalctl hosts sync && tidalctl rolling restart  # where you ran init",
 			"sudo tidalctl start --restart  # this host only; pass the bundle if it is new",
 		},
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,14 +47,14 @@ func (f *Factory) SetupTx(path string) (*setup.Tx, error) {
 		return nil, err
 	}
 	const hint = "run the command where you ran init, using the context it created; bundle and rotate also accept the cluster directory as --dir"
-	const lost = "  # if it is lost, or the cluster was set up by hand"
+	fetch := "tidalctl hosts fetch " + words.Quote(cmp.Or(f.Context(), "NAME")) + " HOST  # if it is lost, or the cluster was set up by hand"
 	if authorities == "" {
-		return nil, BadArgument("no context created by tidalctl init is in use; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
+		return nil, BadArgument("no context created by tidalctl init is in use; "+hint, "tidalctl context list", fetch)
 	}
 
 	tx, err := setup.Begin(filepath.Dir(authorities))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, BadArgument(authorities+" is not in a cluster directory; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
+		return nil, BadArgument(authorities+" is not in a cluster directory; "+hint, "tidalctl context list", fetch)
 	}
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: filepath.Dir(authorities), Err: err}
@@ -93,12 +94,24 @@ const CodeStaleDirectory = "stale_directory"
 // RefreshFrom returns a shell command that rebuilds the cluster directory from a host's files. An empty host
 // or cluster becomes a placeholder.
 func RefreshFrom(host, cluster string) string {
-	return copyCommand(host) + " | tidalctl init " + words.Quote(cmp.Or(cluster, "NAME")) + " --from -"
+	host = cmp.Or(host, "HOST")
+	return packCommand(host) + " && " + collectCommand(host) + " | tidalctl init " + words.Quote(cmp.Or(cluster, "NAME")) + " --from -"
 }
 
-func copyCommand(host string) string {
-	return "ssh " + words.Quote(cmp.Or(host, "HOST")) + " sudo tar -chC " + bundle.SystemDir + " ."
+// packCommand returns a shell command that archives a host's files in the operator's home directory there.
+// The archive cannot go to stdout, because sudo needs a terminal to ask for a password.
+func packCommand(host string) string {
+	return "ssh -t " + words.Quote(host) + " 'umask 077; sudo tar -chC " + bundle.SystemDir + " . > " + archiveOf(host) + "'"
 }
+
+// collectCommand returns a shell command that prints and deletes the archive that packCommand creates.
+func collectCommand(host string) string {
+	return fmt.Sprintf("ssh %s 'cat %s && rm %[2]s'", words.Quote(host), archiveOf(host))
+}
+
+// archiveOf returns a file name that needs no quoting. It differs between hosts, which may share a home
+// directory.
+func archiveOf(host string) string { return "tidal-" + url.QueryEscape(host) + ".tar" }
 
 // RefreshFromAll is like RefreshFrom, but combines the files from several hosts.
 func RefreshFromAll(hosts []string, cluster string) []string {
@@ -106,11 +119,13 @@ func RefreshFromAll(hosts []string, cluster string) []string {
 		return []string{RefreshFrom(cmp.Or(hosts...), cluster)}
 	}
 
+	var pack string
 	line := "tidalctl init " + words.Quote(cluster)
 	for _, host := range hosts {
-		line += fmt.Sprintf(" --from <(%s)", copyCommand(host))
+		pack += packCommand(host) + " && "
+		line += fmt.Sprintf(" --from <(%s)", collectCommand(host))
 	}
-	return []string{line + "  # in bash or zsh"}
+	return []string{pack + line + "  # in bash or zsh"}
 }
 
 // RefreshCommand is like RefreshFrom for the existing directory d. host defaults to the first member's host.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,9 @@ type Shell struct {
 
 // stepGrace gives a script time to clean up in a trap.
 const stepGrace = 5 * time.Second
+
+// sshWithTerminal matches a command line that runs ssh -t.
+var sshWithTerminal = regexp.MustCompile(`\bssh( [^\s|&;]+)* -t+ `)
 
 // Leftovers holds one function per step, which kills that step's remaining processes.
 type Leftovers []func()
@@ -77,6 +81,14 @@ func (s Shell) Run(ctx context.Context, line string) error {
 	owned := s.Leftovers != nil && s.Dir != ""
 	killRest := terminateOnCancel(cmd, owned || !s.Factory.IO.InTTY)
 	cmd.WaitDelay = cmp.Or(s.Grace, stepGrace)
+
+	// ssh -t gives sudo a terminal only if its own input is one. Other commands get no input, so that they
+	// cannot wait for it unnoticed.
+	if !owned && s.Factory.CanAsk() && sshWithTerminal.MatchString(line) {
+		cmd.Stdin = s.Factory.IO.In
+		said.echo = s.Factory.IO.Err // The prompt must be visible even if notes are turned off.
+	}
+
 	if owned || s.Guarded {
 		release, spare, err := guard(cmd)
 		if err != nil {
