@@ -257,7 +257,7 @@ stage_hosts() {
   debian debootstrap iproute2
   go -C deploy/release run ./pack -arch "$(go env GOHOSTARCH)" -out "$CI_TMP/packages"
   export TIDAL_DEB=$CI_TMP/packages/tidal.deb
-  soak -run "$(by_form "$(any_of TestReadme_ TestMistakes_ TestHints_ TestGuides_TwoOperators)" .)" ./testenv/guides
+  soak -run "$(by_form "$(any_of TestReadme_ TestMistakes_ TestHints_ TestSudo_Passwords TestGuides_TwoOperators)" .)" ./testenv/guides
   # The test of the README follows the page of a restore.
   soak -run "$(by_form 'Soak_Pages/(rolling-restart|rotate-the-certificates)' .)" ./testenv/pages
 }

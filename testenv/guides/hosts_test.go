@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -116,20 +117,26 @@ func TestGuides_WithoutSSH(t *testing.T) {
 		return
 	}
 	o.follow(startPage, "Generate the configuration")
-	o.follow(manualPage, "Start the members")
+	o.followWhereSudoAsks(systemdPage, "Use another data directory")
+	o.followWhereSudoAsks(manualPage, "Start the members")
 	o.waitHealthy()
 
-	o.follow(manualPage, "Add or revoke a key")
+	o.followWhereSudoAsks(manualPage, "Add or revoke a key")
 	o.run("grep ^reports prod/api.keys > reports.key")
 	o.until(statusOf("db3", "reports.key"), "200")
 
 	o.run("echo 'drills: {enabled: true}' >> prod/tidal.yaml")
-	o.follow(manualPage, "Change a setting")
+	o.followWhereSudoAsks(manualPage, "Change a setting")
 	o.expect("tidalctl config show drills.enabled", "true")
-	o.followWithYes(manualPage, "Rotate a credential")
+	o.RunWhereSudoAsks(section(t, manualPage, "Rotate a credential")[0] + " --yes")
 
 	o.run("rm -r prod")
-	o.follow(manualPage, "Rebuild the cluster directory from a host")
-	o.follow(manualPage, "Merge concurrent changes")
+	o.followWhereSudoAsks(manualPage, "Rebuild the cluster directory from a host")
+	o.followWhereSudoAsks(manualPage, "Merge concurrent changes")
+	o.RunWhereSudoAsks(kit.RefreshFrom("db1.example", "prod"))
+	o.RunWhereSudoAsks(kit.RefreshFromAll([]string{"db1.example", "db2.example"}, "prod")[0])
+	if left := o.Run("ssh db1.example ls"); left != "" {
+		t.Errorf("files with secrets were left on db1:\n%s", left)
+	}
 	o.run("tidalctl hosts list -o json | grep '\"done\": true'")
 }

@@ -31,6 +31,8 @@ type host struct {
 	number int    // the last octet of its IP address
 	root   string // its file system, seen from the test
 	init   *exec.Cmd
+
+	hasPassword bool // the operator's account on this disk has Password
 }
 
 func (h *host) address() string { return netns.Address(h.number) }
@@ -51,6 +53,7 @@ func (l *Lab) newDisk(h *host) {
 	}
 
 	h.root = filepath.Join(dir, "root")
+	h.hasPassword = false
 	layers := fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%[2]s/work", os.Getenv(envTree), dir)
 	run(l.t, "mount", "--no-mtab", "-t", "overlay", "-o", layers, "overlay", h.root)
 

@@ -19,8 +19,34 @@ var passwordPrompt = regexp.MustCompile(`\[sudo\] password for \w+: |password fo
 func (l *Lab) RequireSudoPassword(names ...string) {
 	l.t.Helper()
 	for _, name := range names {
-		l.RunAsRoot(name, "echo "+operator+":"+Password+" | chpasswd; sed -i s/NOPASSWD:// /etc/sudoers.d/admin")
+		l.setPassword(l.host(name))
+		l.RunAsRoot(name, "sed -i s/NOPASSWD:// /etc/sudoers.d/admin")
 	}
+}
+
+func (l *Lab) setPassword(h *host) {
+	l.t.Helper()
+	if !h.hasPassword {
+		l.RunAsRoot(h.name, "echo "+operator+":"+Password+" | chpasswd")
+		h.hasPassword = true
+	}
+}
+
+// RunWhereSudoAsks is like RunOnTerminal, but sudo asks for a password on every running host until the script
+// has finished.
+func (l *Lab) RunWhereSudoAsks(script string) string {
+	l.t.Helper()
+
+	// sudo reads its files in alphabetical order, and the last matching rule wins.
+	const rule = "/etc/sudoers.d/zz-password"
+	for _, h := range l.hosts[1:] {
+		if h.init.ProcessState == nil {
+			l.setPassword(h)
+			l.writeFile(h, rule, []byte(operator+" ALL=(ALL) PASSWD: ALL\n"))
+			defer l.writeFile(h, rule, nil)
+		}
+	}
+	return l.RunOnTerminal(script)
 }
 
 // TryOnTerminal is like Try, but runs script on a terminal. It answers the first password prompts with

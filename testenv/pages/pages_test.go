@@ -121,7 +121,12 @@ func (o *operator) typeIn(part string) {
 			if strings.Contains(line, "--clients-ready") {
 				o.clientsAreReady()
 			}
-			o.t.Logf("$ %s\n%s", strings.TrimSpace(line), o.Run(line))
+
+			run := o.Run
+			if strings.Contains(line, "ssh -t ") {
+				run = o.RunWhereSudoAsks
+			}
+			o.t.Logf("$ %s\n%s", strings.TrimSpace(line), run(line))
 		}
 	}
 }
