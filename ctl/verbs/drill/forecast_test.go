@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -17,7 +18,11 @@ import (
 )
 
 func forecaster() *drillOptions {
-	o := &drillOptions{f: shellIn("").f, Restart: "ssh {name} restart"}
+	streams, _, _ := iostreams.Test()
+	env := map[string]string{ctl.EnvEndpoints: "http://member.invalid"}
+	base := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }}
+
+	o := &drillOptions{f: kit.NewFactory(base, nil), Restart: "ssh {name} restart"}
 	o.f.Tree = func(base *ctl.Factory) []*cobra.Command {
 		f := kit.NewFactory(base, nil)
 		return []*cobra.Command{NewPartitionCmd(f), NewHealCmd(f), NewFaultsCmd(f)}
