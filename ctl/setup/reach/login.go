@@ -46,7 +46,8 @@ func localCommand(c call, host hostState, hasPassword bool) []string {
 	words := c.via
 
 	// A forced command may compare the command line with an allowlist, so it gets no avoidable options.
-	if hasPassword || !host.restricted {
+	acceptsOptions := !host.restricted && !host.plainSudo
+	if hasPassword || acceptsOptions {
 		words = withSudoOptions(words, hasPassword)
 	}
 	if expectsMarker(c, host) {

@@ -36,6 +36,9 @@ type Runner struct {
 	// in which case ssh may not prompt either.
 	AskPassword func(ctx context.Context, m bundle.Member) (string, error)
 
+	// HasAgent is set if the operator runs an SSH agent, against which sudo may be able to authenticate.
+	HasAgent bool
+
 	// terminal is held during anything that may prompt, so that prompts do not interleave.
 	terminal sync.Mutex
 	// shared is locked before terminal.
@@ -51,6 +54,8 @@ type hostState struct {
 	sshPrompts bool
 	// restricted is set if the login does not run shell commands, as with a forced command in authorized_keys.
 	restricted bool
+	// plainSudo is set if sudo must run without -n.
+	plainSudo bool
 	// password is the password that sudo accepted. It is kept only in memory.
 	password string
 	// needPassword lists the command lines that sudo has refused to run without it.

@@ -254,3 +254,27 @@ func TestStream_FindsAMarkerThatArrivesInPieces(t *testing.T) {
 		t.Errorf("the stream has %q", s.content)
 	}
 }
+
+func TestRunner_AuthenticatesWithAnAgentWithoutATerminal(t *testing.T) {
+	f := newFakeHosts(t)
+	f.AskPassword = nil
+	f.HasAgent = true
+	f.onLogin("a", "export TRUSTS_AGENT=1")
+
+	for range 2 {
+		f.expectEcho("a", "cat")
+		f.expectUnreached("b", "NOPASSWD")
+	}
+	f.expectFailures("missing\n")
+}
+
+func TestRunner_WorksWithASudoThatHasNoOptions(t *testing.T) {
+	f := newFakeHosts(t)
+	shim := filepath.Join(f.dir, "sudo")
+	if err := os.WriteFile(shim, []byte(`"$@"`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	f.Ways.Via = "testdata/ssh {name} sh " + shim
+	f.expectEcho("a", "cat")
+}

@@ -23,6 +23,12 @@ const (
 // sudoMessage matches the prefix of sudo's messages, whose punctuation depends on the language.
 var sudoMessage = regexp.MustCompile(`sudo(-rs)?\p{Zs}?[:：]`)
 
+// commandNotFound is the exit code of a shell or env that cannot find its command.
+const commandNotFound = 127
+
+// optionAsCommand matches their message if that command is -n.
+var optionAsCommand = regexp.MustCompile(`: \W?-n\W?: `)
+
 // sharedPassword is the password that is tried on a host before the operator is asked. Its lock is held while
 // a password is tested, so that a typo reaches only one host.
 type sharedPassword struct {
@@ -83,6 +89,11 @@ func (r *Runner) runAsRoot(ctx context.Context, c call) (Result, error) {
 	}
 
 	result, err := r.attempt(ctx, c, "")
+	if err == nil && r.mayNeedPlainSudo(c, result) {
+		r.record(c, func(h *hostState) { h.plainSudo = true })
+		result, err = r.attempt(ctx, c, "")
+	}
+
 	refused := refusalIn(result)
 	if err != nil || sudoAt(c.via) < 0 || refused == notRefused {
 		return result, err
@@ -94,11 +105,27 @@ func (r *Runner) runAsRoot(ctx context.Context, c call) (Result, error) {
 	}
 	if r.AskPassword == nil {
 		const advice = "; if sudo needs a password, run the command on a terminal, or permit tar and tidalctl with NOPASSWD"
-		return result, &Error{Unreached: true, Detail: lastLines(result.Stderr) + advice}
+		return result, r.abandon(c, lastLines(result.Stderr)+advice)
 	}
 
 	r.record(c, func(h *hostState) { h.needPassword = append(h.needPassword, c.line()) })
 	return r.runWithPassword(ctx, c)
+}
+
+// mayNeedPlainSudo reports whether c did not run, but might without -n.
+func (r *Runner) mayNeedPlainSudo(c call, result Result) bool {
+	host := r.stateOf(c)
+	if sudoAt(c.via) < 0 || host.plainSudo || host.restricted {
+		return false
+	}
+
+	// Where the login is already root, sudo is often a script that takes -n for the command.
+	isShim := result.Exit == commandNotFound && optionAsCommand.MatchString(result.Stderr)
+
+	// -n also skips pam_ssh_agent_auth. With no way to ask for a password, that module is the only chance, and is
+	// worth one failed authentication.
+	mayUseAgent := r.HasAgent && r.AskPassword == nil && refusalIn(result) == needsPassword
+	return isShim || mayUseAgent
 }
 
 // runWithPassword runs c with its host's password, which it first obtains if necessary.

@@ -44,7 +44,7 @@ func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
 
 // HostsBy returns a runner that connects to hosts using the settings in ways.
 func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
-	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0))}
+	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0)), HasAgent: f.Env("SSH_AUTH_SOCK") != ""}
 	if timeout := f.Timeout(0); timeout > 0 {
 		r.ResponseTimeout = min(max(timeout, minResponseTimeout), hostTimeout)
 	}
