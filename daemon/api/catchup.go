@@ -25,6 +25,9 @@ const (
 	CatchUpStalled       = "stalled"        // it has made no progress for much longer than usual
 )
 
+// NeverMS is the value in Measurements.CatchUpETAMS for a member whose backlog is not shrinking.
+const NeverMS = -1
+
 // CatchUp is the progress of a member that is joining, is being reseeded or is back after an absence, until
 // it has caught up with the leader.
 type CatchUp struct {

@@ -82,8 +82,8 @@ type Measurements struct {
 	// Behind is set by the leader, and lists the ids of the members that still lack an entry committed five
 	// seconds ago. Unlike Acks, it accounts for periods in which a member did not respond.
 	Behind []string `json:"behind,omitempty"`
-	// CatchUpETAMS is set by the leader, and holds the time that each member in Behind needs to catch up, by
-	// id. It omits members whose backlog is not shrinking.
+	// CatchUpETAMS is set by the leader, and holds the time that each lagging member needs to catch up, or
+	// NeverMS, by id.
 	CatchUpETAMS map[string]int64 `json:"catch_up_eta_ms,omitempty"`
 	// Withdrawn is set by the leader to the id of the follower that fails /readyz/writes because bad links
 	// leave no spare voter.

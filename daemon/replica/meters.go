@@ -42,6 +42,7 @@ type ackMeter struct {
 	progress.Meter
 	responded time.Duration // when the voter was last active
 	backlog   progress.Backlog
+	returning bool // set from an absence until the member has caught up
 }
 
 // away reports whether the member is not storing entries for a reason that is reported separately.
@@ -146,7 +147,18 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 // estimateCatchUp adds to r the time that the follower p needs to catch up, if it is behind.
 func (m *meters) estimateCatchUp(r *reading, p consensus.Progress, behind bool) {
 	ack := m.acks[p.ID]
-	if !behind || m.log == nil || ack.away(m.ticked, p) {
+	away := ack.away(m.ticked, p)
+	recentCommit := m.commits[int(m.ticked/time.Second)%len(m.commits)]
+	switch {
+	case away:
+		ack.returning = true
+	case ack.returning && p.Match >= recentCommit:
+		// The backlog's latencies would make the member look slow for another ten seconds.
+		ack.returning = false
+		ack.Meter = progress.Meter{}
+	}
+
+	if lags := behind || ack.returning; !lags || away || m.log == nil {
 		ack.backlog = progress.Backlog{}
 		return
 	}

@@ -51,11 +51,25 @@ func (v *view) withLeadersEstimate(r *Report, c *api.CatchUp) *api.CatchUp {
 	}
 
 	estimated := *c
-	if eta, known := leader.Measurements.CatchUpETAMS[r.Member.ID]; known {
+	switch eta, known := leader.Measurements.CatchUpETAMS[r.Member.ID]; {
+	case eta == api.NeverMS:
+		estimated.Condition = api.CatchUpFollowing
+		if c.Left() > api.BehindEntries {
+			estimated.Condition = api.CatchUpFallingBehind
+		}
+		estimated.ETAMS = nil
+	case known:
 		estimated.Condition = api.CatchUpAdvancing
 		estimated.ETAMS = &eta
 	}
 	return &estimated
+}
+
+// hasBacklog reports whether r is catching up, and still lacks entries that are seconds old.
+func (v *view) hasBacklog(r *Report) bool {
+	leader := v.leads()
+	isBehind := leader != nil && leader.Measurements != nil && slices.Contains(leader.Measurements.Behind, r.Member.ID)
+	return isBehind && v.catchUpOf(r).Gains()
 }
 
 // awaitsItsTurn reports whether the leader is still preparing r's snapshot, or is busy with other members'

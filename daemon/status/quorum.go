@@ -80,7 +80,7 @@ func (v *view) takesEntries(r *Report) bool {
 		return false
 	case r.Local == nil:
 		return v.leaderHears(r)
-	case r.Member.Role == api.RoleVoter && r.cutOff() && !v.cutOff(r): // A new entry would time out behind its backlog.
+	case r.Member.Role == api.RoleVoter && (r.cutOff() && !v.cutOff(r) || v.hasBacklog(r)): // A new entry would time out behind its backlog.
 		return false
 	}
 

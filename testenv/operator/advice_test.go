@@ -46,6 +46,10 @@ func (s *slowSite) watchCatchUp(m *machine, index uint64) {
 			predictions = append(predictions, time.Now().Add(time.Duration(*row.CatchUp.ETAMS)*time.Millisecond))
 		}
 
+		if m.declared && row.CatchUp.Gains() && row.AppliedEvents+1 < index && status.Quorum.Up != 2 {
+			s.t.Errorf("%d voters count as up, although %s cannot store new writes yet", status.Quorum.Up, m.name)
+		}
+
 		advice := "none"
 		if next := status.Next; next != nil {
 			advice = fmt.Sprint(next.Code, next.Members)
@@ -111,6 +115,26 @@ func TestAdvice_PromoteRefusesAMemberThatHasJustReconnected(t *testing.T) {
 			pass(500 * time.Millisecond)
 			if _, dryRun := s.tidalctl("promote", far.name, "--dry-run"); strings.Contains(dryRun, "is possible") {
 				s.fail("the dry run accepts a member that needs half a minute to catch up:\n%s", dryRun)
+			}
+		}
+	})
+}
+
+func TestAdvice_PromisesNothingWhileTheBacklogGrows(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		s := newSlowSite(t, simnet.Link{BytesPerSecond: 300_000, Delay: 10 * time.Millisecond}, 0)
+		far := s.machines[2]
+		s.partitionBehind(far, 2, longPartition)
+
+		// The small entries in the backlog make the member look fast, if only entries are counted.
+		for round := range 12 {
+			s.load(1)
+			pass(2 * time.Second)
+			for _, row := range s.status().Regions {
+				if round >= 9 && row.CatchUp.Advances() {
+					t.Errorf("%s is said to be catching up: %+v", row.Name, row.CatchUp)
+				}
 			}
 		}
 	})

@@ -1,6 +1,10 @@
 package progress
 
-import "time"
+import (
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
 
 // backlogRateAfter is how long a backlog must be observed before its rate is trusted.
 const backlogRateAfter = 3 * time.Second
@@ -24,10 +28,19 @@ func (b *Backlog) Observe(now time.Time, match uint64, bytesFrom func(index uint
 	}
 }
 
-// ETAMS returns the milliseconds until the backlog is gone, or nil if it is not known to be shrinking.
+// ETAMS returns the milliseconds until the backlog is gone, or api.NeverMS if it is not shrinking. It returns nil
+// if it is too early to tell.
 func (b *Backlog) ETAMS() *int64 {
-	if b.sizes.span() < backlogRateAfter {
-		return nil
+	growth := b.sizes.rate()
+	if growth >= 0 {
+		growth = b.sizes.recent().rate() // A burst of writes may have ended.
 	}
-	return etaMS(b.sizes[len(b.sizes)-1].value, -b.sizes.rate())
+
+	switch span := b.sizes.span(); {
+	case growth < 0 && span >= backlogRateAfter:
+		return etaMS(b.sizes[len(b.sizes)-1].value, -growth)
+	case growth >= 0 && span >= logRateAfter:
+		return new(int64(api.NeverMS))
+	}
+	return nil
 }
