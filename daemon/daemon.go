@@ -35,6 +35,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/feed/round"
 	"github.com/tidaldb/tidal/daemon/httpd"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/journal/history"
 	"github.com/tidaldb/tidal/daemon/member"
 	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/peer"
@@ -89,6 +90,7 @@ type Daemon struct {
 	dir      *datadir.Dir
 	journal  *journal.Journal
 	audit    *journal.Audit
+	history  *history.Store
 	member   *member.Member
 	faults   *peer.Faults       // nil: there are no drills
 	throttle *throttle.Throttle // nil: no local drill has started the member

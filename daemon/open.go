@@ -35,6 +35,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/journal/history"
 	"github.com/tidaldb/tidal/daemon/journal/logqueue"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/member"
@@ -85,6 +86,7 @@ func New(o Options) (*Daemon, error) {
 // Start starts the member, then lets peers reach it, then clients. Until then, their connections wait at the
 // ports: nothing is reachable before it is complete.
 func (d *Daemon) Start() error {
+	d.runUntilStopped("event history", d.history.Run) // It stops after the member, to store its last checkpoint.
 	d.onStop("member", func(context.Context) error { return d.member.Stop() })
 	d.onStop("peer connections", d.disconnect)
 	if err := d.member.Start(); err != nil {
@@ -223,6 +225,10 @@ func (d *Daemon) makeMember() error {
 		topology = from.Topology(topology)
 	}
 	d.journal = journal.New(journal.Options{Boot: d.dir.Member().BootEpoch, Now: d.opts.Now, Logger: d.log, Metrics: d.registry})
+	d.history = history.New(history.Options{
+		FS: d.opts.FS, Dir: c.DataDir, Member: c.Name, Journal: d.journal, Beat: d.beat, Logger: d.log,
+		Checkpoint: func() []byte { return d.member.Checkpoint() },
+	})
 	self := c.Self()
 	d.reads = data.NewPool()
 	d.member = member.New(member.Options{
@@ -234,7 +240,7 @@ func (d *Daemon) makeMember() error {
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
-		StaysWhenSlow: c.Election.StaysWhenSlow, Probes: d.probes(),
+		StaysWhenSlow: c.Election.StaysWhenSlow, Probes: d.probes(), StoredCheckpoint: d.history.StoredCheckpoint,
 		Distance:     d.distance,
 		OnFatal:      func(err error) { d.fail("member", err) },
 		OnRemoved:    func() { d.http.Dismiss(member.ErrRemoved) },
@@ -400,6 +406,7 @@ func (d *Daemon) makeSurface() error {
 		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare, Upkeep: d.reportUpkeep,
 		Progress: d.member.Monitor(),
 		Upgrade:  d.member.Upgrade, ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
+		History: d.history,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut, Distance: d.distance})
 	d.cluster = cluster

@@ -132,10 +132,25 @@ func (q EventQuery) values() url.Values {
 	return values("limit", strconv.Itoa(q.Limit), "after", q.After)
 }
 
+// StoredEvents returns one member's newest limit events from since to until inclusive, oldest first. Unlike Events,
+// it includes those from before a restart. A zero time leaves that end open. A member that stores no events rejects
+// the request with status 400.
+func (c *Client) StoredEvents(ctx context.Context, p Place, since, until time.Time, limit int) ([]api.Event, error) {
+	query := values("limit", strconv.Itoa(limit), "since", since.UTC().Format(time.RFC3339Nano))
+	if !until.IsZero() {
+		query.Set("until", until.UTC().Format(time.RFC3339Nano))
+	}
+	return c.readEvents(ctx, p, query)
+}
+
 // Events reads what one member saw, oldest first. Where the member does not reach back to After any
 // more, the first event says so (api.EventsLost), and what it still has follows. Errors: *ProblemError,
 // *UnreachableError.
 func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event, error) {
+	return c.readEvents(ctx, p, q.values())
+}
+
+func (c *Client) readEvents(ctx context.Context, p Place, query url.Values) ([]api.Event, error) {
 	routes, err := c.routes(ctx, p)
 	if err != nil {
 		return nil, err
@@ -143,13 +158,13 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 	var tried []failure
 	for _, endpoint := range routes {
 		start := time.Now()
-		events, err := c.eventsAt(ctx, endpoint, p.Member, q)
+		events, err := c.eventsAt(ctx, endpoint, p.Member, query)
 		if problem, ok := errors.AsType[*ProblemError](err); ok {
 			if problem.Problem.Code != api.CodeCompacted || problem.Problem.Floor == "" {
 				return nil, problem
 			}
-			lost := lostEvent(p.Member, q.After, problem.Problem)
-			events, err = c.eventsAt(ctx, endpoint, p.Member, EventQuery{After: lost.ID, Limit: q.Limit})
+			lost := lostEvent(p.Member, query.Get("after"), problem.Problem)
+			events, err = c.eventsAt(ctx, endpoint, p.Member, values("limit", query.Get("limit"), "after", lost.ID))
 			if len(events) > 0 {
 				lost.At = events[0].At // it must come before them, even if clocks differ
 			}
@@ -166,10 +181,10 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 	return nil, unreachable(p.Member, tried...)
 }
 
-func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string, q EventQuery) ([]api.Event, error) {
+func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string, query url.Values) ([]api.Event, error) {
 	ctx, cancel := c.forEndpoint(ctx)
 	defer cancel()
-	_, body, err := c.fetchFrom(ctx, member, resolve(endpoint, "/cluster/events", q.values()))
+	_, body, err := c.fetchFrom(ctx, member, resolve(endpoint, "/cluster/events", query))
 	if err != nil {
 		return nil, err
 	}

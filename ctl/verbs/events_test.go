@@ -341,6 +341,8 @@ func afterAnOutage(t *testing.T) *eventCluster {
 	}
 	for _, m := range c.members {
 		m.record(at(51), "leader_elected", "", "leader_elected/0/8/3", `{"name":"ap-south","term":8}`)
+		m.record(at(51), api.EventClusterOutage, "", "cluster_outage/1",
+			`{"started_at":"2026-03-01T12:00:01Z","duration_ms":50000,"cause":"no_majority","members":["us-east","us-west"]}`)
 	}
 	return c
 }
@@ -356,6 +358,9 @@ func TestEvents_TellTheStory(t *testing.T) {
 	}
 	if _, out, _ := run(t, []string{url}, "events", "--since", "1h", "--no-headers"); out != "" {
 		t.Errorf("the last hour has\n%s", out)
+	}
+	if _, out, _ := run(t, []string{url}, "events", "--since", "2026-03-01T12:00:10Z", "--until", "12:00:20Z", "--no-headers"); strings.Count(out, "\n") != 2 {
+		t.Errorf("want both ends of the outage that spans the period, got\n%s", out)
 	}
 	for _, format := range []string{"wide", "json"} {
 		if _, out, _ := run(t, []string{url}, "events", "--limit", "1000", "-o", format); strings.Count(out, "term_raised") != 150 {

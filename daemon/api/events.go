@@ -24,6 +24,19 @@ const (
 	EventsLost     = "events_lost" // the reader was too slow; the stream continues after its id
 )
 
+const (
+	// EventClusterOutage is the kind of event whose fields are an Outage.
+	EventClusterOutage = "cluster_outage"
+	// EventHistoryMissing marks a gap in a member's stored history.
+	EventHistoryMissing = "history_missing"
+)
+
+// The values of the reason field in an EventHistoryMissing event.
+const (
+	HistoryEarlier    = "earlier"    // the history begins here
+	HistoryUnreadable = "unreadable" // a part of it could not be written or read
+)
+
 // Event is one line of GET /cluster/events: something that a member saw happen.
 type Event struct {
 	ID     string    `json:"id"` // "3-17": boot of the member's data directory, number within it

@@ -85,6 +85,8 @@ type Measurements struct {
 	// CatchUpETAMS is set by the leader, and holds the time that each lagging member needs to catch up, or
 	// NeverMS, by id.
 	CatchUpETAMS map[string]int64 `json:"catch_up_eta_ms,omitempty"`
+	// Availability is nil if the member runs a version that does not measure outages.
+	Availability *Availability `json:"availability,omitempty"`
 	// Withdrawn is set by the leader to the id of the follower that fails /readyz/writes because bad links
 	// leave no spare voter.
 	Withdrawn string `json:"withdrawn,omitempty"`

@@ -62,6 +62,8 @@ type Status struct {
 	// ClockLimitMS is the setting clock.max_drift of the leader, or else of a member that responds. Observers of earlier
 	// versions leave it out.
 	ClockLimitMS int64 `json:"clock_limit_ms,omitempty"`
+	// Outage is the ongoing outage. It is nil if there is none, or if the observer runs an earlier version.
+	Outage *Outage `json:"outage,omitempty"`
 }
 
 // Shard is a part of all sharded collections.

@@ -9,6 +9,7 @@
 //	  witness          terms and votes that peers reported, see peerterms.go
 //	  operations       results of operations that it ran, see operations.go
 //	  awaited          the cluster that called this member while it had no data, see identity.go
+//	  events, events.old, events.checkpoint   the incident timeline, see package journal/history
 //	  outbox/          writes that are not in the log yet, see package outbox
 //	  shards/          copies of shards, see package copies
 //	  groups/0/
@@ -59,6 +60,13 @@ const (
 	shardsName  = "shards"
 
 	dirPerm = 0o700
+)
+
+// The files of package journal/history. Earlier releases ignore them.
+const (
+	EventsName     = "events"
+	OldEventsName  = "events.old"
+	CheckpointName = "events.checkpoint"
 )
 
 // ErrClosed is returned by every write after Close.

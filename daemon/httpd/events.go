@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -22,10 +23,18 @@ func (s *reports) events(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	if follow {
+
+	var events []api.Event
+	switch hasPeriod := r.params["since"] != "" || r.params["until"] != ""; {
+	case hasPeriod && (follow || r.after() != ""):
+		return api.BadField("since", "since and until cannot be combined with after or follow")
+	case hasPeriod:
+		events, err = s.storedEvents(r.params, int(limit))
+	case follow:
 		return s.followEvents(w, r, int(limit))
+	default:
+		events, err = s.self.Events(r.after(), int(limit))
 	}
-	events, err := s.self.Events(r.after(), int(limit))
 	if err != nil {
 		return err
 	}
@@ -33,6 +42,31 @@ func (s *reports) events(w http.ResponseWriter, r *request) error {
 	out.begin()
 	_ = out.write(eventLines(events...)...) // an error means that the caller is gone
 	return nil
+}
+
+func (s *reports) storedEvents(p params, limit int) ([]api.Event, error) {
+	since, err := p.timestamp("since")
+	if err != nil {
+		return nil, err
+	}
+	until, err := p.timestamp("until")
+	if err != nil {
+		return nil, err
+	}
+	return s.self.StoredEvents(since, until, limit), nil
+}
+
+// timestamp returns the named parameter as a time, which is zero if it is not given.
+func (p params) timestamp(name string) (time.Time, error) {
+	if p[name] == "" {
+		return time.Time{}, nil
+	}
+
+	at, err := time.Parse(time.RFC3339, p[name])
+	if err != nil {
+		return at, api.BadField(name, "%q is not a timestamp such as 2026-12-27T03:00:00Z", api.Shortened(p[name]))
+	}
+	return at, nil
 }
 
 func (s *reports) followEvents(w http.ResponseWriter, r *request, limit int) error {

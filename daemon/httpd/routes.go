@@ -201,7 +201,7 @@ func (s *Server) routes() []route {
 		{"GET", "/cluster/snapshot", here, []string{"of", "max_bytes"}, 0, auth.Operate, "200, the files of a new snapshot", s.reads.getSnapshot},
 		{"GET", "/cluster/snapshot/{id}/{file}", here, nil, 0, auth.Operate, "200, one snapshot file", s.reads.getSnapshotFile},
 		{"POST", pathBackups, here, nil, api.MaxVerbBytes, auth.Operate, "200, the member's backup record", s.postBackups},
-		{"GET", "/cluster/events", here, []string{"after", "limit", "follow"}, 0, auth.Read, "200, one event per line", s.reports.events},
+		{"GET", "/cluster/events", here, []string{"after", "limit", "follow", "since", "until"}, 0, auth.Read, "200, one event per line", s.reports.events},
 		{"GET", "/feeds", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeeds},
 		{"GET", "/feeds/{name}", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeedState},
 		{"PUT", "/feeds/{name}", onLeader, nil, api.MaxVerbBytes, auth.Operate, "201 created, 200 updated", s.changeFeeds.putFeed},

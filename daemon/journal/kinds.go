@@ -99,6 +99,7 @@ func Kinds() []Spec {
 		{PeerConnected{}, LevelInfo, "The connection to another member is open"},
 		{PeerLost{}, LevelWarn, "The connection to another member was lost. After 30 disconnects from the same member within an hour, only those that last a minute are recorded"},
 		{PeerStopping{}, LevelInfo, "Another member announced that it is shutting down, so the disconnect that follows is not a crash"},
+		{ClusterOutage{}, LevelWarn, "The cluster could not commit for more than 3 s, and now can again. The cause is `no_majority`, `no_leader`, `disk_full`, `storage`, `replication`, `frozen`, `restart`, or empty if unknown. With `upper_bound`, the outage may have begun later"},
 		{OutageBegun{}, LevelWarn, "This member has been unable to accept writes for 3 s. The cause is `no_majority`, `no_leader` or, on the leader, `disk_full`. If the member is cut off, the others may still accept writes"},
 		{OutageEnded{}, LevelInfo, "This member accepts writes again. The cause `restart` means that it had had no leader since it started; `at_most_ms` is then the age of its last entry from before the restart"},
 		{TroubleBegun{}, LevelWarn, "A member is running but unhealthy: it is slow, stuck, unresponsive, lagging or full, keeps failing, or is the cause of bad links"},
@@ -132,6 +133,7 @@ func Kinds() []Spec {
 		{Reconciled{}, LevelInfo, "This member exchanged pending outbox writes with another member"},
 		{RequestRefused{}, LevelWarn, "This member rejected requests with status 401 or 403. The first rejection for each key and code is recorded immediately, and later ones as a count"},
 		{DataDownloaded{}, LevelInfo, "A client is downloading all data, either as a backup snapshot or through a change feed that starts with a snapshot"},
+		{HistoryMissing{}, LevelWarn, "Sent only with `since` or `until`. The stored history begins here (`earlier`), or has a gap here (`unreadable`)"},
 		{Heartbeat{}, LevelInfo, "Sent only in streams, when there are no new events. It repeats the previous event's id"},
 		{EventsLost{}, LevelWarn, "Sent only in streams, when the client read too slowly and missed events. The stream continues after this event's id"},
 	}

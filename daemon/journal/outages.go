@@ -4,14 +4,16 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Event kinds for write outages and planned shutdowns.
 const (
-	KindOutageBegun  Kind = "outage_begun"
-	KindOutageEnded  Kind = "outage_ended"
-	KindPeerStopping Kind = "peer_stopping"
+	KindClusterOutage Kind = api.EventClusterOutage
+	KindOutageBegun   Kind = "outage_begun"
+	KindOutageEnded   Kind = "outage_ended"
+	KindPeerStopping  Kind = "peer_stopping"
 )
 
 // The causes of an outage.
@@ -22,9 +24,33 @@ const (
 	CauseRestart    = "restart"     // The member has not had a leader since it was restarted.
 )
 
+// ClusterOutage records a period in which the whole cluster could not commit, once it has ended.
+type ClusterOutage api.Outage
+
+// Kind implements Fact.
+func (ClusterOutage) Kind() Kind { return KindClusterOutage }
+
+// Text implements Fact.
+func (f ClusterOutage) Text() string {
+	text := "the cluster could not commit writes for "
+	if f.UpperBound {
+		text += "at most "
+	}
+	text += seconds(f.DurationMS)
+
+	if why := api.Outage(f).Why(); why != "" {
+		text += ": " + why
+	}
+	return text
+}
+
+// Same returns a deduplication key that is equal on all members, because they copy the leader's record.
+func (f ClusterOutage) Same() string {
+	return fmt.Sprintf("%s/%d", KindClusterOutage, f.StartedAt.UnixMilli())
+}
+
 // OutageBegun records that a member has been unable to accept writes for several seconds. A partitioned
-// member records it too, so only the events from all members together show whether the whole cluster was
-// affected.
+// member records it too, unlike a ClusterOutage.
 type OutageBegun struct {
 	Cause      string   `json:"cause"`
 	Away       []string `json:"away"`        // unreachable voters
@@ -66,8 +92,8 @@ func (f OutageEnded) Text() string {
 	return "accepts writes again, after " + seconds(f.DurationMS)
 }
 
-// PeerStopping records that a peer announced its shutdown. The peer's own events are lost when it exits, so
-// this is the only lasting evidence that it did not crash.
+// PeerStopping records that a peer announced its shutdown. While the peer is down, this is the only
+// evidence that it did not crash.
 type PeerStopping struct {
 	ID   ident.MemberID `json:"id,string"`
 	Name string         `json:"name"`

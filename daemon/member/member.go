@@ -28,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/leadership"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/member/outage"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/reconfig"
@@ -151,6 +152,8 @@ type Options struct {
 	Logger  *slog.Logger          // nil: silent
 	Metrics prometheus.Registerer // nil: kept, not exported
 	Journal *journal.Journal      // gets the events of this member; nil: they are not kept
+	// StoredCheckpoint returns the previous process's last Member.Checkpoint, or nil. It may be nil itself.
+	StoredCheckpoint func() []byte
 }
 
 // ErrNotInitialized refuses a request to a member whose cluster does not exist yet.
@@ -187,6 +190,7 @@ type Member struct {
 	overdue    overdue
 	recorded   rosters
 	outages    outages
+	commits    *outage.Tracker
 	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
 	data       *lifecycle.Metrics
@@ -234,6 +238,7 @@ func New(o Options) *Member {
 	if cached, err := membership.DecodeRoster(o.Dir.RosterCache()); err == nil {
 		m.cachedAtStart = cached.Version
 	}
+	m.commits = outage.NewTracker(m.instant())
 	if self() != 0 {
 		m.outages.restartedAt = m.started
 	}
@@ -409,6 +414,8 @@ func (m *Member) Start() error {
 	m.done.Go(func() { m.warmer.run(ctx, b) })
 	m.done.Go(func() { m.monitor.Run(ctx) })
 	m.done.Go(func() { m.watchOutages(ctx) })
+	restarted := m.opts.Dir.Member().ID != 0
+	m.done.Go(func() { m.watchCommits(ctx, restarted) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
 	m.done.Go(func() { m.handler.rollback.Run(ctx) })

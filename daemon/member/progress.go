@@ -19,8 +19,10 @@ func (m *Member) newMonitor() *progress.Monitor {
 	return progress.NewMonitor(progress.Options{
 		Self: func() ident.MemberID { return dir.Member().ID }, Boot: dir.Member().BootEpoch, Roster: m.Roster, Replica: m.measured,
 		Probes: m.opts.Probes, Beat: m.opts.Beat, Metrics: m.opts.Metrics,
-		DiskFull: func() bool { return m.space.Now().Full },
-		Record:   func(c progress.Change) { m.opts.Journal.Add(troubleFact(m.Roster(), c)) },
+		DiskFull:       func() bool { return m.space.Now().Full },
+		Record:         func(c progress.Change) { m.opts.Journal.Add(troubleFact(m.Roster(), c)) },
+		Availability:   func() *api.Availability { return m.commits.Report(time.Now()) },
+		OnAvailability: func(id ident.MemberID, a api.Availability) { m.recordOutage(m.commits.Reported(time.Now(), id, a)) },
 		OnStopping: func(id ident.MemberID, boot uint64) {
 			m.opts.Journal.Add(journal.PeerStopping{ID: id, Name: m.Roster().NameOf(id), Boot: boot})
 		},

@@ -172,6 +172,8 @@ func parameters() map[string]object {
 		"applied":     flag("also include idempotency receipts, source positions and user deletions, which a copy of the cluster needs to catch up"),
 		"check":       flag("also reread the member's files and test new connections to the other members"),
 		"follow":      flag("keep the response open and stream new entries as they arrive"),
+		"since":       anyText("an RFC 3339 timestamp: return the newest events from this time on, including those from before a restart"),
+		"until":       anyText("an RFC 3339 timestamp: return the newest events up to this time, including those from before a restart"),
 		"mode":        choice("send changes in batches, or each as soon as it is applied", api.ModeThroughput, api.ModeLowLatency),
 		"kind":        anyText("only changes of these kinds, separated by commas: " + strings.Join(change.Kinds(), ", ")),
 		"item":        anyText("only changes to the item with this id"),

@@ -170,6 +170,7 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 		}
 	}
 	s.ClockLimitMS = v.clockLimit()
+	s.Outage = v.outage()
 	v.changes(&s)
 	addVitals(&s, rows)
 	s.Views, s.Consistent = v.views()

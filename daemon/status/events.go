@@ -2,9 +2,8 @@ package status
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -26,6 +25,14 @@ func (s *Self) Events(after string, limit int) ([]api.Event, error) {
 		out[i] = s.event(e)
 	}
 	return out, nil
+}
+
+// StoredEvents returns the newest limit events of a period, including those from before a restart.
+func (s *Self) StoredEvents(since, until time.Time, limit int) []api.Event {
+	if s.opts.History == nil {
+		return nil
+	}
+	return s.opts.History.Read(since, until, limit)
 }
 
 // eventID reads the id to begin after.
@@ -88,21 +95,4 @@ func (s *EventStream) own(f journal.Fact) api.Event {
 	return s.self.event(journal.Event{ID: s.follower.At(), At: s.self.opts.Now(), Fact: f})
 }
 
-func (s *Self) event(e journal.Event) api.Event {
-	fields, err := json.Marshal(e.Fact)
-	if err != nil { // strings, numbers and lists of them cannot fail
-		panic(fmt.Errorf("encode event %s: %w", e.ID, err))
-	}
-	kind, text := e.Fact.Kind(), e.Fact.Text()
-	switch e.Fact.(type) {
-	case journal.RequestRefused, journal.DataDownloaded: // their own text names the key
-	default:
-		if e.KeyName != "" {
-			text += ", with the API key " + e.KeyName
-		}
-	}
-	return api.Event{
-		ID: e.ID.String(), At: e.At.UTC(), Member: s.name, Kind: string(kind), Level: string(journal.LevelOf(kind)),
-		Text: text, KeyName: e.KeyName, Fact: journal.Same(e.Fact), Fields: fields,
-	}
-}
+func (s *Self) event(e journal.Event) api.Event { return e.Encode(s.name) }

@@ -22,6 +22,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/journal/history"
 	"github.com/tidaldb/tidal/daemon/member"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
@@ -75,6 +76,7 @@ type Options struct {
 	ShardCopies int
 	Faults      *peer.Faults          // that this member applies; nil: there are no drills
 	Journal     *journal.Journal      // what this member has recorded; nil: nothing ever
+	History     *history.Store        // the stored events; may be nil
 	Now         func() time.Time      // wall time; nil: time.Now
 	Metrics     prometheus.Registerer // nil: none are exported
 }

@@ -195,6 +195,15 @@ func (p *Processes) Pause(name string) {
 	p.check(m.process.Signal(syscall.SIGSTOP))
 }
 
+// SetFrozen suspends or resumes a running member's process.
+func (p *Processes) SetFrozen(name string, frozen bool) {
+	signal := syscall.SIGCONT
+	if frozen {
+		signal = syscall.SIGSTOP
+	}
+	p.check(p.machines[name].process.Signal(signal))
+}
+
 // SetStarved implements Site.
 func (p *Processes) SetStarved(name string, starved bool) {
 	m := p.machines[name]

@@ -76,3 +76,14 @@ func TestSoak_LinksOverDistances(t *testing.T) {
 		})
 	}
 }
+
+// Only real processes can be frozen together with their timers.
+func TestSoak_TimelineMatchesTheClientsPauses(t *testing.T) {
+	programs := Programs{Tidald: testenv.Tidald(t)}
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			playTimeline(t, NewProcesses(t, programs), seed, Paused, Paused, Killed, Isolated, DiskHangs)
+		})
+	}
+}

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
@@ -42,6 +43,9 @@ func (f *frame) eventLines(events []viewmodel.Event, width, height int) []string
 	}
 	var lines []string
 	name, spare := f.names(max(9, width/6)), height-len(events)
+	if slices.ContainsFunc(events, func(e viewmodel.Event) bool { return e.Member == viewmodel.WholeCluster }) {
+		name = max(name, len(viewmodel.WholeCluster))
+	}
 	for _, e := range events[:min(len(events), max(0, height))] {
 		member := [...]string{" ", "!", f.Down}[e.Severity] + " " + f.cell(e.Member, name)
 		head := f.Dim.Render(e.At.UTC().Format("15:04:05")) + " " + f.severity(e.Severity).Render(member) + "  "

@@ -23,6 +23,8 @@ type Event struct {
 	Key   string // identifies the line while more events arrive
 	Lasts bool   // It tells the beginning of an outage that has not ended.
 
+	Outage *Outage // the outage that begins or ends here; nil for other lines
+
 	topic string   // see topicOf
 	fact  string   // equal events are shown once; empty: there is no other
 	lost  []string // the members that lost contact with Member; empty: the event is another one
@@ -59,12 +61,13 @@ const (
 // internal are the kinds of events that an operator does not need: they follow from others, or come after every start.
 var internal = []string{
 	"born", "roster_applied", "term_raised", "kept_cleared", "log_pin_ended", "reconciled", "feature_activated",
-	api.EventHeartbeat, api.EventsLost,
+	api.EventHeartbeat, api.EventsLost, api.EventHistoryMissing,
 }
 
 // report is an event of one member with its fields decoded.
 type report struct {
 	api.Event
+	leader string // see withLeaders
 	fields struct {
 		ID         string   `json:"id"`
 		Name       string   `json:"name"`
@@ -85,8 +88,6 @@ type report struct {
 		Own        bool     `json:"own"`
 		Superseded bool     `json:"superseded"`
 		Cause      string   `json:"cause"`
-		Away       []string `json:"away"`
-		AtMost     int64    `json:"at_most_ms"`
 		Op         string   `json:"op"`
 		State      string   `json:"state"`
 		Code       string   `json:"code"`
@@ -274,14 +275,15 @@ func (j journal) expected(r *report, st *api.Status) bool {
 
 // lines returns the end of the story, newest first. st has the names of the members; it may be nil.
 func (j journal) lines(st *api.Status) []Event {
-	all := j.story(st, time.Time{})
+	all := j.story(st)
 	slices.Reverse(all)
 	return all[:min(len(all), maxEvents)]
 }
 
-// story returns what an operator should read, oldest first. st may be nil, and now may be zero.
-func (j journal) story(st *api.Status, now time.Time) []Event {
-	j = j.withoutEndedTerms()
+// story returns what an operator should read, oldest first. st may be nil.
+func (j journal) story(st *api.Status) []Event {
+	outages := j.outages(st)
+	j = j.withoutEndedTerms().withLeaders(outages, st)
 	events, sources := j.distinctLines(st)
 
 	var out []Event
@@ -299,7 +301,10 @@ func (j journal) story(st *api.Status, now time.Time) []Event {
 		out = append(out, e)
 	}
 
-	out = append(out, j.outageLines(st, now)...)
+	for _, o := range outages {
+		out = append(out, o.lines()...)
+	}
+	out = append(out, j.rejectionLines(outages)...)
 	slices.SortStableFunc(out, func(a, b Event) int { return a.At.Compare(b.At) })
 	return out
 }

@@ -30,11 +30,11 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		}
 	}
 	switch r.Kind {
-	case "state_changed", "outage_begun", "outage_ended": // outageLines handles outages.
+	case "state_changed", "outage_begun", "outage_ended", api.EventClusterOutage: // See eventoutages.go.
 		return e, false
 	case "leader_lost", "peer_lost":
 		about("")
-		return e.lostBy(r.Member), !j.expected(r, st)
+		return j.lossLine(e, r), !j.expected(r, st)
 	case "leader_elected":
 		if f.Earlier {
 			return e, false
@@ -53,14 +53,21 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		about(strings.TrimPrefix(r.Text, f.Name+" "))
 		switch silent := f.Condition == api.TroubleSilent; { // Several members may report this independently.
 		case silent && r.Kind == "trouble_begun":
-			return e.lostBy(r.Member), true
+			return j.lossLine(e, r), true
+		case silent && j.endsOwnSilence(r):
+			return e, false
 		case silent:
 			return e, j.around(r.At, oneLoss).find(r.Kind, func(x *report) bool {
 				return x.fields.Name == f.Name && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
 			}) == nil
 		}
 	case "peer_connected":
-		e.Text = fmt.Sprintf("reconnected to %s after %s", f.Name, lasted(r.duration()))
+		peer := f.Name
+		if j.wasInTouch(r) {
+			e.Member = f.Name
+			peer = r.Member
+		}
+		e.Text = fmt.Sprintf("reconnected to %s after %s", peer, lasted(r.duration()))
 		return e, j.endsAbsence(r)
 	case "started":
 		if f.Version != nil {
@@ -103,10 +110,14 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		about("became a non-voter")
 	case "member_removed":
 		about("was removed")
+		if j.wasReplaced(r) {
+			e.Text = "has replaced its previous instance, member " + f.ID
+		}
 	case "learner_expired":
 		about("was removed because it never connected")
 	case "removal_given_up":
 		about("has not confirmed its removal")
+		return e, !j.wasReplaced(r) // A lost disk cannot confirm anything.
 	case "removed":
 		e.Text, e.Severity = "confirmed its removal", Info
 	case "recovered":

@@ -73,7 +73,9 @@ func (s State) Failing() int { return s.failing }
 
 // Add folds x into the state. Samples come in the order of their times.
 func (s State) Add(x Sample) State {
-	if j, changed := s.journal.add(x.Events); changed {
+	// An ongoing outage comes from the status, because it is only recorded when it ends.
+	hasOutage := func(st *api.Status) bool { return st != nil && st.Outage != nil }
+	if j, changed := s.journal.add(x.Events); changed || hasOutage(x.Status) || hasOutage(s.good.Status) {
 		s.journal, s.events = j, j.lines(cmp.Or(x.Status, s.good.Status))
 	}
 	s.tried, s.vitals = x, s.vitals.add(x.Vitals, x.At)

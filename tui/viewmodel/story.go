@@ -23,9 +23,9 @@ const (
 )
 
 // Story merges events from any members into the console's timeline, oldest first. st may be nil, but an
-// ongoing outage is then harder to distinguish from a partitioned member.
-func Story(events []api.Event, st *api.Status, now time.Time) []Event {
-	return journal(nil).with(events).story(st, now)
+// ongoing outage then looks like a partitioned member.
+func Story(events []api.Event, st *api.Status, _ time.Time) []Event {
+	return journal(nil).with(events).story(st)
 }
 
 // Condense shortens a timeline. It merges identical, simultaneous events from different members and, if the
@@ -115,7 +115,7 @@ func topicOf(e Event, r *report) string {
 
 	switch e.Kind {
 	case "peer_connected":
-		return e.Kind + "/" + link(e.Member, r.fields.Name)
+		return e.Kind + "/" + link(r.Member, r.fields.Name)
 	case "leader_elected":
 		return e.Kind + "/" + e.Member
 	case "trouble_begun", "trouble_ended":

@@ -33,6 +33,12 @@ func night(t testing.TB, script string) (events []api.Event) {
 	return events
 }
 
+// outage returns the line for night with which members record an outage from one second to another.
+func outage(members string, from, to int, fields string) string {
+	start := scenes.Start().Add(time.Duration(from) * time.Second).Format(time.RFC3339Nano)
+	return fmt.Sprintf("\n%d.5 %s cluster_outage {\"started_at\":%q,\"duration_ms\":%d,%s}", to, members, start, 1000*(to-from)+200, fields)
+}
+
 func tell(events []api.Event, st *api.Status) (lines []string) {
 	for _, e := range viewmodel.Condense(viewmodel.Story(events, st, scenes.Start().Add(time.Hour))) {
 		lines = append(lines, fmt.Sprintf("%d %s: %s", int(e.At.Sub(scenes.Start()).Seconds()), e.Member, e.Text))
@@ -44,6 +50,10 @@ func TestStory(t *testing.T) {
 	const lonely = `
 		0 c leader_lost {"name":"a","term":1}
 		3 c outage_begun {"cause":"no_majority","away":["a","b"],"duration_ms":3000}`
+	const withoutAB = `"cause":"no_majority","members":["a","b"]`
+	stopped := func(members ...string) *api.Status {
+		return &api.Status{Outage: &api.Outage{StartedAt: scenes.Start(), Cause: api.OutageNoMajority, Members: members}}
+	}
 	led := &api.Status{Leader: new("a"), At: scenes.Start().Add(time.Minute)}
 
 	for name, tc := range map[string]struct {
@@ -55,20 +65,17 @@ func TestStory(t *testing.T) {
 			49 a,b started {"boot":2,"version":"1"}
 			50 c,a,b leader_elected {"name":"c","term":2}
 			50.4 c outage_ended {"cause":"no_majority","duration_ms":50000}
-			50.4 a,b outage_ended {"cause":"restart","duration_ms":1400,"at_most_ms":90000}`,
+			50.4 a,b outage_ended {"cause":"restart","duration_ms":1400,"at_most_ms":90000}` + outage("a,b,c", 0, 50, withoutAB),
 			want: []string{
 				"0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b", "49 a, b: started, version 1",
 				"50 c: elected leader of term 2", "50 cluster: writes resumed after 50s",
 			},
 		},
-		"a lost majority of members that record no outages": {script: `
+		"a long time without a leader, which no leader has measured": {script: `
 			0 c leader_lost {"name":"a","term":1}
 			49 a started {"boot":2,"version":"1"}
 			50 c,a leader_elected {"name":"c","term":2}`,
-			want: []string{
-				"0 a: lost contact with c", "0 cluster: writes stopped: there is no leader", "49 a: started, version 1",
-				"50 c: elected leader of term 2", "50 cluster: writes resumed after 50s",
-			},
+			want: []string{"0 a: lost contact with c", "49 a: started, version 1", "50 c: elected leader of term 2"},
 		},
 		"a lost majority whose leader survives, and whose old heartbeats reach the others": {script: `
 			0 a peer_lost {"name":"b"}
@@ -79,7 +86,7 @@ func TestStory(t *testing.T) {
 			8.1 b,c leader_elected {"name":"a","term":1,"earlier":true}
 			9 b,c leader_lost {"name":"a","term":1}
 			9.1 c,a,b leader_elected {"name":"c","term":2}
-			9.4 a outage_ended {"cause":"no_majority","duration_ms":8400}`,
+			9.4 a outage_ended {"cause":"no_majority","duration_ms":8400}` + outage("a,b,c", 1, 9, `"cause":"no_majority","members":["b","c"]`),
 			want: []string{
 				"0 b, c: lost contact with a", "1 cluster: writes stopped: no quorum without b, c", "8 b, c: started, version 1",
 				"9 c: elected leader of term 2", "9 cluster: writes resumed after 8s",
@@ -91,7 +98,8 @@ func TestStory(t *testing.T) {
 			0 a,e peer_lost {"name":"d"}
 			1 a leader_lost {"name":"a","term":1,"own":true}
 			2 e leader_lost {"name":"a","term":1}`,
-			want: []string{"0 b, c, d: lost contact with a and e", "2 cluster: writes stopped: there is no leader"},
+			status: stopped("b", "c", "d"),
+			want:   []string{"0 b, c, d: lost contact with a and e", "0 cluster: writes stopped: no quorum without b, c, d"},
 		},
 		"a few restarts, which are all told": {script: `
 			0 a started {"boot":1,"version":"1"}
@@ -101,38 +109,43 @@ func TestStory(t *testing.T) {
 			want: []string{"0 a: started, version 1", "100 a: started, version 2", "200 a: started, version 3", "300 a: started, version 4"},
 		},
 		"a majority that is still lost": {
-			script: lonely,
-			want:   []string{"0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b"},
+			script: lonely, status: stopped("a", "b"),
+			want: []string{"0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b"},
 		},
 		"a member that is still cut off": {
 			script: lonely, status: led,
-			want: []string{"0 a: lost contact with c", "0 c: has no leader and is rejecting writes"},
+			want: []string{"0 c: lost contact with a", "0 c: has no leader and is rejecting writes"},
 		},
 		"a member that was cut off": {script: lonely + `
-			50 c leader_elected {"name":"a","term":1,"earlier":true}`,
-			want: []string{"0 a: lost contact with c", "50 c: has a leader again; it rejected writes for 50s"},
+			50 c leader_elected {"name":"a","term":1,"earlier":true}
+			50 c outage_ended {"cause":"no_majority","duration_ms":50000}`,
+			status: led,
+			want:   []string{"0 c: lost contact with a", "50 c: accepts writes again; it rejected writes for 50s"},
 		},
 		"a member that returns during an election": {script: lonely + `
 			49 b leader_lost {"name":"a","term":1}
+			50 c outage_ended {"cause":"no_majority","duration_ms":50000}
 			50 b,c leader_elected {"name":"b","term":2}`,
 			want: []string{
 				"0 a: lost contact with c", "49 a: lost contact with b", "50 b: elected leader of term 2",
-				"50 c: has a leader again; it rejected writes for 50s",
+				"50 c: accepts writes again; it rejected writes for 50s",
 			},
 		},
 		"a member that was cut off before the majority was lost": {script: lonely + `
 			30 b leader_lost {"name":"a","term":1}
-			50 b,c leader_elected {"name":"b","term":2}`,
+			50 b,c leader_elected {"name":"b","term":2}
+			50.4 c outage_ended {"cause":"no_majority","duration_ms":50000}` + outage("b,c", 30, 50, `"cause":""`),
 			want: []string{
-				"0 a: lost contact with c", "30 a: lost contact with b", "30 cluster: writes stopped: there is no leader",
-				"50 b: elected leader of term 2", "50 cluster: writes resumed after 20s",
+				"0 a: lost contact with c", "30 a: lost contact with b", "30 cluster: writes stopped",
+				"50 b: elected leader of term 2", "50 cluster: writes resumed after 20s", "50 c: accepts writes again; it rejected writes for 50s",
 			},
 		},
 		"a frozen majority that goes on in its term": {script: `
 			-60 a,b,c leader_elected {"name":"a","term":1}` + lonely + `
 			3 c trouble_begun {"name":"a","condition":"silent"}
 			50 a peer_lost {"name":"c"}
-			50 c leader_elected {"name":"a","term":1,"earlier":true}`,
+			50 c leader_elected {"name":"a","term":1,"earlier":true}` + outage("a,c", 0, 50, withoutAB),
+			status: led,
 			want: []string{
 				"-60 a: elected leader of term 1", "0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b",
 				"50 cluster: writes resumed after 50s",
@@ -142,10 +155,10 @@ func TestStory(t *testing.T) {
 			0 a,b,c started {"boot":2,"version":"1"}
 			1 a,b,c leader_elected {"name":"a","term":2}
 			1.3 a outage_ended {"cause":"restart","duration_ms":1300,"at_most_ms":600000}
-			1.3 b outage_ended {"cause":"restart","duration_ms":1300,"at_most_ms":420000}`,
+			1.3 b outage_ended {"cause":"restart","duration_ms":1300,"at_most_ms":420000}` + outage("a,b", -419, 1, `"cause":"restart","upper_bound":true`),
 			want: []string{
-				"0 a, b, c: started, version 1", "1 a: elected leader of term 2",
-				"1 cluster: writes resumed; they had stopped while the members were down, for at most 7m0s",
+				"-419 cluster: writes stopped at this time or later: members were down", "0 a, b, c: started, version 1", "1 a: elected leader of term 2",
+				"1 cluster: writes resumed after at most 7m1s",
 			},
 		},
 		"a leader that restarts within the election": {script: `
@@ -171,9 +184,24 @@ func TestStory(t *testing.T) {
 		},
 		"full disks": {script: `
 			3 a outage_begun {"cause":"disk_full","duration_ms":3000}
-			600 a outage_ended {"cause":"disk_full","duration_ms":600000}`,
+			600 a outage_ended {"cause":"disk_full","duration_ms":600000}` + outage("a", 0, 600, `"cause":"disk_full"`),
 			status: led,
 			want:   []string{"0 cluster: writes stopped: out of disk space", "600 cluster: writes resumed after 10m0s"},
+		},
+		"a follower that loses its link to the leader": {script: `
+			-60 a,b,c leader_elected {"name":"a","term":1}
+			0 c peer_lost {"name":"a"}
+			0.1 a peer_lost {"name":"c"}
+			1 c leader_lost {"name":"a","term":1}
+			30 a peer_connected {"name":"c","duration_ms":30000}
+			30.1 c peer_connected {"name":"a","duration_ms":30000}`,
+			want: []string{"-60 a: elected leader of term 1", "0 c: lost contact with a", "30 c: reconnected to a after 30s"},
+		},
+		"a replacement": {script: `
+			0 a member_added {"id":"4","name":"b","replaces":"2"}
+			5 a member_removed {"id":"2","name":"b"}
+			900 a removal_given_up {"id":"2","name":"b"}`,
+			want: []string{"0 b: was added as a learner, to replace b", "5 b: has replaced its previous instance, member 2"},
 		},
 		"operations": {script: `
 			0 a operation_started {"op":"1","verb":"members remove","name":"d"}

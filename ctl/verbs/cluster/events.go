@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -27,7 +28,7 @@ type eventsOptions struct {
 	Members []string          // empty: all, or those that After names
 	After   map[string]string // event id by member
 	Limit   int
-	Since   time.Duration // 0: from ever
+	Period  period
 	Follow  bool
 }
 
@@ -36,26 +37,31 @@ func NewEventsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("events", "One event: events.", seenEvent{})
 	o := &eventsOptions{f: f}
 	var after []string
+	var since, until string
 	cmd := &cobra.Command{
 		Use:   "events [MEMBER...]",
 		Short: "Show a timeline of cluster events and incidents",
 		Long: `Show a timeline of cluster events: write outages and their duration, members that were slow,
 unreachable or shut down, elections, membership changes, operations and corruption. Events
 are worded as in the console, and listed under the member they concern. For a recurring
-event, the first and last occurrences are shown.
+event, the first and last occurrences are shown. The last line sums up the outages.
+
+--since and --until accept a duration (12h, 7d), a time of day (03:00), a date or a timestamp.
+Times without a zone are local; append Z for UTC. The output is always in UTC.
 
 -o wide, the machine-readable formats and --after list the raw events instead, sorted by each
 member's own timestamps. An event recorded by several members appears once: "us-east +2"
 means us-east and two others.
 
 An event is identified by MEMBER/ID, as printed by -o name. --after starts after that event,
-and shows only that member's events. Each member keeps the last 4,096 events since it
-started. An events_lost event marks a gap.
+and shows only that member's events. It reaches back at most 4,096 events, and not beyond
+the member's last restart. An events_lost event marks a gap.
 
 --follow streams new events. If a connection drops, it resumes after the last event through
 any of that member's endpoints. It does not pick up members that join later. With -o json,
 each line is one event.`,
 		Example: `  tidalctl events --since 12h
+  tidalctl events --since 03:00 --until 04:30
   tidalctl events us-east --since 15m -o wide
   tidalctl events --follow -o json
   tidalctl events --after us-east/3-17`,
@@ -68,6 +74,10 @@ each line is one event.`,
 			if o.After, err = parseAfter(after, args); err != nil {
 				return err
 			}
+			o.Period, err = parsePeriod(since, until, time.Now())
+			if err != nil {
+				return badEvents("%v", err)
+			}
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -78,7 +88,8 @@ each line is one event.`,
 	flags.BoolVarP(&o.Follow, "follow", "f", false, "stream new events as they happen")
 	flags.StringArrayVar(&after, "after", nil, "start after this `event`, MEMBER/ID (repeatable)")
 	flags.IntVar(&o.Limit, "limit", api.DefaultEventsLimit, "show at most the newest `N` events; 0 is allowed with --follow")
-	flags.DurationVar(&o.Since, "since", 0, "show only events from the last `period`, such as 15m or 1d")
+	flags.StringVar(&since, "since", "", "show only events from this `time` on, such as 15m, 1d, 03:00 or 2026-12-27T03:00:00Z")
+	flags.StringVar(&until, "until", "", "show only events up to this `time`, in the same forms as --since")
 	return kit.AcceptList(cmd)
 }
 
@@ -88,8 +99,8 @@ func (o *eventsOptions) check() error {
 		return badEvents("--limit %d: expected 0 to %d", o.Limit, api.MaxEventsLimit)
 	case o.Limit == 0 && !o.Follow:
 		return badEvents("--limit 0 needs --follow")
-	case o.Since < 0:
-		return badEvents("--since %s: expected a positive duration", o.Since)
+	case o.Follow && !o.Period.until.IsZero():
+		return badEvents("--until cannot be combined with --follow")
 	}
 	return nil
 }
@@ -138,7 +149,11 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		return ctl.Failed(eventsNotRead, err)
 	}
 
-	// The status tells an outage that still lasts from a member that is cut off.
+	for _, note := range o.Period.notes {
+		o.f.Note(note)
+	}
+
+	// An ongoing outage has not been recorded yet, and only appears in the status.
 	var status *api.Status
 	var asking sync.WaitGroup
 	if o.tellsStory() {
@@ -168,16 +183,20 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		o.f.Incomplete(lost.Member + ": " + lost.Text)
 	}
 
+	known := coverageOf(pages)
+	for _, warning := range known.warnings(o.Period) {
+		o.f.Note("warning: " + warning)
+	}
+
 	var consume func(context.Context, streams) error
 	if o.tellsStory() {
 		story := viewmodel.Story(events, status, began)
-		lines := append(o.selectLines(story, began), missingLines...)
-		err = o.printLines(lines, places, began, true)
+		err = o.printStory(story, missingLines, known, places, began)
 		consume = func(ctx context.Context, s streams) error {
 			return o.tell(ctx, c, places, newNarrator(events, status, story, began), s)
 		}
 	} else {
-		shown := append(o.cut(events, began), missing...)
+		shown := append(o.cut(events), missing...)
 		err = o.print(shown, places, began, true)
 		consume = func(ctx context.Context, s streams) error { return o.list(ctx, places, shown, s) }
 	}
@@ -225,52 +244,14 @@ func (o *eventsOptions) choose(places []client.Place) ([]client.Place, error) {
 	return chosen, nil
 }
 
-// page is what one member had.
-type page struct {
-	events []api.Event
-	last   string // the id after which to continue; empty: no response, or no events
-	err    error
-}
-
-// read asks all members at once.
-func (o *eventsOptions) read(ctx context.Context, c *client.Client, places []client.Place) []page {
-	pages := make([]page, len(places))
-	var asked sync.WaitGroup
-	for i, p := range places {
-		asked.Go(func() {
-			// At least one event, to know where to continue; all of them if only their age counts.
-			q := client.EventQuery{After: o.After[p.Member], Limit: max(o.Limit, 1)}
-			if o.Since > 0 && q.After == "" {
-				q.Limit = api.MaxEventsLimit
-			}
-			events, err := c.Events(ctx, p, q)
-
-			// A sentence needs the events around it. On a slow link, the larger request may fail where the first one has worked.
-			hasMore := len(events) == q.Limit && q.Limit < api.MaxEventsLimit
-			if o.tellsStory() && hasMore {
-				if all, err := c.Events(ctx, p, client.EventQuery{Limit: api.MaxEventsLimit}); err == nil {
-					events = all
-				}
-			}
-
-			pages[i] = page{events: events, last: q.After, err: err}
-			if len(events) > 0 {
-				pages[i].last = events[len(events)-1].ID
-			}
-		})
-	}
-	asked.Wait()
-	return pages
-}
-
 // cut orders the events by their times, merges those about the same fact, and keeps as many as requested: the first
 // ones after --after, otherwise the newest.
-func (o *eventsOptions) cut(events []api.Event, now time.Time) []seenEvent {
+func (o *eventsOptions) cut(events []api.Event) []seenEvent {
 	slices.SortStableFunc(events, func(a, b api.Event) int { return a.At.Compare(b.At) })
 	var all []seenEvent
 	at := map[string]int{} // by fact
 	for _, e := range events {
-		if o.Since > 0 && e.At.Before(now.Add(-o.Since)) {
+		if !o.Period.contains(e.At) {
 			continue
 		}
 		if i, known := at[e.Fact]; known && e.Fact != "" {
@@ -388,7 +369,7 @@ func (o *eventsOptions) follow(
 			q := client.EventQuery{After: pages[i].last, Limit: api.MaxEventsLimit}
 			err := c.FollowEvents(ctx, p, q, func(e api.Event) error {
 				reported = false
-				if pages[i].last == "" && e.At.Before(began.Add(-o.Since)) {
+				if pages[i].last == "" && e.At.Before(cmp.Or(o.Period.since, began)) {
 					return nil // of the time before this member could be asked
 				}
 				select {

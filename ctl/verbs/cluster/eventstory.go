@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -26,7 +27,7 @@ const (
 	// contextTime is how far back to look for events that explain a line.
 	contextTime = time.Minute
 
-	// sameOutage is how far an outage's timestamp may shift when another member's events arrive.
+	// sameOutage is how far an outage's timestamp may shift before the outage is recorded.
 	sameOutage = 3 * time.Second
 
 	// mostFollowed limits the number of events kept in memory by --follow.
@@ -39,14 +40,23 @@ func (o *eventsOptions) tellsStory() bool {
 	return o.Out.Format.Name == output.Table && len(o.After) == 0
 }
 
-// selectLines applies --since and --limit to lines. --since never hides an ongoing outage.
-func (o *eventsOptions) selectLines(lines []viewmodel.Event, now time.Time) []viewmodel.Event {
-	if o.Since > 0 {
-		lines = slices.DeleteFunc(slices.Clone(lines), func(e viewmodel.Event) bool { return !e.Lasts && e.At.Before(now.Add(-o.Since)) })
+// printStory prints the part of story that --since, --until and --limit select, then missing, and then a summary.
+func (o *eventsOptions) printStory(story, missing []viewmodel.Event, known coverage, places []client.Place, now time.Time) error {
+	inPeriod := slices.DeleteFunc(slices.Clone(story), func(e viewmodel.Event) bool { return !o.Period.shows(e) })
+	lines := viewmodel.Condense(inPeriod)
+	omitted := max(0, len(lines)-o.Limit)
+	lines = lines[omitted:]
+
+	err := o.printLines(append(lines, missing...), places, now, true)
+	if err != nil || o.Follow || o.Out.NoHeaders {
+		return err
 	}
 
-	lines = viewmodel.Condense(lines)
-	return lines[max(0, len(lines)-o.Limit):]
+	if omitted > 0 && !o.Period.since.IsZero() {
+		o.f.Note(fmt.Sprintf("showing the last %d of %d lines; use --limit or --until to see the others", o.Limit, o.Limit+omitted))
+	}
+	_, err = fmt.Fprintf(o.f.IO.Out, "\n%s\n", summarize(inPeriod, o.Period, known, now))
+	return err
 }
 
 // lineOf converts a gap marker event to a timeline line.
@@ -135,18 +145,26 @@ func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
 	for _, e := range viewmodel.Story(n.events, n.status, now) {
 		switch {
 		case e.At.Before(n.horizon) || n.hasTold(e):
-		case waited[e.Key] || last:
+		case waited[waitKey(e)] || last:
 			n.told[e.Key] = e
 			due = append(due, e)
 		default:
-			n.waiting[e.Key] = true
+			n.waiting[waitKey(e)] = true
 		}
 	}
 	return due
 }
 
-// hasTold reports whether e was already printed. Outages are also matched by time, because their key can
-// change when another member reports them.
+// waitKey identifies e from one round to the next.
+func waitKey(e viewmodel.Event) string {
+	if e.Outage != nil {
+		return e.Kind
+	}
+	return e.Key
+}
+
+// hasTold reports whether e was already printed. Outages are also matched by time, because the start of an
+// ongoing one differs slightly from one status to the next.
 func (n *narrator) hasTold(e viewmodel.Event) bool {
 	if _, told := n.told[e.Key]; told || e.Member != viewmodel.WholeCluster {
 		return told
@@ -181,12 +199,10 @@ func (n *narrator) forget() {
 	}
 }
 
-// needsStatus reports whether the next round depends on whether the cluster has a leader now.
+// needsStatus reports whether an outage may have begun or ended. Whatever causes one also causes events.
 func (n *narrator) needsStatus(now time.Time) bool {
-	if now.Sub(n.newsAt) > settleTime && len(n.waiting) == 0 {
-		return false
-	}
-	return slices.ContainsFunc(viewmodel.Story(n.events, nil, now), func(e viewmodel.Event) bool { return e.Lasts })
+	hasOutage := n.status != nil && n.status.Outage != nil
+	return hasOutage || now.Sub(n.newsAt) <= settleTime || len(n.waiting) > 0
 }
 
 // tell prints the lines for new events until ctx ends.

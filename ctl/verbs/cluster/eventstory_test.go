@@ -51,16 +51,24 @@ func TestNarrator_WaitsForTheExplanation(t *testing.T) {
 	}
 }
 
-// Members of earlier versions record no outage, so only the time shows it.
+// The start of an ongoing outage shifts slightly with every status, and again when the outage is recorded.
 func TestNarrator_TellsAnOutageOnce(t *testing.T) {
 	t.Parallel()
 	l := newListener()
-	l.receive("b", "leader_lost", `{"name":"a"}`)
-	got := l.listen(2)
-	l.receive("c", "leader_lost", `{"name":"a"}`)
-	got = append(got, l.listen(20)...)
+	start := l.now
 
-	if want := []string{"a: lost contact with b", "cluster: writes stopped: there is no leader"}; !slices.Equal(got, want) {
+	var got []string
+	for i := range 5 {
+		l.status = &api.Status{Outage: &api.Outage{StartedAt: start.Add(time.Duration(i) * time.Millisecond), Cause: api.OutageDiskFull}}
+		got = append(got, l.listen(1)...)
+	}
+	if len(got) != 1 {
+		t.Errorf("told %q during the outage", got)
+	}
+
+	l.receive("b", api.EventClusterOutage, `{"started_at":"2026-03-01T03:00:00.2Z","duration_ms":5000}`)
+	got = append(got, l.listen(20)...)
+	if want := []string{"cluster: writes stopped: out of disk space", "cluster: writes resumed after 5s"}; !slices.Equal(got, want) {
 		t.Errorf("told %q, want %q", got, want)
 	}
 }

@@ -46,8 +46,12 @@ type Options struct {
 	// OnStopping is called when a peer first announces that it is shutting down. It may be nil, and must not
 	// block.
 	OnStopping func(peer ident.MemberID, boot uint64)
-	Beat       beat.Beat
-	Metrics    prometheus.Registerer // if nil, no metrics are exported
+	// Availability supplies that part of this member's reports, and OnAvailability receives the peers'. They may
+	// be nil, and must not block.
+	Availability   func() *api.Availability
+	OnAvailability func(peer ident.MemberID, a api.Availability)
+	Beat           beat.Beat
+	Metrics        prometheus.Registerer // if nil, no metrics are exported
 }
 
 // Monitor collects the measurements of all members, and judges them twice a second. Its lock is never held during I/O, or
@@ -261,6 +265,9 @@ func (m *Monitor) Measure() api.Measurements {
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
 	own.Draining = m.draining.Load()
 	own.CatchUp = m.catchUp.Load()
+	if m.opts.Availability != nil {
+		own.Availability = m.opts.Availability()
+	}
 	self, roster := m.opts.Self(), m.opts.Roster()
 	own.NextID = roster.NextID
 	own.Slow = m.Judged().Own().Condition == api.ConditionSlow
@@ -365,11 +372,25 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 		m.opts.Record(Change{Trouble: *measured.Trouble, Member: from, Boot: measured.Boot})
 	}
 
+	if m.opts.OnAvailability != nil && measured != nil && measured.Availability != nil {
+		m.opts.OnAvailability(from, *measured.Availability)
+	}
+
 	stopping := measured != nil && measured.Stopping
 	repeated := stopping && before != nil && before.Stopping && before.Boot == measured.Boot
 	if m.opts.OnStopping != nil && stopping && !repeated {
 		m.opts.OnStopping(from, measured.Boot)
 	}
+}
+
+// OmitsAvailability reports whether peer id is known to run a version that does not measure outages.
+func (m *Monitor) OmitsAvailability(id ident.MemberID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	p := m.peers[id]
+	hasReported := p != nil && !p.reportedAt.IsZero()
+	return hasReported && (p.measured == nil || p.measured.Availability == nil)
 }
 
 // take stores a peer's measurements, and returns its previous ones.

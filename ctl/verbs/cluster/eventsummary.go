@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// coverage describes how much of the cluster's history the members have returned.
+type coverage struct {
+	from     time.Time   // nothing earlier is known; zero if nothing that was asked for is missing
+	created  bool        // whether from is when the cluster was created
+	gaps     []api.Event // the unreadable parts
+	unstored []string    // the members that do not measure outages
+}
+
+// coverageOf combines the members' pages. Every member records the outages, so the longest history counts.
+func coverageOf(pages []page) coverage {
+	var c coverage
+	var starts []time.Time
+	for _, p := range pages {
+		if p.err != nil {
+			continue
+		}
+
+		starts = append(starts, p.from)
+		c.gaps = append(c.gaps, p.gaps...)
+		c.created = c.created || slices.ContainsFunc(p.events, func(e api.Event) bool { return e.Kind == "born" })
+		if p.unstored {
+			c.unstored = append(c.unstored, p.member)
+		}
+	}
+
+	if len(starts) > 0 {
+		c.from = slices.MinFunc(starts, time.Time.Compare)
+	}
+	return c
+}
+
+// warnings describes the parts of p for which events are missing.
+func (c coverage) warnings(p period) (all []string) {
+	reachesBeyond := !p.since.IsZero() && p.since.Before(c.from) || p.endsBefore(c.from)
+	if reachesBeyond && !c.created {
+		all = append(all, "the available history begins at "+eventTime(c.from, time.Time{})+"; earlier events are only in the members' logs")
+	}
+
+	for i, gap := range c.gaps {
+		isMembersLast := i == len(c.gaps)-1 || c.gaps[i+1].Member != gap.Member
+		if isMembersLast && !gap.At.Before(p.since) {
+			all = append(all, fmt.Sprintf("some of %s's events before %s are missing, because its history file is corrupt or unreadable",
+				gap.Member, eventTime(gap.At, time.Time{})))
+		}
+	}
+	return all
+}
+
+// summarize returns the timeline's last line: the number of outages in lines, and their total duration.
+func summarize(lines []viewmodel.Event, p period, known coverage, now time.Time) string {
+	if p.endsBefore(known.from) {
+		return "Nothing is known about this period; the history begins at " + eventTime(known.from, now) + "."
+	}
+
+	var outages []viewmodel.Outage
+	for _, line := range lines {
+		if line.Outage != nil && line.Kind == "outage_begun" {
+			outages = append(outages, *line.Outage)
+		}
+	}
+
+	text := fmt.Sprintf("%d outages", len(outages))
+	switch len(outages) {
+	case 0:
+		text = "No outages"
+	case 1:
+		text = "1 outage"
+	}
+	if len(known.unstored) > 0 {
+		text += " recorded"
+	}
+
+	text += describeSpan(p, known, now) + describeTotal(outages)
+	if len(known.unstored) > 0 {
+		text += "; upgrade " + viewmodel.List(known.unstored, 3) + " to measure all outages"
+	}
+	return text + "."
+}
+
+// describeSpan describes the part of p that is known.
+func describeSpan(p period, known coverage, now time.Time) (text string) {
+	switch {
+	case known.from.After(p.since) && known.created:
+		text = " since the cluster was created at " + eventTime(known.from, now)
+	case known.from.After(p.since):
+		text = " since " + eventTime(known.from, now)
+	case !p.since.IsZero():
+		text = " since " + eventTime(p.since, now)
+	}
+
+	if !p.until.IsZero() {
+		text += ", up to " + eventTime(p.until, now)
+	}
+	return text
+}
+
+func describeTotal(outages []viewmodel.Outage) string {
+	if len(outages) == 0 {
+		return ""
+	}
+
+	var total time.Duration
+	bound := ""
+	for _, o := range outages {
+		total += o.Rounded()
+		if o.UpperBound {
+			bound = "at most "
+		}
+	}
+
+	if outages[len(outages)-1].Ongoing {
+		return fmt.Sprintf(": %s%s so far, and writes have not resumed", bound, total)
+	}
+	return fmt.Sprintf(": %s%s in total", bound, total)
+}

@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
+	hour := func(h int) time.Time { return time.Date(2026, 3, 1, h, 0, 0, 0, time.UTC) }
+	outage := func(ms int64, upperBound bool) viewmodel.Event {
+		return viewmodel.Event{Kind: "outage_begun", Outage: &viewmodel.Outage{Outage: api.Outage{DurationMS: ms, UpperBound: upperBound}}}
+	}
+
+	for _, tc := range []struct {
+		pages         []page
+		lines         []viewmodel.Event
+		want, warning string
+	}{
+		{
+			pages: []page{{from: hour(5)}, {}}, lines: []viewmodel.Event{outage(12_400, false), outage(60_100, true)},
+			want: "2 outages since 03:00:00Z, up to 06:00:00Z: at most 1m13s in total.",
+		},
+		{pages: []page{{from: hour(5)}, {from: hour(4)}}, want: "No outages since 04:00:00Z", warning: "history begins at 2026-03-01 04:00:00Z"},
+		{pages: []page{{from: hour(7)}}, want: "Nothing is known", warning: "history begins"},
+		{pages: []page{{from: hour(4), events: []api.Event{{Kind: "born"}}}}, want: "since the cluster was created"},
+		{pages: []page{{gaps: []api.Event{{Member: "a", At: hour(4)}}}}, want: "No outages", warning: "some of a's events"},
+		{pages: []page{{member: "a", unstored: true}}, want: "upgrade a to measure all outages"},
+	} {
+		asked := period{since: hour(3), until: hour(6)}
+		known := coverageOf(tc.pages)
+		if got := summarize(tc.lines, asked, known, hour(9)); !strings.Contains(got, tc.want) {
+			t.Errorf("the summary is %q, want %q", got, tc.want)
+		}
+		if got := strings.Join(known.warnings(asked), "\n"); !strings.Contains(got, tc.warning) || tc.warning == "" && got != "" {
+			t.Errorf("the warning is %q, want %q", got, tc.warning)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package status
+
+import (
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/member/outage"
+)
+
+// outage returns the ongoing outage, or nil. While there is a leader, only its own mark counts, because the
+// others' may merely be delayed.
+func (v *view) outage() *api.Outage {
+	var marks []api.CommitMark
+	for i := range v.rows {
+		r := &v.rows[i]
+		isWitness := v.leader == "" || r == v.leading()
+		if !isWitness || r.Local == nil || r.Local.Measurements == nil {
+			continue
+		}
+
+		if a := r.Local.Measurements.Availability; a != nil && a.Mark != nil {
+			marks = append(marks, *a.Mark)
+		}
+	}
+	return outage.Ongoing(marks, v.now)
+}

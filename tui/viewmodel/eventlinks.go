@@ -1,0 +1,100 @@
+package viewmodel
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// withLeaders returns a copy of j in which each report has the cluster's leader at its time. The leader stays
+// unknown during outages and elections, when a lost link may well be its fault.
+func (j journal) withLeaders(outages []Outage, st *api.Status) journal {
+	j = slices.Clone(j)
+
+	// The first election in j may have taken place long after its first report.
+	var leader string
+	var term uint64
+	isElection := func(r report) bool { return r.Kind == "leader_elected" && !r.fields.Earlier }
+	if st != nil && st.Leader != nil && !slices.ContainsFunc(j, isElection) {
+		leader = *st.Leader
+	}
+
+	for i := range j {
+		r := &j[i]
+		namesLeader := r.Kind == "leader_elected" || r.Kind == "leader_lost"
+		if namesLeader && r.fields.Term >= term {
+			leader = r.fields.Name
+			term = r.fields.Term
+		}
+
+		aboutLink := r.Kind == "peer_connected" || r.isLoss()
+		if aboutLink && !covered(outages, r.At, r.At) && j.keepsLeading(leader, r, st) {
+			r.leader = leader
+		}
+	}
+	return j
+}
+
+// isLoss reports whether r says that its member has lost contact with another one.
+func (r *report) isLoss() bool {
+	silent := r.Kind == "trouble_begun" && r.fields.Condition == api.TroubleSilent
+	return silent || r.Kind == "peer_lost" || r.Kind == "leader_lost" && r.fields.Name != r.Member
+}
+
+// keepsLeading reports whether leader was running and kept its leadership around the time of r.
+func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
+	running := st != nil && st.Leader != nil && *st.Leader == leader && st.At.After(r.At.Add(api.ShortestOutage))
+	for _, x := range j.between(r.At.Add(-clockSlack), r.At.Add(oneLoss)) {
+		elected := x.Kind == "leader_elected" && !x.fields.Earlier
+		if elected || x.Kind == "leader_lost" && x.fields.Name == x.Member {
+			return false
+		}
+		running = running || x.Member == leader && x.Kind != "started" && x.Kind != "stopping"
+	}
+	return running
+}
+
+// isCutOff reports whether the loss in r is its own member's problem, because that member has lost a leader that
+// went on leading the others.
+func (j journal) isCutOff(r *report) bool {
+	if r.leader == "" || r.Member == r.leader {
+		return false
+	}
+	return slices.ContainsFunc(j.around(r.At, oneLoss), func(x report) bool {
+		return x.Member == r.Member && x.isLoss() && x.fields.Name == r.leader
+	})
+}
+
+// lossLine completes e, which is about the member that r's member has lost, and lists it under the one at fault.
+func (j journal) lossLine(e Event, r *report) Event {
+	if !j.isCutOff(r) {
+		return e.lostBy(r.Member)
+	}
+
+	peer := e.Member
+	e.Member = r.Member
+	return e.lostBy(peer)
+}
+
+// wasReplaced reports whether the member that r is about has a successor with the same name.
+func (j journal) wasReplaced(r *report) bool {
+	return j.find("member_added", func(added *report) bool {
+		return added.fields.Replaces == r.fields.ID && added.fields.Name == r.fields.Name
+	}) != nil
+}
+
+// endsOwnSilence reports whether r, the end of a peer's silence, only means that its own member is back.
+func (j journal) endsOwnSilence(r *report) bool {
+	began := r.At.Add(-r.duration())
+	begun := j.between(began.Add(-longestSilence), r.At).find("trouble_begun", func(x *report) bool {
+		return x.Member == r.Member && x.fields.Name == r.fields.Name && x.isLoss()
+	})
+	return begun != nil && j.isCutOff(begun)
+}
+
+// wasInTouch reports whether the reconnection in r is the peer's return, rather than that of r's own member.
+func (j journal) wasInTouch(r *report) bool {
+	return r.leader != "" && j.around(r.At, oneLoss).find(r.Kind, func(x *report) bool {
+		return x.Member == r.leader && x.fields.Name == r.fields.Name
+	}) != nil
+}
