@@ -104,13 +104,16 @@ const CapProse Capabilities = 1 << 25
 // CapSecrets is that a write can say which hashes its idempotency keys have with other secrets of the same API key.
 const CapSecrets Capabilities = 1 << 26
 
+// CapRanking covers the search rules added after 0.6.0, which all shards of a collection must apply alike. It changes no stored data.
+const CapRanking Capabilities = 1 << 27
+
 // Supported is what this binary understands.
-const Supported = release060
+const Supported = release060 | CapRanking
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -151,7 +154,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
-	"secrets",
+	"secrets", "ranking",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

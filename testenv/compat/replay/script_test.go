@@ -101,6 +101,8 @@ func writeScript(t *testing.T) []Step {
 	s.activate("secrets", ident.CapSecrets)
 	s.otherSecrets()
 
+	s.activate("ranking", ident.CapRanking)
+
 	return s.steps
 }
 
