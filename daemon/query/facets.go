@@ -15,7 +15,7 @@ import (
 func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items text.Set) error {
 	most := r.facetLimit() + 1 // One extra value reveals whether the facet is truncated.
 	if index.Shards != nil {
-		most = api.MaxFacetLimit
+		most = present.MaxFacetValues
 	}
 	for _, attribute := range r.Facets {
 		facet, long, err := present.CountFacet(index.Corpus, attribute, items, most)

@@ -160,6 +160,12 @@ func newTextCounts(most int) *textCounts {
 }
 
 func (t *textCounts) release() {
+	// Maps never shrink, so every later count would pay for clearing an unusually large one.
+	const maxPooledValues = 1 << 14
+	if len(t.all) > maxPooledValues {
+		return
+	}
+
 	clear(t.all)
 	clear(t.places)
 	t.all = t.all[:0]

@@ -11,6 +11,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
+// MaxFacetValues limits the distinct values that a facet counts in one store. It is several times the roughly
+// 13,000 values that fit in api.MaxItemBytes, so that one item's tags cannot make every faceted search fail.
+const MaxFacetValues = 50_000
+
 // Facet counts an attribute's values among all matches, most frequent first. Members exchange it as JSON, so
 // its field names must not change.
 type Facet struct {
@@ -57,9 +61,9 @@ func (f *Facet) Cut(limit int) bool {
 // most values plus any ties. long reports whether some values were too long to count. It fails with an
 // *api.Problem if there are too many distinct values, and also if the query budget is exceeded.
 func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_ Facet, long bool, _ error) {
-	counts, ok := c.Columns.Attribute(attribute).Count(items, api.MaxFacetLimit)
+	counts, ok := c.Columns.Attribute(attribute).Count(items, MaxFacetValues)
 	if !ok {
-		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, api.MaxFacetLimit)
+		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, MaxFacetValues)
 	}
 
 	least := leastCount(counts.Values, most)
