@@ -141,7 +141,7 @@ type SearchExplanation struct {
 	Trend *TrendExplanation `json:"trend,omitempty"`
 
 	Boost *BoostExplanation `json:"boost,omitempty"`
-	// PersonalFactor is only there with order=personal, if other users have shown interest in the items of the user.
+	// PersonalFactor is only there with order=personal, if the user has interests or there are similar users.
 	PersonalFactor float64 `json:"personal_factor,omitempty"`
 }
 

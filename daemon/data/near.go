@@ -20,7 +20,7 @@ type Near struct {
 }
 
 // locate sets the origin for near, which may be nil, and returns its radius filter. It returns an
-// *api.Problem if the location attribute cannot be determined.
+// *api.Problem if no item has a location.
 //
 // Detection considers only the items and attributes in scope, so neither results nor errors leak anything
 // about the rest.
@@ -39,20 +39,32 @@ func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 
 	used := usedPlaces(candidates, spellings.Used)
 	mayHaveOthers := p.shards != nil && len(p.shards.missing) > 0
-	p.origin = &filter.Origin{Point: near.Point}
-	switch {
-	case len(used) > 1:
-		return nil, p.severalPlaces(used)
-	case len(used) == 1:
-		p.origin.Place = used[0].Place
-	case spellings.HasItems && !mayHaveOthers:
+	if len(used) == 0 && spellings.HasItems && !mayHaveOthers {
 		return nil, noPlace(p.c.Name, near)
 	}
 
+	p.origin = originOf(near.Point, used, p.ranking)
 	if near.Radius == nil {
 		return nil, nil
 	}
 	return filter.Filter{{Within: &filter.Circle{Origin: *p.origin, Radius: *near.Radius}}}, nil
+}
+
+// originOf returns the origin at point for items whose locations are in places, in order of precedence.
+//
+// Unless all members support fallbacks, it merges the places into one, so an item's nearest location counts.
+// It then uses secondary places only if there are no others, to agree with members that do not detect them.
+func originOf(point geo.Point, places []filter.NamedPlace, supportsFallbacks bool) *filter.Origin {
+	origin := &filter.Origin{Point: point}
+	for i, named := range places {
+		switch {
+		case i > 0 && supportsFallbacks:
+			origin.Fallbacks = append(origin.Fallbacks, named.Place)
+		case named.Secondary == places[0].Secondary:
+			origin.Place = append(origin.Place, named.Place...)
+		}
+	}
+	return origin
 }
 
 // placesFor returns the location attributes that near may refer to, restricted to the spellings visible in s.
@@ -109,37 +121,13 @@ func usedPlaces(places []filter.NamedPlace, used filter.Place) []filter.NamedPla
 	return slices.DeleteFunc(places, func(x filter.NamedPlace) bool { return len(x.Place) == 0 })
 }
 
-// severalPlaces returns the error for a collection with locations in several attributes. The error gives an
-// example item for each, because a few stray items are hard to find among many.
-func (p *partSet) severalPlaces(places []filter.NamedPlace) error {
-	var choices, examples []string
-	for _, named := range places {
-		choices = append(choices, "place="+named.Name)
-
-		anywhere := filter.Circle{Origin: filter.Origin{Place: named.Place}, Radius: geo.Farthest}
-		found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Within: &anywhere}}, Limit: 1})
-		if err != nil {
-			return err
-		}
-		for _, h := range found.Hits {
-			examples = append(examples, fmt.Sprintf("the item %q has %s", h.ID, named.Name))
-		}
-	}
-
-	advice := "choose " + strings.Join(choices, " or ")
-	if len(examples) > 0 {
-		advice += "; for example, " + strings.Join(examples, " and ")
-	}
-	return api.BadField("place", "items in the collection %q have locations in several attributes; %s", p.c.Name, advice)
-}
-
 func noPlace(collection string, near *Near) error {
 	const ranges = "latitude ranges from -90 to 90, and longitude from -180 to 180"
 	named := api.Shortened(strings.Join(near.Place, ","))
 	switch len(near.Place) {
 	case 0:
 		return api.BadField("place", "no item in the collection %q has a location in latitude and longitude, in lat with lon, lng or long, or under "+
-			"location, geo, _geo or _geoloc; specify the attribute with place=PATH or place=LATPATH,LONPATH", collection)
+			"location, geo, _geo, _geoloc or geometry; specify the attribute with place=PATH or place=LATPATH,LONPATH", collection)
 	case 1:
 		return api.BadField("place", `no item in the collection %q has a location at %q; expected {"lat":52.5,"lon":13.4}, a GeoJSON point or `+
 			`the string "52.5,13.4"; %s`, collection, named, ranges)
@@ -157,8 +145,10 @@ func (p *partSet) measure(item *query.Ranked) {
 	}
 }
 
-// byDistance returns the comparison function for query.Closest. It caches each item's distance from origin.
-func byDistance(origin *filter.Origin) func(a, b query.Ranked) int {
+// byDistance returns the comparison function for query.Closest followed by tieBreakers. It caches each item's
+// distance from origin.
+func byDistance(origin *filter.Origin, tieBreakers query.Sort) func(a, b query.Ranked) int {
+	breakTie := tieBreakers.Comparer()
 	known := map[string]geo.Distance{}
 	distanceOf := func(item query.Ranked) geo.Distance {
 		distance, ok := known[item.ID]
@@ -169,6 +159,9 @@ func byDistance(origin *filter.Origin) func(a, b query.Ranked) int {
 		return distance
 	}
 	return func(a, b query.Ranked) int {
-		return cmp.Or(cmp.Compare(distanceOf(a), distanceOf(b)), cmp.Compare(a.ID, b.ID))
+		if order := cmp.Compare(distanceOf(a), distanceOf(b)); order != 0 {
+			return order
+		}
+		return breakTie(a, b)
 	}
 }

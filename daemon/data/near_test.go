@@ -205,9 +205,8 @@ func TestNear_ChoosesThePlaceByWhatATokenMaySee(t *testing.T) {
 		place []string
 		want  string // the items with a distance, or a part of the refusal
 	}{
-		{nil, nil, "place: items in the collection COLLECTION have locations in several attributes; choose place=lat,lon or place=geo"},
-		{nil, nil, `; for example, the item "shop" has lat,lon and the item "home" has geo`},
-		{m.scope("-id:shop"), nil, `; for example, the item "store" has lat,lon and the item "home" has geo`},
+		{nil, nil, "[home shop store]"},
+		{m.scope("-id:shop"), nil, "[home store]"},
 		{nil, []string{"geo"}, "[home]"},
 		{nil, []string{"lat", "lon"}, "[shop store]"},
 		{nil, []string{"location"}, `place: no item in the collection COLLECTION has a location at "location"`},
@@ -233,5 +232,101 @@ func TestNear_ChoosesThePlaceByWhatATokenMaySee(t *testing.T) {
 				t.Errorf("%s with %+v and the place %q: %s, want %s", collection, tc.scope, tc.place, got, tc.want)
 			}
 		}
+	}
+}
+
+func TestNear_UsesEachItemsFirstPlace(t *testing.T) {
+	t.Parallel()
+	const atOrigin = `{"coordinates":[0,0],"type":"Point"}`
+	var records []command.Record
+	for id, attrs := range map[string]string{
+		"text":     `{"location":"1, 0"}`,
+		"invalid":  `{"geo":"2,0","lat":91,"lng":0}`,
+		"geojson":  `{"Latitude":0,"Longitude":0,"geometry":{"coordinates":[[0,3],[0,9]],"type":"multipoint"}}`,
+		"capitals": `{"Latitude":4,"Longitude":0,"geometry":{"coordinates":[[0,0],[1,1]],"type":"LineString"}}`,
+		"stray":    `{"lat":5,"lng":0,"location":"0, 0"}`,
+		"pair":     `{"geometry":` + atOrigin + `,"lat":6,"lng":0}`,
+		"nowhere":  `{"location":"Old Town"}`,
+	} {
+		records = append(records, command.Item{ID: id, Attrs: []byte(attrs)})
+	}
+
+	for _, tc := range []struct {
+		features    ident.Capabilities
+		all, within string
+	}{
+		{ident.Eager, "[text invalid geojson capitals stray pair nowhere]", "[text invalid geojson]"},
+		{ident.Eager &^ ident.CapRanking, "[stray text invalid pair capitals geojson nowhere]", "[stray text invalid]"},
+	} {
+		m := newMarket(t, tc.features)
+		m.write(records...)
+		for radius, want := range map[*geo.Distance]string{nil: tc.all, new(geo.Metres(400_000)): tc.within} {
+			r := listing{}
+			r.Near = &Near{Radius: radius}
+			r.Sort = query.Sort{query.Closest}
+			r.Limit = 2
+			for _, r.Collection = range bothCollections {
+				if got, _ := m.pages(r, len(records)); fmt.Sprint(resultIDs(got)) != want {
+					t.Errorf("%s with %s: %v, want %s", r.Collection, tc.features, resultIDs(got), want)
+				}
+			}
+		}
+	}
+}
+
+// All items are due north of the origin, so sorting by latitude is an independent way to sort by distance.
+func TestNear_BreaksTiesBySort(t *testing.T) {
+	t.Parallel()
+	m, rng := newMarket(t, ident.Eager), rand.New(rand.NewPCG(9, 10))
+	var records []command.Record
+	for i := range 60 {
+		id := fmt.Sprint("j", i)
+		attrs := map[string]any{"about": drawn(rng, "cook", "head cook"), "pay": drawn[any](rng, 1, 2, 3, "ask", nil)}
+		if city := rng.IntN(5); city < 4 {
+			attrs["geo"] = []any{map[string]int{"lat": city, "lon": 0}, map[string]int{"lat": city + rng.IntN(2), "lon": 0}}
+		}
+		records = append(records, itemOf(id, attrs), viewOf("", id, 1000*rng.IntN(3)))
+	}
+	m.write(records...)
+
+	for _, tieBreakers := range []query.Sort{
+		{{Attribute: "pay", Descending: true}},
+		{{Attribute: "pay"}, {Attribute: "id", Descending: true}},
+		{{Attribute: api.SortByScore, Descending: true}},
+	} {
+		r := listing{}
+		r.Near = &Near{}
+		r.Boosts = []query.Boost{{Filter: m.filter("pay:2"), Factor: 3}}
+		for _, r.Text = range []string{"", "cook"} {
+			r.Collection = "whole"
+			r.Sort = append(query.Sort{{Attribute: "geo.lat"}}, tieBreakers...)
+			want, _ := m.whole(r)
+
+			r.Sort[0] = query.Closest
+			r.Limit = drawn(rng, 3, 7, 25)
+			for _, r.Collection = range bothCollections {
+				if got, _ := m.pages(r, len(want)); !slices.Equal(resultIDs(got), resultIDs(want)) {
+					t.Errorf("%s, %q by %+v:\n%v, want\n%v", r.Collection, r.Text, tieBreakers, resultIDs(got), resultIDs(want))
+				}
+			}
+		}
+	}
+}
+
+func TestNear_RefusesTieBreakersWhileAShardMayMisreadThem(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager&^ident.CapRanking)
+	m.write(itemOf("a", map[string]any{"lat": 1, "lon": 2}))
+
+	r := listing{}
+	r.Near = &Near{}
+	r.Sort = query.Sort{query.Closest, {Attribute: "pay"}}
+	r.Collection = "whole"
+	if got, _ := m.whole(r); len(got) != 1 {
+		t.Errorf("the replicated collection returns %v", got)
+	}
+	r.Collection = "parts"
+	if _, _, _, err := m.read(r); err == nil || api.ProblemOf(err).Code != api.CodeCapabilityMissing {
+		t.Errorf("the sharded collection returns %v", err)
 	}
 }

@@ -291,7 +291,7 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	if r.Sort.Trending() {
 		r.Sort = trendingShards(x)
 	} else if r.Sort.Closest() {
-		compare = byDistance(r.Sort[0].Origin)
+		compare = byDistance(r.Sort[0].Origin, r.Sort[1:])
 	}
 	out := searchList(x, r, func(a, b hit) int {
 		// A stepwise search can mix full and partial matches, so it is ordered by Words instead.

@@ -48,6 +48,8 @@ type partSet struct {
 	refined bool
 	// grouped is set if the log uses ident.CapGroups, so all members support rank.SortKey.HighestFirst.
 	grouped bool
+	// ranking is set if the log uses ident.CapRanking, so all members support the search rules added after 0.6.0.
+	ranking bool
 	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
 	ignored []string
 	// needs holds the request's needs. See expect.
@@ -94,6 +96,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		}
 		p.now, p.lasting, p.weighted = now, used.Has(ident.CapLasting), used.Has(ident.CapTitles)
 		p.grouped, p.refined = used.Has(ident.CapGroups), used.Has(ident.CapAnalyses)
+		p.ranking = used.Has(ident.CapRanking)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err

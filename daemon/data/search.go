@@ -55,6 +55,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.Steers() || req.Near != nil {
 		how.shardsNeed |= capSteering
 	}
+	if req.Sort.Closest() && len(req.Sort) > 1 {
+		how.shardsNeed |= ident.CapRanking
+	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}
 		r := req.SearchRequest

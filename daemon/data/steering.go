@@ -31,6 +31,7 @@ func (p *partSet) steer(r *query.SearchRequest, near *Near, read Read) error {
 	if r.Personal {
 		r.ExactPanel = r.Complete || read.Linearizable
 		r.PanelIndex = read.MinIndex
+		r.BoostsInterests = p.ranking
 	}
 
 	circle, err := p.locate(near)
@@ -39,15 +40,14 @@ func (p *partSet) steer(r *query.SearchRequest, near *Near, read Read) error {
 	}
 	r.Filter = append(slices.Clip(r.Filter), circle...)
 	if r.Sort.Closest() {
-		key := query.Closest
-		key.Origin = p.origin
-		r.Sort = query.Sort{key}
+		r.Sort = slices.Clone(r.Sort)
+		r.Sort[0].Origin = p.origin
 	}
 	return nil
 }
 
-// addNeighbours adds the user's neighbours from all shards to the personalized search r. If there are none,
-// it turns r into a plain search. building reports that a shard has no panel.
+// addNeighbours adds the user's neighbours from all shards to the personalized search r. If there is nothing
+// to personalize with, it turns r into a plain search. building reports that a shard has no panel.
 func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (building bool) {
 	r.Personal = false
 	if !hasInteractions(c) {
@@ -55,7 +55,13 @@ func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (bu
 	}
 
 	found, building := findNeighbours(x, FeedRequest{User: r.User, Complete: r.ExactPanel, Read: Read{MinIndex: r.PanelIndex}})
-	if found != nil && found.Common.Liked.Len()+found.Common.Disliked.Len() > 0 {
+	if found == nil {
+		return building
+	}
+
+	hasNeighbours := found.Common.Liked.Len()+found.Common.Disliked.Len() > 0
+	hasInterests := r.BoostsInterests && len(found.Common.Liked.Weights) > 0
+	if hasNeighbours || hasInterests {
 		r.Personal, r.ExactPanel = true, found.Exact
 		r.Neighbours, r.Shards = found.Common, found.Shards
 	}

@@ -23,14 +23,15 @@ import (
 // market is twins with a member that reads them. Each read goes through Data, and each query of a shard through JSON.
 type market struct {
 	*pair
-	t     *testing.T
-	attrs map[string][]byte // by id
+	t      *testing.T
+	attrs  map[string][]byte  // by id
+	viewed map[[2]string]bool // by user and item id
 }
 
 var bothCollections = []string{"whole", "parts"}
 
 func newMarket(t *testing.T, features ident.Capabilities) *market {
-	m := &market{pair: pairOf(newTwins(t, 3)), t: t, attrs: map[string][]byte{}}
+	m := &market{pair: pairOf(newTwins(t, 3)), t: t, attrs: map[string][]byte{}, viewed: map[[2]string]bool{}}
 	t.Cleanup(m.x.close)
 	m.x.entry(command.EncodeFeature(features))
 
@@ -57,6 +58,7 @@ func (m *market) write(records ...command.Record) {
 				delete(m.attrs, r.ID)
 				w.Records = append(w.Records, r)
 			case command.Signal:
+				m.viewed[[2]string{r.User, r.Item}] = r.Type == "view"
 				r.Collection = c
 				w.Records = append(w.Records, r)
 			case command.Embedding:
@@ -336,6 +338,9 @@ func TestBoosts_ReachBeyondTheCandidates(t *testing.T) {
 	}
 }
 
+// interestFactor is the documented factor for the items that a user has shown interest in.
+const interestFactor = 2.5
+
 func TestPersonalSearch_MultipliesByThePersonalPartOfTheFeed(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
@@ -360,7 +365,12 @@ func TestPersonalSearch_MultipliesByThePersonalPartOfTheFeed(t *testing.T) {
 
 				r.Personal, r.Limit = true, drawn(rng, 3, 20)
 				r.Boosts = drawn(rng, nil, m.drawBoosts(rng))
-				m.checkSteered(r, plain, func(id string) float64 { return m.factorOf(id, r.Boosts) * (1 + 4*votes[id]) })
+				m.checkSteered(r, plain, func(id string) float64 {
+					if m.viewed[[2]string{user, id}] {
+						return m.factorOf(id, r.Boosts) * interestFactor
+					}
+					return m.factorOf(id, r.Boosts) * (1 + 6*votes[id])
+				})
 				if _, personal := m.pages(r, 1); personal != counts {
 					t.Errorf("%+v: the counts are %s, and %s without the order", r, personal, counts)
 				}
@@ -394,6 +404,67 @@ func TestPersonalSearch_KeepsAnExactTitleFirst(t *testing.T) {
 		r.Collection, r.User, r.Text, r.Personal = collection, "ada", "Lamp", true
 		if got, _ := m.whole(r); !slices.Equal(resultIDs(got), []string{"exact", "liked", "other"}) {
 			t.Errorf("%s: %+v", collection, got)
+		}
+	}
+}
+
+// Until all shards know the new factors, each must use those of 0.6.0.
+func TestPersonalSearch_KeepsItsFactorsDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	for features, want := range map[ident.Capabilities]string{
+		ident.Eager:                     "map[exact:7 liked:7 own:2.5]",
+		ident.Eager &^ ident.CapRanking: "map[exact:5 liked:5 own:1]",
+	} {
+		m := newMarket(t, features)
+		for id, title := range map[string]string{"exact": "Lamp", "liked": "Camping Lamp", "own": "Desk Lamp"} {
+			m.write(itemOf(id, map[string]any{"title": title}))
+		}
+		m.write(viewOf("ada", "own", 1), viewOf("bob", "own", 2), viewOf("bob", "liked", 3))
+
+		for _, collection := range bothCollections {
+			r := listing{}
+			r.Collection, r.User, r.Text, r.Personal = collection, "ada", "Lamp", true
+			results, _ := m.whole(r)
+			factors := map[string]float64{}
+			for _, x := range results {
+				factors[x.id] = x.factor
+			}
+			if fmt.Sprint(factors) != want {
+				t.Errorf("%s with %s: the factors are %v, want %s", collection, features, factors, want)
+			}
+		}
+	}
+}
+
+// The user has no neighbours, and more interests than collaborative filtering considers. The favourite is the
+// oldest of them, and has the lowest text score.
+func TestPersonalSearch_BoostsTheUsersOwnInterests(t *testing.T) {
+	t.Parallel()
+	dislike := viewOf("ada", "lamp0", 1)
+	dislike.Type = "no"
+	var records []command.Record
+	for i := range 300 {
+		tent := fmt.Sprint("tent", i)
+		records = append(records, itemOf(fmt.Sprint("lamp", i), map[string]any{"about": "a tall oak desk light"}), itemOf(tent, map[string]any{"about": "a tall red dome tent"}), viewOf("ada", tent, 5))
+	}
+	records = append(records, itemOf("favourite", map[string]any{"about": "a very tall oak desk light"}), viewOf("ada", "favourite", 9))
+	records = append(records, viewOf("ada", "lamp0", 2), dislike)
+
+	for features, factor := range map[ident.Capabilities]float64{ident.Eager: interestFactor, ident.Eager &^ ident.CapRanking: 1} {
+		m := newMarket(t, features)
+		m.write(records...)
+		for _, collection := range bothCollections {
+			r := listing{}
+			r.Collection, r.User, r.Text = collection, "ada", "light"
+			plain, _ := m.whole(r)
+
+			r.Personal, r.Limit = true, 3
+			m.checkSteered(r, plain, func(id string) float64 {
+				if id == "favourite" {
+					return factor
+				}
+				return 1
+			})
 		}
 	}
 }

@@ -29,6 +29,9 @@ type Place []Spelling
 type Origin struct {
 	Point geo.Point `json:"Point"`
 	Place Place     `json:"Place"`
+	// Fallbacks are tried in order for an item without a location in Place, until one has a location. On a
+	// shard they require ident.CapRanking.
+	Fallbacks []Place `json:"Fallbacks,omitempty"`
 }
 
 // Circle is a radius filter. It matches items with a location within Radius of its origin.
@@ -41,18 +44,33 @@ type Circle struct {
 type NamedPlace struct {
 	Name  string
 	Place Place
+	// Secondary marks a usual place that members without ident.CapRanking do not detect.
+	Secondary bool
 }
 
 // usualPairs lists common names for latitude and longitude attributes.
 var usualPairs = [][2]string{{"latitude", "longitude"}, {"lat", "lon"}, {"lat", "lng"}, {"lat", "long"}}
 
-// UsualPlaces returns the location attributes that are detected automatically.
+// secondaryPlaces lists the paths of the usual places with the lowest precedence. New names belong at the end,
+// where they cannot move an item that already has a location.
+var secondaryPlaces = [][]string{
+	{"geometry"},
+	{"Latitude", "Longitude"}, {"Lat", "Lon"}, {"Lat", "Lng"}, {"Lat", "Long"}, {"LATITUDE", "LONGITUDE"},
+	{"location.Latitude", "location.Longitude"}, {"Location.Latitude", "Location.Longitude"},
+}
+
+// UsualPlaces returns the location attributes that are detected automatically, in order of precedence.
 func UsualPlaces() (all []NamedPlace) {
 	for _, pair := range usualPairs {
 		all = append(all, PlaceNamed(pair[:]))
 	}
 	for _, path := range []string{"location", "geo", "_geo", "_geoloc"} {
 		all = append(all, PlaceNamed([]string{path}))
+	}
+	for _, paths := range secondaryPlaces {
+		named := PlaceNamed(paths)
+		named.Secondary = true
+		all = append(all, named)
 	}
 	return all
 }
@@ -61,9 +79,9 @@ func UsualPlaces() (all []NamedPlace) {
 // longitude.
 func PlaceNamed(paths []string) NamedPlace {
 	if len(paths) == 1 {
-		return NamedPlace{paths[0], append(objectsAt(paths[0]), Spelling{Text: paths[0]})}
+		return NamedPlace{Name: paths[0], Place: append(objectsAt(paths[0]), Spelling{Text: paths[0]})}
 	}
-	return NamedPlace{strings.Join(paths, ","), Place{{Lat: paths[0], Lon: paths[1]}}}
+	return NamedPlace{Name: strings.Join(paths, ","), Place: Place{{Lat: paths[0], Lon: paths[1]}}}
 }
 
 func objectsAt(path string) Place {
@@ -85,15 +103,27 @@ func (s Spelling) Paths() []string {
 	return []string{s.Lat, s.Lon}
 }
 
-// Distance returns the distance to the nearest location in attrs, or geo.Farthest and false if there is none.
+// Distance returns the distance to the nearest location in the first of o's places that attrs uses, or
+// geo.Farthest and false if there is none.
 func (o *Origin) Distance(attrs []byte) (nearest geo.Distance, hasPlace bool) {
-	nearest = geo.Farthest
-	for _, spelling := range o.Place {
+	nearest = o.distanceIn(o.Place, attrs)
+	for _, place := range o.Fallbacks {
+		if nearest < geo.Farthest {
+			break
+		}
+		nearest = o.distanceIn(place, attrs)
+	}
+	return nearest, nearest < geo.Farthest
+}
+
+func (o *Origin) distanceIn(place Place, attrs []byte) geo.Distance {
+	nearest := geo.Farthest
+	for _, spelling := range place {
 		for _, point := range spelling.Points(attrs) {
 			nearest = min(nearest, geo.Between(o.Point, point))
 		}
 	}
-	return nearest, nearest < geo.Farthest
+	return nearest
 }
 
 // Has reports whether an item is in the circle.
@@ -198,14 +228,25 @@ func onlyValue(values iter.Seq[[]byte]) (only []byte) {
 	return only
 }
 
+// The GeoJSON types that hold locations, as JSON strings.
+const (
+	typePoint      = `"Point"`
+	typeMultiPoint = `"MultiPoint"`
+)
+
+// IsPointType reports whether the JSON scalar raw names a GeoJSON type that holds locations.
+func IsPointType(raw []byte) bool {
+	return bytes.EqualFold(raw, []byte(typePoint)) || bytes.EqualFold(raw, []byte(typeMultiPoint))
+}
+
 func (s Spelling) eachGeoJSON(attrs []byte, add func(geo.Point, bool)) {
 	eachObject(attrs, Key(s.GeoJSON), func(object []byte) {
 		kind, _ := entity.Member(object, []byte("type"))
 		coordinates, _ := entity.Member(object, []byte("coordinates"))
 		switch {
-		case bytes.EqualFold(kind, []byte(`"Point"`)):
+		case bytes.EqualFold(kind, []byte(typePoint)):
 			add(positionOf(coordinates))
-		case bytes.EqualFold(kind, []byte(`"MultiPoint"`)):
+		case bytes.EqualFold(kind, []byte(typeMultiPoint)):
 			for position := range entity.Elements(coordinates) {
 				add(positionOf(position))
 			}

@@ -116,12 +116,12 @@ func (p params) list(kind string, without []string) uint64 {
 }
 
 // sort returns the sort keys requested by the sort parameter or by order=new, order=trending or order=near.
-// It returns nil if none of these is set.
+// It returns nil if none of these is set. With order=near, the sort parameter breaks ties.
 func (p params) sort() (keys query.Sort, err error) {
 	field, what := "sort", "sort"
 	switch {
-	case p["sort"] != "" && p["order"] != "":
-		return nil, api.BadField("sort", "cannot be combined with order; use one or the other")
+	case p["sort"] != "" && p["order"] != "" && p["order"] != api.OrderNear:
+		return nil, api.BadField("sort", "cannot be combined with order, except to break ties in order=near; use one or the other")
 	case p["order"] == api.OrderNew:
 		keys, field, what = query.Sort{query.Newest}, "order", "order=new"
 	case p["order"] == api.OrderTrending:
@@ -130,8 +130,10 @@ func (p params) sort() (keys query.Sort, err error) {
 		keys, field, what = query.Sort{query.Closest}, "order", "order=near"
 	case p["sort"] == "":
 		return nil, nil
-	default:
-		keys, err = parseSort(p["sort"])
+	}
+
+	if p["sort"] != "" {
+		attributes, err := parseSort(p["sort"])
 		meansDistance := p["near"] != "" && strings.Trim(p["sort"], "+-_ ") == "distance"
 		if err != nil && meansDistance {
 			return nil, api.BadField("sort", "%s has no direction; for the distance from near, use order=near", quoted(api.Shortened(p["sort"])))
@@ -139,7 +141,9 @@ func (p params) sort() (keys query.Sort, err error) {
 		if err != nil {
 			return nil, err
 		}
+		keys = append(keys, attributes...)
 	}
+
 	for _, other := range []string{"vector", "like", "like_ids", "diversity"} {
 		if p[other] != "" {
 			return nil, api.BadField(field, "%s cannot be combined with %s, which requires ordering by score; leave out one of them", what, other)

@@ -48,6 +48,21 @@ func TestSteering_IsTheSameInAURLAndInABody(t *testing.T) {
 	}
 }
 
+func TestSteering_SortBreaksTiesInDistance(t *testing.T) {
+	t.Parallel()
+	n := startWithCafes(t)
+	wantStatus(t, n.do("POST", "/items", `[{"id":"d","kind":"pub","lat":52.5,"lng":13.4}]`), http.StatusOK)
+
+	feed := decode[api.FeedAnswer](t, wantStatus(t, n.get("/feed?near=52.5,13.4&order=near&sort=kind:asc"), http.StatusOK))
+	ids := ""
+	for _, x := range feed.Results {
+		ids += x.ID
+	}
+	if ids != "dabc" || feed.Order != api.OrderNear {
+		t.Errorf("the feed has the items %s in the order %s, want dabc and near", ids, feed.Order)
+	}
+}
+
 func TestSteering_RefusesBadValues(t *testing.T) {
 	t.Parallel()
 	n := startWithCafes(t)

@@ -156,7 +156,7 @@ func parameters() map[string]object {
 		"selectable":  flag("whether facets and bounds ignore the filter's selections on their own attribute (disjunctive facets)"),
 		"depth":       number("the number of candidates in a vector search; default: 200, or limit if that is larger", 1, api.MaxDepth),
 		"require":     choice("wait until all previously written items are indexed, and fail on a timeout or if a shard is unavailable", api.RequireComplete),
-		"sort":        anyText("sort by attributes instead of by score, such as price:asc,year:desc"),
+		"sort":        anyText("sort by attributes instead of by score, such as price:asc,year:desc; with order=near, it breaks ties in distance"),
 		"offset":      number("the number of results to skip", 0, api.MaxOffset),
 		"next":        anyText("the cursor returned with the previous page of the same query"),
 		"fields":      anyText("the attributes to return, separated by commas; default: all"),

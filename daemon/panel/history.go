@@ -22,6 +22,7 @@ type Requester struct {
 
 	view    *state.View
 	c       entity.CollectionID
+	history history
 	aliases map[uint32][]byte // cached alias blocks
 }
 
@@ -48,6 +49,7 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 	hash := salt.User(user)
 	p.User = shortened(hash)
 	h, err := p.historyOf(hash)
+	p.history = h
 	if err == nil {
 		p.Items, err = p.all(h)
 	}
@@ -58,6 +60,23 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 		p.Dislikes, err = p.latest(h, entity.Dislike)
 	}
 	return p, err
+}
+
+// AllInterests returns the numbers of all items in the user's retained history that they showed interest in,
+// and have not disliked since. Unlike Interests, it is not limited to the latest ones.
+func (p *Requester) AllInterests() ([]uint32, error) {
+	interactions, _ := p.history.appendLatest(nil, entity.Interest, len(p.history)*entity.MaxInteractions)
+	items := make([]uint32, 0, len(interactions))
+	for _, x := range interactions {
+		n, err := p.number(x.Item)
+		if err != nil {
+			return nil, err
+		}
+		if n != 0 {
+			items = append(items, n)
+		}
+	}
+	return items, nil
 }
 
 // generationsOf returns c's stored interaction generations, newest first.

@@ -49,6 +49,9 @@ type SearchRequest struct {
 	// Personal personalizes the scores for User with collaborative filtering. It cannot be combined with
 	// Sort.
 	Personal bool `json:"Personal,omitempty"`
+	// BoostsInterests makes Personal boost the user's own interests too, and gives the neighbours' votes more
+	// weight to balance them. It requires ident.CapRanking, even in a replicated collection.
+	BoostsInterests bool `json:"BoostsInterests,omitempty"`
 
 	// These fields select the page and the optional parts of the result.
 

@@ -39,11 +39,23 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 	options := panel.Options{Shards: r.Shards, Exact: r.ExactPanel, MinIndex: r.PanelIndex}
 	out.affinity, ready, err = rank.Ask(index.Corpus, rank.AskFor(requester, r.Shards), options, common)
 	out.building = !ready
-	if err != nil || common == nil && !out.affinity.HasNeighbours() {
+	if err != nil {
 		return out, err
 	}
 
-	taste, err := rank.TasteOf(index, q, out.affinity, requester.Items)
+	history := rank.History{Items: requester.Items, BoostsInterests: r.BoostsInterests}
+	if r.BoostsInterests && ready && !index.Schema.NoInteractions {
+		history.Interests, err = requester.AllInterests()
+		if err != nil {
+			return out, err
+		}
+	}
+	hasNeighbours := common != nil || out.affinity.HasNeighbours()
+	if !hasNeighbours && len(history.Interests) == 0 {
+		return out, nil
+	}
+
+	taste, err := rank.TasteOf(index, q, out.affinity, history)
 	out.Steering = rank.Steer(boosts, taste)
 	return out, err
 }

@@ -41,9 +41,11 @@ const (
 	feedFloor      = 0.155
 	vectorFloor    = 0.995
 
-	personalGenreFloor   = 0.095
-	personalLettersFloor = 0.64
-	personalTitleFloor   = 0.995
+	personalGenreFloor    = 0.095
+	personalLettersFloor  = 0.64
+	personalTitleFloor    = 0.995
+	personalRetailFloor   = 0.29
+	personalDeskDropFloor = 0.14
 
 	retailFeedFloor   = 0.135
 	retailLikeFloor   = 0.10
@@ -86,7 +88,7 @@ func run(dir string, compare, onlyTexts bool) error {
 		err = errors.Join(
 			err,
 			t.feeds(feedFloor, data.people),
-			t.personalSearches(data.films, data.people),
+			t.personalSearches(data),
 			t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
 			t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
 			t.vectors(vectorFloor),

@@ -13,25 +13,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
-// This file evaluates personalized search. Each person searches, in several ways, for the films that they
-// went on to rate.
+// This file evaluates personalized search. Each person searches, in several ways, for the items that they
+// went on to choose.
 
 const (
-	wantedFilms = 5
+	wantedItems = 5
 	searchPage  = 20
 )
 
 var fourLetters = regexp.MustCompile(`[A-Za-z]{4,}`)
 
-// wording is one way to search for a film.
+// wording is one way to search for an item.
 type wording struct {
 	name  string
 	floor float64
 	text  func(*rand.Rand, document) string
 }
 
+func anyGenre(r *rand.Rand, item document) string { return item.genres[r.IntN(len(item.genres))] }
+
 var wordings = []wording{
-	{"one of its genres", personalGenreFloor, func(r *rand.Rand, film document) string { return film.genres[r.IntN(len(film.genres))] }},
+	{"one of its genres", personalGenreFloor, anyGenre},
 	{"three letters of its title", personalLettersFloor, func(r *rand.Rand, film document) string {
 		word := []rune(film.Title)
 		if words := fourLetters.FindAllString(film.Title, -1); len(words) > 0 {
@@ -42,27 +44,38 @@ var wordings = []wording{
 	{"its whole title", personalTitleFloor, func(_ *rand.Rand, film document) string { return film.Title }},
 }
 
-// personalSearches measures the mean reciprocal rank of the film that a person is looking for, with and
+// personalSearches measures personalized search on each data set that has users.
+func (t *table) personalSearches(data judged) error {
+	products, customers := returningUsers(data.retail, stockCategory)
+	articles, readers := returningUsers(data.deskDrop, arbitraryCategory)
+	return errors.Join(
+		t.personalSearchesIn("MovieLens, a film", data.films, data.people, wordings),
+		t.personalSearchesIn("Online Retail, a product", products, customers, []wording{{"its category", personalRetailFloor, anyGenre}}),
+		t.personalSearchesIn("DeskDrop, an article", articles, readers, []wording{{"its category", personalDeskDropFloor, anyGenre}}),
+	)
+}
+
+// personalSearchesIn measures the mean reciprocal rank of the item that a person is looking for, with and
 // without order=personal.
-func (t *table) personalSearches(films []document, people []person) (err error) {
+func (t *table) personalSearchesIn(what string, items []document, people []person, wordings []wording) (err error) {
 	e, err := openTidal()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, e.close()) }()
-	if err := e.rate(films, people); err != nil {
+	if err := e.rate(items, people); err != nil {
 		return err
 	}
 
 	byID := map[string]document{}
-	for _, film := range films {
-		byID[film.ID] = film
+	for _, item := range items {
+		byID[item.ID] = item
 	}
 	for _, w := range wordings {
 		random := rand.New(rand.NewPCG(1, 2))
 		var plain, personal, searches float64
 		for _, p := range people {
-			for _, id := range p.next[:min(len(p.next), wantedFilms)] {
+			for _, id := range p.next[:min(len(p.next), wantedItems)] {
 				text, wanted := w.text(random, byID[id]), map[string]bool{id: true}
 				without, plainErr := e.searchFor(p.name, text, false)
 				with, personalErr := e.searchFor(p.name, text, true)
@@ -74,7 +87,7 @@ func (t *table) personalSearches(films []document, people []person) (err error) 
 				searches++
 			}
 		}
-		t.quality("personal search, MovieLens, a film by "+w.name+", MRR@20", w.floor, personal/searches, fmt.Sprintf("plain search %.3f", plain/searches))
+		t.quality("personal search, "+what+" by "+w.name+", MRR@20", w.floor, personal/searches, fmt.Sprintf("plain search %.3f", plain/searches))
 	}
 	return nil
 }
@@ -107,6 +120,7 @@ func (t *tidal) searchFor(user, text string, personal bool) (ids []string, err e
 
 	r := query.SearchRequest{Collection: command.DefaultCollection, User: user, Personal: personal, ExactPanel: true, Limit: searchPage}
 	r.Switches = query.Switches{Stepwise: true, Refined: true}
+	r.BoostsInterests = true
 	r.SetInput(text)
 	found, err := querytest.Search(view, r)
 	for ; found.Building && err == nil; found, err = querytest.Search(view, r) {

@@ -22,7 +22,7 @@ import (
 // NewRecommendCmd returns the "tidalctl recommend" command.
 func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recommendation", "A ranked feed with explanations: recommend.", recommendation{})
-	var user, filter, order, next string
+	var user, filter, order, sort, next string
 	var like []string
 	var limit int
 	var seen bool
@@ -52,6 +52,7 @@ with a breakdown of each score.`,
 	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending, new or near")
+	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc; with --order near, break ties in distance")
 	flags.BoolVar(&seen, "seen", false, "include items that the user has already seen")
 	flags.StringVar(&next, "next", "", "continue from this cursor, printed by -o json with the previous page")
 	steering.register(cmd)
@@ -66,7 +67,7 @@ with a breakdown of each score.`,
 		likeName, likeValue := likeParam(r.Like)
 		query := kit.Query(map[string]string{
 			"collection": r.Collection, "limit": strconv.Itoa(limit), "explain": "true",
-			"user": user, likeName: likeValue, "filter": filter, "order": order, "next": next,
+			"user": user, likeName: likeValue, "filter": filter, "order": order, "sort": sort, "next": next,
 		})
 		if seen {
 			query.Set("seen", api.SeenInclude)
@@ -216,6 +217,8 @@ func (r recommendation) describe() (headline, ranking string) {
 		return "Items like " + r.named(r.Like) + where, "Ranked by shared users, embeddings and words:"
 	case r.Order == api.OrderTrending:
 		return "Trending items" + where, "Ranked by how much their signals are rising:"
+	case r.Order == api.OrderSorted:
+		return "Items" + where, "Sorted by attributes:"
 	case r.Order == api.OrderNew:
 		return "New items" + where, "Newest first:"
 	}

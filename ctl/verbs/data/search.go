@@ -81,7 +81,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	flags.StringVar(&user, "user", "", "omit this user's hidden items; with --order personal, also personalize the ranking")
 	flags.StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
-	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
+	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc; with --order near, break ties in distance")
 	flags.StringVar(&order, "order", "", "new (newest first), trending (rising signals), personal (personalized for --user) or near (closest to --near)")
 	flags.IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
 	flags.StringVar(&next, "next", "", "continue from this cursor, printed with the previous page of the same search")

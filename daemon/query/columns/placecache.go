@@ -1,6 +1,9 @@
 package columns
 
-import "github.com/tidaldb/tidal/daemon/state/memory"
+import (
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/state/memory"
+)
 
 // spotBytes is the size of a spot.
 const spotBytes = 24
@@ -17,7 +20,8 @@ type cachedPlaces struct {
 type placeBlock struct {
 	entry    memory.Entry
 	revision uint64
-	spots    []spot
+	spots    []spot      // from south to north
+	located  column.Bits // the items in spots
 }
 
 // placesOf returns the locations cached under name that are valid at revision, indexed by block, with nil for
@@ -61,7 +65,7 @@ func (c *cache) keepPlaces(in inputs, name string, block uint32, b *placeBlock) 
 
 	b.entry = c.account.NewEntry(func() { places.blocks[block] = nil })
 	places.blocks[block] = b
-	b.entry.Resize(int64(entryBytes + spotBytes*cap(b.spots)))
+	b.entry.Resize(int64(entryBytes + column.BlockItems/8 + spotBytes*cap(b.spots)))
 
 	// Otherwise a long pass would evict its own column.
 	x.entry.Touch()

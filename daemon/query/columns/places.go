@@ -40,6 +40,35 @@ type placeColumn struct {
 	cached   []*placeBlock // by block; nil where not cached
 }
 
+// locator reads each item's locations from the first place in which it has any. It holds each place's columns,
+// in order of precedence.
+type locator [][]*placeColumn
+
+func (c *Columns) locatorOf(origin *filter.Origin) locator {
+	l := locator{c.placeColumns(origin.Place)}
+	for _, place := range origin.Fallbacks {
+		l = append(l, c.placeColumns(place))
+	}
+	return l
+}
+
+// each calls visit with each column's locations in block, and with the subset of items that they apply to. It
+// reads no further columns once all items have a location.
+func (l locator) each(block uint32, items column.Bits, visit func(spots []spot, eligible column.Bits)) {
+	for _, place := range l {
+		if items == (column.Bits{}) {
+			return
+		}
+
+		eligible := items
+		for _, p := range place {
+			b := p.locations(block)
+			visit(b.spots, eligible)
+			items = items.Without(&b.located)
+		}
+	}
+}
+
 // placeColumns returns a column for each spelling of place that may be in use.
 func (c *Columns) placeColumns(place filter.Place) (all []*placeColumn) {
 	for _, spelling := range place {
@@ -78,23 +107,28 @@ func (a *Attribute) isEmpty() bool {
 	return a.c.Converted() && len(a.bounds.groups) == 0 && len(a.spills().bounds.groups) == 0
 }
 
-// spots returns the locations in block from south to north, possibly including deleted items. The caller must
-// not modify them.
-func (p *placeColumn) spots(block uint32) []spot {
+// noLocations stands for any block without locations.
+var noLocations placeBlock
+
+// locations returns the locations in block, possibly including deleted items. The caller must not modify them.
+func (p *placeColumn) locations(block uint32) *placeBlock {
 	if b := p.cached[block]; b != nil {
-		return b.spots
+		return b
 	}
 	isEmpty := func(a *Attribute) bool { return a.Bounds(block).Empty() }
 	if p.c.Err() != nil || slices.ContainsFunc(p.values, isEmpty) {
-		return nil
+		return &noLocations
 	}
 
-	spots := p.read(block)
-	slices.SortFunc(spots, func(a, b spot) int { return cmp.Compare(a.vector.Z, b.vector.Z) })
-	if p.c.err == nil && p.c.isCurrent(block) {
-		p.c.cache.keepPlaces(p.inputs, p.name, block, &placeBlock{revision: p.c.view.Revision(), spots: spots})
+	b := &placeBlock{revision: p.c.view.Revision(), spots: p.read(block)}
+	slices.SortFunc(b.spots, func(x, y spot) int { return cmp.Compare(x.vector.Z, y.vector.Z) })
+	for _, s := range b.spots {
+		b.located.Add(s.offset)
 	}
-	return spots
+	if p.c.err == nil && p.c.isCurrent(block) {
+		p.c.cache.keepPlaces(p.inputs, p.name, block, b)
+	}
+	return b
 }
 
 // read returns the locations in block, unordered. A cell holds only the set of an item's values, so the item
@@ -106,7 +140,7 @@ func (p *placeColumn) read(block uint32) []spot {
 	var undecided column.Bits
 	switch {
 	case p.spelling.GeoJSON != "":
-		undecided = p.values[0].having(block)
+		undecided = p.havingPoints(block)
 	case p.spelling.Text != "":
 		p.readTexts(block, add)
 	default:
@@ -121,6 +155,21 @@ func (p *placeColumn) read(block uint32) []spot {
 		}))
 	}
 	return slices.Clone(spots) // Do not cache unused capacity.
+}
+
+// havingPoints returns the items in block whose GeoJSON type holds locations. This avoids reading polygons,
+// which can be large.
+func (p *placeColumn) havingPoints(block uint32) (having column.Bits) {
+	for types, items := range p.values[1].Blocks(block, new(new(column.Bits).Not())) {
+		for offset := range items.All {
+			for _, code := range types.Codes(offset) {
+				if filter.IsPointType(types.Value(code)) {
+					having.Add(offset)
+				}
+			}
+		}
+	}
+	return having
 }
 
 func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.Point)) {
@@ -166,16 +215,16 @@ func (c *Columns) HasPlace(spelling filter.Spelling, items text.Set) bool {
 
 	for block := range c.Blocks() {
 		offsets := BitsOf(items, block)
-		if *offsets != (column.Bits{}) && slices.ContainsFunc(p.spots(block), func(s spot) bool { return offsets.Has(s.offset) }) {
+		if *offsets != (column.Bits{}) && offsets.And(&p.locations(block).located) != (column.Bits{}) {
 			return true
 		}
 	}
 	return false
 }
 
-// keepWithin removes everything outside circle from items, which must come from NewSet.
-func (c *Columns) keepWithin(circle *filter.Circle, items text.Set) {
-	places, centre := c.placeColumns(circle.Place), circle.Point.Vector()
+// KeepWithin removes everything outside circle from items, which must come from NewSet.
+func (c *Columns) KeepWithin(circle *filter.Circle, items text.Set) {
+	places, centre := c.locatorOf(&circle.Origin), circle.Point.Vector()
 	inner, outer := circle.Radius.Chords()
 	for block := range c.Blocks() {
 		offsets := BitsOf(items, block)
@@ -184,20 +233,20 @@ func (c *Columns) keepWithin(circle *filter.Circle, items text.Set) {
 		}
 
 		var inside column.Bits
-		for _, p := range places {
-			spots := band(p.spots(block), centre, outer)
+		places.each(block, *offsets, func(spots []spot, eligible column.Bits) {
+			spots = band(spots, centre, outer)
 			for i := range spots {
 				s := &spots[i]
 				squared := s.vector.SquaredChord(centre)
-				if squared > outer*outer {
+				if squared > outer*outer || !eligible.Has(s.offset) {
 					continue
 				}
 				if squared < inner*inner || geo.Between(circle.Point, s.point) <= circle.Radius {
 					inside.Add(s.offset)
 				}
 			}
-		}
-		*offsets = offsets.And(&inside)
+		})
+		*offsets = inside
 	}
 }
 
@@ -205,7 +254,7 @@ func (c *Columns) keepWithin(circle *filter.Circle, items text.Set) {
 // are not indexed by item number.
 func (c *Columns) circleTest(circle *filter.Circle) func(n uint32) bool {
 	inside := c.Exists()
-	c.keepWithin(circle, inside)
+	c.KeepWithin(circle, inside)
 	return inside.Has
 }
 
@@ -213,7 +262,7 @@ func (c *Columns) circleTest(circle *filter.Circle) func(n uint32) bool {
 // returns the maximum distance from origin that is still of interest, which must never grow, and farther
 // locations are skipped.
 func (c *Columns) Approach(origin *filter.Origin, items text.Set, offer func(n uint32, distance geo.Distance) (reach geo.Distance)) {
-	places, centre := c.placeColumns(origin.Place), origin.Point.Vector()
+	places, centre := c.locatorOf(origin), origin.Point.Vector()
 	reach := geo.Farthest
 	_, outer := reach.Chords()
 
@@ -226,12 +275,11 @@ func (c *Columns) Approach(origin *filter.Origin, items text.Set, offer func(n u
 			continue
 		}
 
-		offsets := BitsOf(items, block)
-		for _, p := range places {
-			spots := band(p.spots(block), centre, outer)
+		places.each(block, *BitsOf(items, block), func(spots []spot, eligible column.Bits) {
+			spots = band(spots, centre, outer)
 			for j := range spots {
 				s := &spots[j]
-				if s.vector.SquaredChord(centre) > outer*outer || !offsets.Has(s.offset) {
+				if s.vector.SquaredChord(centre) > outer*outer || !eligible.Has(s.offset) {
 					continue
 				}
 				distance := geo.Between(origin.Point, s.point)
@@ -243,6 +291,6 @@ func (c *Columns) Approach(origin *filter.Origin, items text.Set, offer func(n u
 					_, outer = reach.Chords()
 				}
 			}
-		}
+		})
 	}
 }

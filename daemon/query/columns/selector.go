@@ -12,7 +12,7 @@ import (
 func (c *Columns) Keep(condition filter.Condition, items text.Set) {
 	switch {
 	case condition.Within != nil:
-		c.keepWithin(condition.Within, items)
+		c.KeepWithin(condition.Within, items)
 	case len(condition.Either) > 0:
 		c.keepEither(condition.Either, items)
 	case len(condition.Element) > 0:

@@ -56,7 +56,7 @@ func sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, scores scorer
 		trends = newTrendOrder(c, keys[0], w.Steering)
 		top, err = trends.first(items, w.Places)
 	} else if keys.Closest() {
-		top, err = closest(c, items, keys[0].Origin, w.Places)
+		top, err = closest(c, items, keys, w.Places, scores.key)
 	} else {
 		top, err = newSorter(c, keys, w.Places, scores.key).first(items)
 	}

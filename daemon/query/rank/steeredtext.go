@@ -233,8 +233,8 @@ func (r *steeredRelevance) offerPopular(cut candidate) {
 	}
 }
 
-// offerLiked offers the remaining items with votes. It goes through the shorter of two lists: the items that were found, or all with
-// votes. The latter costs more for each item, because it is sorted on the way.
+// offerLiked offers the remaining interests and items with votes. It goes through the shorter of two lists: the items that were found,
+// or all with votes. The latter costs more for each item, because it is sorted on the way.
 func (r *steeredRelevance) offerLiked(cut candidate) {
 	const sortingCost = 4
 	if r.taste == nil {
@@ -244,7 +244,7 @@ func (r *steeredRelevance) offerLiked(cut candidate) {
 	asItIs := func(c candidate) candidate { return c }
 	if liked := r.taste.affinity.liked; r.found.Items < sortingCost*liked.Len() {
 		for number := range r.found.Any.All() {
-			if liked.Find(number).Score > 0 {
+			if liked.Find(number).Score > 0 || r.taste.interests.Has(number) {
 				r.offerBeyond(number, cut, asItIs)
 			}
 		}
@@ -299,7 +299,7 @@ func (r *steeredRelevance) offerTier(items text.Set, cut candidate) error {
 
 	some := r.index.CopySet(items)
 	some.Keep(r.taste.exact)
-	if err := offerAll(some, exactFactor); err != nil {
+	if err := offerAll(some, float64(r.taste.exactFactor())); err != nil {
 		return err
 	}
 	some.SetDifference(items, r.taste.exact)

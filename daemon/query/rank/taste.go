@@ -12,29 +12,48 @@ import (
 const (
 	// tasteWeight is the amount that the highest collaborative filtering score adds to an item's factor in a
 	// personalized search.
-	tasteWeight = 4
-	// exactFactor is for the items whose title or id was typed. It equals the highest factor of any other item, so they keep their lead.
-	exactFactor = 1 + tasteWeight
+	tasteWeight = 6
+	// formerTasteWeight replaces tasteWeight until ident.CapRanking is active.
+	formerTasteWeight = 4
+	// interestPoints is the factor for the user's own interests, in units of 1/recommend.One. A higher factor
+	// helps where users repeat their choices, as in a shop, but hurts where they do not, as with films.
+	interestPoints = 2.5 * recommend.One
 	// MaxPersonalFactor is the factor for an exact match with the maximum number of votes.
-	MaxPersonalFactor = exactFactor * (1 + tasteWeight)
+	MaxPersonalFactor = (1 + tasteWeight) * (1 + tasteWeight)
 
 	maxVotes = recommend.One
 )
 
-// Taste personalizes a search with the votes of a user's neighbours. A nil Taste has no effect.
+// Taste personalizes a search with a user's interests and their neighbours' votes. A nil Taste has no effect.
 type Taste struct {
 	affinity *Affinity
+	weight   uint64 // tasteWeight or formerTasteWeight
 	// own holds the items that the user has seen. The neighbours were chosen because they share these items,
 	// so their votes for them carry no information.
-	own   text.Set
-	exact text.Set // nil unless the query is a title or an id
+	own       text.Set
+	interests text.Set // the subset of own that gets interestPoints
+	exact     text.Set // nil unless the query is a title or an id
 }
 
-// TasteOf returns the Taste for query q, given a user's affinity and the numbers of their own items.
-func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, own []uint32) (*Taste, error) {
-	t := &Taste{affinity: affinity, own: index.NewSet()}
-	for _, number := range own {
+// History holds the numbers of a user's items.
+type History struct {
+	Items []uint32
+	// BoostsInterests selects the rules of ident.CapRanking. Without it, Interests must be empty.
+	BoostsInterests bool
+	Interests       []uint32
+}
+
+// TasteOf returns the Taste for query q, given a user's affinity and history.
+func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, history History) (*Taste, error) {
+	t := &Taste{affinity: affinity, weight: formerTasteWeight, own: index.NewSet(), interests: index.NewSet()}
+	if history.BoostsInterests {
+		t.weight = tasteWeight
+	}
+	for _, number := range history.Items {
 		t.own.Add(number)
+	}
+	for _, number := range history.Interests {
+		t.interests.Add(number)
 	}
 
 	for _, w := range q.Words {
@@ -55,6 +74,10 @@ func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, own []
 	return t, nil
 }
 
+// exactFactor returns the extra factor for the items whose title or id was typed. It equals the highest factor of
+// any other item, so they keep their lead.
+func (t *Taste) exactFactor() uint64 { return 1 + t.weight }
+
 // factorOf returns Factors.Personal of an item.
 func (t *Taste) factorOf(number uint32) float64 {
 	if t == nil {
@@ -62,36 +85,46 @@ func (t *Taste) factorOf(number uint32) float64 {
 	}
 
 	points := uint64(recommend.One)
-	if !t.own.Has(number) {
-		points += tasteWeight * t.affinity.liked.Find(number).Score
+	isInterest := t.interests.Has(number)
+	if isInterest {
+		points = interestPoints
+	} else if !t.own.Has(number) {
+		points += t.weight * t.affinity.liked.Find(number).Score
 	}
+
 	if t.exact.Has(number) {
-		points *= exactFactor
-	} else {
+		points *= t.exactFactor()
+	} else if !isInterest { // The user's own choice outweighs any similarity to their dislikes.
 		points = t.affinity.disliked.Lower(number, points)
 	}
 	return float64(points) / recommend.One
 }
 
-// ceiling returns the highest factor that an item with the given votes can have, or 0 if t is nil.
+// ceiling returns the highest factor that an item with the given votes can have, or 0 if t is nil. The
+// user's interests are only covered by the ceiling for maxVotes.
 func (t *Taste) ceiling(votes uint64) float64 {
 	if t == nil {
 		return 0
 	}
 
-	points := recommend.One + tasteWeight*votes
+	points := recommend.One + t.weight*votes
 	if t.exact != nil {
-		points *= exactFactor
+		points *= t.exactFactor()
 	}
 	return float64(points) / recommend.One
 }
 
-// liked iterates over the items with votes, best first, with an upper bound on the factor of that item and
-// all later ones.
+// liked iterates over the user's interests and then the items with votes, best first. Each comes with an upper
+// bound on the factor of that item and all later ones. An item may appear twice.
 func (t *Taste) liked() iter.Seq2[uint32, float64] {
 	return func(yield func(uint32, float64) bool) {
 		if t == nil {
 			return
+		}
+		for number := range t.interests.All() {
+			if !yield(number, t.ceiling(maxVotes)) {
+				return
+			}
 		}
 		for x := range t.affinity.liked.All() {
 			if !yield(x.Number, t.ceiling(x.Score)) {
