@@ -45,8 +45,8 @@ func (v *view) catchUpOf(r *Report) *api.CatchUp {
 // the leader has the missing entries' sizes.
 func (v *view) withLeadersEstimate(r *Report, c *api.CatchUp) *api.CatchUp {
 	leader := v.leads()
-	follows := c != nil && c.Condition == api.CatchUpFollowing
-	if !c.Gains() && !follows || leader == nil || leader.Measurements == nil {
+	applies := c != nil && c.Phase == api.CatchUpLog && c.Condition != api.CatchUpStalled
+	if !applies || leader == nil || leader.Measurements == nil {
 		return c
 	}
 

@@ -110,6 +110,10 @@ func (v *view) judge() {
 		m := progress.Member{ID: r.Member.ID, Voter: r.Member.Role == api.RoleVoter, Leader: r == leader, Absent: !v.present(r)}
 		if !m.Absent {
 			m.Measured = v.measurements(r)
+			if m.Measured != nil && m.Measured.CatchUp != nil { // The observer has fresher numbers than a lagging member.
+				m.Measured = new(*m.Measured)
+				m.Measured.CatchUp = v.catchUpOf(r)
+			}
 			m.CutOff = !v.takesPart(r) || leader != nil && v.links.Apart(r.Member.Name, leader.Member.Name)
 			m.CatchesUp = r.Local != nil && !r.Local.Ready || r.awaitsSnapshot() || v.catchUpOf(r).Gains()
 			ids[r.Member.Name] = m.ID

@@ -67,11 +67,15 @@ func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	growth = s.pursuit.growth.Observe(now, last)
 	position := positionOf(m, s.Progress(), s.pursuit.catchUp.Phase(), s.opts.Now())
 	if position.InContact && !m.Disk.Full {
+		if position.Returns && s.pursuit.contactAt.IsZero() {
+			s.pursuit.reconnectedAt = now // A restart is an absence too.
+		}
 		trails := s.opts.Progress != nil && s.opts.Progress.Judged().Trails(m.Data.Replica.Leader)
 		position.Reconnects = s.pursuit.observeBacklog(now, last > m.Data.Replica.Last, trails)
 	}
 	if position.Reconnects {
 		position.Goal = max(position.Goal, position.At+1)
+		position.InStep = false
 	}
 	report = s.pursuit.catchUp.Observe(now, position, growth)
 

@@ -126,10 +126,12 @@ func TestAdvice_PromisesNothingWhileTheBacklogGrows(t *testing.T) {
 		s := newSlowSite(t, simnet.Link{BytesPerSecond: 300_000, Delay: 10 * time.Millisecond}, 0)
 		far := s.machines[2]
 		s.partitionBehind(far, 2, longPartition)
+		s.restart(far, func() {})
 
 		// The small entries in the backlog make the member look fast, if only entries are counted.
-		for round := range 12 {
-			s.load(1)
+		var index uint64
+		for round := range 20 {
+			index = s.load(1)
 			pass(2 * time.Second)
 			for _, row := range s.status().Regions {
 				if round >= 9 && row.CatchUp.Advances() {
@@ -137,6 +139,9 @@ func TestAdvice_PromisesNothingWhileTheBacklogGrows(t *testing.T) {
 				}
 			}
 		}
+
+		pass(15 * time.Second)
+		s.watchCatchUp(far, index)
 	})
 }
 

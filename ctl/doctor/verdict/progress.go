@@ -38,6 +38,9 @@ func recovers(s *situation, r api.Region) bool {
 	}
 
 	gains := r.Vitals != nil && s.Vitals != nil && r.Vitals.Writes > s.Vitals.Writes
+	if r.CatchUp != nil && r.CatchUp.Phase == api.CatchUpLog {
+		gains = false // The measured progress says otherwise, and a single batch can dominate one second's vitals.
+	}
 	if because(api.ReasonNotReady)(s, r) {
 		return gains || doctor.Uptime(r) < restartTime
 	}

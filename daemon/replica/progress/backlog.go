@@ -31,10 +31,8 @@ func (b *Backlog) Observe(now time.Time, match uint64, bytesFrom func(index uint
 // ETAMS returns the milliseconds until the backlog is gone, or api.NeverMS if it is not shrinking. It returns nil
 // if it is too early to tell.
 func (b *Backlog) ETAMS() *int64 {
-	growth := b.sizes.rate()
-	if growth >= 0 {
-		growth = b.sizes.recent().rate() // A burst of writes may have ended.
-	}
+	// A burst of writes that has ended no longer slows the follower down.
+	growth := min(b.sizes.rate(), b.sizes.recent().rate())
 
 	switch span := b.sizes.span(); {
 	case growth < 0 && span >= backlogRateAfter:
