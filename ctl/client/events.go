@@ -235,6 +235,12 @@ func (c *Client) FollowEvents(ctx context.Context, p Place, q EventQuery, handle
 			try-- // the endpoint is right
 			continue
 		}
+
+		// A member that has been replaced numbers its events from the beginning.
+		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Field == "after" && try > 0 && q.After != "" {
+			q = EventQuery{Limit: api.MaxEventsLimit}
+			continue
+		}
 		if finalRefusal(err) {
 			return err
 		}

@@ -103,6 +103,12 @@ func (m *eventMember) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	if all, _ := m.after(m.floor); from > m.floor+len(all) {
+		w.Header().Set("Content-Type", api.ProblemType)
+		w.WriteHeader(http.StatusBadRequest)
+		enc.Encode(api.BadField("after", "this member has no such event"))
+		return
+	}
 	events, more := m.after(from)
 	if q.Get("after") != "" {
 		events = events[:min(limit, len(events))]
@@ -203,7 +209,8 @@ func TestEvents_NamesWhoIsMissing(t *testing.T) {
 	c.members = append(c.members, &eventMember{cluster: c, name: "dead", url: dead(t)})
 	for _, format := range []string{"table", "json"} {
 		exit, out, errs := run(t, []string{c.members[0].url}, "events", "--limit", "1", "-o", format)
-		lines := strings.Split(strings.TrimSpace(out), "\n")
+		rows, _, _ := strings.Cut(out, "\n\n") // The summary follows.
+		lines := strings.Split(strings.TrimSpace(rows), "\n")
 		if last := lines[len(lines)-1]; exit != 0 || !strings.Contains(errs, "dead: its events could not be read") || !strings.Contains(last, "events_lost") || !strings.Contains(last, "dead") || !strings.Contains(last, "no process is listening there") {
 			t.Errorf("-o %s: exit %d\n%s%s", format, exit, out, errs)
 		}
@@ -322,6 +329,32 @@ func TestEvents_FollowWarnsOfALostMember(t *testing.T) {
 	}
 }
 
+func TestEvents_FollowAReplacedMember(t *testing.T) {
+	t.Parallel()
+	c := threeWithEvents(t, time.Now())
+	io, _, _ := iostreams.Test()
+	out := &awaited{ch: make(chan struct{}, 1)}
+	io.Out = out
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() {
+		ctl.Run(ctx, newFactory(t, io, []string{c.members[0].url}), verbs.All, []string{"events", "--follow", "-o", "wide"})
+	})
+
+	m := c.members[1]
+	out.await(t, "peer_lost")
+	m.saw(time.Now(), "term_raised", "is being followed", "")
+	out.await(t, "is being followed")
+
+	m.mu.Lock()
+	m.events = []api.Event{{ID: "3-1", Member: m.name, Text: "has a new disk"}}
+	m.mu.Unlock()
+	m.server.CloseClientConnections()
+	out.await(t, "has a new disk")
+}
+
 // afterAnOutage is a cluster whose members us-east and us-west were killed, and were started again 50 s later.
 func afterAnOutage(t *testing.T) *eventCluster {
 	c := newEventCluster(t, "us-east", "us-west", "ap-south")
@@ -335,6 +368,8 @@ func afterAnOutage(t *testing.T) *eventCluster {
 	for range 150 { // The beginning is not among the newest 100 events.
 		survivor.record(at(20), "term_raised", "is in term 8, was in 7", "", `{}`)
 	}
+
+	survivor.record(at(51), "outage_ended", "", "", `{"cause":"no_majority","duration_ms":50000}`)
 
 	for _, m := range c.members[:2] {
 		m.record(at(50), "started", "", "", `{"boot":3,"version":"0.6.0"}`)
@@ -363,6 +398,9 @@ func TestEvents_TellTheStory(t *testing.T) {
 		t.Errorf("want both ends of the outage that spans the period, got\n%s", out)
 	}
 	for _, format := range []string{"wide", "json"} {
+		if _, _, errs := run(t, []string{url}, "events", "--since", "2026-02-01", "-o", format); !strings.Contains(errs, "the last 100 of") {
+			t.Errorf("-o %s is truncated silently: %q", format, errs)
+		}
 		if _, out, _ := run(t, []string{url}, "events", "--limit", "1000", "-o", format); strings.Count(out, "term_raised") != 150 {
 			t.Errorf("-o %s lacks single events:\n%s", format, out)
 		}

@@ -101,7 +101,7 @@ func Kinds() []Spec {
 		{PeerStopping{}, LevelInfo, "Another member announced that it is shutting down, so the disconnect that follows is not a crash"},
 		{ClusterOutage{}, LevelWarn, "The cluster could not commit for more than 3 s, and now can again. The cause is `no_majority`, `no_leader`, `disk_full`, `storage`, `replication`, `frozen`, `restart`, or empty if unknown. With `upper_bound`, the outage may have begun later"},
 		{OutageBegun{}, LevelWarn, "This member has been unable to accept writes for 3 s. The cause is `no_majority`, `no_leader` or, on the leader, `disk_full`. If the member is cut off, the others may still accept writes"},
-		{OutageEnded{}, LevelInfo, "This member accepts writes again. The cause `restart` means that it had had no leader since it started; `at_most_ms` is then the age of its last entry from before the restart"},
+		{OutageEnded{}, LevelInfo, "This member accepts writes again. The cause `restart` means that it had had no leader since it started; `at_most_ms` is then the age of its last entry from before the restart. With `unmeasured`, some voters ran an earlier version, so a `cluster_outage` may be missing"},
 		{TroubleBegun{}, LevelWarn, "A member is running but unhealthy: it is slow, stuck, unresponsive, lagging or full, keeps failing, or is the cause of bad links"},
 		{TroubleEnded{}, LevelInfo, "An unhealthy member has recovered"},
 		{HandedOver{}, LevelInfo, "This member is automatically giving up leadership because it is unhealthy"},

@@ -79,6 +79,8 @@ type OutageEnded struct {
 	// AtMostMS is an upper bound on an outage that began before this process started. It is the age of the
 	// member's last entry from before the restart.
 	AtMostMS int64 `json:"at_most_ms"`
+	// Unmeasured is set if some voters run an earlier version, so that a ClusterOutage may be missing.
+	Unmeasured bool `json:"unmeasured"`
 }
 
 // Kind implements Fact.

@@ -27,7 +27,7 @@ func (HistoryMissing) Kind() Kind { return KindHistoryMissing }
 // Text implements Fact.
 func (f HistoryMissing) Text() string {
 	if f.Reason == MissingUnreadable {
-		return "some earlier events are missing, because its history file is corrupt or unreadable"
+		return "some earlier events may be missing, because its history file is corrupt or inaccessible"
 	}
 	return "has no record of earlier events"
 }

@@ -2,6 +2,7 @@ package viewmodel
 
 import (
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -78,6 +79,12 @@ func (j journal) lossLine(e Event, r *report) Event {
 
 // wasReplaced reports whether the member that r is about has a successor with the same name.
 func (j journal) wasReplaced(r *report) bool {
+	// The successor itself has no record of being added.
+	joined := j.between(time.Time{}, r.At).find("joined", func(x *report) bool { return x.Member == r.fields.Name })
+	if joined != nil && joined.fields.ID != r.fields.ID {
+		return true
+	}
+
 	return j.find("member_added", func(added *report) bool {
 		return added.fields.Replaces == r.fields.ID && added.fields.Name == r.fields.Name
 	}) != nil

@@ -108,7 +108,9 @@ func (j journal) rejectionLines(outages []Outage) (lines []Event) {
 		case "outage_ended":
 			onlyStarted := r.fields.Cause == "restart" && rejecting[r.Member] == nil
 			if !onlyStarted && !covered(outages, r.At.Add(-r.duration()), r.At) {
-				lines = append(lines, rejectionLine(r, "accepts writes again; it rejected writes for "+lasted(r.duration())))
+				line := rejectionLine(r, "accepts writes again; it rejected writes for "+lasted(r.duration()))
+				line.MayBeOutage = r.fields.Unmeasured
+				lines = append(lines, line)
 			}
 			delete(rejecting, r.Member)
 		}

@@ -24,6 +24,8 @@ type Event struct {
 	Lasts bool   // It tells the beginning of an outage that has not ended.
 
 	Outage *Outage // the outage that begins or ends here; nil for other lines
+	// MayBeOutage is set if a member rejected writes while outages could not be measured.
+	MayBeOutage bool
 
 	topic string   // see topicOf
 	fact  string   // equal events are shown once; empty: there is no other
@@ -88,6 +90,7 @@ type report struct {
 		Own        bool     `json:"own"`
 		Superseded bool     `json:"superseded"`
 		Cause      string   `json:"cause"`
+		Unmeasured bool     `json:"unmeasured"`
 		Op         string   `json:"op"`
 		State      string   `json:"state"`
 		Code       string   `json:"code"`
@@ -95,8 +98,8 @@ type report struct {
 	}
 }
 
-// key identifies the report.
-func (r *report) key() string { return r.Member + "/" + r.ID }
+// key identifies the report. It includes the time, because a replaced member reuses its predecessor's ids.
+func (r *report) key() string { return fmt.Sprint(r.Member, "/", r.ID, "/", r.At.UnixNano()) }
 
 func (r *report) duration() time.Duration { return time.Duration(r.fields.Duration) * time.Millisecond }
 
@@ -180,7 +183,13 @@ func (j journal) transferred(term uint64, at time.Time) bool {
 	}) != nil {
 		return true
 	}
-	return near.find("state_changed", func(r *report) bool { return r.fields.Term == term+1 && r.At.Sub(at).Abs() < clockSlack }) != nil
+	stepDown := near.find("state_changed", func(r *report) bool { return r.fields.Term == term+1 && r.At.Sub(at).Abs() < clockSlack })
+	if stepDown == nil || next == nil {
+		return stepDown != nil
+	}
+
+	// A leader that was frozen also goes straight into the next term, so only another member can date the election.
+	return near.find("leader_elected", func(r *report) bool { return r.fields.Term == term+1 && r.Member != stepDown.Member }) != nil
 }
 
 // handover returns the report of the leader of a term that it has handed over, shortly before at, because of its own condition, or nil.

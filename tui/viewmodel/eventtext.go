@@ -44,6 +44,9 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			e.Text = fmt.Sprintf("leads term %d in place of %s", f.Term, h.Member)
 		} else if j.transferred(f.Term-1, r.At) {
 			e.Text = fmt.Sprintf("leads term %d after a planned transfer", f.Term)
+			if former := j.unhealthyLeader(f.Term-1, r.At); former != "" {
+				e.Text = fmt.Sprintf("leads term %d in place of %s", f.Term, former)
+			}
 		}
 	case "handed_over":
 		// The reason has to fit into 80 columns.
@@ -136,6 +139,24 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		}
 	}
 	return e, true
+}
+
+// unhealthyLeader returns the leader of term if its peers saw it slow or stuck when it stepped down unasked at the
+// given time, and otherwise "". Its own explanation is lost if it has since been replaced.
+func (j journal) unhealthyLeader(term uint64, at time.Time) string {
+	near := j.around(at, oneLoss)
+	lost := near.find("leader_lost", func(r *report) bool { return r.fields.Term == term })
+	if lost == nil || j.transferRequest(at) != nil || j.shutDown(lost.fields.Name, at) {
+		return ""
+	}
+
+	trouble := near.find("trouble_begun", func(r *report) bool {
+		return r.fields.Name == lost.fields.Name && r.fields.Condition != api.TroubleBehind
+	})
+	if trouble == nil {
+		return ""
+	}
+	return trouble.fields.Name
 }
 
 // shutdownFact returns the deduplication key for a shutdown, which both the member and its peers report.

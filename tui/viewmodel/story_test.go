@@ -203,6 +203,22 @@ func TestStory(t *testing.T) {
 			900 a removal_given_up {"id":"2","name":"b"}`,
 			want: []string{"0 b: was added as a learner, to replace b", "5 b: has replaced its previous instance, member 2"},
 		},
+		"a replacement, as the new member saw it": {script: `
+			0 b joined {"id":"4"}
+			5 b member_removed {"id":"2","name":"b"}`,
+			want: []string{"0 b: joined with 0 B of data from a former member", "5 b: has replaced its previous instance, member 2"},
+		},
+		"a handover by a leader whose events are lost": {script: `
+			0 b leader_lost {"name":"a","term":1,"superseded":true}
+			0.1 b leader_elected {"name":"b","term":2}
+			3 b trouble_begun {"name":"a","condition":"stuck"}`,
+			want: []string{"0 b: leads term 2 in place of a", "3 a: trouble_begun"},
+		},
+		"a leader that wakes up deposed": {script: `
+			0 a state_changed {"was":"leader","term":2}
+			0 a leader_elected {"name":"b","term":2}`,
+			want: []string{"0 b: elected leader of term 2"},
+		},
 		"operations": {script: `
 			0 a operation_started {"op":"1","verb":"members remove","name":"d"}
 			0.1 a operation_ended {"op":"1","verb":"members remove","name":"d","state":"failed","detail":"no majority would be left"}

@@ -104,7 +104,7 @@ func parseMoment(flag, text string, now time.Time) (moment, error) {
 	if m, ok := parseAbsolute(text, now); ok {
 		return m, nil
 	}
-	return moment{}, fmt.Errorf("%s %q: expected a duration (12h), a time of day (03:00 or 03:00Z), a date (2026-12-27) "+
+	return moment{}, fmt.Errorf("%s %q: expected a duration (12h, 1d or 2w), a time of day (03:00 or 03:00Z), a date (2026-12-27) "+
 		"or a timestamp (2026-12-27T03:00:00Z)", flag, text)
 }
 

@@ -184,9 +184,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	}
 
 	known := coverageOf(pages)
-	for _, warning := range known.warnings(o.Period) {
-		o.f.Note("warning: " + warning)
-	}
+	o.f.Incomplete(known.warnings(o.Period)...)
 
 	var consume func(context.Context, streams) error
 	if o.tellsStory() {
@@ -266,7 +264,15 @@ func (o *eventsOptions) cut(events []api.Event) []seenEvent {
 	if len(o.After) > 0 {
 		return all[:min(o.Limit, len(all))]
 	}
+	o.warnOfLimit(len(all))
 	return all[max(0, len(all)-o.Limit):]
+}
+
+// warnOfLimit warns if --limit hides some of the total events that --since has selected.
+func (o *eventsOptions) warnOfLimit(total int) {
+	if total > o.Limit && !o.Period.since.IsZero() && !o.Follow {
+		o.f.Incomplete(fmt.Sprintf("showing the last %d of %d events; use --limit or --until to see the others", o.Limit, total))
+	}
 }
 
 // seenEvent is an event with the members that recorded it.

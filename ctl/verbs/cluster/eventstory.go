@@ -44,17 +44,14 @@ func (o *eventsOptions) tellsStory() bool {
 func (o *eventsOptions) printStory(story, missing []viewmodel.Event, known coverage, places []client.Place, now time.Time) error {
 	inPeriod := slices.DeleteFunc(slices.Clone(story), func(e viewmodel.Event) bool { return !o.Period.shows(e) })
 	lines := viewmodel.Condense(inPeriod)
-	omitted := max(0, len(lines)-o.Limit)
-	lines = lines[omitted:]
+	defer o.warnOfLimit(len(lines))
+	lines = lines[max(0, len(lines)-o.Limit):]
 
 	err := o.printLines(append(lines, missing...), places, now, true)
 	if err != nil || o.Follow || o.Out.NoHeaders {
 		return err
 	}
 
-	if omitted > 0 && !o.Period.since.IsZero() {
-		o.f.Note(fmt.Sprintf("showing the last %d of %d lines; use --limit or --until to see the others", o.Limit, o.Limit+omitted))
-	}
 	_, err = fmt.Fprintf(o.f.IO.Out, "\n%s\n", summarize(inPeriod, o.Period, known, now))
 	return err
 }

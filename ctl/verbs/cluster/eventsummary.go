@@ -50,7 +50,7 @@ func (c coverage) warnings(p period) (all []string) {
 	for i, gap := range c.gaps {
 		isMembersLast := i == len(c.gaps)-1 || c.gaps[i+1].Member != gap.Member
 		if isMembersLast && !gap.At.Before(p.since) {
-			all = append(all, fmt.Sprintf("some of %s's events before %s are missing, because its history file is corrupt or unreadable",
+			all = append(all, fmt.Sprintf("some of %s's events before %s may be missing, because its history file is corrupt or inaccessible",
 				gap.Member, eventTime(gap.At, time.Time{})))
 		}
 	}
@@ -77,13 +77,16 @@ func summarize(lines []viewmodel.Event, p period, known coverage, now time.Time)
 	case 1:
 		text = "1 outage"
 	}
-	if len(known.unstored) > 0 {
+	uncertain := slices.ContainsFunc(lines, func(line viewmodel.Event) bool { return line.MayBeOutage })
+	if uncertain || len(known.unstored) > 0 {
 		text += " recorded"
 	}
 
 	text += describeSpan(p, known, now) + describeTotal(outages)
 	if len(known.unstored) > 0 {
 		text += "; upgrade " + viewmodel.List(known.unstored, 3) + " to measure all outages"
+	} else if uncertain {
+		text += "; members also rejected writes during an upgrade, when outages could not be measured"
 	}
 	return text + "."
 }

@@ -28,6 +28,7 @@ func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
 		{pages: []page{{from: hour(7)}}, want: "Nothing is known", warning: "history begins"},
 		{pages: []page{{from: hour(4), events: []api.Event{{Kind: "born"}}}}, want: "since the cluster was created"},
 		{pages: []page{{gaps: []api.Event{{Member: "a", At: hour(4)}}}}, want: "No outages", warning: "some of a's events"},
+		{pages: []page{{}}, lines: []viewmodel.Event{{MayBeOutage: true}}, want: "could not be measured"},
 		{pages: []page{{member: "a", unstored: true}}, want: "upgrade a to measure all outages"},
 	} {
 		asked := period{since: hour(3), until: hour(6)}

@@ -100,7 +100,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	example := "  " + runbooks.RotateCommand(rotation.Request{Kind: kind, Key: "gateway"})
 	cmd.Use = string(kind)
 	cmd.Long += rotateHelp
-	cmd.Example = example + " --install\n" + example + " --exec '" + runbooks.InstallOverSSH + "'\n" + example + " --dry-run"
+	cmd.Example = example + " --install\n" + example + " --exec '" + foldedInstall + "'\n" + example + " --dry-run"
 	cmd.Annotations = ctl.ImpactChange.Annotation()
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := o.complete(args); err != nil {
@@ -218,3 +218,6 @@ func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
 
 	return kit.Fixed(credential.KeyFileOf(dir.Written(bundle.APIKeys)).Names()...)(ctx)
 }
+
+// foldedInstall is runbooks.InstallOverSSH with line continuations, so that it fits the help.
+var foldedInstall = strings.ReplaceAll(runbooks.InstallOverSSH, " && ", " && \\\n      ")

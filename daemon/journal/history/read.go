@@ -32,6 +32,9 @@ func (s *Store) Read(since, until time.Time, limit int) []api.Event {
 		}
 		c.addLines(file.content, oldestRecent)
 	}
+	if s.failing.Load() { // The previous process probably failed too.
+		c.missing = journal.MissingUnreadable
+	}
 	for _, e := range recent {
 		c.add(e.Encode(s.opts.Member))
 	}

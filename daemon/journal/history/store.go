@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -41,6 +42,8 @@ type Store struct {
 	// disk is held while the files are being read or rotated. It also bounds the goroutines that a hanging disk
 	// can block.
 	disk chan struct{}
+
+	failing atomic.Bool // whether the last flush failed
 }
 
 // New returns a Store. It does not touch the disk.

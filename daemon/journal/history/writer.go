@@ -27,7 +27,6 @@ type writer struct {
 	unsynced bool
 
 	checkpoint vfs.File // nil until it has been opened
-	failing    bool     // whether the last flush failed
 }
 
 func (w *writer) run(ctx context.Context) {
@@ -38,7 +37,7 @@ func (w *writer) run(ctx context.Context) {
 		// Events are written at once, so that they survive kill -9. They are synced later, so that they do not
 		// compete for the disk with the election that they describe.
 		changed := w.opts.Journal.Changed()
-		if !w.failing {
+		if !w.failing.Load() {
 			_ = w.append() // The next flush retries it, and logs the error.
 		}
 
@@ -64,10 +63,10 @@ func closeFile(f vfs.File) {
 
 func (w *writer) flush() {
 	err := errors.Join(w.saveCheckpoint(), w.append(), w.sync())
-	if err != nil && !w.failing {
+	if err != nil && !w.failing.Load() {
 		w.opts.Logger.Warn("cannot store the event history; new events will be lost at a restart", slog.Any("err", err))
 	}
-	w.failing = err != nil
+	w.failing.Store(err != nil)
 }
 
 // append writes the events that are not in the file yet. After an error, the next call overwrites whatever part

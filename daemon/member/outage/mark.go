@@ -80,7 +80,8 @@ func merge(own, other mark) mark {
 
 // explain attaches a cause, unless m already has one that is at least as specific.
 func (m *mark) explain(cause string, members []string) {
-	if specificity(cause) > specificity(m.Cause) {
+	moreDisks := cause == api.OutageStorage && m.Cause == cause && len(members) > len(m.Members)
+	if moreDisks || specificity(cause) > specificity(m.Cause) {
 		m.Cause = cause
 		m.Members = members
 	}
