@@ -36,6 +36,8 @@ type Runner struct {
 	// in which case ssh may not prompt either.
 	AskPassword func(ctx context.Context, m bundle.Member) (string, error)
 
+	// Note, which may be nil, prints a message for the operator.
+	Note func(string)
 	// HasAgent is set if the operator runs an SSH agent, against which sudo may be able to authenticate.
 	HasAgent bool
 

@@ -179,6 +179,9 @@ func (r *Runner) authenticate(ctx context.Context, c call) (Result, error) {
 			return result, err
 		}
 		reason = "sudo did not accept the password: " + lastLines(result.Stderr)
+		if r.Note != nil {
+			r.Note("sudo on " + c.member.Name + " did not accept the password")
+		}
 	}
 	return Result{}, r.abandon(c, reason)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -90,7 +91,7 @@ func restoreLossCheck(r *restoration.Restore) api.Check {
 	switch running.ClusterID {
 	case "":
 	case point.ClusterID:
-		lost += fmt.Sprintf("; the cluster is still running, and has reached index %d", running.Index)
+		lost += fmt.Sprintf("; the running members have reached index %d", running.Index)
 	default:
 		lost += fmt.Sprintf(", and so will every write to the running cluster %.8s, because the backup is from cluster %.8s", running.ClusterID, point.ClusterID)
 	}
@@ -134,7 +135,7 @@ func restoredDocument(r *restoration.Restore) output.Document {
 	return output.Document{Kind: "hosts-restore", Value: result, Names: names, View: func(bool) output.View {
 		t := kit.Table("member", "host", "role", "old data")
 		for _, m := range result.Members {
-			kit.AddRow(&t, m.Member, m.Host, m.Role, cmp.Or(m.OldData, "-"))
+			kit.AddRow(&t, m.Member, m.Host, viewmodel.RoleName(m.Role), cmp.Or(m.OldData, "-"))
 		}
 		return output.View{Headline: p.Pinned() + " was restored as cluster " + r.ClusterID, Notes: restoredNotes(r), Sections: []output.Section{t}}
 	}}

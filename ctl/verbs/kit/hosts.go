@@ -50,6 +50,7 @@ func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
 	}
 	if f.CanAsk() {
 		r.AskPassword = f.askPassword
+		r.Note = f.Note
 	}
 	return r
 }
