@@ -713,7 +713,7 @@ export interface SearchParams {
   require?: "complete" | null | undefined;
   /** Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets). */
   selectable?: boolean | null | undefined;
-  /** Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc. */
+  /** Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc. With order=near, it breaks ties in distance. */
   sort?: string | null | undefined;
   /** Whether typos are corrected; default true. */
   typos?: boolean | null | undefined;
@@ -765,7 +765,7 @@ export interface FeedParams {
   require?: "complete" | null | undefined;
   /** whether to leave out the items that the user has interacted with; default: exclude */
   seen?: "exclude" | "include" | null | undefined;
-  /** sort by attributes instead of by score, such as price:asc,year:desc */
+  /** sort by attributes instead of by score, such as price:asc,year:desc; with order=near, it breaks ties in distance */
   sort?: string | null | undefined;
   /** the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes */
   user?: Id | null | undefined;

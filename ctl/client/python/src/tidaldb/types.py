@@ -735,7 +735,7 @@ class SearchParams(TypedDict):
     selectable: NotRequired[bool | None]
     """Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets)."""
     sort: NotRequired[str | None]
-    """Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc."""
+    """Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc. With order=near, it breaks ties in distance."""
     typos: NotRequired[bool | None]
     """Whether typos are corrected; default true."""
     user: NotRequired[Id | None]
@@ -788,7 +788,7 @@ class FeedParams(TypedDict):
     seen: NotRequired[Literal["exclude", "include"] | None]
     """whether to leave out the items that the user has interacted with; default: exclude"""
     sort: NotRequired[str | None]
-    """sort by attributes instead of by score, such as price:asc,year:desc"""
+    """sort by attributes instead of by score, such as price:asc,year:desc; with order=near, it breaks ties in distance"""
     user: NotRequired[Id | None]
     """the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"""
     within: NotRequired[str | None]
