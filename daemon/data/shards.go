@@ -114,10 +114,11 @@ type ShardQuery struct {
 	Traits []string             `json:"traits,omitempty"` // items that others are to be like
 	Search *query.SearchRequest `json:"search,omitempty"`
 
-	// Whole, Weighted and Refined belong to Words, and are as in a query.SearchRequest and its Switches.
+	// Whole, Weighted, Refined and Precise belong to Words, and are as in a query.SearchRequest and its Switches.
 	Whole    string `json:"whole,omitempty"`
 	Weighted bool   `json:"weighted,omitempty"`
 	Refined  bool   `json:"refined,omitempty"`
+	Precise  bool   `json:"precise,omitempty"`
 
 	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
 
@@ -451,7 +452,8 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Latest:
 		out.Latest, err = pointerTo(query.LatestOf(view, c))
 	case q.Words != nil:
-		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Switches: query.Switches{Weighted: q.Weighted, Refined: q.Refined}}
+		switches := query.Switches{Weighted: q.Weighted, Refined: q.Refined, Precise: q.Precise}
+		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Switches: switches}
 		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, r.Input(&c)))
 	case q.Terms != nil:
 		out.Statistics, err = pointerTo(query.CountsOf(view, c, q.Scope, q.Terms))

@@ -17,6 +17,8 @@ type Switches struct {
 	// Refined sets Input.Refined. It requires Weighted and ident.CapAnalyses, even in a replicated
 	// collection.
 	Refined bool `json:"Refined,omitempty"`
+	// Precise sets Input.Precise. It requires ident.CapRanking, even in a replicated collection.
+	Precise bool `json:"Precise,omitempty"`
 }
 
 // fallback determines which items match when none contains all query words.
@@ -37,7 +39,7 @@ type mode struct {
 // modeOf translates the switches of a request.
 func modeOf(r *SearchRequest, c *entity.Collection) mode {
 	unweighted := c.Sharded && !r.Weighted
-	m := mode{input: Input{Text: r.Text, Whole: r.Whole, Unweighted: unweighted, Refined: r.Refined && !unweighted}}
+	m := mode{input: Input{Text: r.Text, Whole: r.Whole, Unweighted: unweighted, Refined: r.Refined && !unweighted, Precise: r.Precise}}
 	switch {
 	case !r.Stepwise:
 		m.fallback = toAnyWord

@@ -118,7 +118,8 @@ func (d *dictionary) begunWords(beginning string) ([]Term, error) {
 	return append(stems, slices.DeleteFunc(forms, isJoined)...), nil
 }
 
-// begunHalves is like divided, but treats the second half of w as a prefix. Its terms are guesses.
+// begunHalves is like divided, but treats the second half of w as a prefix. Its terms are guesses, which
+// checkHalves narrows down.
 func (e *expander) begunHalves(w typedWord) (all []Term, _ error) {
 	const leastLetters = 2
 	plain := e.analyzer.Fold(w.word)
@@ -130,6 +131,10 @@ func (e *expander) begunHalves(w typedWord) (all []Term, _ error) {
 		if utf8.RuneCountInString(plain[:at]) < leastLetters {
 			continue
 		}
+		if e.precise && !e.isPlausibleSplit(plain[:at], plain[at:]) {
+			continue
+		}
+
 		left := e.analyzer.Term(plain[:at])
 		known, err := e.indexed(left)
 		if err != nil {

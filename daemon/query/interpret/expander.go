@@ -22,6 +22,7 @@ type expander struct {
 	noTypos    bool
 	unweighted bool             // see Input.Unweighted
 	refined    bool             // see Input.Refined
+	precise    bool             // see Input.Precise
 	synonyms   map[int][]string // by word position
 	finished   bool             // A space ends the last word.
 	numbers    []groupedNumber
@@ -31,7 +32,7 @@ type expander struct {
 
 // newExpander splits in into words and returns an expander for them.
 func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error) {
-	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, refined: in.Refined}
+	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, refined: in.Refined, precise: in.Precise}
 	var cut bool
 	e.words, e.text, cut = split(e.Lexer, in)
 	if cut {
@@ -190,7 +191,7 @@ func (e *expander) asTyped(i int, plain string, longer int) (all []Term, err err
 			return nil, err
 		}
 	}
-	return all, nil
+	return e.withCounterparts(e.words[i], all)
 }
 
 // equivalents returns the terms that stand for word i, with their weights.

@@ -45,6 +45,9 @@ type Input struct {
 	// item as matches too. Members without ident.CapAnalyses support none of these, and all members must
 	// agree.
 	Refined bool
+	// Precise requires the halves of an unfinished word to be adjacent, and matches the singulars and plurals
+	// that the stemmer separates. Members without ident.CapRanking do neither, and all members must agree.
+	Precise bool
 }
 
 // Request is what a user has typed.
@@ -127,6 +130,11 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		terms, anticipated[i] = cutAnticipated(terms)
 
 		plain := e.analyzer.Fold(w.word)
+		anticipated[i], err = e.checkHalves(plain, anticipated[i])
+		if err != nil {
+			return nil, err
+		}
+
 		matches := weigh(terms, index.Stats, func(t *Term) uint64 {
 			if r.Unweighted {
 				return t.Weight

@@ -35,6 +35,11 @@ var smallWords = map[string][]string{
 	"turkish":    strings.Fields("bir icin için ile ve veya"),
 }
 
+// isStopWord reports whether a lower-case word is in the stop word list of the collection's language.
+func (l Lexer) isStopWord(word string) bool {
+	return slices.Contains(smallWords[l.schema.Searched().Language], word)
+}
+
 // markSmall marks the stop words in words, unless all of them are stop words.
 func (l Lexer) markSmall(words []typedWord) {
 	language, others := l.schema.Searched().Language, 0
@@ -49,7 +54,7 @@ func (l Lexer) markSmall(words []typedWord) {
 		followsNoun := language == "english" && i > 0 && !words[i-1].small
 		isLetter := (len(w.word) == 1 || letters == 1 && language == "russian") && (i == len(words)-1 || followsNoun)
 
-		w.small = w.standsAlone && !isStressed && !isLetter && slices.Contains(smallWords[language], lower)
+		w.small = w.standsAlone && !isStressed && !isLetter && l.isStopWord(lower)
 		if !w.small {
 			others++
 		}
