@@ -65,6 +65,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 			return err
 		}
 		r.Weighted, r.Refined = p.weighted, p.refined
+		r.Precise = p.ranking
 		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err
