@@ -38,7 +38,8 @@ type scriptRequest struct {
 //	quiet          does not print the terms
 func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 	parts := strings.Split(line, " | ")
-	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Switches: query.Switches{Stepwise: true, Refined: true}}, showTerms: true}
+	latest := query.Switches{Stepwise: true, Refined: true, Precise: true}
+	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Switches: latest}, showTerms: true}
 	if parts[0] != "-" {
 		r.SetInput(parts[0])
 	}

@@ -64,7 +64,7 @@ func keystrokes(text string) (all []string) {
 }
 
 func typedRequest(text string) query.SearchRequest {
-	r := query.SearchRequest{Limit: 100, Switches: query.Switches{Stepwise: true, Refined: true}}
+	r := query.SearchRequest{Limit: 100, Switches: query.Switches{Stepwise: true, Refined: true, Precise: true}}
 	r.SetInput(text)
 	return r
 }

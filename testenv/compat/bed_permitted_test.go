@@ -5,7 +5,6 @@ package compat
 import (
 	"flag"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -56,6 +55,12 @@ type permitted struct {
 
 // corrections are the results of releases that no program could have wanted. The changelog lists each under the release after until.
 var corrections = []permitted{
+	{
+		// The workloads lose only partial matches, which needs no permission.
+		since: Release060, until: Release060,
+		what: "an unfinished word is split only into distinctive, adjacent halves",
+		harm: "toy listed every item with to and your, and red cand counted a lamp with can and Desk",
+	},
 	{
 		since: Release050, until: Release050, trait: sortsMonths,
 		what: "a month such as 2026-01 is sorted among the dates",
@@ -115,11 +120,6 @@ var improvements = []permitted{
 //
 // The limits for allocations have a wider margin than those for statements, because they include background tasks.
 var knownRegressions = []permitted{
-	{
-		until: Release050, trait: searchesEverydayWords, kind: addedResults,
-		requests: manualSearches(strings.Fields("ant apron bed beef beer cake dog door ink needle soap soup tent towel")),
-		what:     "a word finds items that only have its two halves, far apart",
-	},
 	{
 		until: Release050, trait: filteredPersonalizedFeed, kind: moreWork,
 		maxRatios: map[unit]float64{allocatedBytes: 9, executedStatements: 5.5},

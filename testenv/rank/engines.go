@@ -180,7 +180,8 @@ func (t *tidal) near(v []byte) ([]string, error) {
 func (t *tidal) ask(r query.SearchRequest) (ids []string, matches int, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	r.Collection, r.Stepwise, r.Refined = command.DefaultCollection, true, true
+	r.Collection = command.DefaultCollection
+	r.Switches = query.Switches{Stepwise: true, Refined: true, Precise: true}
 	found, err := querytest.Search(view, r)
 	for _, h := range found.Hits {
 		ids = append(ids, h.ID)

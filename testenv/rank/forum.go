@@ -22,6 +22,7 @@ type post struct {
 type rule struct {
 	what     string
 	language string
+	synonyms map[string][]string
 	posts    []post
 	checks   []check
 }
@@ -44,9 +45,12 @@ func (r *rule) expect(text string, ids ...string) {
 	}})
 }
 
-// forum evaluates the text analysis rules.
+// forum evaluates the text analysis and query expansion rules.
 func (t *table) forum() error {
-	rules := []rule{proseAfterMarkup(), storedTimes(), finishedWords(), dividedNames(), groupedNumbers(), russianWords(), turkishWords()}
+	rules := []rule{
+		proseAfterMarkup(), storedTimes(), finishedWords(), dividedNames(), groupedNumbers(),
+		russianWords(), turkishWords(), turkishPlurals(), hungarianPlurals(),
+	}
 	for _, r := range rules {
 		share, err := r.passing()
 		if err != nil {
@@ -54,7 +58,7 @@ func (t *table) forum() error {
 		}
 		t.quality("forum: "+r.what, 1, share, "")
 	}
-	return nil
+	return t.expansionPrecision()
 }
 
 func (r *rule) passing() (float64, error) {
@@ -64,12 +68,16 @@ func (r *rule) passing() (float64, error) {
 	}
 	defer func() { _ = e.close() }() // Its data is thrown away.
 
-	var records []command.Record
-	if r.language != "" {
-		schema := entity.DefaultCollection().Schema
-		schema.Search = &entity.Search{Language: r.language}
-		records = append(records, command.Collection{Name: command.DefaultCollection, Schema: schema})
+	schema := entity.DefaultCollection().Schema
+	schema.Synonyms, err = entity.MakeSynonyms(r.synonyms)
+	if err != nil {
+		return 0, err
 	}
+	if r.language != "" {
+		schema.Search = &entity.Search{Language: r.language}
+	}
+
+	records := []command.Record{command.Collection{Name: command.DefaultCollection, Schema: schema}}
 	for _, p := range r.posts {
 		attrs, err := json.Marshal(p) // post's fields are declared in sorted order.
 		if err != nil {
@@ -173,4 +181,18 @@ func russianWords() rule {
 
 func turkishWords() rule {
 	return inflected("a Turkish word finds its other forms", "turkish", "kitap, kitapları, KİTAPLAR", "kapı, KAPILARI", "gözlük, gözlükler")
+}
+
+// The lists of plurals are model-labelled.
+
+func turkishPlurals() rule {
+	return inflected("a Turkish plural and its singular find each other", "turkish",
+		"telefon, telefonlar", "elbise, ELBİSELER", "masa, masalar", "çanta, çantalar", "kalem, kalemler", "ayakkabı, AYAKKABILAR",
+		"pantolon, pantolonlar", "kedi, kediler", "ütü, ütüler", "ev, evler", "oyunu, oyunları", "makinesi, makineleri", "kiler, kilerler")
+}
+
+func hungarianPlurals() rule {
+	return inflected("a Hungarian plural and its singular find each other", "hungarian",
+		"telefon, telefonok", "alma, almák", "kabát, kabátok", "asztal, asztalok", "cipő, cipők", "szék, székek", "ablak, ablakok",
+		"csésze, csészék", "kéz, kezek", "kocsi, kocsik", "autó, autók", "kesztyű, kesztyűk", "fa, fák")
 }

@@ -25,7 +25,8 @@ func wordsOf(text string) string {
 	return " " + strings.Join(words, " ") + " "
 }
 
-// severalWords evaluates phrase searches over documents, with and without an extra rare word.
+// severalWords evaluates phrase searches over documents, with and without an extra rare word. It also
+// measures nounPrecision, which needs the same index.
 func (t *table) severalWords(documents []document) error {
 	e, err := openTidal()
 	if err != nil {
@@ -33,6 +34,10 @@ func (t *table) severalWords(documents []document) error {
 	}
 	defer func() { _ = e.close() }() // Its data is thrown away.
 	if err := e.add(documents); err != nil {
+		return err
+	}
+
+	if err := t.nounPrecision(e, documents); err != nil {
 		return err
 	}
 

@@ -1,6 +1,7 @@
 package interpret
 
 import (
+	"bytes"
 	"strings"
 	"unicode/utf8"
 
@@ -21,6 +22,8 @@ const (
 	maxHalvesItems = 100
 	// distinctiveHalfLetters is the length from which two halves are accepted unchecked beyond that limit.
 	distinctiveHalfLetters = 4
+
+	clauseEnds = ".,;:!?"
 )
 
 // shorterHalf returns the number of letters in the shorter of two halves.
@@ -84,6 +87,10 @@ func (d *dictionary) adjacentHalves(t Term, left, beginning string) (text.Head, 
 		if err != nil {
 			return text.Head{}, err
 		}
+		if isClearlyApart(attrs, left, beginning) {
+			continue
+		}
+
 		for value := range d.schema.Texts(attrs) {
 			if d.hasAdjacent(value, left, beginning) {
 				adjacent = append(adjacent, posting)
@@ -92,6 +99,44 @@ func (d *dictionary) adjacentHalves(t Term, left, beginning string) (text.Head, 
 		}
 	}
 	return d.derive(t.Term, adjacent), nil
+}
+
+// isClearlyApart reports whether the stored JSON contains left, but never before beginning. This rejects most
+// items without the cost of stripping their markup and tokenizing them.
+func isClearlyApart(attrs []byte, left, beginning string) bool {
+	word := []byte(left)
+	occurs := false
+	for at := 0; at+len(word) < len(attrs); at++ {
+		end := at + len(word)
+		if attrs[at]|0x20 != word[0] || !bytes.EqualFold(attrs[at:end], word) {
+			continue
+		}
+		if mayContinueWith(attrs[end:], beginning) {
+			return false
+		}
+		occurs = true
+	}
+	return occurs
+}
+
+// mayContinueWith reports whether rest, which is not empty, may start with a gap and then beginning. It gives
+// markup, escapes and accents the benefit of the doubt.
+func mayContinueWith(rest []byte, beginning string) bool {
+	isLetter := func(b byte) bool { return b|0x20 >= 'a' && b|0x20 <= 'z' }
+	if isLetter(rest[0]) || strings.IndexByte(clauseEnds, rest[0]) >= 0 {
+		return false
+	}
+	if rest[0] != ' ' {
+		return true
+	}
+
+	next := rest[1:]
+	for i := 0; i < min(len(next), len(beginning)) && isLetter(next[i]); i++ {
+		if next[i]|0x20 != beginning[i] {
+			return false
+		}
+	}
+	return true
 }
 
 // hasAdjacent reports whether value contains the folded word left directly before a word that starts with
@@ -103,7 +148,7 @@ func (l Lexer) hasAdjacent(value, left, beginning string) bool {
 		isCandidate := previousEnd < start && mayShareInitial(previous, left) && mayShareInitial(word, beginning)
 		if isCandidate && l.analyzer.Fold(previous) == left {
 			next := l.analyzer.Fold(word)
-			endsClause := strings.ContainsAny(value[previousEnd:start], ".,;:!?")
+			endsClause := strings.ContainsAny(value[previousEnd:start], clauseEnds)
 			if !endsClause && strings.HasPrefix(next, beginning) && !l.isStopWord(next) {
 				return true
 			}

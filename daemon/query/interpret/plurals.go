@@ -14,30 +14,41 @@ import (
 // The other form is looked up as it is written. Its stem would be too broad, because over-stemming is the
 // very reason that the two differ.
 
-const (
-	// counterpartWeight ranks the other form below the word's own stem, and above a prefix match.
-	counterpartWeight = 950
-	// minSingularLetters is the length of the shortest nouns, such as the Hungarian "fa".
-	minSingularLetters = 2
-)
+// counterpartWeight ranks the other form below the word's own stem, and above a prefix match.
+const counterpartWeight = 950
 
-// unstemmedPlurals lists folded singular and plural suffix pairs for the languages whose stemmers often
-// separate them. Run TestCounterparts_OnLemmaTables before you add one.
-var unstemmedPlurals = map[string][][2]string{
-	"hungarian": {{"", "ak"}, {"", "ek"}, {"", "ok"}, {"a", "ak"}, {"e", "ek"}, {"i", "ik"}, {"o", "ok"}, {"u", "uk"}},
-	"turkish": {
+// pluralRule describes the regular plurals of a language.
+type pluralRule struct {
+	// suffixes holds folded pairs of a singular and a plural suffix.
+	suffixes [][2]string
+	// minLetters is the minimum length of both forms. Short words can differ by a suffix and be unrelated, as
+	// "me" and "mes" are in Dutch and Spanish.
+	minLetters int
+}
+
+// unstemmedPlurals has a rule for each language whose stemmer separates more than a tenth of the plurals from
+// their singulars. Run TestCounterparts_OnLemmaTables after changing it.
+var unstemmedPlurals = map[string]*pluralRule{
+	"dutch":   {minLetters: 4, suffixes: plurals["dutch"]},
+	"spanish": {minLetters: 4, suffixes: plurals["spanish"]},
+	"hungarian": {minLetters: 2, suffixes: [][2]string{
+		{"", "ak"}, {"", "ek"}, {"", "ok"}, {"a", "ak"}, {"e", "ek"}, {"i", "ik"}, {"o", "ok"}, {"u", "uk"},
+	}},
+	"turkish": {minLetters: 2, suffixes: [][2]string{
 		{"", "lar"}, {"", "ler"}, {"", "lari"}, {"", "leri"},
-		// A compound noun ends in a possessive, as in "cep telefonu". The stemmer takes the n for part of it.
+		// A compound noun ends in a possessive, as in "kahve makinesi" and "cep telefonu". The stemmer often
+		// cuts too much if that follows a vowel or an n.
+		{"si", "lari"}, {"si", "leri"}, {"su", "lari"}, {"su", "leri"},
 		{"ni", "nlar"}, {"ni", "nler"}, {"ni", "nlari"}, {"ni", "nleri"},
 		{"nu", "nlar"}, {"nu", "nler"}, {"nu", "nlari"}, {"nu", "nleri"},
-	},
+	}},
 }
 
 // counterparts returns the possible singulars and plurals of word that its own stems do not find. They are
 // folded, and most are not real words.
-func counterparts(a *text.Analyzer, word string, suffixes [][2]string) (all []string) {
+func (r *pluralRule) counterparts(a *text.Analyzer, word string) (all []string) {
 	plain := a.Fold(word)
-	if text.HasDigit(plain) || text.Unspaced(word) || utf8.RuneCountInString(plain) < minSingularLetters {
+	if text.HasDigit(plain) || text.Unspaced(word) || utf8.RuneCountInString(plain) < r.minLetters {
 		return nil
 	}
 
@@ -49,13 +60,13 @@ func counterparts(a *text.Analyzer, word string, suffixes [][2]string) (all []st
 		}
 
 		other := root + with
-		if utf8.RuneCountInString(other) >= minSingularLetters && !slices.Contains(stems, a.Term(other)) {
+		if utf8.RuneCountInString(other) >= r.minLetters && !slices.Contains(stems, a.Term(other)) {
 			all = append(all, other)
 		}
 	}
 
 	// A singular can look like a plural, as the Hungarian "ablak" does, so both directions are tried.
-	for _, pair := range suffixes {
+	for _, pair := range r.suffixes {
 		replace(pair[0], pair[1])
 		replace(pair[1], pair[0])
 	}
@@ -64,12 +75,12 @@ func counterparts(a *text.Analyzer, word string, suffixes [][2]string) (all []st
 
 // withCounterparts adds the terms for w's singular or plural, replacing completions with the same terms.
 func (e *expander) withCounterparts(w typedWord, all []Term) ([]Term, error) {
-	suffixes := unstemmedPlurals[e.schema.Searched().Language]
-	if !e.precise || suffixes == nil || w.small {
+	rule := unstemmedPlurals[e.schema.Searched().Language]
+	if !e.precise || rule == nil || w.small {
 		return all, nil
 	}
 
-	for _, other := range counterparts(e.analyzer, w.word, suffixes) {
+	for _, other := range rule.counterparts(e.analyzer, w.word) {
 		if e.isStopWord(other) {
 			continue
 		}

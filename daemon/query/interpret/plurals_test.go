@@ -1,6 +1,7 @@
 package interpret
 
 import (
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"hash/crc32"
@@ -34,13 +35,13 @@ func TestCounterparts_OnLemmaTables(t *testing.T) {
 		"russian":  {{"", "ы"}, {"", "и"}, {"а", "ы"}, {"а", "и"}},
 	}
 	maps.Copy(suffixes, plurals)
-	maps.Copy(suffixes, unstemmedPlurals)
 
 	for language, code := range lemmaTables {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
 			lemmas := readLemmas(t, filepath.Join(dir, code+"_lemma_lookup.json.gz"))
-			v := newVocabulary(language, lemmas, suffixes[language])
+			rule := cmp.Or(unstemmedPlurals[language], &pluralRule{suffixes: suffixes[language], minLetters: 2})
+			v := newVocabulary(language, lemmas, rule)
 
 			before, after := v.recall()
 			right, wrong := v.gains()
@@ -99,15 +100,15 @@ func readLemmas(t *testing.T, name string) map[string]string {
 // vocabulary models an index in which every word is an item.
 type vocabulary struct {
 	analyzer *text.Analyzer
-	suffixes [][2]string
+	rule     *pluralRule
 	lemmas   map[string]string
 	byTerm   map[string][]string // by stem, variant and folded spelling
 	stems    map[string][2]string
 }
 
-func newVocabulary(language string, lemmas map[string]string, suffixes [][2]string) *vocabulary {
+func newVocabulary(language string, lemmas map[string]string, rule *pluralRule) *vocabulary {
 	a := text.NewAnalyzerOf(language, text.Latest)
-	v := &vocabulary{analyzer: a, suffixes: suffixes, lemmas: lemmas, byTerm: map[string][]string{}, stems: map[string][2]string{}}
+	v := &vocabulary{analyzer: a, rule: rule, lemmas: lemmas, byTerm: map[string][]string{}, stems: map[string][2]string{}}
 	for word := range lemmas {
 		plain := a.Fold(word)
 		stems := [2]string{a.Term(word), a.Term(plain)}
@@ -126,7 +127,7 @@ func (v *vocabulary) shareStem(word, other string) bool {
 
 // gained returns the words that word finds only through its counterparts.
 func (v *vocabulary) gained(word string) (all []string) {
-	for _, other := range counterparts(v.analyzer, word, v.suffixes) {
+	for _, other := range v.rule.counterparts(v.analyzer, word) {
 		all = append(all, v.byTerm[other]...)
 	}
 	return slices.DeleteFunc(all, func(other string) bool { return v.shareStem(word, other) })
@@ -138,7 +139,7 @@ func (v *vocabulary) recall() (before, after float64) {
 	var pairs float64
 	for word, lemma := range v.lemmas {
 		plural, singular := v.analyzer.Fold(word), v.analyzer.Fold(lemma)
-		isRegular := slices.ContainsFunc(v.suffixes, func(pair [2]string) bool {
+		isRegular := slices.ContainsFunc(v.rule.suffixes, func(pair [2]string) bool {
 			root, hasSuffix := strings.CutSuffix(singular, pair[0])
 			return hasSuffix && root+pair[1] == plural
 		})

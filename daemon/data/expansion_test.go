@@ -1,0 +1,88 @@
+package data
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// describedItems returns a replicated and a sharded collection with one item for each description.
+func describedItems(t *testing.T, features ident.Capabilities, language string, descriptions []string) *pair {
+	x := newTwins(t, 3)
+	t.Cleanup(x.close)
+	x.entry(command.EncodeFeature(features))
+
+	schema := entity.DefaultCollection().Schema
+	schema.Search = &entity.Search{Language: language}
+	x.write(func(c string) command.Record {
+		return command.Collection{Name: c, Schema: schema, Sharded: c == "parts"}
+	})
+
+	var w command.Write
+	for i, description := range descriptions {
+		attrs := fmt.Appendf(nil, `{"about":%q,"title":"Quiz"}`, description)
+		for _, c := range []string{"whole", "parts"} {
+			w.Records = append(w.Records, command.Item{Collection: c, ID: fmt.Sprintf("p%03d", i), Attrs: attrs})
+		}
+	}
+	x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
+	x.index()
+	return pairOf(x)
+}
+
+// A 0.6.0 member may hold a shard until ident.CapRanking is active, so all members keep its rules until then.
+func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
+	t.Parallel()
+	type results struct{ before, after int }
+	for _, tc := range []struct {
+		language     string
+		descriptions []string
+		want         map[string]results
+	}{
+		{
+			language: "english",
+			descriptions: append(
+				// These are too many to read in total, but not in any one shard.
+				slices.Repeat([]string{"a blood pressure gauge"}, 101),
+				"like star wars", "<b>Star</b> Wars", "a star is in STAR\nWARS",
+				"a star on the wall", "water for a star", "add to your list", "un Café Crème"),
+			want: map[string]results{
+				"starwa": {5, 3}, "toy": {1, 0}, "cafecre": {1, 1}, "bloodpres": {101, 101}, "bloodga": {101, 0},
+			},
+		},
+		{
+			language:     "turkish",
+			descriptions: []string{"telefon", "telefonlar", "cep telefonu", "ÇANTA", "çantalar", "masa", "masalar", "masal"},
+			want:         map[string]results{"telefonlar": {1, 3}, "telefon ": {2, 3}, "cantalar": {1, 2}, "masa ": {1, 2}},
+		},
+		{
+			language:     "hungarian",
+			descriptions: []string{"kabát", "kabátok", "ablak", "ablakok"},
+			want:         map[string]results{"kabát ": {1, 2}, "kabátok": {1, 2}, "ablak ": {1, 2}, "ablakok": {1, 2}},
+		},
+	} {
+		held := describedItems(t, ident.Eager&^ident.CapRanking, tc.language, tc.descriptions)
+		upgraded := describedItems(t, ident.Eager, tc.language, tc.descriptions)
+		for text, want := range tc.want {
+			if got := (results{held.countAlike(t, text), upgraded.countAlike(t, text)}); got != want {
+				t.Errorf("%q has %+v results, want %+v", text, got, want)
+			}
+		}
+	}
+}
+
+// countAlike returns the number of results for text, whose ids and scores must be the same in both collections.
+func (p *pair) countAlike(t *testing.T, text string) int {
+	const limit = 200
+	whole := p.scoredPages(t, query.SearchRequest{Collection: "whole", Text: text, Limit: limit}, limit, false)
+	parts := p.scoredPages(t, query.SearchRequest{Collection: "parts", Text: text, Limit: limit}, limit, false)
+	if !slices.Equal(whole, parts) {
+		t.Errorf("%q finds %v, but %v in shards", text, whole, parts)
+	}
+	return len(whole)
+}
