@@ -342,8 +342,9 @@ type FeedRequest struct {
 	Near   *Near // as in a SearchRequest
 
 	shown query.Shown // the items of earlier pages
-	// refined and noWords are as in a query.FeedRequest.
-	refined, noWords bool
+	// rules and noWords are as in a query.FeedRequest.
+	rules   query.Rules
+	noWords bool
 }
 
 // exact reports whether the feed must reflect what other users have done up to the index that it is read at.

@@ -43,7 +43,7 @@ func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 		return nil, noPlace(p.c.Name, near)
 	}
 
-	p.origin = originOf(near.Point, used, p.ranking)
+	p.origin = originOf(near.Point, used, p.rules.OrdersPlaces)
 	if near.Radius == nil {
 		return nil, nil
 	}

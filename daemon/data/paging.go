@@ -294,8 +294,8 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 		compare = byDistance(r.Sort[0].Origin, r.Sort[1:])
 	}
 	out := searchList(x, r, func(a, b hit) int {
-		// A stepwise search can mix full and partial matches, so it is ordered by Words instead.
-		if a.Full != b.Full && !r.Stepwise {
+		// Falling back to the best items can mix full and partial matches, which are ordered by Words instead.
+		if a.Full != b.Full && !r.Rules.FallsBackToBest {
 			if a.Full {
 				return -1
 			}

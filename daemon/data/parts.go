@@ -42,14 +42,8 @@ type partSet struct {
 	scope Scope
 	// lasting is set if the log uses ident.CapLasting, so all members support its cursors and shard queries.
 	lasting bool
-	// weighted is set if the log uses ident.CapTitles, so all members weight query words the same way.
-	weighted bool
-	// refined is set if the log uses ident.CapAnalyses, so all members support query.SearchRequest.Refined.
-	refined bool
-	// grouped is set if the log uses ident.CapGroups, so all members support rank.SortKey.HighestFirst.
-	grouped bool
-	// ranking is set if the log uses ident.CapRanking, so all members support the search rules added after 0.6.0.
-	ranking bool
+	// rules holds the search and feed behaviour that all members support.
+	rules query.Rules
 	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
 	ignored []string
 	// needs holds the request's needs. See expect.
@@ -94,13 +88,13 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		if err != nil {
 			return err
 		}
-		p.now, p.lasting, p.weighted = now, used.Has(ident.CapLasting), used.Has(ident.CapTitles)
-		p.grouped, p.refined = used.Has(ident.CapGroups), used.Has(ident.CapAnalyses)
-		p.ranking = used.Has(ident.CapRanking)
+		p.now = now
+		p.lasting = used.Has(ident.CapLasting)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
 		}
+		p.rules = query.RulesOf(used, p.c.Sharded)
 		if p.c.Sharded { // Query the shards later, so that no view is held across network calls.
 			p.older = d.checkFeatures(view, ident.CapFinding)
 			if _, missing := errors.AsType[*membership.CapabilityMissingError](p.older); p.older != nil && !missing {
@@ -179,7 +173,7 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 // feed returns a feed's top items. The first skip items may lack their documents, since the caller discards
 // them.
 func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
-	req.refined = p.refined
+	req.rules = p.rules
 	req.noWords = p.scope.hidesTexts(&p.c)
 
 	x := p.shards
@@ -189,7 +183,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
 			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
-			Boosts: req.Boosts, Refined: req.refined, NoWords: req.noWords,
+			Boosts: req.Boosts, Rules: req.rules, NoWords: req.noWords,
 		})
 	}
 	out, err := feedShards(x, p.c, req)
@@ -210,16 +204,17 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 		}
 	}
 	r.Filter, r.Scope = slices.Concat(p.scope.Items, r.Filter), p.scope.ofIndex()
-	if p.shards == nil || p.grouped {
+	if p.rules.SortsByKind {
 		r.Sort = r.Sort.In(&p.c)
 	}
 	r.Personal = r.Personal && r.User != "" && r.Limit > 0
 	if p.shards == nil {
-		r.Now, r.Pending, r.Stepwise = p.now, p.pending, true
+		r.Now = p.now
+		r.Pending = p.pending
 		r.HasWaited = p.hasWaited
 		found, err = query.SearchOf(p.view, p.c, r)
 	} else {
-		r.Now, r.Stepwise = p.shards.common.Now, p.lasting
+		r.Now = p.shards.common.Now
 		r.Complete = false // A shard cannot know whether the others are complete.
 		building := false
 		if r.Personal {

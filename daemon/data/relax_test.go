@@ -110,7 +110,7 @@ func (p *pair) checkDescription(t *rapid.T, r query.SearchRequest, want descript
 		if !counted || !slices.Equal(got.DroppedWords, want.dropped) || r.Sort != nil && !slices.Equal(ids, want.sorted) {
 			t.Fatalf("%s by %v: %d and %d matches %v, facet %v, dropped %q\nwant %+v", r.Collection, r.Sort, *got.Matches, got.PartialMatches, ids, got.Facets, got.DroppedWords, want)
 		}
-		if r.Weighted && slices.ContainsFunc(ids[:want.matches], func(id string) bool { return !slices.Contains(want.sorted, id) }) {
+		if r.Rules.WeighsShardWords && slices.ContainsFunc(ids[:want.matches], func(id string) bool { return !slices.Contains(want.sorted, id) }) {
 			t.Fatalf("%s by %v: the results %v do not begin with the matches %v", r.Collection, r.Sort, ids, want.sorted)
 		}
 	}
@@ -187,7 +187,7 @@ func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
 				}
 			}
 
-			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}, Switches: query.Switches{Weighted: true}}
+			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}, Rules: query.Rules{WeighsShardWords: true}}
 			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
 			for _, r.Collection = range []string{"whole", "parts"} {
 				p.checkDescription(t, r, want)

@@ -275,6 +275,7 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 // of all shards. The best items by text and by vector are merged last. It finds what a replicated collection with the items of
 // the responding shards finds.
 func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
+	r.Switches = query.SwitchesOf(r.Rules)
 	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole, Weighted: r.Weighted, Refined: r.Refined, Precise: r.Precise})
 	if x.checkIndexed() != nil { // The read will wait, and search again.
 		return query.SearchResult{}

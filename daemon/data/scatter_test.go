@@ -248,7 +248,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			r := query.SearchRequest{
 				Collection: "whole", Now: noon, Text: words("text", 3), Explain: rapid.Bool().Draw(t, "explain"),
 				Limit: rapid.SampledFrom([]int{0, 1, 3, 100}).Draw(t, "limit"), User: rapid.SampledFrom([]string{"", "u"}).Draw(t, "user"),
-				Switches: query.Switches{Stepwise: rapid.Bool().Draw(t, "stepwise"), Weighted: true, Refined: rapid.IntRange(0, 3).Draw(t, "refined") < 3},
+				Rules: query.Switches{Stepwise: rapid.Bool().Draw(t, "stepwise"), Weighted: true, Refined: rapid.IntRange(0, 3).Draw(t, "refined") < 3}.DecodeRules(),
 			}
 			if typo := rapid.SampledFrom([]string{"", "", "godfahter", "alein", "hea", "zzz", "runni", "darknight", "?", "heat wa", "god m", "darkni"}).Draw(t, "typo"); typo != "" {
 				r.Text = strings.TrimSpace(r.Text + " " + typo)

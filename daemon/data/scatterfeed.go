@@ -77,7 +77,7 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 		return query.Ranking{Building: building}
 	}
 
-	r.Refined = req.refined
+	r.FeedSwitches = query.FeedSwitchesOf(req.rules)
 	out := recommendShards(x, *r, req, byRating)
 	if out.Voted == nil || *out.Voted >= query.EnoughVoted {
 		return out
@@ -168,7 +168,7 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen}
 	r.Common = &common
 	r.Boosts = req.Boosts
-	if req.refined {
+	if req.rules.PrefersTitles {
 		words = query.Telling(words, len(req.Like), common.Stats)
 	} else {
 		words = query.Rarest(words, common.Stats)

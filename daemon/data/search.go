@@ -64,8 +64,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if err := p.steer(&r, req.Near, req.Read); err != nil {
 			return err
 		}
-		r.Weighted, r.Refined = p.weighted, p.refined
-		r.Precise = p.ranking
+		r.Rules = p.rules
 		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err

@@ -430,6 +430,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	switch {
 	case q.Feed != nil:
 		r := *q.Feed
+		r.Rules = r.DecodeRules()
 		r.Limit, r.Skip, r.Scope = top.Skip+top.Limit, top.Skip, q.Scope
 		out.Feed, err = pointerTo(query.FeedOf(view, c, r))
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
@@ -453,7 +454,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Latest, err = pointerTo(query.LatestOf(view, c))
 	case q.Words != nil:
 		switches := query.Switches{Weighted: q.Weighted, Refined: q.Refined, Precise: q.Precise}
-		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Switches: switches}
+		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Rules: switches.DecodeRules()}
 		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, r.Input(&c)))
 	case q.Terms != nil:
 		out.Statistics, err = pointerTo(query.CountsOf(view, c, q.Scope, q.Terms))
@@ -461,6 +462,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Traits, err = pointerTo(query.TraitsOf(view, c, q.Scope, q.Traits))
 	case q.Search != nil:
 		r := *q.Search
+		r.Rules = r.DecodeRules()
 		r.Limit, r.Skip, r.Scope = top.Skip+top.Limit, top.Skip, q.Scope
 		out.Found, err = pointerTo(query.SearchOf(view, c, r))
 		out.Found.Hits, out.Cut = fit(out.Found.Hits, top.Skip, room, foundBytes)

@@ -31,7 +31,6 @@ func (p *partSet) steer(r *query.SearchRequest, near *Near, read Read) error {
 	if r.Personal {
 		r.ExactPanel = r.Complete || read.Linearizable
 		r.PanelIndex = read.MinIndex
-		r.BoostsInterests = p.ranking
 	}
 
 	circle, err := p.locate(near)
@@ -60,7 +59,7 @@ func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (bu
 	}
 
 	hasNeighbours := found.Common.Liked.Len()+found.Common.Disliked.Len() > 0
-	hasInterests := r.BoostsInterests && len(found.Common.Liked.Weights) > 0
+	hasInterests := r.Rules.BoostsInterests && len(found.Common.Liked.Weights) > 0
 	if hasNeighbours || hasInterests {
 		r.Personal, r.ExactPanel = true, found.Exact
 		r.Neighbours, r.Shards = found.Common, found.Shards

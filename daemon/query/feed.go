@@ -32,10 +32,7 @@ type FeedRequest struct {
 	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
 	// Boosts multiply the scores. In a shard, they need ident.CapAnalyses.
 	Boosts []Boost `json:"Boosts,omitempty"`
-	// Refined makes Like follow the titles, and fills a personal feed with items that resemble the interests of User if the neighbours
-	// have too few. It needs ident.CapAnalyses, because all members must rank alike.
-	Refined bool `json:"Refined,omitempty"`
-	// NoWords keeps the words of items out of such a resemblance, because the scope hides attributes that are searched.
+	// NoWords keeps the words of items out of cold-start recommendations, because the scope hides attributes that are searched.
 	NoWords bool `json:"-"`
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
 	Complete bool `json:"Complete"`
@@ -59,6 +56,9 @@ type FeedRequest struct {
 	Scope   Scope    `json:"-"`                 // likewise
 	// Skip is the number of first items that the caller discards. They count towards Limit, and may lack their documents.
 	Skip int `json:"-"`
+
+	Rules        Rules `json:"-"`
+	FeedSwitches       // carries Rules to a shard
 }
 
 // Order is what the order of a feed depends on.
@@ -224,7 +224,7 @@ func orderForUser(
 		return order, err
 	}
 
-	if r.Refined && !order.building {
+	if r.Rules.FillsColdStart && !order.building {
 		unseen := selected
 		if !r.Unseen {
 			unseen = selected.ExceptSeen(requester.Items)

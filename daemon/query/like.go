@@ -41,7 +41,7 @@ func orderLike(
 			return steering.ByUsers(items, selected, order.affinity, min(r.Limit, FusedItems))
 		})
 	} else {
-		given := rank.Given{IDs: r.Like, Numbers: q.Liked.Own, ByTitles: r.Refined}
+		given := rank.Given{IDs: r.Like, Numbers: q.Liked.Own, ByTitles: r.Rules.PrefersTitles}
 		ranking, err = steering.Like(words, selected, order.affinity, given, Examined(r.Limit, r.Diversity, r.Shown))
 	}
 	order.name = ByLikeness

@@ -5,22 +5,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 )
 
-// Switches enable search behaviour that was added in later releases. All members must rank identically, so
-// each switch is gated on a capability. Switches are the wire format: only modeOf reads them, and the stages
-// use a mode.
-type Switches struct {
-	// Stepwise makes a search fall back to the best items, rather than all items with any word, when no item
-	// contains every word. On a shard it requires ident.CapLasting.
-	Stepwise bool `json:"Stepwise,omitempty"`
-	// Weighted makes a shard choose its matches by their scores, as a replicated collection always does. It needs ident.CapTitles.
-	Weighted bool `json:"Weighted,omitempty"`
-	// Refined sets Input.Refined. It requires Weighted and ident.CapAnalyses, even in a replicated
-	// collection.
-	Refined bool `json:"Refined,omitempty"`
-	// Precise sets Input.Precise. It requires ident.CapRanking, even in a replicated collection.
-	Precise bool `json:"Precise,omitempty"`
-}
-
 // fallback determines which items match when none contains all query words.
 type fallback uint8
 
@@ -36,12 +20,19 @@ type mode struct {
 	fallback fallback
 }
 
-// modeOf translates the switches of a request.
+// modeOf returns the mode for r's rules in c.
 func modeOf(r *SearchRequest, c *entity.Collection) mode {
-	unweighted := c.Sharded && !r.Weighted
-	m := mode{input: Input{Text: r.Text, Whole: r.Whole, Unweighted: unweighted, Refined: r.Refined && !unweighted, Precise: r.Precise}}
+	rules := r.Rules
+	unweighted := c.Sharded && !rules.WeighsShardWords
+	if unweighted { // These rules build on word weights.
+		rules.AnticipatesTerms = false
+		rules.ScoresProximity = false
+		rules.MatchesMoreWords = false
+	}
+
+	m := mode{input: Input{Text: r.Text, Whole: r.Whole, Unweighted: unweighted, Rules: rules}}
 	switch {
-	case !r.Stepwise:
+	case !rules.FallsBackToBest:
 		m.fallback = toAnyWord
 	case unweighted:
 		m.fallback = toMostWords

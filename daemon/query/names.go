@@ -13,6 +13,7 @@ import (
 type (
 	Observation = corpus.Observation
 	Pending     = corpus.Pending
+	Rules       = corpus.Rules
 	Scope       = corpus.Scope
 
 	DictionaryTerm    = interpret.Term

@@ -11,8 +11,8 @@ import (
 )
 
 // SearchRequest requests the items in a collection that match a query and a filter. Round holds the
-// inter-shard protocol state, and Switches holds the behaviour that depends on the members' releases. In
-// JSON, all three form one object.
+// inter-shard protocol state, and Switches carries Rules to a shard. In JSON,
+// all three form one object.
 type SearchRequest struct {
 	Collection string `json:"Collection"`
 
@@ -49,9 +49,6 @@ type SearchRequest struct {
 	// Personal personalizes the scores for User with collaborative filtering. It cannot be combined with
 	// Sort.
 	Personal bool `json:"Personal,omitempty"`
-	// BoostsInterests makes Personal boost the user's own interests too, and gives the neighbours' votes more
-	// weight to balance them. It requires ident.CapRanking, even in a replicated collection.
-	BoostsInterests bool `json:"BoostsInterests,omitempty"`
 
 	// These fields select the page and the optional parts of the result.
 
@@ -82,6 +79,8 @@ type SearchRequest struct {
 	// FeedRequest.MinIndex.
 	ExactPanel bool   `json:"ExactPanel,omitempty"`
 	PanelIndex uint64 `json:"-"`
+
+	Rules Rules `json:"-"`
 
 	Round
 	Switches

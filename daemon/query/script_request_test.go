@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -38,8 +39,7 @@ type scriptRequest struct {
 //	quiet          does not print the terms
 func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 	parts := strings.Split(line, " | ")
-	latest := query.Switches{Stepwise: true, Refined: true, Precise: true}
-	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Switches: latest}, showTerms: true}
+	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Rules: query.LatestRules()}, showTerms: true}
 	if parts[0] != "-" {
 		r.SetInput(parts[0])
 	}
@@ -86,9 +86,9 @@ func (r *scriptRequest) set(t *testing.T, name, value string) {
 	case name == "sort":
 		r.Sort = parseSort(value).In(new(entity.DefaultCollection()))
 	case name == "any":
-		r.Stepwise = false
+		r.Rules.FallsBackToBest = false
 	case name == "unrefined":
-		r.Refined = false
+		r.Rules = query.RulesOf(ident.Supported&^ident.CapAnalyses, false)
 	case name == "quiet":
 		r.showTerms = false
 	default:
@@ -269,7 +269,7 @@ func (r *scriptRequest) printFeed(g *group) string {
 		feed, err := query.FeedOf(view, c, query.FeedRequest{
 			Limit: r.Limit, Now: now, User: r.User, Diversity: r.Diversity, Personal: !r.byScore, Like: r.like, Unseen: r.Unseen,
 			Filter: r.Filter, Explain: r.Explain, Complete: r.Complete, Exact: true, Without: r.Without, Shown: r.Shown, Scope: r.Scope, Skip: r.Skip,
-			Refined: r.Refined,
+			Rules: r.Rules,
 		})
 		if err != nil {
 			return err

@@ -409,8 +409,9 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 			if r.Text == "" {
 				continue
 			}
-			r.Stepwise = rapid.Bool().Draw(t, "stepwise")
-			r.Refined = rapid.IntRange(0, 3).Draw(t, "refined") < 3
+			stepwise := rapid.Bool().Draw(t, "stepwise")
+			refined := rapid.IntRange(0, 3).Draw(t, "refined") < 3
+			r.Rules = query.Switches{Stepwise: stepwise, Refined: refined}.DecodeRules()
 			always := func(*film) bool { return true }
 			sees, selects := always, always
 			switch rapid.IntRange(0, 3).Draw(t, "selection") {
@@ -425,7 +426,7 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 			}
 			got := g.search(r)
 			got.Settle()
-			want, matches := naive(films, settings, naiveSearch{text: r.Text, stepwise: r.Stepwise, refined: r.Refined, sees: sees, selects: selects})
+			want, matches := naive(films, settings, naiveSearch{text: r.Text, stepwise: stepwise, refined: refined, sees: sees, selects: selects})
 			want = want[:min(len(want), r.Limit)]
 			if !slices.Equal(ids(got), want) || got.Matches != matches {
 				t.Fatalf("search for %q with %+v finds %v, %d matches, want %v, %d", r.Text, r.Filter, ids(got), got.Matches, want, matches)

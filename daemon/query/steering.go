@@ -43,8 +43,8 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 		return out, err
 	}
 
-	history := rank.History{Items: requester.Items, BoostsInterests: r.BoostsInterests}
-	if r.BoostsInterests && ready && !index.Schema.NoInteractions {
+	history := rank.History{Items: requester.Items, BoostsInterests: r.Rules.BoostsInterests}
+	if r.Rules.BoostsInterests && ready && !index.Schema.NoInteractions {
 		history.Interests, err = requester.AllInterests()
 		if err != nil {
 			return out, err

@@ -64,7 +64,7 @@ func keystrokes(text string) (all []string) {
 }
 
 func typedRequest(text string) query.SearchRequest {
-	r := query.SearchRequest{Limit: 100, Switches: query.Switches{Stepwise: true, Refined: true, Precise: true}}
+	r := query.SearchRequest{Limit: 100, Rules: query.LatestRules()}
 	r.SetInput(text)
 	return r
 }
@@ -99,7 +99,7 @@ func TestTyping_KeepsTheMatchesOfEarlierReleases(t *testing.T) {
 			r := typedRequest(typed)
 			r.Sort = query.Sort{{Attribute: "title"}}
 			got := ids(g.search(r))
-			r.Refined = false
+			r.Rules = query.RulesOf(ident.Supported&^ident.CapAnalyses, false)
 			former := ids(g.search(r))
 
 			kept := slices.DeleteFunc(slices.Clone(got), func(id string) bool { return !slices.Contains(former, id) })

@@ -20,9 +20,8 @@ type expander struct {
 	text       string
 	words      []typedWord
 	noTypos    bool
-	unweighted bool             // see Input.Unweighted
-	refined    bool             // see Input.Refined
-	precise    bool             // see Input.Precise
+	unweighted bool // see Input.Unweighted
+	rules      corpus.Rules
 	synonyms   map[int][]string // by word position
 	finished   bool             // A space ends the last word.
 	numbers    []groupedNumber
@@ -32,7 +31,7 @@ type expander struct {
 
 // newExpander splits in into words and returns an expander for them.
 func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error) {
-	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, refined: in.Refined, precise: in.Precise}
+	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, rules: in.Rules}
 	var cut bool
 	e.words, e.text, cut = split(e.Lexer, in)
 	if cut {

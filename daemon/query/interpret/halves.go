@@ -44,7 +44,7 @@ func (l Lexer) isPlausibleSplit(left, beginning string) bool {
 // It runs after the terms have been chosen, when Items is the total of all shards, so every shard makes the
 // same decision. For the same reason, a term stays even if none of this store's items passes.
 func (e *expander) checkHalves(plain string, anticipated []Term) (kept []Term, err error) {
-	if !e.precise {
+	if !e.rules.ChecksSplits {
 		return anticipated, nil
 	}
 

@@ -41,13 +41,7 @@ type Input struct {
 	// Unweighted treats all words equally, including stop words and the "s" of possessives. Members without
 	// ident.CapTitles behave this way, and all shards of a collection must agree.
 	Unweighted bool
-	// Refined enables anticipated terms and phrase proximity, and counts items with more words than the best
-	// item as matches too. Members without ident.CapAnalyses support none of these, and all members must
-	// agree.
-	Refined bool
-	// Precise requires the halves of an unfinished word to be adjacent, and matches the singulars and plurals
-	// that the stemmer separates. Members without ident.CapRanking do neither, and all members must agree.
-	Precise bool
+	Rules      corpus.Rules
 }
 
 // Request is what a user has typed.
@@ -68,8 +62,8 @@ type Query struct {
 	OnlySymbols bool
 	// Truncated lists the limits that were hit. See api.SearchAnswer.Truncated.
 	Truncated []string
-	// Refined is copied from Input.Refined.
-	Refined bool
+	// Rules is copied from Input.Rules.
+	Rules corpus.Rules
 
 	unanticipated *Query // nil if no word has an anticipated term
 }
@@ -113,7 +107,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases, Refined: r.Refined}
+	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases, Rules: r.Rules}
 	q.OnlySymbols = index.Schema.Analysis >= text.Version2 && len(e.words) == 0 && strings.TrimSpace(r.Text) != ""
 
 	anticipated := make([][]Term, len(e.words))

@@ -76,7 +76,7 @@ func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Match
 
 	r := newRelevance(index, q, found)
 	var best []candidate
-	if q.Refined {
+	if q.Rules.ScoresProximity {
 		best, ranking.Front, err = r.withProximity(scores, w)
 	} else {
 		best, err = r.withTiesBroken(scores, w)

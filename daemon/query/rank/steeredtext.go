@@ -82,7 +82,7 @@ func (s *Steering) ByRelevance(index *corpus.Index, q *interpret.Query, found *s
 func (r *steeredRelevance) collect(byText []candidate, w Window) (front *Front, _ error) {
 	var contenders []candidate
 	reads := maxContenders
-	if r.query.Refined {
+	if r.query.Rules.ScoresProximity {
 		best, standings, count := r.withContenders(byText, Window{Places: 1, Cutoff: w.Cutoff})
 		contenders = best[:count]
 		if r.index.Shards != nil && w.Cutoff == nil && len(standings) > 0 {

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -52,7 +53,7 @@ type orderMeter struct {
 	schema   *entity.Collection
 	analyzer *text.Analyzer
 	lexer    interpret.Lexer
-	refined  bool // see interpret.Input
+	rules    corpus.Rules
 	// hasLinks reports that schema yields the links that the index leaves out. Finding all links of a text costs several times as much as
 	// measuring it, so read looks for them only around the words that may match.
 	hasLinks bool
@@ -88,10 +89,10 @@ type wordUse struct {
 }
 
 func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interpret.Query) *orderMeter {
-	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), refined: q.Refined}
+	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), rules: q.Rules}
 	m.terms = map[string]termUse{}
 	m.known = map[string]wordUse{}
-	if q.Refined && schema.Analysis >= text.Version3 && !schema.Links {
+	if q.Rules.ScoresProximity && schema.Analysis >= text.Version3 && !schema.Links {
 		withLinks := *schema
 		withLinks.Links = true
 		m.schema = &withLinks
@@ -194,7 +195,7 @@ func (m *orderMeter) expect(word string) {
 func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
 	m.found = wordOrder{}
 	texts := m.schema.Texts(attrs)
-	if m.refined {
+	if m.rules.ScoresProximity {
 		texts = m.schema.TextsWithin(attrs, wholeBytes, func(stored []byte) { m.readExcerpts(stored, wanted) })
 	}
 
@@ -229,7 +230,7 @@ func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
 			field = text.WithoutLinks(field)
 		}
 		for start, end := range text.Places(field) {
-			isPossessive := m.refined && text.IsPossessive(field, start, end)
+			isPossessive := m.rules.ScoresProximity && text.IsPossessive(field, start, end)
 			if isPossessive { // "Potter's" is not how "Potter" was typed.
 				lastTyped &= m.possessives
 			}
@@ -343,7 +344,7 @@ func (m *orderMeter) useOf(word string) wordUse {
 		}
 
 		// The word "car" matches both words of "car ca", and is only the first one.
-		if m.refined {
+		if m.rules.ScoresProximity {
 			here.joins |= pairs(use.matches & ((here.matches | use.matches&^use.own) << 1))
 		}
 		here.matches |= use.matches

@@ -154,7 +154,7 @@ func (m *Matches) WithWordsOf(best Bests) *Matches {
 // is the subset that ranks before all other items.
 func (m *Matches) asGoodAs(best Best) (items, leading text.Set) {
 	having := best.Having(m.index.Corpus, m.query, m.Any)
-	if !m.query.Refined || m.Several.IsEmpty() {
+	if !m.query.Rules.MatchesMoreWords || m.Several.IsEmpty() {
 		return having, having
 	}
 
