@@ -46,6 +46,7 @@ type cachedColumn struct {
 	parts      map[uint32]*derivedPart  // by partKey.index
 	ordinals   *ordinals                // nil until a facet is counted
 	places     map[string]*cachedPlaces // by spelling
+	watchers   []*cachedPlaces          // the locations that depend on this column
 }
 
 type cachedBlock struct {
@@ -94,7 +95,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		if w.Op == state.OpDeleteRange {
 			c.dropWithin(w)
 		} else if k, ok := column.ParseBlockKey(w.Key); ok {
-			c.columns[columnKey{k.Collection, k.Column}].note(k.Block, revision)
+			c.columns[columnKey{k.Collection, k.Column}].note(k.Block, revision, w)
 		} else if len(w.Key) >= prefixBytes {
 			noted = c.noteEdit(w, noted)
 		}
@@ -172,8 +173,8 @@ func (x *cachedColumn) dropContent() {
 	}
 }
 
-// note records that a commit writes a block of x, which may be nil. REQUIRES: account held.
-func (x *cachedColumn) note(block uint32, revision uint64) {
+// note records that w writes a block of x, which may be nil. REQUIRES: account held.
+func (x *cachedColumn) note(block uint32, revision uint64, w state.Write) {
 	if x == nil {
 		return
 	}
@@ -181,6 +182,9 @@ func (x *cachedColumn) note(block uint32, revision uint64) {
 	x.blocks[block].changed = revision
 	if loaded := x.blocks[block].loaded; loaded != nil {
 		loaded.entry.Drop()
+	}
+	for _, places := range x.watchers {
+		places.note(block, w)
 	}
 }
 
@@ -232,6 +236,11 @@ func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *col
 type inputs struct {
 	own, spilled *cachedColumn
 	others       []*cachedColumn // the other columns of a group
+}
+
+// all returns every input column.
+func (in inputs) all() []*cachedColumn {
+	return append([]*cachedColumn{in.own, in.spilled}, in.others...)
 }
 
 // current reports whether block is unchanged since revision in all input columns. REQUIRES: account held.

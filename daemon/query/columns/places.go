@@ -15,7 +15,12 @@ import (
 
 // This file implements geo search. No spatial index is stored. A reader parses a block's locations once,
 // sorts them from south to north and caches them (placecache.go). A radius filter then costs a binary search
-// per block, plus three multiplications for each location in its latitude band.
+// per block, plus three multiplications for each location in its latitude band. After a write, only the items that
+// it changed are parsed again.
+
+// maxMoved is the largest number of changed items for which a block's locations are patched. Beyond that,
+// rebuilding them from the columns is usually cheaper than reading the items.
+const maxMoved = column.BlockItems / 8
 
 // spot is one of an item's locations.
 type spot struct {
@@ -23,6 +28,8 @@ type spot struct {
 	point  geo.Point
 	offset uint32
 }
+
+func southToNorth(x, y spot) int { return cmp.Compare(x.vector.Z, y.vector.Z) }
 
 // band returns the subslice of the sorted spots whose latitude allows them to be within chord of centre.
 func band(spots []spot, centre geo.Vector, chord float32) []spot {
@@ -120,8 +127,15 @@ func (p *placeColumn) locations(block uint32) *placeBlock {
 		return &noLocations
 	}
 
-	b := &placeBlock{revision: p.c.view.Revision(), spots: p.read(block)}
-	slices.SortFunc(b.spots, func(x, y spot) int { return cmp.Compare(x.vector.Z, y.vector.Z) })
+	b := &placeBlock{revision: p.c.view.Revision()}
+	outdated, moved := p.c.cache.outdatedPlaces(p.inputs, p.name, block, b.revision)
+	if outdated != nil && moved.Len() <= maxMoved {
+		b.spots = patched(outdated.spots, &moved, p.appendFromItems(nil, block, &moved))
+	} else {
+		b.spots = p.read(block)
+		slices.SortFunc(b.spots, southToNorth)
+	}
+
 	for _, s := range b.spots {
 		b.located.Add(s.offset)
 	}
@@ -129,6 +143,31 @@ func (p *placeColumn) locations(block uint32) *placeBlock {
 		p.c.cache.keepPlaces(p.inputs, p.name, block, b)
 	}
 	return b
+}
+
+// patched returns a copy of the sorted spots in which fresh replaces the locations of the moved items. It sorts
+// fresh.
+func patched(spots []spot, moved *column.Bits, fresh []spot) []spot {
+	slices.SortFunc(fresh, southToNorth)
+
+	size := len(fresh)
+	for i := range spots {
+		if !moved.Has(spots[i].offset) {
+			size++
+		}
+	}
+
+	merged := make([]spot, 0, size)
+	for _, s := range spots {
+		for len(fresh) > 0 && fresh[0].vector.Z < s.vector.Z {
+			merged = append(merged, fresh[0])
+			fresh = fresh[1:]
+		}
+		if !moved.Has(s.offset) {
+			merged = append(merged, s)
+		}
+	}
+	return append(merged, fresh...)
 }
 
 // read returns the locations in block, unordered. A cell holds only the set of an item's values, so the item
@@ -142,19 +181,26 @@ func (p *placeColumn) read(block uint32) []spot {
 	case p.spelling.GeoJSON != "":
 		undecided = p.havingPoints(block)
 	case p.spelling.Text != "":
-		p.readTexts(block, add)
+		undecided = p.readTexts(block, add)
 	default:
 		undecided = p.readPairs(block, add)
 	}
 
-	if undecided != (column.Bits{}) {
-		p.c.fail(column.EachItem(p.c.view, p.c.schema.ID, block, &undecided, func(offset uint32, attrs []byte) {
-			for _, point := range p.spelling.Points(attrs) {
-				add(offset, point)
-			}
-		}))
+	return slices.Clone(p.appendFromItems(spots, block, &undecided)) // Do not cache unused capacity.
+}
+
+// appendFromItems reads the given items in block, and appends their locations to spots.
+func (p *placeColumn) appendFromItems(spots []spot, block uint32, items *column.Bits) []spot {
+	if *items == (column.Bits{}) {
+		return spots
 	}
-	return slices.Clone(spots) // Do not cache unused capacity.
+
+	p.c.fail(column.EachItem(p.c.view, p.c.schema.ID, block, items, func(offset uint32, attrs []byte) {
+		for _, point := range p.spelling.Points(attrs) {
+			spots = append(spots, spot{point.Vector(), point, offset})
+		}
+	}))
+	return spots
 }
 
 // havingPoints returns the items in block whose GeoJSON type holds locations. This avoids reading polygons,
@@ -172,8 +218,19 @@ func (p *placeColumn) havingPoints(block uint32) (having column.Bits) {
 	return having
 }
 
-func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.Point)) {
-	for b, items := range p.values[0].Blocks(block, new(new(column.Bits).Not())) {
+// longLists returns the items in block whose values are too large for their cells. Deriving those values would
+// fill the cache with a second, larger copy of the locations.
+func (p *placeColumn) longLists(block uint32) (items column.Bits) {
+	for _, a := range p.values {
+		items = items.Or(a.stored(block).Referring())
+	}
+	return items
+}
+
+// readTexts calls add for each "lat,lon" string in block's cells. It returns the items that must be read instead.
+func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.Point)) (long column.Bits) {
+	long = p.longLists(block)
+	for b, items := range p.values[0].Blocks(block, new(long.Not())) {
 		for offset := range items.All {
 			for _, code := range b.Codes(offset) {
 				if point, ok := filter.PointInText(b.Value(code)); ok {
@@ -182,13 +239,15 @@ func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.
 			}
 		}
 	}
+	return long
 }
 
 // readPairs calls add for each item with exactly one latitude and one longitude. It returns the items that
 // have more, or whose two values may not belong together.
 func (p *placeColumn) readPairs(block uint32, add func(offset uint32, point geo.Point)) (several column.Bits) {
 	paired := p.paired(block)
-	for lats, items := range p.values[0].Blocks(block, new(new(column.Bits).Not())) {
+	several = p.longLists(block)
+	for lats, items := range p.values[0].Blocks(block, new(several.Not())) {
 		for lons, some := range p.values[1].Blocks(block, items) {
 			for offset := range some.All {
 				switch lat, lon := lats.Codes(offset), lons.Codes(offset); {
