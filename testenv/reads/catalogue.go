@@ -14,18 +14,20 @@ const (
 	vocabularyWords = 30_000
 	signalsPerUser  = 50
 	genres, brands  = 20, 1000
+	categories      = 40
 )
 
 // item is the record loaded into every server. The other engines also get its signal count as a score.
 type item struct {
-	ID     string  `json:"id"`
-	Title  string  `json:"title"`
-	About  string  `json:"about"`
-	Genre  string  `json:"genre"`
-	Brand  string  `json:"brand"`
-	Rating float64 `json:"rating"`
-	Price  float64 `json:"price"`
-	Geo    place   `json:"_geo"`
+	ID       string  `json:"id"`
+	Title    string  `json:"title"`
+	About    string  `json:"about"`
+	Genre    string  `json:"genre"`
+	Brand    string  `json:"brand"`
+	Category string  `json:"category"`
+	Rating   float64 `json:"rating"`
+	Price    float64 `json:"price"`
+	Geo      place   `json:"_geo"`
 }
 
 // place is a location in a format that both Tidal and Meilisearch recognize.
@@ -104,10 +106,10 @@ func generate(items, signals int) *catalogue {
 	}
 	places := rand.New(rand.NewPCG(3, 4))
 	c := &catalogue{scores: make([]int, items), users: max(1, signals/signalsPerUser)}
-	for range items {
+	for n := range items {
 		c.items = append(c.items, item{
 			ID: fmt.Sprintf("%016x%016x", r.Uint64(), r.Uint64()), Title: text(4), About: text(30),
-			Genre: fmt.Sprint("g", zipf(r, genres)), Brand: fmt.Sprint("b", zipf(r, brands)),
+			Genre: fmt.Sprint("g", zipf(r, genres)), Brand: fmt.Sprint("b", zipf(r, brands)), Category: fmt.Sprint("c", n%categories),
 			Rating: float64(r.IntN(100)) / 10, Price: float64(100+r.IntN(50_000)) / 100, Geo: drawPlace(places),
 		})
 	}

@@ -22,7 +22,7 @@ func shopRows(list string) ([]row, error) {
 	var names []string
 	for _, read := range shop.Reads {
 		names = append(names, read.Name)
-		all = append(all, row{read.Name, peerSmaller, func(r *rand.Rand, c *catalogue) (ours, theirs request) {
+		all = append(all, row{name: read.Name, peer: peerSmaller, ask: func(r *rand.Rand, c *catalogue) (ours, theirs request) {
 			ours = request{path: read.Path(c.shop, r)}
 			return ours, ours
 		}})

@@ -54,7 +54,7 @@ func main() {
 	flag.IntVar(&o.rate, "rate", 50, "signals per second that are written to Tidal while it is measured, 0 to 10,000")
 	flag.DurationVar(&o.turn, "for", 500*time.Millisecond, "duration of each measurement")
 	flag.StringVar(&o.tidald, "tidald", "", "the tidald to measure (default: built from the current directory)")
-	flag.StringVar(&o.before, "before", "", "an earlier tidald, with which the personal feed is compared; with -smaller, every row")
+	flag.StringVar(&o.before, "before", "", "an earlier tidald, with which personalized feeds are compared; with -smaller, every row")
 	flag.StringVar(&o.peers, "peers", "", "directory with meilisearch, initdb and postgres (default: PATH)")
 	flag.StringVar(&o.pprofs, "profiles", "", "directory for a processor profile of Tidal for each row")
 	flag.StringVar(&o.kept, "data", "", "a data directory of the large site with -items items, which is measured instead of a generated catalogue")
@@ -68,7 +68,7 @@ func main() {
 	if o.kept != "" {
 		o.rows, err = shopRows(*names)
 	} else {
-		o.rows, err = selectRows(cmp.Or(*names, "text,vectors"))
+		o.rows, err = selectRows(*names)
 	}
 	if err == nil {
 		err = run(o)
@@ -184,7 +184,7 @@ func (b *bench) load(ctx context.Context) error {
 	}
 	reuse := func(p *process, name string) {
 		if b.reuse != "" {
-			p.keepIn(filepath.Join(b.reuse, fmt.Sprintf("%s-%d-%d-places", name, b.items, b.signals)))
+			p.keepIn(filepath.Join(b.reuse, fmt.Sprintf("%s-%d-%d-categories", name, b.items, b.signals)))
 		}
 	}
 
@@ -198,6 +198,7 @@ func (b *bench) load(ctx context.Context) error {
 	}
 	if needs(peerFormer) && b.before != "" {
 		b.former = b.newTidal()
+		reuse(&b.former.process, "former")
 		start(peerFormer, b.before, b.former.load)
 	}
 	if needs(peerMeilisearch) {

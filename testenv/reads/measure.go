@@ -33,6 +33,8 @@ type side struct {
 	requests []request
 	// fresh returns a request that the server has not seen. If it is set, measurements use it instead of requests.
 	fresh func() request
+	// write, if set, runs before each measured request.
+	write func(context.Context) error
 }
 
 // request returns the nth request.
@@ -50,6 +52,17 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		return b.vectorSides(ctx)
 	}
 	ours, theirs := side{server: b.tidal}, side{}
+	switch {
+	case r.needsVisitors:
+		err = b.loadVisitors(ctx)
+	case r.moves > 0:
+		err = b.tidal.once(ctx, vehicles, b.tidal.loadVehicles)
+		ours.write = func(ctx context.Context) error { return b.tidal.moveVehicles(ctx, r.moves) }
+	}
+	if err != nil {
+		return nil, "", err
+	}
+
 	random := rand.New(rand.NewPCG(7, 8))
 	for range rowRequests {
 		our, their := r.ask(random, b.data)
@@ -62,7 +75,7 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		theirs.server = b.postgres
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
-	case r.peer == peerUnsteered && b.small == nil:
+	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved}, r.peer) && b.smaller == 0:
 		theirs.server = b.tidal
 	}
 	sides = []side{ours}
@@ -177,6 +190,9 @@ func (b *bench) during(ctx context.Context, s server, work func() (requests int,
 
 // read sends requests sequentially for d, starting at index first.
 func (b *bench) read(ctx context.Context, s side, first int, d time.Duration) (usage, error) {
+	if s.write != nil {
+		return readAfterWrites(ctx, s, first, d)
+	}
 	return b.during(ctx, s.server, func() (n int, err error) {
 		for end := time.Now().Add(d); err == nil && (n == 0 || time.Now().Before(end)); n++ {
 			err = s.server.send(ctx, s.request(first+n))

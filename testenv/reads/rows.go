@@ -15,6 +15,8 @@ const (
 	peerFormer      = "earlier Tidal"
 	peerSmaller     = "smaller Tidal"
 	peerUnsteered   = "Tidal without steering"
+	peerEstablished = "an established user"
+	peerUnmoved     = "Tidal without moves"
 
 	pageItems = 20
 	// rowRequests is the number of requests that are generated for a row.
@@ -29,78 +31,95 @@ type row struct {
 	name, peer string
 	// ask generates a request for Tidal and the equivalent request for the peer.
 	ask func(r *rand.Rand, c *catalogue) (ours, theirs request)
+
+	needsVisitors bool // the row needs embeddings, first-time visitors and shoppers
+	moves         int  // the number of vehicles that move before each request
 }
 
-// rows lists the query types. Vector search comes last, because personalized feeds would use the embeddings
-// once they were loaded.
+// loadsData reports whether r needs more data than the catalogue.
+func (r row) loadsData() bool { return r.peer == peerPgvector || r.needsVisitors || r.moves > 0 }
+
+// rows lists the query types. The rows that load more data come last, so that it cannot affect the others.
 var rows = []row{
-	{"words", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "words", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return searches(strings.Join(titleWords(r, c)[:1+r.IntN(2)], " "))
 	}},
-	{"prefix", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "prefix", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return searches(titleWords(r, c)[0][:3])
 	}},
-	{"typos", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "typos", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		words := titleWords(r, c)
 		at := 1 + r.IntN(len(words[0])-2)
 		return searches(words[0][:at] + "q" + words[0][at+1:] + " " + words[1])
 	}},
-	{"facets", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "facets", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		q := titleWords(r, c)[0]
 		return page("/search", "q", q, "facets", "genre,brand"), meiliPage(object{"q": q, "facets": []string{"genre", "brand"}})
 	}},
-	{"narrow", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
+	{name: "narrow", peer: peerMeilisearch, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		brand := fmt.Sprint("b", brands/2+r.IntN(brands/2)) // each matches about 3 in 10,000 items
 		return page("/feed", "filter", "brand:"+brand), meiliPage(object{"filter": "brand = " + brand})
 	}},
-	{"range", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
+	{name: "range", peer: peerMeilisearch, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		from := float64(r.IntN(91)) / 10 // a tenth of the items
 		return page("/feed", "filter", fmt.Sprintf("rating:%.1f..%.1f", from, from+0.9)),
 			meiliPage(object{"filter": fmt.Sprintf("rating %.1f TO %.1f", from, from+0.9)})
 	}},
-	{"sorted", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "sorted", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		q := titleWords(r, c)[0]
 		return page("/search", "q", q, "sort", "price:asc"), meiliPage(object{"q": q, "sort": []string{"price:asc"}})
 	}},
-	{"circle", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "circle", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		q, at := titleWords(r, c)[0], drawPlace(r)
 		return page("/search", "q", q, "near", fmt.Sprint(at.Lat, ",", at.Lng), "within", "25km"),
 			meiliPage(object{"q": q, "filter": fmt.Sprintf("_geoRadius(%g, %g, 25000)", at.Lat, at.Lng)})
 	}},
-	{"nearest", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
+	{name: "nearest", peer: peerMeilisearch, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		at := drawPlace(r)
 		return page("/feed", "near", fmt.Sprint(at.Lat, ",", at.Lng), "order", "near"),
 			meiliPage(object{"sort": []string{fmt.Sprintf("_geoPoint(%g, %g):asc", at.Lat, at.Lng)}})
 	}},
-	{"feed", peerPostgres, func(*rand.Rand, *catalogue) (request, request) {
+	{name: "feed", peer: peerPostgres, ask: func(*rand.Rand, *catalogue) (request, request) {
 		return page("/feed"), request{path: fmt.Sprint("select id, score, attributes from items order by score desc limit ", pageItems)}
 	}},
-	{"personal", peerFormer, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "personal", peer: peerFormer, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		feed := page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
 		return feed, feed
 	}},
-	{"boosted-feed", peerUnsteered, func(r *rand.Rand, _ *catalogue) (request, request) {
+	{name: "boosted-feed", peer: peerUnsteered, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		return steered(page("/feed"), mildBoosts(r))
 	}},
-	{"rare-feed", peerUnsteered, func(r *rand.Rand, _ *catalogue) (request, request) {
+	{name: "rare-feed", peer: peerUnsteered, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		return steered(page("/feed"), rareBoosts(r))
 	}},
-	{"boosted-words", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "boosted-words", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/search", "q", titleWords(r, c)[0]), mildBoosts(r))
 	}},
-	{"rare-words", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "rare-words", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/search", "q", titleWords(r, c)[0]), rareBoosts(r))
 	}},
-	{"boosted-personal", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "boosted-personal", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/feed", "user", fmt.Sprint("u", r.IntN(c.users))), mildBoosts(r))
 	}},
-	{"rare-personal", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "rare-personal", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/feed", "user", fmt.Sprint("u", r.IntN(c.users))), rareBoosts(r))
 	}},
-	{"personal-words", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+	{name: "personal-words", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/search", "q", titleWords(r, c)[0]), url.Values{"order": {"personal"}, "user": {fmt.Sprint("u", r.IntN(c.users))}})
 	}},
-	{"vectors", peerPgvector, nil},
+	{name: "vectors", peer: peerPgvector},
+	{name: "category", peer: peerFormer, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		feed := page("/feed", "user", fmt.Sprint("shopper", r.IntN(c.visitors())), "filter", fmt.Sprint("category:c", r.IntN(categories)))
+		return feed, feed
+	}},
+	{name: "visitor", peer: peerEstablished, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		return visitorFeed(r, c), page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
+	}},
+	{name: "boosted-visitor", peer: peerUnsteered, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(visitorFeed(r, c), eightBoosts(r))
+	}},
+	{name: "moved-2", peer: peerUnmoved, moves: 2, ask: nearestVehicles},
+	{name: "moved-20", peer: peerUnmoved, moves: 20, ask: nearestVehicles},
 }
 
 // mildBoosts doubles the score for 70% of the items, and halves it for one large brand.
@@ -147,11 +166,16 @@ func rowNames() string {
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
-	return strings.Join(names, ", ") + ", or text for all but vectors"
+	return strings.Join(names, ", ") + ", or text for all before vectors"
 }
 
-// selectRows returns the rows named in the comma-separated list, in their standard order.
+// selectRows returns the rows named in the comma-separated list, in their standard order, or all rows if it
+// is empty.
 func selectRows(list string) ([]row, error) {
+	if list == "" {
+		return rows, nil
+	}
+
 	names := strings.Split(list, ",")
 	for _, name := range names {
 		if name != "text" && !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
@@ -159,6 +183,6 @@ func selectRows(list string) ([]row, error) {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool {
-		return !slices.Contains(names, r.name) && (r.peer == peerPgvector || !slices.Contains(names, "text"))
+		return !slices.Contains(names, r.name) && (r.loadsData() || !slices.Contains(names, "text"))
 	}), nil
 }

@@ -79,6 +79,19 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	return t.markLoaded(addrs)
 }
 
+// once calls load unless an earlier row, or an earlier run with -reuse, has already loaded the named data.
+func (t *tidal) once(ctx context.Context, name string, load func(context.Context) error) error {
+	marker := filepath.Join(t.dir, "loaded-"+name)
+	if _, err := os.Stat(marker); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+
+	if err := load(ctx); err != nil {
+		return err
+	}
+	return os.WriteFile(marker, nil, 0o600)
+}
+
 func (t *tidal) loadVectors(ctx context.Context, c *catalogue, s vectortest.Space) error {
 	if err := t.ingest(ctx, len(c.items), func(i int) string {
 		return fmt.Sprintf(`{"kind":"embedding","item":%q,"vector":%s}`, c.items[i].ID, literal(s.Vector(i)))
