@@ -77,6 +77,7 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 		return query.Ranking{Building: building}
 	}
 
+	r.Rules = req.rules
 	r.FeedSwitches = query.FeedSwitchesOf(req.rules)
 	out := recommendShards(x, *r, req, byRating)
 	if out.Voted == nil || *out.Voted >= query.EnoughVoted {

@@ -140,3 +140,68 @@ func TestFeed_OfAFirstVisitorFollowsEmbeddings(t *testing.T) {
 		}
 	}
 }
+
+func TestFeed_IsAColdStartByItsScopeAndNotByItsFilter(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	records := []command.Record{viewOf("ada", "job1", 1), viewOf("bob", "job1", 2), viewOf("eve", "job9", 1)}
+	for n := range query.EnoughVoted {
+		records = append(records, viewOf("bob", jobID(8*n+3), 3+n))
+	}
+
+	const withoutVotes = "number:180.."
+	for _, features := range []ident.Capabilities{ident.Eager, ident.Eager &^ ident.CapRanking} {
+		m := newJobBoard(t, features)
+		m.write(records...)
+		check := func(name string, r listing, wantsNurses bool) {
+			if got, _ := m.pages(r, 1); countOf(got, "Nurse") > 0 != wantsNurses {
+				t.Errorf("%s with %v: the %s feed is %v", r.Collection, features, name, resultIDs(got))
+			}
+		}
+
+		for _, collection := range bothCollections {
+			filtered := feedOf(collection, "ada", 5)
+			filtered.Filter = m.filter(withoutVotes)
+			check("established user's", filtered, !features.Has(ident.CapRanking))
+			filtered.User = "eve"
+			check("visitor's", filtered, true)
+
+			scoped := feedOf(collection, "ada", 5)
+			scoped.Read.Scope = m.scope("number:1|185|191|193|199|207|215|223")
+			check("scoped", scoped, true)
+		}
+	}
+}
+
+func TestFeed_OfAFirstVisitorKeepsItsBestItemsWhenPruned(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+
+	// The embeddings drift away from the first item's as the numbers rise.
+	const items, dimension = 200, 64
+	rng := rand.New(rand.NewPCG(1, 2))
+	var records []command.Record
+	for n := range items {
+		v := make([]float32, dimension)
+		for i := range v {
+			v[i] = float32(1 + rng.NormFloat64()*float64(n)/100)
+		}
+		records = append(records, itemOf(jobID(n), map[string]any{"number": n}), command.Embedding{Item: jobID(n), Vector: floats(v...)})
+	}
+	records = append(records, viewOf("ada", jobID(0), 1))
+
+	pruned, full := newMarket(t, ident.Eager), newMarket(t, ident.Eager&^ident.CapRanking)
+	pruned.write(records...)
+	full.write(records...)
+
+	for _, collection := range bothCollections {
+		// The boosted item is too far away to be a candidate without its boost.
+		r := feedOf(collection, "ada", 10)
+		r.Boosts = []query.Boost{{Filter: pruned.filter("number:170"), Factor: 10}}
+		got, _ := pruned.pages(r, 1)
+		want, _ := full.pages(r, 1)
+		if got[0].id != jobID(170) || !slices.Equal(resultIDs(got), resultIDs(want)) {
+			t.Errorf("%s: the feed is %v, want %v", collection, resultIDs(got), resultIDs(want))
+		}
+	}
+}

@@ -86,7 +86,7 @@ type Ranking struct {
 	Whole bool `json:"-"`
 	// Building reports that the order lacks what other users have done, because their panel is being built.
 	Building bool `json:"Building,omitempty"`
-	// Voted is how many selected items of a shard the neighbours have voted for, up to EnoughVoted; nil: they were not counted.
+	// Voted is how many eligible items of a shard the neighbours have voted for, up to EnoughVoted; nil: they were not counted.
 	Voted *int `json:"Voted,omitempty"`
 	// Best is what the shards of versions without panels return.
 	Best uint64 `json:"Best,omitempty"`
@@ -225,9 +225,9 @@ func orderForUser(
 	}
 
 	if r.Rules.FillsColdStart && !order.building {
-		unseen := selected
-		if !r.Unseen {
-			unseen = selected.ExceptSeen(requester.Items)
+		unseen, err := votable(items, selected, requester, r)
+		if err != nil {
+			return order, err
 		}
 		order.voted, err = resemble(items, unseen, order.affinity, r)
 		if err != nil {

@@ -26,6 +26,8 @@ type ResembleRequest struct {
 	Without []string      `json:"Without,omitempty"`
 	Boosts  []Boost       `json:"Boosts,omitempty"`
 	NoWords bool          `json:"NoWords,omitempty"` // as in a FeedRequest
+	// Prunes is Rules.PrunesColdStart. It does not affect shards.
+	Prunes bool `json:"-"`
 
 	Probes []rank.Probe `json:"Probes,omitempty"` // for each interest
 	Stats  text.Stats   `json:"Stats,omitzero"`   // across all stores
@@ -76,6 +78,13 @@ func FindResembling(stores Stores, r ResembleRequest) ([]Resemblance, error) {
 	if err != nil || !slices.ContainsFunc(r.Probes, isUseful) {
 		return nil, err
 	}
+	if r.Prunes {
+		r.Boosts = strongBoosts(r.Boosts)
+		for i := range r.Probes {
+			r.Probes[i].Words = rank.Decisive(r.Probes[i].Words)
+		}
+	}
+
 	parts, err = stores.Resemble(r)
 	if err != nil {
 		return nil, err
@@ -92,6 +101,17 @@ func FindResembling(stores Stores, r ResembleRequest) ([]Resemblance, error) {
 		}
 	}
 	return rank.Resembling(ids, similar), nil
+}
+
+// strongBoosts returns the boosts that may add candidates to the lists of similar items. Each combination of them
+// can take another search per list, so the other boosts only reorder the candidates.
+func strongBoosts(boosts []Boost) []Boost {
+	const leastStrength, most = 2, 3
+
+	strength := func(b Boost) float64 { return max(b.Factor, 1/b.Factor) }
+	strong := slices.DeleteFunc(slices.Clone(boosts), func(b Boost) bool { return strength(b) < leastStrength })
+	slices.SortStableFunc(strong, func(a, b Boost) int { return cmp.Compare(strength(b), strength(a)) })
+	return strong[:min(len(strong), most)]
 }
 
 // probesOf returns the probe for each interest, and the statistics with which their words are scored.
@@ -213,9 +233,15 @@ func (s oneStore) similar(r ResembleRequest) ([]rank.Similar, error) {
 		return nil, err
 	}
 
+	// Shards rescore all candidates, so that their lists can be merged.
+	rescored := 0
+	if r.Prunes && !s.index.Schema.Sharded {
+		rescored = rank.RescoredItems / len(r.Probes)
+	}
+
 	similar := make([]rank.Similar, len(r.Probes))
 	for i, probe := range r.Probes {
-		similar[i], err = rank.Steer(boosts, nil).SimilarTo(s.index, selected, probe)
+		similar[i], err = rank.Steer(boosts, nil).SimilarTo(s.index, selected, probe, rescored)
 		if err != nil {
 			return nil, err
 		}
@@ -225,7 +251,24 @@ func (s oneStore) similar(r ResembleRequest) ([]rank.Similar, error) {
 
 // ResembleRequest returns the first request needed to compute r.Resembling.
 func (r *FeedRequest) ResembleRequest() ResembleRequest {
-	return ResembleRequest{User: r.User, Filter: r.Filter, Without: r.Without, Boosts: r.Boosts, NoWords: r.NoWords}
+	return ResembleRequest{User: r.User, Filter: r.Filter, Without: r.Without, Boosts: r.Boosts, NoWords: r.NoWords, Prunes: r.Rules.PrunesColdStart}
+}
+
+// votable returns the items whose votes decide whether r is a cold start. A narrow filter leaves few votes even
+// for an established user, so it is ignored. The scope is not, because items outside it must have no effect.
+func votable(items *corpus.Corpus, selected *selection.Selection, requester *panel.Requester, r *FeedRequest) (*selection.Selection, error) {
+	if r.Rules.CountsAllVotes && len(r.Filter) > 0 {
+		inScope, err := selection.Lazily(items, selection.Conditions{Filter: r.Scope.Filter, Without: r.Without, User: r.User, Pending: r.Pending.Hides})
+		if err != nil {
+			return nil, err
+		}
+		return inScope.ExceptSeen(requester.Items), nil
+	}
+
+	if r.Unseen {
+		return selected, nil
+	}
+	return selected.ExceptSeen(requester.Items), nil
 }
 
 // resemble adds content-based recommendations to affinity if the neighbours voted for too few of the unseen

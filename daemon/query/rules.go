@@ -19,6 +19,8 @@ func RulesOf(active ident.Capabilities, sharded bool) Rules {
 		MatchesPlurals:  active.Has(ident.CapRanking),
 		BoostsInterests: active.Has(ident.CapRanking),
 		OrdersPlaces:    active.Has(ident.CapRanking),
+		CountsAllVotes:  active.Has(ident.CapRanking),
+		PrunesColdStart: active.Has(ident.CapRanking),
 	}
 }
 
@@ -63,15 +65,16 @@ func (s Switches) DecodeRules() Rules {
 // FeedSwitches is the wire format of the Rules that a shard needs for a personalized feed. Its field names
 // must not change.
 type FeedSwitches struct {
-	Refined bool `json:"Refined,omitempty"`
+	Refined        bool `json:"Refined,omitempty"`
+	CountsAllVotes bool `json:"CountsAllVotes,omitempty"`
 }
 
 // FeedSwitchesOf encodes rules for a personalized feed on a shard.
 func FeedSwitchesOf(rules Rules) FeedSwitches {
-	return FeedSwitches{Refined: rules.FillsColdStart}
+	return FeedSwitches{Refined: rules.FillsColdStart, CountsAllVotes: rules.CountsAllVotes}
 }
 
 // DecodeRules returns the rules that s encodes.
 func (s FeedSwitches) DecodeRules() Rules {
-	return Rules{FillsColdStart: s.Refined}
+	return Rules{FillsColdStart: s.Refined, CountsAllVotes: s.CountsAllVotes}
 }

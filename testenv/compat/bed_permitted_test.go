@@ -121,11 +121,6 @@ var improvements = []permitted{
 // The limits for allocations have a wider margin than those for statements, because they include background tasks.
 var knownRegressions = []permitted{
 	{
-		until: Release050, trait: filteredPersonalizedFeed, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 9, executedStatements: 5.5},
-		what:      "a narrow filter makes an established user's feed search for similar items",
-	},
-	{
 		until: Release050, trait: coldStartFeed, kind: moreWork,
 		maxRatios: map[unit]float64{allocatedBytes: 13, executedStatements: 36},
 		what:      "a cold-start feed searches for similar items",

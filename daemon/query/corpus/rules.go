@@ -33,4 +33,9 @@ type Rules struct {
 	BoostsInterests bool
 	// OrdersPlaces takes an item's locations from the first attribute in which it has any, instead of from all.
 	OrdersPlaces bool
+	// CountsAllVotes ignores the request's filter when deciding whether a feed is a cold start.
+	CountsAllVotes bool
+	// PrunesColdStart skips the words, embeddings and boosts that have little effect on a cold-start feed's
+	// candidates.
+	PrunesColdStart bool
 }

@@ -81,8 +81,9 @@ type Affinity struct {
 	ofGiven         bool                  // This is a similar-items feed, which has no popularity component.
 
 	// These are zero unless the neighbours have too few items. See Resemble.
-	resembling map[uint32]*Resemblance // for items without votes
-	lead       uint64                  // bonus for items with votes
+	resembling      map[uint32]*Resemblance // for items without votes
+	resemblingOrder []uint32                // the keys of resembling, roughly best first
+	lead            uint64                  // bonus for items with votes
 }
 
 // Ask runs q against the user panel. On a shard, common holds the neighbours found across all shards.

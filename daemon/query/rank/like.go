@@ -93,15 +93,6 @@ func meanDirection(items corpus.Items, ids []string) ([]byte, error) {
 	return vector.Mean(directions), nil
 }
 
-// nearestOf returns up to limit selected items with the highest cosine similarity to v.
-func nearestOf(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int) (Ranking, error) {
-	around, err := Around(c, selected, v, limit)
-	if err != nil {
-		return Ranking{}, err
-	}
-	return around.Nearest(0)
-}
-
 // Direction returns a copy of an item's embedding, or nil if it is missing or the zero vector.
 func Direction(items corpus.Items, id string) ([]byte, error) {
 	v, err := items.Embedding(id)

@@ -1,9 +1,6 @@
 package rank
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/selection"
@@ -54,14 +51,14 @@ func (o personalOrder) popularity(m entity.Mass) uint64 {
 // item.
 func (o personalOrder) walk(l *leaders, patience int) error {
 	similar := o.affinity.liked
-	examined := make(map[uint32]bool, 256)
-	for _, number := range slices.Sorted(maps.Keys(o.affinity.resembling)) { // The threshold does not cover these few.
-		examined[number] = true
-		if err := o.examine(l, number, nil); err != nil {
+	if l.steered == nil { // A boosted feed takes many walks, and offers these items once beforehand.
+		if err := o.offerResembling(l); err != nil {
 			return err
 		}
 	}
 
+	examined := make(map[uint32]bool, 256)
+	isNew := func(number uint32) bool { return !examined[number] && o.affinity.resembling[number] == nil }
 	next := 0 // index into similar
 	for place := range o.table.Scores.Ranking {
 		threshold, ended := o.popularity(place.Rank), next == similar.Len()
@@ -80,13 +77,13 @@ func (o personalOrder) walk(l *leaders, patience int) error {
 		}
 
 		var err error
-		if number != 0 && !examined[number] {
+		if number != 0 && isNew(number) {
 			examined[number] = true
 			err = o.examine(l, number, nil)
 		}
 		if !l.selected.Has(place.Number) {
 			patience--
-		} else if err == nil && !examined[place.Number] {
+		} else if err == nil && isNew(place.Number) {
 			examined[place.Number] = place.Number != 0
 			err = o.examine(l, place.Number, place)
 		}
@@ -95,6 +92,16 @@ func (o personalOrder) walk(l *leaders, patience int) error {
 		}
 		if patience < 0 {
 			return errImpatient
+		}
+	}
+	return nil
+}
+
+// offerResembling offers the content-based recommendations, which walk's threshold does not cover.
+func (o personalOrder) offerResembling(l *leaders) error {
+	for _, number := range o.affinity.resemblingOrder {
+		if err := o.examine(l, number, nil); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -22,6 +22,9 @@ const (
 	EnoughVoted = api.DefaultFeedLimit
 	// ResembledInterests is how many of the latest interests count.
 	ResembledInterests = 3
+	// RescoredItems is the number of embeddings that a feed reads for all interests together. It is three times
+	// the share of a page that embeddings fill when words contribute too.
+	RescoredItems = 30
 
 	// similarItems is the number of similar items listed per interest.
 	similarItems = 100
@@ -56,6 +59,8 @@ type SimilarItem struct {
 	Score float64     `json:"Score"` // without Boost
 	Boost float64     `json:"Boost"`
 	Mass  entity.Mass `json:"Mass"`
+
+	number uint32 // valid only in the store that found the item
 }
 
 // Resemblance is an item that resembles interests of a user.
@@ -63,6 +68,8 @@ type Resemblance struct {
 	ID      string   `json:"ID"`
 	Rating  uint64   `json:"Rating"`  // see Entry
 	Because []string `json:"Because"` // the interests, the most similar one first
+
+	number uint32 // valid only in a replicated collection
 }
 
 // Voted counts the selected items that the neighbours voted for, stopping at EnoughVoted.
@@ -92,9 +99,9 @@ func (a *Affinity) Voted(c *corpus.Corpus, selected *selection.Selection) (count
 	return count, err
 }
 
-// SimilarTo returns the selected items most similar to probe, plus the top items after boosting. REQUIRES:
-// the selection is not lazy.
-func (s *Steering) SimilarTo(index *corpus.Index, selected *selection.Selection, probe Probe) (out Similar, _ error) {
+// SimilarTo returns the selected items most similar to probe, plus the top items after boosting. Each vector
+// search reads at most rescored embeddings, unless that is 0. REQUIRES: the selection is not lazy.
+func (s *Steering) SimilarTo(index *corpus.Index, selected *selection.Selection, probe Probe, rescored int) (out Similar, _ error) {
 	if len(probe.Words) > 0 {
 		alike, err := findAlike(index, selected, probe.Words)
 		if err != nil {
@@ -113,15 +120,26 @@ func (s *Steering) SimilarTo(index *corpus.Index, selected *selection.Selection,
 
 	var err error
 	out.ByVector, err = s.similarIn(index.Corpus, selected, func(part *selection.Selection) (Ranking, error) {
-		return nearestOf(index.Corpus, part, probe.Vector, similarItems)
+		around, err := Around(index.Corpus, part, probe.Vector, similarItems)
+		if err != nil {
+			return Ranking{}, err
+		}
+		return around.roughly(rescored)
 	})
 	return out, err
 }
 
 func (s *Steering) similarIn(c *corpus.Corpus, selected *selection.Selection, of func(*selection.Selection) (Ranking, error)) ([]SimilarItem, error) {
-	var boosts *selection.Boosts
-	if s != nil {
-		boosts = s.boosts
+	itemOf := func(number uint32, score, boost float64) SimilarItem {
+		return SimilarItem{ID: c.Columns.ID(number), Score: score, Boost: boost, Mass: c.Columns.Scores.Mass(number), number: number}
+	}
+	if s == nil {
+		plain, err := of(selected)
+		items := make([]SimilarItem, len(plain.Entries))
+		for i, x := range plain.Entries {
+			items[i] = itemOf(x.Number, x.Score, 1)
+		}
+		return items, err
 	}
 
 	// The boosts only choose further candidates here, so the scores are noted before they are multiplied.
@@ -129,7 +147,7 @@ func (s *Steering) similarIn(c *corpus.Corpus, selected *selection.Selection, of
 	list := boostedList{selected, func(part *selection.Selection) (Ranking, error) {
 		ranking, err := of(part)
 		for _, x := range ranking.Entries {
-			scores[x.Number] = x.Score
+			scores[x.Number] = cmp.Or(scores[x.Number], x.Score) // A later search must not change an estimate.
 		}
 		return ranking, err
 	}}
@@ -137,14 +155,14 @@ func (s *Steering) similarIn(c *corpus.Corpus, selected *selection.Selection, of
 	if err != nil {
 		return nil, err
 	}
-	boosted, err := list.first(boosts, plain.Entries, len(plain.Entries) == similarItems, similarItems)
+	boosted, err := list.first(s.boosts, plain.Entries, len(plain.Entries) == similarItems, similarItems)
 
 	numbers := slices.Concat(plain.Numbers(), Ranking{Entries: boosted}.Numbers())
 	slices.Sort(numbers)
 	var items []SimilarItem
 	for _, number := range slices.Compact(numbers) {
-		boost, _ := boosts.Of(number)
-		items = append(items, SimilarItem{ID: c.Columns.ID(number), Score: scores[number], Boost: boost, Mass: c.Columns.Scores.Mass(number)})
+		boost, _ := s.boosts.Of(number)
+		items = append(items, itemOf(number, scores[number], boost))
 	}
 	return items, err
 }
@@ -152,25 +170,32 @@ func (s *Steering) similarIn(c *corpus.Corpus, selected *selection.Selection, of
 // Resembling fuses the similar items that all stores found for interests, which are ordered latest first.
 // Each list contributes an item's score relative to the list's best, discounted by rank as in Fuse.
 func Resembling(interests []string, similar []Similar) []Resemblance {
-	parts := map[string]*[ResembledInterests]uint64{}
-	var ids []string
+	most := 0
+	for _, lists := range similar {
+		most += len(lists.ByText) + len(lists.ByVector)
+	}
+
+	all := make([]Resemblance, 0, most)
+	parts := make([][ResembledInterests]uint64, most) // parallel to all
+	positions := make(map[string]int, most)
 	for i, lists := range similar {
 		for _, list := range [][]SimilarItem{lists.ByText, lists.ByVector} {
 			list = clearlySimilar(list)
 			for place, x := range list {
-				if parts[x.ID] == nil {
-					parts[x.ID] = new([ResembledInterests]uint64)
-					ids = append(ids, x.ID)
+				at, known := positions[x.ID]
+				if !known {
+					at = len(all)
+					positions[x.ID] = at
+					all = append(all, Resemblance{ID: x.ID, number: x.number})
 				}
-				parts[x.ID][i] += 1 + uint64(fusedOne*interestPercents[i]*x.Score/list[0].Score/float64(fusedOffset+place+1))
+				parts[at][i] += 1 + uint64(fusedOne*interestPercents[i]*x.Score/list[0].Score/float64(fusedOffset+place+1))
 			}
 		}
 	}
 
-	all := make([]Resemblance, len(ids))
 	var highest uint64
-	for i, id := range ids {
-		all[i] = resemblanceOf(id, interests, parts[id][:len(interests)])
+	for i := range all {
+		all[i].credit(interests, parts[i][:len(interests)])
 		highest = max(highest, all[i].Rating)
 	}
 	for i := range all {
@@ -179,9 +204,8 @@ func Resembling(interests []string, similar []Similar) []Resemblance {
 	return all
 }
 
-// resemblanceOf returns the Resemblance for id, given each interest's contribution in parts.
-func resemblanceOf(id string, interests []string, parts []uint64) Resemblance {
-	x := Resemblance{ID: id}
+// credit sets x's rating and reasons, given each interest's contribution in parts.
+func (x *Resemblance) credit(interests []string, parts []uint64) {
 	for i, part := range parts {
 		if part > 0 {
 			x.Rating += part
@@ -190,7 +214,6 @@ func resemblanceOf(id string, interests []string, parts []uint64) Resemblance {
 	}
 	partOf := func(interest string) uint64 { return parts[slices.Index(interests, interest)] }
 	slices.SortStableFunc(x.Because, func(a, b string) int { return cmp.Compare(partOf(b), partOf(a)) })
-	return x
 }
 
 // clearlySimilar sorts the combined list from all stores, drops weak matches, and keeps the top items both
@@ -226,12 +249,21 @@ func (a *Affinity) Resemble(c *corpus.Corpus, items []Resemblance) error {
 	a.lead, a.resembling = votedLead, make(map[uint32]*Resemblance, len(items))
 	var row entity.Row
 	for i := range items {
-		found, err := c.FindRow(items[i].ID, &row)
-		if err != nil {
-			return err
+		number := items[i].number
+		if c.Schema.Sharded { // The item may belong to another shard.
+			found, err := c.FindRow(items[i].ID, &row)
+			if err != nil {
+				return err
+			}
+			if !found || !row.Exists {
+				continue
+			}
+			number = row.Number
 		}
-		if found && row.Exists && row.Number != 0 && a.liked.Find(row.Number).Score == 0 {
-			a.resembling[row.Number] = &items[i]
+
+		if number != 0 && a.liked.Find(number).Score == 0 {
+			a.resembling[number] = &items[i]
+			a.resemblingOrder = append(a.resemblingOrder, number)
 		}
 	}
 	return nil

@@ -229,6 +229,11 @@ func (s *Steering) first(table *columns.Columns, selected *selection.Selection, 
 			return nil, err
 		}
 	}
+	if personal, ok := o.(personalOrder); ok {
+		if err := personal.offerResembling(l.among(selected, s.boosts.Highest(), math.MaxInt)); err != nil {
+			return nil, err
+		}
+	}
 	err := l.collect(o, selected)
 	slices.SortFunc(l.top, (*steeredItem).compare)
 	return l.top, err

@@ -42,8 +42,8 @@ func byFallingWorth(a, b AlikeWord) int { return cmp.Compare(b.Worth, a.Worth) }
 func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
 	var titles, others []AlikeWord
 	for _, w := range words {
-		w.Worth = s.Scores(uint64(w.Items), text.Full)[w.weight]
 		if w.Title {
+			w.Worth = s.Scores(uint64(w.Items), text.Full)[w.weight]
 			titles = append(titles, w)
 		} else {
 			others = append(others, w)
@@ -76,6 +76,21 @@ func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
 func withMainWords(words []AlikeWord, oneTitle uint64) []AlikeWord {
 	for i, w := range words {
 		words[i].Title = w.Title && 3*w.bearing() < 2*oneTitle
+	}
+	return words
+}
+
+// Decisive drops the last of words, a result of Telling, as long as they carry less than 1/slightShare of the
+// total weight. These are the most common words, and thus the most expensive to search for.
+func Decisive(words []AlikeWord) []AlikeWord {
+	total := bearingOf(words)
+	var dropped uint64
+	for len(words) > likeLeastWords {
+		dropped += words[len(words)-1].bearing()
+		if slightShare*dropped >= total {
+			break
+		}
+		words = words[:len(words)-1]
 	}
 	return words
 }
