@@ -227,6 +227,7 @@ func (d *Daemon) makeMember() error {
 	d.journal = journal.New(journal.Options{Boot: d.dir.Member().BootEpoch, Now: d.opts.Now, Logger: d.log, Metrics: d.registry})
 	d.history = history.New(history.Options{
 		FS: d.opts.FS, Dir: c.DataDir, Member: c.Name, Journal: d.journal, Beat: d.beat, Logger: d.log,
+		Names:      history.Names{Events: datadir.EventsName, OldEvents: datadir.OldEventsName, Checkpoint: datadir.CheckpointName},
 		Checkpoint: func() []byte { return d.member.Checkpoint() },
 	})
 	self := c.Self()

@@ -13,7 +13,7 @@ var layers = map[string]int{
 	"daemon/config": 1, "daemon/backup": 1, "daemon/backup/s3": 2, "daemon/backup/crypt": 2, "daemon/auth": 1, "daemon/entity": 1, "daemon/membership": 1, "daemon/datadir": 1, "daemon/wal": 1, "daemon/state": 1, "daemon/recommend": 1, "daemon/vector": 1, "daemon/journal": 1, "daemon/logtime": 1, "daemon/space": 1,
 	"daemon/command": 2, "daemon/record": 3, "daemon/peer": 2, "daemon/peer/peerpb": 1, "daemon/proxy": 5, "daemon/proxy/proxypb": 1, "daemon/snapshot": 4, "daemon/postings": 2, "daemon/filter": 2, "daemon/panel": 2, "daemon/query": 3,
 	"daemon/apply": 3, "daemon/consensus": 3, "daemon/rollback": 3, "daemon/outbox": 4, "daemon/shard": 2, "daemon/change": 3,
-	"daemon/auth/keyfile": 0, "daemon/auth/former": 0, "daemon/change/position": 0, "daemon/backup/archive": 3, "daemon/journal/history": 2,
+	"daemon/auth/keyfile": 0, "daemon/auth/former": 0, "daemon/change/position": 0, "daemon/backup/archive": 3,
 	"daemon/events": 4, "daemon/events/mysql": 5,
 	"daemon/inspect": 4, "daemon/openapi": 4, "daemon/snapshot/remote": 5,
 	"daemon/replica": 4, "daemon/integrity": 5, "daemon/feed": 4,

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/journal"
 )
 
@@ -26,7 +25,7 @@ func (s *Store) Read(since, until time.Time, limit int) []api.Event {
 	}
 
 	// A file can exceed the limit by one batch.
-	for _, file := range s.readFiles(4*FileBytes, datadir.OldEventsName, datadir.EventsName) {
+	for _, file := range s.readFiles(4*FileBytes, s.opts.Names.OldEvents, s.opts.Names.Events) {
 		if file.err != nil && !errors.Is(file.err, fs.ErrNotExist) {
 			c.missing = journal.MissingUnreadable
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/journal"
 )
@@ -26,6 +25,7 @@ const (
 type Options struct {
 	FS      vfs.FS
 	Dir     string // the data directory
+	Names   Names
 	Member  string
 	Journal *journal.Journal
 	// Checkpoint returns a JSON value to store for the next process, or nil. It is called every second.
@@ -33,6 +33,9 @@ type Options struct {
 	Beat       beat.Beat
 	Logger     *slog.Logger
 }
+
+// Names holds the names of the three files in Options.Dir.
+type Names struct{ Events, OldEvents, Checkpoint string }
 
 // Store copies a journal to disk, and reads it back. It is safe for concurrent use.
 type Store struct {
@@ -70,7 +73,7 @@ func (s *Store) Run(ctx context.Context) {
 
 // StoredCheckpoint returns the previous process's last checkpoint, or nil if it is missing or unreadable.
 func (s *Store) StoredCheckpoint() []byte {
-	content := s.readFiles(maxCheckpointBytes, datadir.CheckpointName)[0].content
+	content := s.readFiles(maxCheckpointBytes, s.opts.Names.Checkpoint)[0].content
 
 	// The rest is left over from a longer checkpoint.
 	line, _, _ := bytes.Cut(content, []byte("\n"))

@@ -33,6 +33,7 @@ type process struct {
 func start(t *testing.T, fs vfs.FS, boot uint64) process {
 	s := New(Options{
 		FS: fs, Dir: "/", Member: "a", Journal: journal.New(journal.Options{Boot: boot}), Logger: slog.New(slog.DiscardHandler),
+		Names:      Names{Events: datadir.EventsName, OldEvents: datadir.OldEventsName, Checkpoint: datadir.CheckpointName},
 		Checkpoint: func() []byte { return []byte(`{"boot":1}`) }, Beat: beat.New(),
 	})
 	s.fileBytes = smallFile

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/journal"
 )
@@ -117,7 +116,7 @@ func (w *writer) open() error {
 		return nil
 	}
 
-	f, err := w.opts.FS.OpenReadWrite(w.path(datadir.EventsName), vfs.WriteCategoryUnspecified)
+	f, err := w.opts.FS.OpenReadWrite(w.path(w.opts.Names.Events), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
@@ -144,7 +143,7 @@ func (w *writer) rotate() error {
 
 	w.disk <- struct{}{}
 	defer func() { <-w.disk }()
-	return durable.Rename(w.opts.FS, w.path(datadir.EventsName), w.path(datadir.OldEventsName))
+	return durable.Rename(w.opts.FS, w.path(w.opts.Names.Events), w.path(w.opts.Names.OldEvents))
 }
 
 func (w *writer) sync() error {
@@ -164,7 +163,7 @@ func (w *writer) saveCheckpoint() error {
 	}
 
 	if w.checkpoint == nil {
-		f, err := w.opts.FS.OpenReadWrite(w.path(datadir.CheckpointName), vfs.WriteCategoryUnspecified)
+		f, err := w.opts.FS.OpenReadWrite(w.path(w.opts.Names.Checkpoint), vfs.WriteCategoryUnspecified)
 		if err != nil {
 			return err
 		}
