@@ -123,6 +123,15 @@ func (p *page) take(events []api.Event, complete bool) {
 	}
 }
 
+// beginsWithRestart reports whether the member had already been running before its history begins.
+func (p page) beginsWithRestart() bool {
+	if len(p.events) == 0 || p.unstored {
+		return false
+	}
+	boot, number, _ := strings.Cut(p.events[0].ID, "-")
+	return boot != "1" && number == "1"
+}
+
 func isUnreadable(gap api.Event) bool {
 	var fields struct {
 		Reason string `json:"reason"`

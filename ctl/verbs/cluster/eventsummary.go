@@ -15,6 +15,9 @@ type coverage struct {
 	created  bool        // whether from is when the cluster was created
 	gaps     []api.Event // the unreadable parts
 	unstored []string    // the members that do not measure outages
+	// upgraded is when the last member began to keep a history, if that is later than from. Until then, it probably
+	// ran a version that does not measure outages.
+	upgraded time.Time
 }
 
 // coverageOf combines the members' pages. Every member records the outages, so the longest history counts.
@@ -37,6 +40,11 @@ func coverageOf(pages []page) coverage {
 	if len(starts) > 0 {
 		c.from = slices.MinFunc(starts, time.Time.Compare)
 	}
+	for _, p := range pages {
+		if p.beginsWithRestart() && p.from.After(c.from) && p.from.After(c.upgraded) {
+			c.upgraded = p.from
+		}
+	}
 	return c
 }
 
@@ -47,6 +55,10 @@ func (c coverage) warnings(p period) (all []string) {
 		all = append(all, "the available history begins at "+eventTime(c.from, time.Time{})+"; earlier events are only in the members' logs")
 	}
 
+	if !p.since.IsZero() && c.upgraded.After(p.since) {
+		all = append(all, c.upgradeCaveat(time.Time{}))
+	}
+
 	for i, gap := range c.gaps {
 		isMembersLast := i == len(c.gaps)-1 || c.gaps[i+1].Member != gap.Member
 		if isMembersLast && !gap.At.Before(p.since) {
@@ -55,6 +67,10 @@ func (c coverage) warnings(p period) (all []string) {
 		}
 	}
 	return all
+}
+
+func (c coverage) upgradeCaveat(now time.Time) string {
+	return "outages before " + eventTime(c.upgraded, now) + " may be missing, because not all members were recording them yet"
 }
 
 // summarize returns the timeline's last line: the number of outages in lines, and their total duration.
@@ -77,18 +93,20 @@ func summarize(lines []viewmodel.Event, p period, known coverage, now time.Time)
 	case 1:
 		text = "1 outage"
 	}
-	uncertain := slices.ContainsFunc(lines, func(line viewmodel.Event) bool { return line.MayBeOutage })
-	if uncertain || len(known.unstored) > 0 {
+
+	var caveat string
+	switch {
+	case len(known.unstored) > 0:
+		caveat = "; upgrade " + viewmodel.List(known.unstored, 3) + " to measure all outages"
+	case known.upgraded.After(p.since):
+		caveat = "; " + known.upgradeCaveat(now)
+	case slices.ContainsFunc(lines, func(line viewmodel.Event) bool { return line.MayBeOutage }):
+		caveat = "; members also rejected writes during an upgrade, when outages could not be measured"
+	}
+	if caveat != "" {
 		text += " recorded"
 	}
-
-	text += describeSpan(p, known, now) + describeTotal(outages)
-	if len(known.unstored) > 0 {
-		text += "; upgrade " + viewmodel.List(known.unstored, 3) + " to measure all outages"
-	} else if uncertain {
-		text += "; members also rejected writes during an upgrade, when outages could not be measured"
-	}
-	return text + "."
+	return text + describeSpan(p, known, now) + describeTotal(outages) + caveat + "."
 }
 
 // describeSpan describes the part of p that is known.

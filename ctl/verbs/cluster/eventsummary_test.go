@@ -29,6 +29,8 @@ func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
 		{pages: []page{{from: hour(4), events: []api.Event{{Kind: "born"}}}}, want: "since the cluster was created"},
 		{pages: []page{{gaps: []api.Event{{Member: "a", At: hour(4)}}}}, want: "No outages", warning: "some of a's events"},
 		{pages: []page{{}}, lines: []viewmodel.Event{{MayBeOutage: true}}, want: "could not be measured"},
+		{pages: []page{{}, {from: hour(7), events: []api.Event{{ID: "2-1"}}}}, want: "outages before 07:00:00Z may be missing", warning: "may be missing"},
+		{pages: []page{{}, {from: hour(7), events: []api.Event{{ID: "1-1"}}}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
 		{pages: []page{{member: "a", unstored: true}}, want: "upgrade a to measure all outages"},
 	} {
 		asked := period{since: hour(3), until: hour(6)}
