@@ -45,12 +45,14 @@ func (r *report) isLoss() bool {
 // keepsLeading reports whether leader was running and kept its leadership around the time of r.
 func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
 	running := st != nil && st.Leader != nil && *st.Leader == leader && st.At.After(r.At.Add(api.ShortestOutage))
-	for _, x := range j.between(r.At.Add(-clockSlack), r.At.Add(oneLoss)) {
+	for _, x := range j.between(r.At.Add(-noticeTime), r.At.Add(oneLoss)) {
 		elected := x.Kind == "leader_elected" && !x.fields.Earlier
 		if elected || x.Kind == "leader_lost" && x.fields.Name == x.Member {
 			return false
 		}
-		running = running || x.Member == leader && x.Kind != "started" && x.Kind != "stopping"
+
+		isLater := x.At.After(r.At.Add(-clockSlack))
+		running = running || x.Member == leader && isLater && x.Kind != "started" && x.Kind != "stopping"
 	}
 	return running
 }

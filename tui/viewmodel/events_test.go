@@ -68,7 +68,7 @@ func TestEvents_AreForOperators(t *testing.T) {
 				reported(0, "us-east", "peer_connected", `{"name":"us-west","duration_ms":15200}`),
 				reported(5, "us-west", "peer_connected", `{"name":"us-east","duration_ms":14900}`),
 			},
-			[]string{"0 us-east reconnected to us-west after 15s"},
+			[]string{"0 us-west reconnected to us-east after 15s"}, // us-east is the leader.
 		},
 		"a member that has restarted": {
 			[]api.Event{
