@@ -47,7 +47,7 @@ func (k *Keys) Describe(peerKey string) (all []api.APIKey) {
 	for _, key := range k.all {
 		all = append(all, api.APIKey{
 			Name:        key.Name + key.suffix,
-			Roles:       strings.Split(joined(key.Roles), ","),
+			Roles:       key.Grants(),
 			Fingerprint: APIKeyFingerprint(peerKey, string(key.secret)),
 			IdleMS:      key.used.idleMS(),
 		})

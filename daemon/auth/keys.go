@@ -82,7 +82,7 @@ type apiKey struct {
 //
 //	NAME ROLES KEY
 //
-// separated by blanks. ROLES is a list with commas. A line with only a key has all roles. Empty lines and
+// separated by blanks. ROLES is a list with commas, see ParseGrants. A line with only a key has all roles. Empty lines and
 // lines that begin with # are ignored, except for those of package former. The file is UTF-8, or UTF-16 with a byte order mark, with any line endings.
 // A line that is plainly no key, such as a heading, is wrong. Every name and every key stands in one line. The error is a *FileError that lists the wrong lines, or is about the key from
 // the environment.
@@ -95,7 +95,7 @@ func LoadKeys(path, fromEnv string) (*Keys, error) {
 		if err := checkKey(fromEnv); err != nil {
 			return nil, fmt.Errorf("%s: %w", EnvKey, err)
 		}
-		k.all = append(k.all, apiKey{Principal: Principal{EnvKey, Roles()}, sum: sha256.Sum256([]byte(fromEnv)), secret: []byte(fromEnv), used: &lastUse{}})
+		k.all = append(k.all, apiKey{Principal: Principal{Name: EnvKey, Roles: Roles()}, sum: sha256.Sum256([]byte(fromEnv)), secret: []byte(fromEnv), used: &lastUse{}})
 	}
 	if path == "" {
 		return k, nil
@@ -175,6 +175,9 @@ func (k *Keys) add(key apiKey) error {
 		if !slices.Equal(slices.Sorted(slices.Values(key.Roles)), slices.Sorted(slices.Values(other.Roles))) {
 			return fmt.Errorf("the key with the same name %s has different roles", where)
 		}
+		if !slices.Equal(key.Collections, other.Collections) {
+			return fmt.Errorf("the key with the same name %s has different collections", where)
+		}
 	}
 	if key.Name == unnamedKey {
 		k.bare = append(k.bare, key.line)
@@ -191,7 +194,7 @@ func IsKeyName(name string) bool { return keyNames.MatchString(name) && name != 
 
 // parseKey reads the fields of one line.
 func parseKey(fields []string) (apiKey, error) {
-	key := apiKey{Principal: Principal{unnamedKey, Roles()}, used: &lastUse{}}
+	key := apiKey{Principal: Principal{Name: unnamedKey, Roles: Roles()}, used: &lastUse{}}
 	secret := fields[len(fields)-1]
 	switch len(fields) {
 	case 1:
@@ -200,10 +203,12 @@ func parseKey(fields []string) (apiKey, error) {
 		if !IsKeyName(key.Name) {
 			return key, errors.New("the name must have up to 63 letters, digits, dashes, dots and underscores, and must not be " + unnamedKey + "; expected " + keyFileForm)
 		}
-		var err error
-		if key.Roles, err = parseRoles(fields[1]); err != nil {
+		granted, err := ParseGrants(strings.Split(fields[1], ","))
+		if err != nil {
 			return key, err
 		}
+		key.Roles = granted.Roles
+		key.Collections = granted.Collections
 	default:
 		return key, fmt.Errorf("%d fields; expected %s", len(fields), keyFileForm)
 	}
@@ -215,21 +220,6 @@ func parseKey(fields []string) (apiKey, error) {
 	}
 	key.sum, key.secret = sha256.Sum256([]byte(secret)), []byte(secret)
 	return key, nil
-}
-
-func parseRoles(list string) ([]Role, error) {
-	var roles []Role
-	for word := range strings.SplitSeq(list, ",") {
-		r := Role(word)
-		switch {
-		case !slices.Contains(Roles(), r):
-			return nil, fmt.Errorf("role %d is not one of %s; expected %s", len(roles)+1, joined(Roles()), keyFileForm)
-		case slices.Contains(roles, r):
-			return nil, fmt.Errorf("the role %s is listed twice", r)
-		}
-		roles = append(roles, r)
-	}
-	return roles, nil
 }
 
 // checkKey checks the characters of a secret, without repeating them.

@@ -16,9 +16,9 @@ const (
 
 func TestLoadKeys(t *testing.T) {
 	t.Parallel()
-	gateway := Principal{"gateway", []Role{Read, Write}}
-	onCall := Principal{"on-call", []Role{Operate}}
-	bare, env := Principal{unnamedKey, Roles()}, Principal{EnvKey, Roles()}
+	gateway := Principal{Name: "gateway", Roles: []Role{Read, Write}}
+	onCall := Principal{Name: "on-call", Roles: []Role{Operate}}
+	bare, env := Principal{Name: unnamedKey, Roles: Roles()}, Principal{Name: EnvKey, Roles: Roles()}
 	for _, tc := range []struct {
 		name, text, env string
 		want            map[string]Principal

@@ -27,9 +27,11 @@ func Roles() []Role { return []Role{Read, Write, Operate, Publish, Backup, Searc
 type Principal struct {
 	Name  string
 	Roles []Role // at least one
+	// Collections is the sorted list of collections that the roles are limited to. If it is nil, they apply to all.
+	Collections []string
 }
 
-// Has reports whether the key has role r.
+// Has reports whether the key has role r, if only for some collections.
 func (p Principal) Has(r Role) bool { return slices.Contains(p.Roles, r) }
 
 // joined returns roles as the key file has them.
@@ -42,7 +44,7 @@ func joined(roles []Role) string {
 }
 
 // String returns "NAME (ROLES)".
-func (p Principal) String() string { return p.Name + " (" + joined(p.Roles) + ")" }
+func (p Principal) String() string { return p.Name + " (" + strings.Join(p.Grants(), ",") + ")" }
 
 type keyNameKey struct{}
 

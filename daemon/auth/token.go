@@ -57,8 +57,8 @@ var tokenParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256", "HS384", 
 var errSignature = fmt.Errorf("it is not signed with HS256, HS384 or HS512 using the key named by its kid header, which must be at least %d bytes long", api.MinSigningKeyBytes)
 
 // Verify returns the key that signed token, and the token's scope. A token inherits only the key's Search
-// role (which Read implies) and Signal role. The error explains why the token is invalid, and contains no
-// secrets.
+// role (which Read implies) and Signal role, within the key's collections. The error explains why the token is
+// invalid, and contains no secrets.
 func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	if len(token) > api.MaxTokenBytes {
 		return Principal{}, api.Scope{}, fmt.Errorf("it has %d bytes, limit %d", len(token), api.MaxTokenBytes)
@@ -68,7 +68,7 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	var candidates []apiKey
 	parsed, err := tokenParser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
 		var signers jwt.VerificationKeySet
-		for _, key := range k.all { // Keys that share a name have the same roles.
+		for _, key := range k.all { // Keys that share a name have the same roles and collections.
 			if t.Header["kid"] == key.Name && len(key.secret) >= api.MinSigningKeyBytes {
 				parent, signers.Keys = key.Principal, append(signers.Keys, key.secret)
 				candidates = append(candidates, key)
@@ -87,7 +87,7 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	}
 	signerOf(parsed, candidates).used.record()
 
-	p := Principal{Name: parent.Name}
+	p := Principal{Name: parent.Name, Collections: parent.Collections}
 	if parent.Has(Search) || parent.Has(Read) {
 		p.Roles = append(p.Roles, Search)
 	}

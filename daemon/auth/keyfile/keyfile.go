@@ -138,7 +138,7 @@ func ClientKey(text []byte) string {
 
 // roleList distinguishes the second field of a key line from a header or an assignment, such as
 // "Authorization: Bearer KEY".
-var roleList = regexp.MustCompile(`^[a-z]+(,[a-z]+)*$`)
+var roleList = regexp.MustCompile(`^[a-z]+(:[\w.~%-]+)?(,[a-z]+(:[\w.~%-]+)?)*$`)
 
 // Lines yields the trimmed lines of Text(content) with their 1-based numbers. It skips blank lines and #
 // comments.
