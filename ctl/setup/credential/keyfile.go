@@ -112,32 +112,25 @@ func (f KeyFile) With(name string, bySuffix map[string]string) KeyFile {
 	return KeyFile(out)
 }
 
-// Intersect returns f with only the secrets and roles that are also in other. It preserves comments.
+// Intersect returns f with only the secrets, roles and collections that are also in other. It preserves
+// comments.
 func (f KeyFile) Intersect(other KeyFile) KeyFile {
 	permitted := map[string][]string{}
 	for _, line := range other.lines() {
-		permitted[line.secret] = strings.Split(line.roles, ",")
+		permitted[line.secret] = line.roleList()
 	}
 
-	var out []byte
-	for text := range strings.Lines(string(f)) {
-		line, ok := parseKeyLine(text)
-		roles := slices.DeleteFunc(strings.Split(line.roles, ","), func(role string) bool { return !slices.Contains(permitted[line.secret], role) })
-		switch shared := strings.Join(roles, ","); {
-		case !ok, shared == line.roles:
-			out = append(out, text...)
-		case shared != "" && line.name != unnamed:
-			out = fmt.Appendf(out, "%s%s %s %s\n", line.name, line.suffix, shared, line.secret)
-		}
-	}
+	shared := f.mapRoles(func(line keyLine) []string { return commonRoles(line.roleList(), permitted[line.secret]) })
+	return shared.withoutLoneSuffixes()
+}
 
-	// A secret whose counterpart was removed is no longer part of a rotation.
-	result := KeyFile(out)
-	for _, name := range result.Names() {
-		secrets := result.Secrets(name)
+// withoutLoneSuffixes removes the rotation suffix from each secret whose counterpart is gone.
+func (f KeyFile) withoutLoneSuffixes() KeyFile {
+	for _, name := range f.Names() {
+		secrets := f.Secrets(name)
 		if len(secrets) == 1 && secrets[""] == "" {
-			result = result.With(name, map[string]string{"": secrets[auth.NextSuffix] + secrets[auth.OldSuffix]})
+			f = f.With(name, map[string]string{"": secrets[auth.NextSuffix] + secrets[auth.OldSuffix]})
 		}
 	}
-	return result
+	return f
 }

@@ -9,7 +9,7 @@ import (
 
 // WithRevocationsOf returns f with only those edits from draft that remove a key's secret or role. All of
 // draft's lines for such a key are copied, so that a replaced secret gets its successor. Other lines, and the
-// key named except, are unchanged.
+// key named except, are unchanged. A key that f limits to collections gains no access.
 func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
 	reduced := map[string]bool{}
 	for _, line := range f.lines() {
@@ -36,7 +36,7 @@ func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
 			out.WriteString(withLineFeed(text))
 		}
 	}
-	return KeyFile(out.String()).WithFormersOf(draft)
+	return KeyFile(out.String()).NarrowedTo(f).WithFormersOf(draft)
 }
 
 // takesFrom reports whether f removes before's secret or one of its roles. A line that merely has a typo does
@@ -52,8 +52,7 @@ func (f KeyFile) takesFrom(before keyLine) bool {
 		if _, err := auth.ParseKeys([]byte(text)); err != nil {
 			return false
 		}
-		roles := strings.Split(after.roles, ",")
-		return slices.ContainsFunc(strings.Split(before.roles, ","), func(role string) bool { return !slices.Contains(roles, role) })
+		return slices.ContainsFunc(before.roleList(), func(role string) bool { return !covers(after.roleList(), role) })
 	}
 	return true
 }

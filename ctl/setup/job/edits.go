@@ -95,7 +95,8 @@ func (j *Job) takeEdits(now time.Time) error {
 //
 // A three-way merge is impossible, because a host keeps only a hash of the original. If h has also missed a
 // change to the file, an entry that it lacks may have been either missed or deleted. Such entries are kept,
-// because applications on the other hosts may depend on them.
+// because applications on the other hosts may depend on them. The exception is a key's collection scope, which
+// a merge never widens.
 func (j *Job) withEdit(h *host, name string) ([]byte, error) {
 	own := j.Dir.Shared()
 	own.Seal()
@@ -120,7 +121,7 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 	}
 
 	// The host may have been unreachable when a key was revoked, and may have its own secret under that name.
-	edited := without(onHost, j.Dir.Shared().Revoked)
+	edited := onHost.Without(j.Dir.Shared().Revoked)
 	for _, name := range edited.Names() {
 		if j.wasRevoked(name) {
 			j.Note("warning: the edit on " + h.Name + " is adopted without the key " + name + ", which was revoked")
@@ -134,10 +135,17 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 		if deleted := apiKeysIn(j.keys()).CredentialsBeyond(apiKeysIn(edited)); len(deleted) > 0 {
 			j.Note("warning: the edit on " + h.Name + " revokes " + credential.Describe(deleted) + " on all hosts")
 		}
+		if gained := apiKeysIn(edited).Beyond(apiKeysIn(edited.NarrowedTo(j.keys()))); len(gained) > 0 {
+			return nil, fmt.Errorf("it widens a key that is limited to collections, by adding %s; if that is intended, make the change in %s",
+				credential.Describe(gained), j.Dir.File(bundle.APIKeys))
+		}
 		return []byte(edited), nil
 	}
 
-	joined := withMissing(j.keys(), edited)
+	joined := withMissing(j.keys(), edited).NarrowedTo(edited)
+	if lost := apiKeysIn(j.keys()).CredentialsBeyond(apiKeysIn(joined)); len(lost) > 0 {
+		j.Note("warning: a key has a narrower scope on " + h.Name + ", so adopting its edit revokes " + credential.Describe(lost) + " on all hosts")
+	}
 	if kept := apiKeysIn(joined).CredentialsBeyond(apiKeysIn(edited)); len(kept) > 0 {
 		j.Note("warning: " + h.Name + " has missed a change to the keys, so only the keys that its edit adds are adopted; all hosts keep " + credential.Describe(kept))
 	}

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -37,15 +36,21 @@ func mergeKeys(truth *setup.Truth, sources []setup.Source, own bundle.Manifest) 
 		for _, s := range heads {
 			keys = withMissing(keys, credential.KeyFileOf(s.Files[bundle.APIKeys]))
 		}
+
+		// One branch may have narrowed a key that the other has rotated. Revocation lists miss that, because
+		// they refer to the old secret.
+		for _, s := range heads {
+			keys = keys.NarrowedTo(credential.KeyFileOf(s.Files[bundle.APIKeys]))
+		}
 	}
 
 	// This also removes a revoked key that was restored on a host by hand.
-	keys = without(keys, revoked)
+	keys = keys.Without(revoked)
 
 	// If the operator's own key is being rotated, leave its revocation to the rotation, because the hosts
 	// send that key too.
 	operator := keyfile.ClientKey(truth.Files[bundle.OperatorKey])
-	if rest := without(keys, pending); rest.Has(operator) {
+	if rest := keys.Without(pending); rest.Has(operator) {
 		keys = rest
 	}
 
@@ -70,40 +75,6 @@ func recordAllRevocations(heads, sources []setup.Source) bool {
 	edited := slices.ContainsFunc(sources, func(s setup.Source) bool { return slices.Contains(s.Edited(), bundle.APIKeys) })
 	unlisted := slices.ContainsFunc(heads, func(s setup.Source) bool { return s.Inferred || s.Earlier != heads[0].Earlier })
 	return !edited && !unlisted
-}
-
-// without returns keys minus the secrets and roles whose ids are in revoked.
-func without(keys credential.KeyFile, revoked []string) credential.KeyFile {
-	var permitted strings.Builder
-	affected := false
-	for line := range strings.Lines(string(keys)) {
-		if !hasAny(line, revoked) {
-			permitted.WriteString(strings.TrimSuffix(line, "\n") + "\n")
-			continue
-		}
-
-		affected = true
-		fields := strings.Fields(line)
-		if len(fields) != 3 {
-			continue
-		}
-		name, secret := fields[0], fields[2]
-		roles := slices.DeleteFunc(strings.Split(fields[1], ","), func(role string) bool { return hasAny(name+" "+role+" "+secret, revoked) })
-		if len(roles) > 0 {
-			fmt.Fprintln(&permitted, name, strings.Join(roles, ","), secret)
-		}
-	}
-
-	if !affected {
-		return keys
-	}
-	return keys.Intersect(credential.KeyFile(permitted.String()))
-}
-
-// hasAny reports whether a key file line contains a grant whose id is in ids.
-func hasAny(line string, ids []string) bool {
-	grants := credential.Parse(nil, nil, []byte(line)).Beyond(credential.Set{})
-	return slices.ContainsFunc(grants, func(g credential.Grant) bool { return slices.Contains(ids, g.ID) })
 }
 
 // withMissing returns keys plus each key in other whose name and secret are both new, and any missing records
