@@ -57,7 +57,7 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	}
 	a.first = a.at.Mark
 
-	stores, err := p.target.storesFacts(ctx)
+	stores, err := p.target.storesFacts(ctx, p.cursorHome)
 	if err != nil {
 		return Result{}, err
 	}
@@ -101,6 +101,9 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 
 // begin discards the progress of earlier runs. Any data already in the target is treated as the target's own.
 func (a *applier) begin(ctx context.Context) error {
+	if err := a.createCursorHome(ctx); err != nil {
+		return err
+	}
 	if len(a.Filled) > 0 {
 		if err := a.beginMerge(ctx); err != nil {
 			return err
@@ -198,7 +201,7 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 		}
 	}
 	done, err := load.Run(ctx, a.target.Client, load.Job{
-		Collection: cursorCollection, Source: a.in.name, From: new(a.at), Feed: true, Patience: a.target.Patience,
+		Collection: a.cursorHome, Source: a.in.name, From: new(a.at), Feed: true, Patience: a.target.Patience,
 		Progress: progress, Refused: a.refused, Warn: a.warn, Interrupt: interrupt,
 	}, lines)
 	a.result.Refused += done.Refused + done.RefusedEarlier
@@ -293,7 +296,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 	if c.Schema != nil && !c.Reweigh {
 		err = a.declare(ctx, c.Collection, *c.Schema)
 	} else {
-		_, err = load.Run(ctx, a.target.Client, load.Job{Feed: true, Patience: a.target.Patience, Refused: func(r load.Refusal) error {
+		_, err = load.Run(ctx, a.target.Client, load.Job{Collection: a.cursorHome, Feed: true, Patience: a.target.Patience, Refused: func(r load.Refusal) error {
 			if c.Kind == api.KindDeleteCollection && r.Code == api.CodeUnknownCollection {
 				return nil
 			}
@@ -305,7 +308,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		return fmt.Errorf("the source has deleted the collection %q, but the target did not: %w", c.Collection, err)
 	case err != nil:
 		return fmt.Errorf("the target did not accept the settings of the collection %q: %w", c.Collection, err)
-	case c.Kind == api.KindDeleteCollection && c.Collection == cursorCollection: // the cursor was deleted too
+	case c.Kind == api.KindDeleteCollection && c.Collection == a.cursorHome: // the cursor was deleted too
 		a.at = load.Position{}
 		a.Warn(fmt.Sprintf("the collection %q was deleted to match the source, along with the positions of any other copies and imports "+
 			"in the target; use --merge to restart a copy or the import of an export", c.Collection))

@@ -17,10 +17,10 @@ const withoutWatch = "until all the data has arrived, its totals replace any sig
 
 // watchNote returns the note that stores watch.from next to the cursor. It is cleared once all rows and facts
 // have arrived.
-func (p *Plan) watchNote() load.Job { return p.target.note(cursorCollection, p.in.name+"-1") }
+func (p *Plan) watchNote() load.Job { return p.target.note(p.cursorHome, p.in.name+"-1") }
 
 // againSource returns the source to use as watch.again.
-func (p *Plan) againSource() load.Job { return p.target.note(cursorCollection, p.in.name+"-2") }
+func (p *Plan) againSource() load.Job { return p.target.note(p.cursorHome, p.in.name+"-2") }
 
 func (p *Plan) saveWatch(ctx context.Context, from string) error {
 	return load.SetNote(ctx, p.target.Client, p.watchNote(), from)

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -37,6 +38,8 @@ const withoutFacts = "one side runs version 0.3.0 or earlier, or has its upgrade
 type filling struct {
 	Input string `json:"input"`
 	Whole bool   `json:"whole"` // all rows and facts have arrived
+	// CursorHome is the collection that stores the input's cursor. Earlier releases omit it and use the default one.
+	CursorHome string `json:"cursor_home,omitempty"`
 }
 
 func (c *Cluster) note(collection, source string) load.Job {
@@ -50,7 +53,7 @@ func (c *Cluster) filling(ctx context.Context, collection string) (f filling, er
 }
 
 func (c *Cluster) setFilling(ctx context.Context, collection string, f filling) error {
-	text, _ := json.Marshal(f) // A string and a bool cannot fail.
+	text, _ := json.Marshal(f) // Strings and a bool cannot fail.
 	return load.SetNote(ctx, c.Client, c.note(collection, fillingSource), string(text))
 }
 
@@ -96,13 +99,18 @@ func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 	}
 
 	// Within a log entry, a source's position precedes its lines, and a copy can stop between the two.
-	mark, err = load.Note(ctx, c.Client, c.note(cursorCollection, f.Input))
+	home := cmp.Or(f.CursorHome, api.DefaultCollection)
+	mark, err = load.Note(ctx, c.Client, c.note(home, f.Input))
+	if client.HasCode(err, api.CodeNotAllowed) {
+		// The cursor is outside this API key's scope. Refusing would block its imports forever.
+		return nil
+	}
 	at, notOfCopy := parseCursor(mark)
 	if notOfCopy != nil || position.Passed(at.log, indexOf(at.log)) {
 		return err
 	}
 
-	stop, err := load.Note(ctx, c.Client, c.stopNote(f.Input))
+	stop, err := load.Note(ctx, c.Client, c.stopNote(home, f.Input))
 	if err != nil || stop == mark {
 		return err
 	}
@@ -111,13 +119,13 @@ func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 
 // stopNote returns the note that records the cursor at which input last stopped on a write boundary. Its
 // suffix matches the bookkeeping pattern, and is too short to collide with an idNote.
-func (c *Cluster) stopNote(input string) load.Job { return c.note(cursorCollection, input+"-0") }
+func (c *Cluster) stopNote(home, input string) load.Job { return c.note(home, input+"-0") }
 
 // recordStop unblocks imports into the target after a conflict that rerunning the copy cannot resolve. This
 // is safe because all lines before the conflict are decided and it falls on a write boundary, so the import
 // positions agree with the signals.
 func (a *applier) recordStop(ctx context.Context) error {
-	mark, err := load.Note(ctx, a.target.Client, a.target.note(cursorCollection, a.in.name))
+	mark, err := load.Note(ctx, a.target.Client, a.target.note(a.cursorHome, a.in.name))
 	at, notOfCopy := parseCursor(mark)
 	if err != nil || notOfCopy != nil || at.stage != stageLog {
 		return err
@@ -126,7 +134,7 @@ func (a *applier) recordStop(ctx context.Context) error {
 	if err := a.markWhole(ctx); err != nil {
 		return err
 	}
-	return load.SetNote(ctx, a.target.Client, a.target.stopNote(a.in.name), mark)
+	return load.SetNote(ctx, a.target.Client, a.target.stopNote(a.cursorHome, a.in.name), mark)
 }
 
 // CheckKnown returns a *ConflictError if collection may contain a file's events without having its import

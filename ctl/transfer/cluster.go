@@ -73,6 +73,13 @@ func (c *Cluster) committed(ctx context.Context) (index uint64, err error) {
 	err = c.retry(ctx, func() error {
 		answer, _, err := c.Client.Ranking(ctx, url.Values{"consistency": {api.ConsistencyLinearizable}, "limit": {"1"}})
 		index = answer.AppliedIndex
+		if !client.HasCode(err, api.CodeNotAllowed) {
+			return err
+		}
+
+		// The API key may not use the default collection. Listing its own is more expensive, but allowed.
+		own, _, err := c.Client.CurrentCollections(ctx)
+		index = own.AppliedIndex
 		return err
 	})
 	return index, err

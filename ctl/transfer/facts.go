@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"regexp"
 	"slices"
 
@@ -57,10 +58,12 @@ func (c *Cluster) sendsFacts(ctx context.Context) (bool, error) {
 }
 
 // storesFacts reports whether the cluster stores facts. It probes with a no-op fact, because only the leader
-// has the answer while the capability is being activated.
-func (c *Cluster) storesFacts(ctx context.Context) (bool, error) {
-	const probe = `{"id":"00000000-1","kind":"applied","collection":"default","applied":[{"source":{"name":"transfer-probe"}}]}`
-	job := load.Job{Feed: true, Patience: c.Patience}
+// has the answer while the capability is being activated. collection must exist, and the API key must be
+// allowed to write to it.
+func (c *Cluster) storesFacts(ctx context.Context, collection string) (bool, error) {
+	name, _ := json.Marshal(collection) // A string cannot fail.
+	probe := `{"id":"00000000-1","kind":"applied","collection":` + string(name) + `,"applied":[{"source":{"name":"transfer-probe"}}]}`
+	job := load.Job{Collection: collection, Feed: true, Patience: c.Patience}
 	result, err := load.Run(ctx, c.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: []byte(probe)}, nil) })
 	return err == nil && result.Refused == 0, err
 }

@@ -70,5 +70,5 @@ func (a *applier) claim(ctx context.Context, collection string) error {
 	if err := a.rememberID(ctx, collection); err != nil {
 		return err
 	}
-	return a.target.setFilling(ctx, collection, filling{Input: a.in.name, Whole: a.whole})
+	return a.target.setFilling(ctx, collection, filling{Input: a.in.name, Whole: a.whole, CursorHome: a.cursorHome})
 }

@@ -5,12 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
-
-// cursorCollection stores the cursors in the target, because it always exists.
-const cursorCollection = api.DefaultCollection
 
 // Options controls how an input is applied.
 type Options struct {
@@ -46,27 +42,23 @@ type Plan struct {
 	// Filled lists the input's collections that already contain data in the target.
 	Filled []string
 
-	target    *Cluster
-	in        Input
-	options   Options
-	stored    api.Source
-	needsSalt bool
-	checkedAt string // the target's log position just before Filled was computed
+	target     *Cluster
+	in         Input
+	options    Options
+	cursorHome string // the target collection that stores the cursor
+	stored     api.Source
+	needsSalt  bool
+	checkedAt  string // the target's log position just before Filled was computed
 }
 
 // NewPlan checks that the input in can be applied to target, and returns a *ConflictError if it cannot.
 func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, error) {
-	p := &Plan{target: target, in: in, options: o}
-	err := target.retry(ctx, func() (err error) {
-		p.stored, err = target.Client.StoredSource(ctx, cursorCollection, in.name)
-		if client.HasCode(err, api.CodeNoRoute) { // an earlier release, which Run warns about
-			return nil
-		}
-		return err
-	})
+	home, stored, err := target.findCursor(ctx, in)
 	if err != nil {
 		return nil, err
 	}
+
+	p := &Plan{target: target, in: in, options: o, cursorHome: home, stored: stored}
 	least, err := target.committed(ctx)
 	if err != nil {
 		return nil, err
@@ -80,6 +72,10 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	for _, name := range in.Collections() {
 		schema, ok := there.schemas[name]
 		if !ok {
+			// The listing also omits collections that the API key may not use. Fail before anything is written.
+			if _, err := target.settings(ctx, name); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		if schema.Sharded != in.sharded[name] {

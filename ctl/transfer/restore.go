@@ -255,7 +255,7 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	if err := r.begin(ctx); err != nil {
 		return Result{}, err
 	}
-	stores, err := r.to.cluster.storesFacts(ctx)
+	stores, err := r.to.cluster.storesFacts(ctx, api.DefaultCollection)
 	if err != nil {
 		return Result{}, err
 	}

@@ -44,7 +44,7 @@ func (p *Plan) CheckWhole(ctx context.Context) error {
 // written to.
 func (p *Plan) idNote(collection string) load.Job {
 	sum := sha256.Sum256([]byte(collection))
-	return p.target.note(cursorCollection, fmt.Sprintf("%s-%x", p.in.name, sum[:8]))
+	return p.target.note(p.cursorHome, fmt.Sprintf("%s-%x", p.in.name, sum[:8]))
 }
 
 // rememberID stores collection's current id.
@@ -108,7 +108,7 @@ func (a *applier) markWhole(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := a.target.setFilling(ctx, name, filling{Input: a.in.name, Whole: true}); err != nil {
+		if err := a.target.setFilling(ctx, name, filling{Input: a.in.name, Whole: true, CursorHome: a.cursorHome}); err != nil {
 			return err
 		}
 	}

@@ -47,6 +47,7 @@ func TestSoak_Libraries(t *testing.T) {
 	t.Run("KilledLeader", b.killedLeader)
 
 	b.cluster.Stop()
+	t.Run("LimitedKey", b.limitedToCollections)
 	t.Run("PythonServers", b.pythonServers)
 	t.Run("NextJS", b.nextJS)
 	t.Run("FullDisk", b.fullDisk)

@@ -301,14 +301,19 @@ func (b bed) killedLeader(t *testing.T) {
 	leader := slices.IndexFunc(b.cluster.Members, func(m api.DevMember) bool { return m.Name == name })
 	var status api.LocalStatus
 	must(t, b.cluster.Get(b.cluster.Members[leader], "/cluster/status/local", &status))
-	if status.PID <= 0 {
-		t.Fatalf("the leader reports the process %d", status.PID)
-	}
-	kill := b.newRendezvous(func() error { return syscall.Kill(status.PID, syscall.SIGKILL) })
+	b.killDuringWrites(t, b.plain, leader, status.PID)
+}
 
-	b.each(t, b.plain, api.Schema{}, func(t *testing.T, d driver, shop *collection, k task) {
+// killDuringWrites kills the leader, which has the process id pid, while every client waits for its response.
+func (b bed) killDuringWrites(t *testing.T, s site, leader, pid int) {
+	if pid <= 0 {
+		t.Fatalf("the leader reports the process %d", pid)
+	}
+	kill := b.newRendezvous(func() error { return syscall.Kill(pid, syscall.SIGKILL) })
+
+	b.each(t, s, api.Schema{}, func(t *testing.T, d driver, shop *collection, k task) {
 		arrive := kill.join(t)
-		doomed := b.plain.proxy(t, leader, "/signals", func(_ int, _ http.ResponseWriter, forward forwarder) {
+		doomed := s.proxy(t, leader, "/signals", func(_ int, _ http.ResponseWriter, forward forwarder) {
 			forward()
 			arrive()
 			select {
@@ -317,7 +322,7 @@ func (b bed) killedLeader(t *testing.T) {
 			}
 			hangUp()
 		})
-		others := slices.Delete(slices.Clone(b.plain.endpoints), leader, leader+1)
+		others := slices.Delete(slices.Clone(s.endpoints), leader, leader+1)
 		k.Endpoints, k.Signals = slices.Concat([]string{doomed}, others), severalBatches
 		wantOnce(t, d, shop, k)
 	})

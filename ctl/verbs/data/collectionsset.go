@@ -183,6 +183,12 @@ func previewCollection(f *kit.Factory, look func(ctx context.Context, c *client.
 			return nil, err
 		}
 		_, leader, err := kit.RequireLeader(ctx, c)
+		if client.HasCode(err, api.CodeNotAllowed) {
+			// A key that is limited to collections cannot read the status, but a linearizable read needs a
+			// leader too.
+			_, _, err = c.CurrentCollections(ctx)
+			leader = kit.Passed("leader", "the cluster has a leader")
+		}
 		if err != nil {
 			return nil, err
 		}

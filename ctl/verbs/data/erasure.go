@@ -38,7 +38,9 @@ func askErasure(ctx context.Context, c *client.Client, index uint64) erasure {
 	status, _, statusErr := c.Status(ctx)
 	feeds, _, feedsErr := c.Feeds(ctx)
 	e := foreseeErasure(status, feeds.Feeds, index)
-	if statusErr != nil {
+	if client.HasCode(statusErr, api.CodeNotAllowed) {
+		e.hold("unknown", "members", "this key is limited to its own collections, and cannot read the cluster status")
+	} else if statusErr != nil {
 		e.hold("unknown", "members", "their status could not be read: %v", statusErr)
 	}
 	if feedsErr != nil {

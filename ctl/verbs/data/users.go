@@ -161,13 +161,20 @@ erasure. Existing backups still contain the data.`,
 		Annotations: ctl.ImpactDestroy.Annotation(),
 		Args:        cobra.ExactArgs(1),
 	}
-	cmd.Flags().BoolVar(&everywhere, "all-collections", false, "delete the user in every collection")
+	cmd.Flags().BoolVar(&everywhere, "all-collections", false, "delete the user in every collection that the key may use")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the user's `id` instead of typing it")
-	open := scopeFlag(f, cmd)
+	openNamed := scopeFlag(f, cmd)
+	open := func(ctx context.Context) (itemScope, error) {
+		s, err := openNamed(ctx)
+		if everywhere && client.HasCode(err, api.CodeNotAllowed) { // The key may not use the default collection.
+			return s.inFirstCollection(ctx)
+		}
+		return s, err
+	}
 	cmd.MarkFlagsMutuallyExclusive("collection", "all-collections")
 	target := func(s itemScope) (collection, described string) {
 		if everywhere {
-			return api.AllCollections, "every collection"
+			return api.AllCollections, "every collection that the key may use"
 		}
 		return s.settings.Name, s.settings.Name
 	}
