@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 // The kinds of credentials.
@@ -25,7 +26,8 @@ var kinds = []string{APIKey, PeerKey, Authority, ClientAuthority, Certificate}
 type Credential struct {
 	Kind        string    `json:"kind"`
 	Name        string    `json:"name,omitempty"`        // API key name or certificate subject
-	Roles       []string  `json:"roles,omitempty"`       // API key roles, sorted
+	Roles       []string  `json:"roles,omitempty"`       // API key roles, sorted; ROLE:COLLECTION for a limited key
+	Collections []string  `json:"collections,omitempty"` // omitted if the API key may use all
 	Fingerprint string    `json:"fingerprint,omitempty"` // omitted if this API key's secrets cannot be compared
 	ExpiresAt   time.Time `json:"expires_at,omitzero"`
 	Members     []string  `json:"members"`
@@ -39,7 +41,7 @@ type Credential struct {
 }
 
 // Credentials returns the members' credentials, sorted by kind and name. API keys with the same name are
-// listed separately if their roles or secrets differ.
+// listed separately if their roles, collections or secrets differ.
 func Credentials(members []Member) []Credential {
 	withSecrets := sendOnePeerKey(members)
 	all := []Credential{}
@@ -84,6 +86,9 @@ func (c Credential) same(other Credential) bool {
 func credentialsOf(m Member, withSecrets bool) (all []Credential) {
 	for _, key := range m.APIKeys {
 		c := Credential{Kind: APIKey, Name: key.Name, Roles: slices.Sorted(slices.Values(key.Roles)), IdleMS: key.IdleMS}
+		if granted, err := auth.ParseGrants(key.Roles); err == nil { // A later release may have other roles.
+			c.Collections = granted.Collections
+		}
 		if withSecrets {
 			c.Fingerprint = key.Fingerprint
 		}

@@ -43,8 +43,11 @@ func (j *Job) editKeys(change func(credential.KeyFile) credential.KeyFile) error
 }
 
 // IssueKey adds an API key with a new secret, and also writes the secret to rotation.KeyFile. If the key
-// already exists with the same roles, it keeps its secret. roles must be sorted.
-func (j *Job) IssueKey(name string, roles []string) error {
+// already exists with the same roles and collections, it keeps its secret.
+func (j *Job) IssueKey(key auth.Principal) error {
+	name := key.Name
+	roles := slices.Sorted(slices.Values(key.Grants()))
+
 	j.lacks = func(m survey.Member) string {
 		if !accepts(m, name) {
 			return "it does not accept the key " + name
@@ -79,7 +82,7 @@ func (j *Job) IssueKey(name string, roles []string) error {
 
 // handOut implements IssueKey for a key that already exists.
 func (j *Job) handOut(name string, roles []string, secrets map[string]string) error {
-	if has := rolesOf(j.keys(), name); !slices.Equal(has, roles) {
+	if has := j.keys().RolesOf(name); !slices.Equal(has, roles) {
 		detail := fmt.Sprintf("the key %s exists with the roles %s; choose another name, or revoke that key first", name, strings.Join(has, ","))
 		return &RefusedError{CodeKeyExists, detail}
 	}
@@ -93,16 +96,6 @@ func (j *Job) handOut(name string, roles []string, secrets map[string]string) er
 	}
 	j.Tx.PutOwn(rotation.KeyFile(name), []byte(secrets[""]+"\n"))
 	return j.Tx.Publish()
-}
-
-// rolesOf returns the named key's roles, sorted.
-func rolesOf(keys credential.KeyFile, name string) []string {
-	for line := range strings.Lines(string(keys)) {
-		if slices.Contains(credential.KeyFile(line).Names(), name) {
-			return slices.Compact(slices.Sorted(strings.SplitSeq(strings.Fields(line)[1], ",")))
-		}
-	}
-	return nil
 }
 
 // RevokeKey removes all of the named key's secrets. It refuses to revoke the operator's key or token, the key

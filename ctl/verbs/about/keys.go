@@ -34,14 +34,15 @@ token. "new" and "former" only print a line for a key file. Like "scope", they w
 
 // newKey is a line of the key file.
 type newKey struct {
-	Name  string   `json:"name"`
-	Roles []string `json:"roles"`
-	Key   string   `json:"key"`
+	Name        string   `json:"name"`
+	Roles       []string `json:"roles"`                 // as in the key file: ROLE, or ROLE:COLLECTION for a limited key
+	Collections []string `json:"collections,omitempty"` // omitted if the key may use all
+	Key         string   `json:"key"`
 }
 
 func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("key", "A new API key: keys new.", newKey{})
-	var roles []string
+	var flags kit.KeyFlags
 	cmd := &cobra.Command{
 		Use:   "new NAME --roles LIST",
 		Short: "Generate an API key and print its line for the key file",
@@ -49,24 +50,32 @@ func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 to auth.key_file on every member. A file containing just that line also works as a
 --token-file. The command itself stores nothing.
 
+With --collections, the key can use only those collections. Finalize any upgrade before you
+install such a key, because 0.6.0 and earlier reject a key file that contains one.
+
 If you set up the cluster with "tidalctl init", use "tidalctl keys issue" to generate and
 install a key in one step.`,
-		Example:           "  (umask 077; tidalctl keys new shop --roles search,signal > shop.key)\n  tidalctl keys new gateway --roles read,write",
+		Example: "  (umask 077; tidalctl keys new shop --roles search,signal > shop.key)\n  tidalctl keys new gateway --roles read,write\n" +
+			"  tidalctl keys new blog --roles read,write --collections posts,comments",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if err := kit.CheckNewKey(args[0], roles); err != nil {
+			key, err := flags.Key(args[0])
+			if err != nil {
 				return err
 			}
-			slices.Sort(roles)
+			if key.Limited() {
+				f.Note("warning: tidald 0.6.0 and earlier do not start with this key in their key file; finalize any upgrade first (see tidalctl upgrade status)")
+			}
+
 			secret := make([]byte, api.MinSigningKeyBytes)
 			_, _ = rand.Read(secret) // it never fails
-			k := newKey{args[0], slices.Compact(roles), hex.EncodeToString(secret)}
+			k := newKey{Name: key.Name, Roles: key.Grants(), Collections: key.Collections, Key: hex.EncodeToString(secret)}
 			return printSecret(f, "key", k, k.Name+" "+strings.Join(k.Roles, ",")+" "+k.Key)
 		},
 	}
-	kit.FlagRoles(cmd, &roles)
+	flags.AddTo(f, cmd)
 	return cmd
 }
 

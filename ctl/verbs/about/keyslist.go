@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/former"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -36,8 +37,8 @@ func newKeysListCmd(f *kit.Factory) *cobra.Command {
 		Use:   "list",
 		Short: "List the members' keys and certificates, and any differences",
 		Long: `List the API keys, peer keys, CAs and certificates currently in use, and any members that
-are missing one. An API key appears twice if its roles or secret differ between members. Its
-note shows when it was last used, counting only use since the members last started.
+are missing one. An API key appears twice if its roles, collections or secret differ between
+members. Its note shows when it was last used, counting only use since the members last started.
 
 Secrets are never shown. An API key's fingerprint is derived using the peer key, so it cannot
 help anyone guess the API key, and it changes when the peer key does. A certificate's
@@ -99,8 +100,7 @@ func keysDocument(a keysAnswer) output.Document {
 			if !wide {
 				fingerprint = drift.Short(fingerprint)
 			}
-			roles := cmp.Or(strings.Join(c.Roles, ","), "-")
-			kit.AddRow(&t, c.Kind, cmp.Or(c.Name, "-"), roles, expires, words.Or(fingerprint), a.cell(c.Members), strings.Join(notes, "; "))
+			kit.AddRow(&t, c.Kind, cmp.Or(c.Name, "-"), describeRoles(c), expires, words.Or(fingerprint), a.cell(c.Members), strings.Join(notes, "; "))
 		}
 
 		if len(names) == 0 {
@@ -114,6 +114,14 @@ func keysDocument(a keysAnswer) output.Document {
 		}
 		return v
 	}}
+}
+
+// describeRoles returns c's roles and their scope, as in "read,write in comments,posts".
+func describeRoles(c drift.Credential) string {
+	if key, err := auth.ParseGrants(c.Roles); err == nil && key.Limited() {
+		return strings.Join(kit.RoleNames(key.Roles), ",") + " in " + kit.CollectionList(key.Collections)
+	}
+	return cmp.Or(strings.Join(c.Roles, ","), "-")
 }
 
 func describeFormerSecrets(secrets []drift.FormerSecret) (notes []string) {

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -67,11 +68,19 @@ func restoreHostCheck(r *restoration.Restore, m bundle.Member) api.Check {
 }
 
 func restoreKeysCheck(j *job.Job) api.Check {
-	keys := strings.Join(credential.KeyFileOf(j.Dir.Written(bundle.APIKeys)).Names(), ", ")
+	file := credential.KeyFileOf(j.Dir.Written(bundle.APIKeys))
+	names := file.Names()
+	for i, name := range names {
+		if key, err := auth.ParseGrants(file.RolesOf(name)); err == nil && key.Limited() {
+			names[i] += " (limited to " + kit.CollectionList(key.Collections) + ")"
+		}
+	}
+
+	keys := strings.Join(names, ", ")
 	if j.Reached() {
 		return kit.Passed("keys", "these API keys will be valid: %s", keys)
 	}
-	return restoreWarning("keys", "no host has the cluster's files, so any key that another operator has revoked becomes valid again; these API keys will be valid: "+keys)
+	return restoreWarning("keys", "no host has the cluster's files, so any key that another operator has revoked becomes valid again, and any that they have narrowed regains its access; these API keys will be valid: "+keys)
 }
 
 // restoreLossCheck says which writes the new cluster will not have.
