@@ -58,7 +58,7 @@ func unquoted(field string) string {
 // valid, because clients may be sending it as written. alone means that it is the only field on its line.
 func doubt(key string, alone bool) string {
 	isRoles := func(cell string) bool {
-		_, err := parseRoles(strings.ToLower(cell))
+		_, err := ParseGrants(strings.Split(strings.ToLower(cell), ","))
 		return err == nil
 	}
 	switch {
