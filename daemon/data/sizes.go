@@ -16,6 +16,11 @@ import (
 // Sizes returns the item count and size of each client collection. The counts come from the search index, so
 // no items are read.
 func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected, error) {
+	return d.SizesOf(ctx, read, func(string) bool { return true })
+}
+
+// SizesOf is like Sizes, but only reads the collections for which include returns true.
+func (d *Data) SizesOf(ctx context.Context, read Read, include func(name string) bool) (api.Collections, Reflected, error) {
 	out := api.Collections{Collections: []api.CollectionSize{}}
 	sharded := map[int]entity.Collection{} // by position in out
 	ref, err := d.read(ctx, read, func(view *state.View, _ int64) error {
@@ -24,7 +29,7 @@ func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected
 			return err
 		}
 		for _, name := range slices.Sorted(maps.Keys(all)) {
-			if strings.HasPrefix(name, api.ReservedPrefix) {
+			if strings.HasPrefix(name, api.ReservedPrefix) || !include(name) {
 				continue
 			}
 			var counts query.Statistics

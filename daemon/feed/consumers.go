@@ -22,16 +22,23 @@ func checkConsumers(names []string) error {
 	return nil
 }
 
+// Settings returns the named feed's settings, or a *NotFoundError if it does not exist.
+func (s *Source) Settings(name string) (api.FeedSettings, error) {
+	log, err := s.look()
+	if err != nil {
+		return api.FeedSettings{}, err
+	}
+	defer func() { _ = log.view.Close() }()
+
+	f, err := find(log.view, name)
+	return f.FeedSettings, err
+}
+
 // MayCheckpoint returns nil if the API key keyName may save the named feed's checkpoint. keyName is empty for
 // a request without a key. Otherwise it returns a not_allowed problem, or a *NotFoundError if the feed does
 // not exist.
 func (s *Source) MayCheckpoint(name, keyName string) error {
-	log, err := s.look()
-	if err != nil {
-		return err
-	}
-	defer func() { _ = log.view.Close() }()
-	f, err := find(log.view, name)
+	f, err := s.Settings(name)
 	if err != nil || len(f.Consumers) == 0 || slices.Contains(f.Consumers, keyName) {
 		return err
 	}

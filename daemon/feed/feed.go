@@ -87,6 +87,9 @@ type Query struct {
 	Mode          string // of Follow: api.ModeThroughput or api.ModeLowLatency; empty: that of the feed
 	Bare          bool   // without the data: what changed, but not to what
 	change.Filter        // of the changes of the feed
+
+	// Confined hides every trace of collections other than those in Filter.Collections, which must not be empty.
+	Confined bool
 }
 
 // Reader reads one feed. It belongs to one goroutine, which closes it.
@@ -366,6 +369,9 @@ func (r *Reader) take(run []entry, limit int, passed *change.Position, filters .
 	for _, e := range run {
 		for _, line := range e.lines {
 			if line.Position.Compare(r.at) <= 0 || !change.Matches(&line.Change, filters...) {
+				continue
+			}
+			if r.Confined && namesOrigin(line) {
 				continue
 			}
 			if r.ends(line.Position) {

@@ -124,7 +124,11 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 	limit += len(changed) // otherwise small pages would never get past them
 	rows = append(rows, changed...)
 	room := scanBytes
-	for _, s := range sections(collections, filters) {
+	parts := sections(collections, filters)
+	if r.Confined {
+		parts = confineSections(parts, r.Collections)
+	}
+	for _, s := range parts {
 		keys, ok := s.After(r.at.Row)
 		if !ok {
 			continue
@@ -133,9 +137,12 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 			return rows, nil
 		}
 		var page change.Page
-		if s.of.Sharded {
+		switch {
+		case s.of.Sharded:
 			page, err = r.readShards(log, s.of, keys, limit-len(rows))
-		} else {
+		case r.Confined && s.factsOf != nil:
+			page, err = readOwnFacts(log.view, keys, limit-len(rows), s.factsOf)
+		default:
 			page, err = change.ReadPage(log.view, keys, limit-len(rows), room)
 		}
 		if err != nil {

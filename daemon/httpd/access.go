@@ -101,6 +101,7 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 		if !key.Has(rt.role) {
 			r.narrowRole = rt.narrowRole()
 		}
+		r.key = key
 		return key.Name, nil
 	}
 	return keyName, api.NewProblem(code, fmt.Sprintf("%s %s needs a key with the role %s; %s", rt.method, rt.path, rt.roles(), why))

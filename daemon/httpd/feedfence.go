@@ -38,12 +38,15 @@ func (s *changeFeeds) lock(ctx context.Context, name string) (unlock func(), err
 }
 
 // checkpoint stores c on the leader, and returns its entry; zero if there was nothing to store.
-func (s *changeFeeds) checkpoint(ctx context.Context, name string, c api.Checkpoint) (res proxy.Written, err error) {
+func (s *changeFeeds) checkpoint(ctx context.Context, key auth.Principal, name string, c api.Checkpoint) (res proxy.Written, err error) {
 	unlock, err := s.lock(ctx, name)
 	if err != nil {
 		return res, err
 	}
 	defer unlock()
+	if err := s.checkConsumer(key, name); err != nil {
+		return res, err
+	}
 	if err := s.source.MayCheckpoint(name, auth.KeyName(ctx)); err != nil {
 		return res, err
 	}
@@ -68,11 +71,12 @@ func (s *changeFeeds) checkpoint(ctx context.Context, name string, c api.Checkpo
 func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence feed.Fence) {
 	c := api.Checkpoint{Epoch: fence.Epoch()}
 	_ = s.router.OnLeader(ctx, false, func() error {
-		_, err := s.checkpoint(ctx, name, c)
+		_, err := s.checkpoint(ctx, r.key, name, c)
 		return err
 	}, func(l proxy.Leader) (err error) {
 		post := s.forwarded(r)
-		post.Method, post.URI = http.MethodPost, "/feeds/"+url.PathEscape(name)+"/checkpoint"
+		post.Method = http.MethodPost
+		post.URI = withGrants("/feeds/"+url.PathEscape(name)+"/checkpoint", r.key)
 		post.Header.Del("Accept")
 		post.Body, err = json.Marshal(c)
 		if err == nil {

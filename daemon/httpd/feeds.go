@@ -40,16 +40,23 @@ type changeFeeds struct {
 	locks    *feedLocks
 }
 
-func (s *changeFeeds) getFeeds(w http.ResponseWriter, _ *request) error {
+func (s *changeFeeds) getFeeds(w http.ResponseWriter, r *request) error {
 	all, err := s.source.List()
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, api.Feeds{Feeds: all})
+
+	visible := all[:0]
+	for _, f := range all {
+		if shown, ok := visibleFeed(r.key, f); ok {
+			visible = append(visible, shown)
+		}
+	}
+	return writeJSON(w, http.StatusOK, api.Feeds{Feeds: visible})
 }
 
 func (s *changeFeeds) getFeedState(w http.ResponseWriter, r *request) error {
-	return s.feedState(w, http.StatusOK, r.PathValue("name"))
+	return s.feedState(w, r, http.StatusOK, r.PathValue("name"))
 }
 
 func (s *changeFeeds) putFeed(w http.ResponseWriter, r *request) error {
@@ -79,7 +86,7 @@ func (s *changeFeeds) putFeed(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return s.feedState(w, replacedStatus(res), name)
+	return s.feedState(w, r, replacedStatus(res), name)
 }
 
 // deleteFeed answers with the feed as it was.
@@ -110,22 +117,27 @@ func (s *changeFeeds) postCheckpoint(w http.ResponseWriter, r *request) error {
 	if err := record.Object(r.body, &c); err != nil {
 		return err
 	}
-	res, err := s.checkpoint(r.Context(), name, c)
+	res, err := s.checkpoint(r.Context(), r.key, name, c)
 	if err != nil {
 		return err
 	}
 	if res.ID.Index != 0 {
 		setReflected(w.Header(), res.ID.Term, res.ID.Index)
 	}
-	return s.feedState(w, http.StatusOK, name)
+	return s.feedState(w, r, http.StatusOK, name)
 }
 
-func (s *changeFeeds) feedState(w http.ResponseWriter, status int, name string) error {
+func (s *changeFeeds) feedState(w http.ResponseWriter, r *request, status int, name string) error {
 	f, err := s.source.Show(name)
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, status, f)
+
+	shown, ok := visibleFeed(r.key, f)
+	if !ok {
+		return foreignFeed(r.key, name)
+	}
+	return writeJSON(w, status, shown)
 }
 
 // writeFeed puts a write about a feed into the log.
@@ -283,6 +295,9 @@ func feedQuery(r *request) (q feed.Query, err error) {
 			return q, api.BadField("collection", "is empty; expected one or more collection names, separated by commas")
 		}
 		q.Collections = change.Collections(c)
+	}
+	if err := confineQuery(r, &q); err != nil {
+		return q, err
 	}
 	include, err := r.params.choice("include", api.IncludeInteractions, api.IncludeAll)
 	if err != nil {

@@ -100,11 +100,17 @@ func (s *forwarder) forwarded(r *request) *proxy.Request {
 		query.Set(api.ParamConditional, "true")
 		uri.RawQuery = query.Encode()
 	}
-	return &proxy.Request{Method: r.Method, URI: uri.RequestURI(), Header: h, Body: r.body}
+	return &proxy.Request{Method: r.Method, URI: withGrants(uri.RequestURI(), r.key), Header: h, Body: r.body}
 }
 
-// relay writes the response of another member as it came.
+// relay writes the response of another member as it came, unless that member does not support limited keys.
 func relay(w http.ResponseWriter, a *proxy.Response) {
+	if rejectsGrants(a) {
+		const detail = "this request must run on a member whose version does not support keys that are limited to collections; finish the upgrade"
+		writeProblem(w, api.NewProblem(api.CodeCapabilityMissing, detail))
+		return
+	}
+
 	relayHeader(w.Header(), a.Header)
 	w.WriteHeader(a.Status)
 	_, _ = w.Write(a.Body) // an error means that the caller is gone

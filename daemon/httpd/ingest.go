@@ -88,9 +88,15 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	st := &stream{s: s, w: w, control: http.NewResponseController(w), body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
 	st.newHasher = func() *command.Hasher { return s.newHasher(r) }
-	st.d.MayDeleteCollections = copies && s.access.operates(r.Request)
+	st.d.MayDeleteCollections = copies && !r.key.Limited() && s.access.operates(r.Request)
 	st.d.KeepsApplied = copies && s.data.Uses(r.Context(), ident.CapApplied)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
+
+	read := st.d.Line
+	if copies {
+		read = st.d.Change
+	}
+	st.decode = confineLines(r.key, &st.d.Out, read)
 	return st
 }
 
@@ -178,6 +184,9 @@ type stream struct {
 	ack     string
 	copies  bool  // the lines are those of a change feed
 	put     begin // parts into the log
+
+	// decode adds the record of one line to d.Out.
+	decode func(line []byte) error
 
 	// newHasher returns the hasher for one part. A stream can outlast a rotation, so each part asks anew.
 	newHasher func() *command.Hasher
@@ -333,11 +342,7 @@ func (st *stream) readLine(p *part) error {
 	st.line++
 	p.last = st.line
 	st.d.Out = p.out
-	read := st.d.Line
-	if st.copies {
-		read = st.d.Change
-	}
-	if err := read(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
+	if err := st.decode(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
 		p.refuse(st.line, api.ProblemOf(err))
 	} else if st.d.Out.Count() > p.out.Count() {
 		p.lines = append(p.lines, st.line)

@@ -46,7 +46,7 @@ func (s *reads) getCollections(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	all, ref, err := s.data.Sizes(r.Context(), read)
+	all, ref, err := s.data.SizesOf(r.Context(), read, r.key.MayUse)
 	return writeRead(w, all, ref, err)
 }
 

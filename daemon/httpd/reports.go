@@ -33,7 +33,10 @@ func (s *reports) clusterStatus(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, s.cluster.Status(r.Context()))
 }
 
-func (s *reports) localStatus(w http.ResponseWriter, _ *request) error {
+func (s *reports) localStatus(w http.ResponseWriter, r *request) error {
+	if r.key.Limited() {
+		return writeJSON(w, http.StatusOK, limitedStatus(s.self.Local()))
+	}
 	return writeJSON(w, http.StatusOK, s.self.Local())
 }
 

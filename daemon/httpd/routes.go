@@ -129,7 +129,8 @@ func conditional(params ...string) []string {
 	return append([]string{api.ParamConditional}, params...)
 }
 
-// routes is the whole HTTP surface. ROUTES.md is its document; a test compares them.
+// routes is the whole HTTP surface. ROUTES.md is its document; a test compares them. A route refuses keys that are
+// limited to collections unless it is also listed in guards.
 func (s *Server) routes() []route {
 	return []route{
 		{"POST", "/items", writeOnLeader, conditional(itemParams...), api.MaxBodyBytes, auth.Write, "one item: 201 created, 200 replaced, 202 with ack=leader; an array: 200", s.writes.records(api.KindItem, replaced)},

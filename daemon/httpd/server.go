@@ -343,6 +343,7 @@ type request struct {
 
 	hasher *command.Hasher // of the idempotency keys of a write
 
+	key        auth.Principal     // its API key; zero if it has none, or was forwarded for an unlimited one
 	narrowRole auth.Role          // through which alone its key may use the route, see route.narrowRole
 	scope      *data.Scope        // of its token; nil: it has none
 	search     *api.SearchRequest // the decoded body, see searchBody; nil: not decoded yet
@@ -486,6 +487,15 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 	if err != nil {
 		return err
 	}
+	if req.marked {
+		if err := req.adoptGrants(); err != nil {
+			return err
+		}
+	}
+	checkScope, err := guardFor(req, rt)
+	if err != nil {
+		return err
+	}
 	if keyName != "" {
 		r = r.WithContext(auth.WithKeyName(r.Context(), keyName))
 		req.Request = r
@@ -527,6 +537,11 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		req.body, err = readBody(w, r, rt.maxBody)
 		w.bodyEnded = err == nil || api.ProblemOf(err).Code != api.CodeTooLarge
 		if err != nil {
+			return err
+		}
+	}
+	if checkScope != nil {
+		if err := checkScope(s, req); err != nil {
 			return err
 		}
 	}

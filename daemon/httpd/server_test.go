@@ -69,6 +69,7 @@ type options struct {
 	log        *slog.Logger
 	slow       time.Duration
 	revoked    *atomic.Bool // no key is valid any longer; nil: they are
+	narrowed   *atomic.Bool // every key is limited to the collection posts; nil: none is
 	serves     func() bool
 }
 
@@ -148,6 +149,9 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 	if o.keys != nil {
 		key = func(secret string) (auth.Principal, bool) {
 			p, ok := o.keys[secret]
+			if o.narrowed != nil && o.narrowed.Load() {
+				p.Collections = []string{"posts"}
+			}
 			return p, ok && (o.revoked == nil || !o.revoked.Load())
 		}
 	}

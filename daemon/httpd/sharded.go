@@ -30,6 +30,10 @@ func inSharded(h handler) handler {
 // intoSharded is inSharded for a route that writes. The first write creates the collection.
 func (s *writes) intoSharded(h handler) handler {
 	return inSharded(func(w http.ResponseWriter, r *request) error {
+		if !r.key.MayUse(api.ShardedCollection) { // Its records may still name collections of its own.
+			return h(w, r)
+		}
+
 		_, _, err := s.data.Collection(r.Context(), api.ShardedCollection, data.Read{})
 		if _, missing := errors.AsType[*query.NoCollectionError](err); missing {
 			err = s.createSharded(r)

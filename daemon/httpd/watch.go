@@ -13,7 +13,7 @@ import (
 // errCertificate is no api.CodeUnauthorized: a client whose certificate was renewed tries again on a new connection.
 var errCertificate = api.NewError(api.CodeNotReady, "this connection's client certificate has expired, or its CA is no longer trusted: connect again")
 
-// watch ends the context of a stream when its client may no longer use the route, because its key was removed or its
+// watch ends the context of a stream when its client may no longer use the route, because its key was removed or narrowed, or its
 // certificate is no longer valid: a stream may last for months. Members check their own clients. Dismiss also ends it.
 func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func(), err error) {
 	if r.marked {
@@ -23,11 +23,15 @@ func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func()
 	// The certificate of a relayed request is that of the member that relays it, which checks the client's.
 	caller, _ := proxy.CallerOf(r.Context())
 	relayed := caller.Client != "" && s.opts.isMember(r.TLS)
+	opened := r.key
 	allowed := func() error {
 		if !relayed && s.opts.ClientCert != nil && !s.opts.ClientCert(asked.TLS) {
 			return errCertificate
 		}
 		_, err := s.opts.authorize(&asked, rt)
+		if err == nil && !asked.key.MayUseAll(opened.Collections) {
+			return outOfScope(asked.key, "continue a stream that was opened with a wider scope")
+		}
 		return err
 	}
 	if err := allowed(); err != nil {

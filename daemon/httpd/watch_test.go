@@ -41,3 +41,24 @@ func TestStreams_EndWithTheirKey(t *testing.T) {
 		})
 	}
 }
+
+func TestStreams_EndWhenTheirKeyIsNarrowed(t *testing.T) {
+	t.Parallel()
+	for _, collections := range [][]string{nil, {"payroll", "posts"}} {
+		narrowed := &atomic.Bool{}
+		nodes := start(t, options{
+			peerKey: []byte("secret"), recheck: 20 * time.Millisecond, narrowed: narrowed,
+			keys: map[string]auth.Principal{"wide": {Name: "blog", Roles: auth.CollectionRoles(), Collections: collections}},
+		}, "a", "b")
+		direct := nodes[0].ingest("", "Authorization", "Bearer wide")
+		forwarded := nodes[1].ingest("", "Authorization", "Bearer wide")
+
+		narrowed.Store(true)
+		if e := direct.end(); e.Problem == nil || e.Problem.Code != api.CodeNotAllowed {
+			t.Errorf("from %q: the leader's stream ends with %+v", collections, e.Problem)
+		}
+		if e := forwarded.end(); e.Problem == nil {
+			t.Errorf("from %q: the follower's stream ends without a problem", collections)
+		}
+	}
+}

@@ -187,6 +187,7 @@ func (s *writes) decode(r *request, d *record.Decoder, kind string) (array bool,
 	r.seen.Collection = d.Named
 	if err == nil {
 		r.seen.Collection = cmp.Or(d.Named, d.Collection, api.DefaultCollection)
+		err = confineWrite(r, &d.Out)
 	}
 	return array, err
 }
@@ -272,11 +273,17 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(all, collection) { // a collection may have this name, and 0.1.0 deletes only there
+		if r.key.Limited() {
+			collections = slices.DeleteFunc(all, func(name string) bool { return !r.key.MayUse(name) })
+		} else if !slices.Contains(all, collection) { // a collection may have this name, and 0.1.0 deletes only there
 			collections = all
 			everywhere = s.data.Uses(r.Context(), ident.CapApplied)
 		}
 	}
+	if len(collections) == 0 { // None of a limited key's collections exists yet.
+		return noContent(w, written{})
+	}
+
 	var d record.Decoder
 	for _, c := range collections {
 		d.Out.Add(command.DeleteUser{Collection: c, User: id, Everywhere: everywhere})

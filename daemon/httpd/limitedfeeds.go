@@ -1,0 +1,93 @@
+package httpd
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/feed"
+)
+
+// byFeed is the guard of the routes for one change feed. It admits the default feed, which confineQuery
+// filters, and named feeds that select only the key's collections.
+func byFeed(s *Server, r *request) error {
+	name := r.PathValue("name")
+	if name == api.DefaultFeed {
+		return nil
+	}
+	if _, err := s.changeFeeds.ownSettings(r.key, name); err == nil {
+		return nil
+	}
+
+	// Clients do not retry a 403, so rule out that this member has merely missed the feed's creation.
+	if err := s.opts.Data.CatchUp(r.Context()); err != nil {
+		return err
+	}
+	_, err := s.changeFeeds.ownSettings(r.key, name)
+	return err
+}
+
+// ownSettings returns the settings of a feed within the limited key's scope. The error is the same for any
+// other feed as for one that does not exist, because feeds are often named after their collections.
+func (s *changeFeeds) ownSettings(key auth.Principal, name string) (api.FeedSettings, error) {
+	settings, err := s.source.Settings(name)
+	_, missing := errors.AsType[*feed.NotFoundError](err)
+	foreign := err == nil && !key.MayUseAll(settings.Collections)
+	if missing || foreign {
+		return api.FeedSettings{}, foreignFeed(key, name)
+	}
+	return settings, err
+}
+
+func foreignFeed(key auth.Principal, name string) error {
+	return outOfScope(key, "use the change feed "+quoted(name)+", unless that exists and selects only those collections")
+}
+
+// checkConsumer returns an error if key is limited and is not among the named feed's consumers. A feed
+// without that setting may be in use by any other application.
+func (s *changeFeeds) checkConsumer(key auth.Principal, name string) error {
+	if !key.Limited() || name == api.DefaultFeed { // The default feed has no checkpoint.
+		return nil
+	}
+
+	settings, err := s.ownSettings(key, name)
+	if err != nil || slices.Contains(settings.Consumers, key.Name) {
+		return err
+	}
+	return outOfScope(key, "move the checkpoint of the feed "+quoted(name)+" until an operator adds it to the feed's consumers")
+}
+
+// visibleFeed returns f as key sees it, or false if key may not see it.
+func visibleFeed(key auth.Principal, f api.Feed) (api.Feed, bool) {
+	if key.Limited() && f.Name == api.DefaultFeed { // Its state describes the streams of all applications.
+		return api.Feed{Name: f.Name, State: api.FeedNormal, Oldest: f.Oldest, Newest: f.Newest}, true
+	}
+	return f, key.MayUseAll(f.Collections)
+}
+
+// confineQuery restricts q to the collections of r's key. It returns an error if r asks for any other.
+func confineQuery(r *request, q *feed.Query) error {
+	if !r.key.Limited() {
+		return nil
+	}
+
+	q.Confined = true
+	list, given := r.params["collection"]
+	switch {
+	case !given:
+		q.Collections = r.key.Collections
+	case r.key.MayUse(list): // A name can contain commas.
+		q.Collections = []string{list}
+	default:
+		q.Collections = strings.Split(list, ",")
+	}
+
+	for _, name := range q.Collections {
+		if err := checkCollection(r.key, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
