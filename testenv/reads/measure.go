@@ -17,6 +17,9 @@ import (
 // warmRequests is the number of warm-up requests sent to each server before a row is measured.
 const warmRequests = 100
 
+// visitorRequests is the number of distinct requests in a row that needs visitors. All are sent once as a warm-up.
+const visitorRequests = 300
+
 // server is Tidal or a peer.
 type server interface {
 	// send sends a request and reads the response, failing if it is an error.
@@ -82,18 +85,27 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	if theirs.server != nil {
 		sides = append(sides, theirs)
 	}
+	// A visitor's first request loads postings and embeddings, which would penalize whichever side sent it.
+	warm := warmRequests
+	if r.needsVisitors {
+		warm = visitorRequests
+		for i := range sides {
+			sides[i].requests = sides[i].requests[:warm]
+		}
+	}
+
 	// Report the mean result count, to expose responses that are only cheap because they are empty.
 	var means []string
 	for _, s := range sides {
 		results := 0
-		for _, request := range s.requests[rowRequests-warmRequests:] {
+		for _, request := range s.requests[len(s.requests)-warm:] {
 			ids, err := s.server.ids(ctx, request)
 			if err != nil {
 				return nil, "", err
 			}
 			results += len(ids)
 		}
-		means = append(means, fmt.Sprintf("%.1f", float64(results)/warmRequests))
+		means = append(means, fmt.Sprintf("%.1f", float64(results)/float64(warm)))
 	}
 	return sides, strings.Join(means, ", "), nil
 }
