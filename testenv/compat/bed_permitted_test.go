@@ -122,7 +122,7 @@ var improvements = []permitted{
 var knownRegressions = []permitted{
 	{
 		until: Release050, trait: coldStartFeed, kind: moreWork,
-		maxRatios: map[unit]float64{allocatedBytes: 13, executedStatements: 36},
+		maxRatios: map[unit]float64{allocatedBytes: 9, executedStatements: 36},
 		what:      "a cold-start feed searches for similar items",
 	},
 	{
