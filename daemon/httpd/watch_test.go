@@ -44,7 +44,7 @@ func TestStreams_EndWithTheirKey(t *testing.T) {
 
 func TestStreams_EndWhenTheirKeyIsNarrowed(t *testing.T) {
 	t.Parallel()
-	for _, collections := range [][]string{nil, {"payroll", "posts"}} {
+	for _, collections := range [][]string{nil, {"default", "posts"}} {
 		narrowed := &atomic.Bool{}
 		nodes := start(t, options{
 			peerKey: []byte("secret"), recheck: 20 * time.Millisecond, narrowed: narrowed,
