@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 // The kinds of credentials.
@@ -27,7 +26,6 @@ type Credential struct {
 	Kind        string    `json:"kind"`
 	Name        string    `json:"name,omitempty"`        // API key name or certificate subject
 	Roles       []string  `json:"roles,omitempty"`       // API key roles, sorted; ROLE:COLLECTION for a limited key
-	Collections []string  `json:"collections,omitempty"` // omitted if the API key may use all
 	Fingerprint string    `json:"fingerprint,omitempty"` // omitted if this API key's secrets cannot be compared
 	ExpiresAt   time.Time `json:"expires_at,omitzero"`
 	Members     []string  `json:"members"`
@@ -86,9 +84,6 @@ func (c Credential) same(other Credential) bool {
 func credentialsOf(m Member, withSecrets bool) (all []Credential) {
 	for _, key := range m.APIKeys {
 		c := Credential{Kind: APIKey, Name: key.Name, Roles: slices.Sorted(slices.Values(key.Roles)), IdleMS: key.IdleMS}
-		if granted, err := auth.ParseGrants(key.Roles); err == nil { // A later release may have other roles.
-			c.Collections = granted.Collections
-		}
 		if withSecrets {
 			c.Fingerprint = key.Fingerprint
 		}

@@ -50,7 +50,7 @@ func SeenBy(source client.Source, s *api.Status) Observed {
 
 // Head returns a view with the health of the cluster above the sections. s is nil if the status was not read.
 func Head(s *api.Status, sections ...output.Section) output.View {
-	v := HealthView(nil, nil, nil, 0)
+	v := output.View{Level: api.HealthUnknown, Headline: StatusNotRead}
 	if s != nil {
 		v = HealthView(&s.Health, &s.Quorum, s.Leader, s.Term)
 		v.Level = words.Or(verdict.OfStatus(*s).Word())
