@@ -82,9 +82,14 @@ func guardFor(r *request, rt route) (guard, error) {
 
 // outOfScope returns the error for an action that a limited key may not take.
 func outOfScope(key auth.Principal, action string) error {
-	names := make([]string, len(key.Collections))
-	for i, name := range key.Collections {
-		names[i] = quoted(name)
+	const maxNames = 8 // An import puts the error of every refused line into the log.
+
+	var names []string
+	for _, name := range key.Collections[:min(len(key.Collections), maxNames)] {
+		names = append(names, quoted(name))
+	}
+	if more := len(key.Collections) - maxNames; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
 	}
 	return notAllowed("the key %s is limited to the collections %s; it may not %s", key.Name, strings.Join(names, ", "), action)
 }
