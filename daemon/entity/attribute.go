@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 )
 
 // AttributeType is the type of the values of a declared attribute. A missing attribute, or null, fits every type.
@@ -200,33 +201,44 @@ func AppendNumber(b, number []byte) []byte {
 
 // Unescaped returns the text of a string without quotes.
 func Unescaped(s []byte) string {
-	if bytes.IndexByte(s, '\\') < 0 {
+	at := bytes.IndexByte(s, '\\')
+	if at < 0 {
 		return string(s)
 	}
-	b := make([]byte, 0, len(s))
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		if c == '\\' && i+1 < len(s) {
-			i++
-			switch c = s[i]; c {
-			case 'b':
-				c = '\b'
-			case 't':
-				c = '\t'
-			case 'n':
-				c = '\n'
-			case 'f':
-				c = '\f'
-			case 'r':
-				c = '\r'
-			case 'u': // another control character
-				if n, err := strconv.ParseUint(string(s[i+1:min(i+5, len(s))]), 16, 8); err == nil {
-					c = byte(n)
-				}
-				i += 4
-			}
-		}
-		b = append(b, c)
+
+	var b strings.Builder
+	b.Grow(len(s))
+	for at >= 0 && at+1 < len(s) {
+		c, length := escapeAt(s[at:])
+		b.Write(s[:at])
+		b.WriteByte(c)
+
+		s = s[at+length:]
+		at = bytes.IndexByte(s, '\\')
 	}
-	return string(b)
+	b.Write(s)
+	return b.String()
+}
+
+// escapeAt decodes the escape sequence at the start of s, which must have at least two bytes.
+func escapeAt(s []byte) (c byte, length int) {
+	switch s[1] {
+	case 'b':
+		return '\b', 2
+	case 't':
+		return '\t', 2
+	case 'n':
+		return '\n', 2
+	case 'f':
+		return '\f', 2
+	case 'r':
+		return '\r', 2
+	case 'u': // another control character
+		length = min(len(`\u0000`), len(s))
+		if n, err := strconv.ParseUint(string(s[2:length]), 16, 8); err == nil {
+			return byte(n), length
+		}
+		return 'u', length
+	}
+	return s[1], 2
 }

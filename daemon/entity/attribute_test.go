@@ -118,3 +118,20 @@ func TestAppendString_IsTheCanonicalForm(t *testing.T) {
 		}
 	}
 }
+
+// Excerpts of a stored string can end inside an escape sequence.
+func TestUnescaped_HandlesAdjacentAndTruncatedEscapes(t *testing.T) {
+	t.Parallel()
+	for stored, want := range map[string]string{
+		`\n\\n\"\u0001`: "\n\\n\"\x01",
+		`a\tb\`:         "a\tb\\",
+		`\`:             `\`,
+		`a\u`:           "au",
+		`a\u00`:         "a\x00",
+		`\usersname`:    "uname",
+	} {
+		if got := Unescaped([]byte(stored)); got != want {
+			t.Errorf("%s is read as %q, want %q", stored, got, want)
+		}
+	}
+}

@@ -56,6 +56,9 @@ func (c *Collection) TextsWithin(attrs []byte, bytes int, beyond func(stored []b
 			if value[0] != '"' && value[0] != '[' && value[0] != '{' {
 				continue
 			}
+			if !w.maySearch(name) {
+				continue
+			}
 			if !w.walk(name[:len(name):len(name)], value, w.sourceOf(name), 0) {
 				return
 			}
@@ -126,6 +129,16 @@ type textWalk struct {
 
 	room   int // see TextsWithin
 	beyond func(stored []byte)
+}
+
+// maySearch reports whether the top-level attribute name may contain a searched string.
+func (w *textWalk) maySearch(name []byte) bool {
+	for _, f := range w.settings.Fields {
+		if len(f.Name) >= len(name) && f.Name[:len(name)] == string(name) {
+			return true
+		}
+	}
+	return len(w.settings.Fields) == 0
 }
 
 // sourceOf returns the TextSource for path, which is a top-level attribute or a searched field.

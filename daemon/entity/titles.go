@@ -85,7 +85,9 @@ func titleQualifier(name []byte) (_ qualified, ok bool) {
 		}
 	}
 	for _, word := range titleWords {
-		if at := len(letters) - len(word); at >= 0 && string(letters[at:]) == word {
+		// This runs for every item that a search reads, and one letter rules out most words.
+		at := len(letters) - len(word)
+		if at >= 0 && letters[at] == word[0] && string(letters[at:]) == word {
 			return qualified{string(letters[:at]), word}, true
 		}
 	}

@@ -81,6 +81,11 @@ func tokens(s string) iter.Seq[token] {
 				start, kind, n = i, k, max(n, signs)
 			}
 			i += n
+
+			// Most bytes merely continue a word, and need none of the tests above.
+			for kind == letter && i < len(s) && isASCIILetter(s[i]) {
+				i++
+			}
 		}
 		if kind != none {
 			yield(token{start, len(s), kind == ideograph})
