@@ -93,11 +93,28 @@ func (r *Cached) Head(term []byte) (text.Head, error) {
 	if r.whole != nil {
 		return r.confine(term)
 	}
-	return Remember(r, kindHead, term, func() (h text.Head, size int, err error) {
-		plain, err := r.reader()
-		if err == nil {
-			h, err = plain.Head(term)
-		}
+	return Remember(r, kindHead, term, func() (text.Head, int, error) {
+		h, err := r.readHead(term)
 		return h, h.Size(), err
 	})
+}
+
+// readHead returns the head of a term that is not cached.
+func (r *Cached) readHead(term []byte) (text.Head, error) {
+	plain, err := r.reader()
+	if err != nil {
+		return text.Head{}, err
+	}
+
+	// Most lookups are guesses, such as a word's plural or its halves, and the store would search every level
+	// for them.
+	if !r.cache.lacksRecord(r.collection, term, r.view.Revision()) {
+		return plain.Head(term)
+	}
+
+	changes, err := plain.runs.Find(term)
+	if err != nil {
+		return text.Head{}, err
+	}
+	return text.Head{}.With(changes), r.view.Err()
 }

@@ -135,6 +135,19 @@ func (c *cache) listed(key dictionaryKey, revision uint64) (*listing, []edit) {
 	return d.listing, d.edits
 }
 
+// lacksRecord reports whether a dictionary shows that term has no record at revision. It returns false if the
+// dictionary is not loaded.
+func (c *cache) lacksRecord(collection entity.CollectionID, term []byte, revision uint64) bool {
+	stored, edits := c.listed(dictionaryKey{collection, string(text.Initial(term))}, revision)
+	if stored == nil {
+		return false
+	}
+	if at, isEdited := slices.BinarySearchFunc(edits, edit{term: term}, compareEdits); isEdited {
+		return !edits[at].hasRecord
+	}
+	return !stored.has(term)
+}
+
 // unstarted returns the dictionary for key, creating it if necessary. It returns nil if its task has already
 // started or it does not fit. REQUIRES: account held.
 func (c *cache) unstarted(key dictionaryKey) *dictionary {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -22,6 +23,24 @@ func walked(t *testing.T, r source, prefix []byte, salt uint64) (terms []string)
 		return skip, true, err
 	}))
 	return terms
+}
+
+// checkLookup checks that a loaded dictionary rules out term exactly if it has no record, and that its head is unaffected.
+func checkLookup(t *testing.T, cached *Cached, plain *Reader, term []byte) {
+	t.Helper()
+	_, hasRecord, err := plain.view.Get(entity.AppendPostingKey(nil, collection, term))
+	must(t, err)
+	if lacks := cached.cache.lacksRecord(collection, term, cached.view.Revision()); lacks == hasRecord {
+		t.Fatalf("lacksRecord(%q) = %t, want %t", term, lacks, !hasRecord)
+	}
+
+	got, err := cached.Head(term)
+	must(t, err)
+	want, err := plain.Head(term)
+	must(t, err)
+	if got.Items != want.Items || !slices.Equal(postingsOf(t, cached, term, got), postingsOf(t, plain, term, want)) {
+		t.Fatalf("the head of %q is %+v, want %+v", term, got, want)
+	}
 }
 
 // Once a dictionary is listed, commits keep it current, so no walk reads the store again while terms come and go.
@@ -67,6 +86,9 @@ func TestDictionary_FollowsTheCommits(t *testing.T) {
 				if got, want := walked(t, cached, from, step), walked(t, plain, from, step); !slices.Equal(got, want) {
 					t.Fatalf("step %d: the walk from %q visits %q, want %q", step, from, got, want)
 				}
+			}
+			for range 100 {
+				checkLookup(t, cached, plain, fmt.Appendf(slices.Clone(prefix), "%o", r.IntN(1600)))
 			}
 			if now, _ := cached.cache.listed(key, view.Revision()); now != first {
 				t.Fatalf("step %d: the first listing is no longer used", step)

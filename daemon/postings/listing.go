@@ -69,7 +69,8 @@ type listingCursor struct {
 
 // seek returns a cursor at the first term >= prefix. It descends the trie, skipping earlier branches.
 func (l *listing) seek(prefix []byte) *listingCursor {
-	c := &listingCursor{listing: l}
+	const usualTermBytes = 32
+	c := &listingCursor{listing: l, term: make([]byte, 0, usualTermBytes)}
 	for c.next(); !c.ended && bytes.Compare(c.term, prefix) < 0; {
 		if common := commonLength(c.term, prefix); common < len(c.term) {
 			c.skip(common + 1)
@@ -78,6 +79,12 @@ func (l *listing) seek(prefix []byte) *listingCursor {
 		}
 	}
 	return c
+}
+
+// has reports whether term is listed.
+func (l *listing) has(term []byte) bool {
+	c := l.seek(term)
+	return !c.ended && bytes.Equal(c.term, term)
 }
 
 func (c *listingCursor) next() {
@@ -98,13 +105,21 @@ func (c *listingCursor) next() {
 func (c *listingCursor) skip(n int) {
 	l, at, offset := c.listing, c.following, c.offset
 	for at < len(l.shared) && int(l.shared[at]) >= n {
-		if block := l.blocks[at/listedPerBlock]; int(block.leastShared) >= n {
-			at = (at/listedPerBlock + 1) * listedPerBlock
-			offset = int(block.end)
-			continue
+		first := at / listedPerBlock
+		block := first
+		for block < len(l.blocks) && int(l.blocks[block].leastShared) >= n {
+			block++
 		}
-		offset += int(l.lengths[at])
-		at++
+		if block > first {
+			at = min(block*listedPerBlock, len(l.shared))
+			offset = int(l.blocks[block-1].end)
+		}
+
+		shared := l.shared[:min((block+1)*listedPerBlock, len(l.shared))]
+		lengths := l.lengths[:len(shared)]
+		for ; at < len(shared) && int(shared[at]) >= n; at++ {
+			offset += int(lengths[at])
+		}
 	}
 
 	c.following, c.offset = at, offset
