@@ -64,7 +64,7 @@ func textPlaces(w Window) int { return max(w.Places, popularText) }
 
 // withContenders applies the popularity boost and returns the top candidates, of which best[:contenders] are
 // the contenders. It also returns the standings for cutoffOf. byText must hold the top textPlaces(w)
-// candidates by text score.
+// candidates by text score, but may omit partial matches if the top tier fills w.
 func (r *relevance) withContenders(byText []candidate, w Window) (best []candidate, standings []Standing, contenders int) {
 	eligible := len(byText)
 	switch {

@@ -151,7 +151,14 @@ func (p *proximity) reorder(best []candidate, contenders, places, reads int) (do
 // withProximity returns at least the top candidates for w, with the proximity bonus applied. front is nil
 // except on a shard that has not been given the cutoff.
 func (r *relevance) withProximity(scores Scores, w Window) (best []candidate, front *Front, _ error) {
-	byText := r.bestByText(textPlaces(w), scores.first)
+	// No bonus lifts a partial match above the top tier. A shard still reports their standings, unless the
+	// query is too short for them to contain a word pair.
+	byText := r.bestLeading(textPlaces(w))
+	reportsPartialMatches := r.index.Shards != nil && len(r.words) > 2
+	if len(byText) < w.Places || reportsPartialMatches {
+		byText = r.withPartialMatches(byText, textPlaces(w), scores.first)
+	}
+
 	best, standings, contenders := r.withContenders(byText, w)
 	reads := maxContenders
 	if r.index.Shards != nil && w.Cutoff == nil && len(standings) > 0 {

@@ -95,20 +95,31 @@ func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Match
 // bestByText returns the top limit items by text score alone. It scores partial matches only if the top tier
 // does not fill the list. If scored is not nil, it must hold at least the top limit items, or all of them.
 func (r *relevance) bestByText(limit int, scored []list.Scored) []candidate {
+	return r.withPartialMatches(r.bestLeading(limit), limit, scored)
+}
+
+// bestLeading returns the top limit items of the top tier by text score alone.
+func (r *relevance) bestLeading(limit int) []candidate {
 	found := r.found
 	best := make([]candidate, 0, min(limit, found.Items))
-	best = appendCandidates(best, topOf(r.index, r.query, found.Tiers, found.Leading, limit), true)
-	if len(best) == min(limit, found.Items) {
+	return appendCandidates(best, topOf(r.index, r.query, found.Tiers, found.Leading, limit), true)
+}
+
+// withPartialMatches extends best, the result of bestLeading, to limit items. See bestByText for scored.
+func (r *relevance) withPartialMatches(best []candidate, limit int, scored []list.Scored) []candidate {
+	found := r.found
+	missing := min(limit, found.Items) - len(best)
+	if missing == 0 {
 		return best
 	}
 
 	if scored == nil {
 		rest := r.index.NewSet()
 		rest.SetDifference(found.Any, found.Leading)
-		scored = topOf(r.index, r.query, found.Tiers, rest, limit-len(best))
+		return appendCandidates(best, topOf(r.index, r.query, found.Tiers, rest, missing), false)
 	}
 	others := slices.DeleteFunc(slices.Clone(scored), func(x list.Scored) bool { return found.Leading.Has(x.Number) })
-	return appendCandidates(best, others[:min(len(others), limit-len(best))], false)
+	return appendCandidates(best, others[:min(len(others), missing)], false)
 }
 
 // topOf returns the top limit of items. The few items that contain several words are scored exhaustively.

@@ -74,7 +74,12 @@ type orderMeter struct {
 
 	known  map[string]wordUse // caches useOf
 	found  wordOrder          // for the current item
+	wanted pairs              // for the current item
 	tokens []interpret.Token  // scratch
+
+	// These callbacks escape to the heap, so they are created once instead of for each item.
+	onText     func(string, entity.TextSource) bool
+	onLongText func(stored []byte)
 }
 
 // termUse holds bitmaps of the query words that a term matches, and of the words for which it is the stem.
@@ -92,6 +97,9 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), rules: q.Rules}
 	m.terms = map[string]termUse{}
 	m.known = map[string]wordUse{}
+	m.onText = m.readText
+	m.onLongText = func(stored []byte) { m.readExcerpts(stored, m.wanted) }
+
 	if q.Rules.ScoresProximity && schema.Analysis >= text.Version3 && !schema.Links {
 		withLinks := *schema
 		withLinks.Links = true
@@ -194,18 +202,20 @@ func (m *orderMeter) expect(word string) {
 // measure returns the wordOrder of attrs for the wanted pairs.
 func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
 	m.found = wordOrder{}
-	texts := m.schema.Texts(attrs)
-	if m.rules.ScoresProximity {
-		texts = m.schema.TextsWithin(attrs, wholeBytes, func(stored []byte) { m.readExcerpts(stored, wanted) })
-	}
+	m.wanted = wanted
 
-	for value, from := range texts {
-		m.read(value, m.hasLinks && !from.Title, wanted)
-		if m.found.typed&wanted == wanted {
-			break
-		}
+	room := len(attrs)
+	if m.rules.ScoresProximity {
+		room = wholeBytes
 	}
+	m.schema.TextsWithin(attrs, room, m.onLongText)(m.onText)
 	return wordOrder{m.found.later & wanted, m.found.next & wanted, m.found.typed & wanted}
+}
+
+// readText reads one of the current item's strings, and reports whether another could improve its order.
+func (m *orderMeter) readText(value string, from entity.TextSource) bool {
+	m.read(value, m.hasLinks && !from.Title, m.wanted)
+	return m.found.typed&m.wanted != m.wanted
 }
 
 // read records the pairs that occur in value, stopping once all wanted pairs match perfectly.
@@ -287,8 +297,8 @@ func (m *orderMeter) spelledBy(word string, matched uint64) (spelled uint64) {
 // nextField returns the range of the next space-delimited field in s that may contain a match, or an empty
 // range. start must be 0 or the offset of a space.
 func (m *orderMeter) nextField(s string, start int) (from, to int) {
-	for at := start; at < len(s); at++ {
-		if m.seconds[s[at]]&letterBit(byteAt(s, at+1)) == 0 || !m.mayBeginAt(s, at) {
+	for at := m.nextBigram(s, start); at < len(s); at = m.nextBigram(s, at+1) {
+		if !m.mayBeginAt(s, at) {
 			continue
 		}
 
@@ -300,6 +310,25 @@ func (m *orderMeter) nextField(s string, start int) (from, to int) {
 		return from, to
 	}
 	return 0, 0
+}
+
+// nextBigram returns the first offset in s, starting from at, whose two bytes pass m.seconds, or len(s).
+func (m *orderMeter) nextBigram(s string, at int) int {
+	// Few offsets pass, so test four of them with one branch.
+	seconds := &m.seconds
+	for ; at+5 <= len(s); at += 4 {
+		b := s[at : at+5]
+		front := seconds[b[0]]>>(b[1]%32) | seconds[b[1]]>>(b[2]%32)
+		back := seconds[b[2]]>>(b[3]%32) | seconds[b[3]]>>(b[4]%32)
+		if (front|back)&1 != 0 {
+			break
+		}
+	}
+
+	for at < len(s) && seconds[s[at]]&letterBit(byteAt(s, at+1)) == 0 {
+		at++
+	}
+	return at
 }
 
 // mayBeginAt reports whether a matching word may begin at a byte of s that has passed m.seconds.
