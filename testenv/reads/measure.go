@@ -17,6 +17,9 @@ import (
 // warmRequests is the number of warm-up requests sent to each server before a row is measured.
 const warmRequests = 100
 
+// visitorRequests is the number of distinct requests in a row that needs visitors. All are sent once as a warm-up.
+const visitorRequests = 300
+
 // server is Tidal or a peer.
 type server interface {
 	// send sends a request and reads the response, failing if it is an error.
@@ -33,6 +36,8 @@ type side struct {
 	requests []request
 	// fresh returns a request that the server has not seen. If it is set, measurements use it instead of requests.
 	fresh func() request
+	// write, if set, runs before each measured request.
+	write func(context.Context) error
 }
 
 // request returns the nth request.
@@ -50,6 +55,17 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		return b.vectorSides(ctx)
 	}
 	ours, theirs := side{server: b.tidal}, side{}
+	switch {
+	case r.needsVisitors:
+		err = b.loadVisitors(ctx)
+	case r.moves > 0:
+		err = b.tidal.once(ctx, vehicles, b.tidal.loadVehicles)
+		ours.write = func(ctx context.Context) error { return b.tidal.moveVehicles(ctx, r.moves) }
+	}
+	if err != nil {
+		return nil, "", err
+	}
+
 	random := rand.New(rand.NewPCG(7, 8))
 	for range rowRequests {
 		our, their := r.ask(random, b.data)
@@ -62,25 +78,34 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		theirs.server = b.postgres
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
-	case r.peer == peerUnsteered && b.small == nil:
+	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved}, r.peer) && b.smaller == 0:
 		theirs.server = b.tidal
 	}
 	sides = []side{ours}
 	if theirs.server != nil {
 		sides = append(sides, theirs)
 	}
+	// A visitor's first request loads postings and embeddings, which would penalize whichever side sent it.
+	warm := warmRequests
+	if r.needsVisitors {
+		warm = visitorRequests
+		for i := range sides {
+			sides[i].requests = sides[i].requests[:warm]
+		}
+	}
+
 	// Report the mean result count, to expose responses that are only cheap because they are empty.
 	var means []string
 	for _, s := range sides {
 		results := 0
-		for _, request := range s.requests[rowRequests-warmRequests:] {
+		for _, request := range s.requests[len(s.requests)-warm:] {
 			ids, err := s.server.ids(ctx, request)
 			if err != nil {
 				return nil, "", err
 			}
 			results += len(ids)
 		}
-		means = append(means, fmt.Sprintf("%.1f", float64(results)/warmRequests))
+		means = append(means, fmt.Sprintf("%.1f", float64(results)/float64(warm)))
 	}
 	return sides, strings.Join(means, ", "), nil
 }
@@ -177,6 +202,9 @@ func (b *bench) during(ctx context.Context, s server, work func() (requests int,
 
 // read sends requests sequentially for d, starting at index first.
 func (b *bench) read(ctx context.Context, s side, first int, d time.Duration) (usage, error) {
+	if s.write != nil {
+		return readAfterWrites(ctx, s, first, d)
+	}
 	return b.during(ctx, s.server, func() (n int, err error) {
 		for end := time.Now().Add(d); err == nil && (n == 0 || time.Now().Before(end)); n++ {
 			err = s.server.send(ctx, s.request(first+n))
