@@ -28,7 +28,7 @@ func NewKeysCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 		Short: "List, issue and revoke API keys, and sign scoped tokens",
 		Long: `List the keys that the members use, issue or revoke an API key on all hosts, or sign a scoped
 token. "new" and "former" only print a line for a key file. Like "scope", they work offline.`,
-		Example: "  tidalctl keys list\n  tidalctl keys issue shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
+		Example: "  tidalctl keys list\n  tidalctl keys issue shop --roles search,signal\n  tidalctl keys scope --from prod/keys/shop.key --name shop --collection films --user ann",
 	}, append(changes, newKeysListCmd(f), newKeysNewCmd(f), newKeysFormerCmd(f), newKeysScopeCmd(f))...)
 }
 
