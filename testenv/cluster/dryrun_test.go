@@ -165,6 +165,8 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"certificates renew":  {"": 64},
 		"config set":          {"drills.enabled=true": 64},
 		"config unset":        {"drills.enabled": 64},
+		"backup restore-step": {"inspect": 64},
+		"hosts restore":       {"DIR/store": 64},
 		"hosts set":           {"--via false": 64},
 		"members add":         {"d": 64},
 		"hosts start":         {"": 64},

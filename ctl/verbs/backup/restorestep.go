@@ -18,12 +18,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
 	"github.com/tidaldb/tidal/ctl/setup/restoration/onhost"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // newRestoreStepCmd returns the hosts' side of "tidalctl hosts restore". Everything that a restore does on a
 // host goes through this command, so sudo has to permit no other program.
 func newRestoreStepCmd(f *kit.Factory) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "restore-step STEP",
 		Short: "Carry out one step of a cluster restore on this host",
 		Long: `"tidalctl hosts restore" runs this command on the hosts. It reads a JSON request from stdin and writes
@@ -46,6 +47,9 @@ a JSON response to stdout. It is not meant to be run by hand.`,
 			return json.NewEncoder(f.IO.Out).Encode(response)
 		},
 	}
+	return f.WithPreview(cmd, func(context.Context, []string) ([]api.Check, error) {
+		return nil, kit.BadArgument("a step depends on the previous ones, so only a whole restore has a dry run", "tidalctl hosts restore --help")
+	})
 }
 
 func runRestoreStep(ctx context.Context, f *kit.Factory, step restoration.Step, request restoration.Request) (restoration.Response, error) {
