@@ -11,15 +11,18 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// InstallOverSSH is the usual --exec of a rotation. It copies the bundle first, because sudo can ask for a
+// CopyAndInstall is the usual --exec of a rotation. It copies the bundle first, because sudo can ask for a
 // password only if ssh's input is the terminal.
-const InstallOverSSH = `scp {bundle} {host}: && ssh -t {host} "sudo tidalctl bundle install {name}.bundle && rm {name}.bundle"`
+const CopyAndInstall = `scp {bundle} {host}: && ssh -t {host} "sudo tidalctl bundle install {name}.bundle && rm {name}.bundle"`
+
+// InstallOverSSH pipes the bundle to the host instead, which works only with NOPASSWD.
+const InstallOverSSH = "ssh {host} sudo tidalctl bundle install - < {bundle}"
 
 // FillInBundle expands a command template for the member in lag. The name and host need no quoting, because
 // they come from the cluster directory, which accepts only plain text.
 func FillInBundle(template string, lag rotation.Lag) string {
 	// scp needs brackets around an IPv6 address, whereas ssh rejects them.
-	if template == InstallOverSSH && strings.Contains(lag.Host, ":") {
+	if template == CopyAndInstall && strings.Contains(lag.Host, ":") {
 		template = strings.Replace(template, "{host}:", "'[{host}]:'", 1)
 	}
 	return strings.NewReplacer("{name}", lag.Member, "{host}", lag.Host, "{bundle}", words.Quote(lag.Bundle)).Replace(template)
@@ -81,7 +84,7 @@ func rotateByHand(q rotation.Request, s api.Status) (steps []Step) {
 	var installs []string
 	for _, m := range s.Regions {
 		host, _, _ := net.SplitHostPort(m.HTTPAddr)
-		installs = append(installs, FillInBundle(InstallOverSSH, rotation.Lag{Member: m.Name, Host: host, Bundle: "prod/" + m.Name + ".bundle"}))
+		installs = append(installs, FillInBundle(CopyAndInstall, rotation.Lag{Member: m.Name, Host: host, Bundle: "prod/" + m.Name + ".bundle"}))
 	}
 
 	command := RotateCommand(q)

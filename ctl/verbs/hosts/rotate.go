@@ -219,5 +219,5 @@ func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
 	return kit.Fixed(credential.KeyFileOf(dir.Written(bundle.APIKeys)).Names()...)(ctx)
 }
 
-// foldedInstall is runbooks.InstallOverSSH with line continuations, so that it fits the help.
-var foldedInstall = strings.ReplaceAll(runbooks.InstallOverSSH, " && ", " && \\\n      ")
+// foldedInstall is runbooks.CopyAndInstall with line continuations, so that it fits the help.
+var foldedInstall = strings.ReplaceAll(runbooks.CopyAndInstall, " && ", " && \\\n      ")

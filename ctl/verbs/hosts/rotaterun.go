@@ -447,7 +447,7 @@ func (o *rotateOptions) again(clientsReady bool) string {
 func installCommands(lags rotation.Lags) (lines []string) {
 	for _, lag := range lags {
 		if lag.Bundle != "" {
-			lines = append(lines, runbooks.FillInBundle(runbooks.InstallOverSSH, lag))
+			lines = append(lines, runbooks.FillInBundle(runbooks.CopyAndInstall, lag))
 		}
 	}
 	return lines
