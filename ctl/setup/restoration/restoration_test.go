@@ -21,14 +21,14 @@ func (w *world) mustRestore(o restoration.Options) *restoration.Restore {
 	return r
 }
 
-func (w *world) expectRefusal(o restoration.Options, code string) *restoration.RefusedError {
+func (w *world) expectRefusal(o restoration.Options, code string) (again string) {
 	w.t.Helper()
 	_, err := w.restore(o)
 	refused, ok := errors.AsType[*restoration.RefusedError](err)
 	if !ok || refused.Code != code {
 		w.t.Fatalf("the restore returned %v, want the refusal %s", err, code)
 	}
-	return refused
+	return refused.Again
 }
 
 func (w *world) expectData(want string) {
@@ -153,7 +153,7 @@ func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
 
 	w.machines[1].down = true
 	o := restoration.Options{Source: latest, Without: []string{"b"}}
-	o.Again = w.expectRefusal(o, restoration.CodeUnfinished).Again
+	o.Again = w.expectRefusal(o, restoration.CodeUnfinished)
 	w.mustRestore(o)
 
 	w.expectData("new1 AB")
