@@ -89,6 +89,7 @@ func (s *slowSite) partitionBehind(m *machine, batches int, duration time.Durati
 	}
 	pass(duration)
 
+	s.trafficAtHeal = s.traffic(m)
 	for _, other := range s.machines {
 		s.setCut(other, m, false)
 		s.setCut(m, other, false)

@@ -3,6 +3,7 @@
 package operator
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"flag"
@@ -39,6 +40,8 @@ type slowSite struct {
 	link    simnet.Link
 	leader  *machine
 	batches int // written so far
+
+	trafficAtHeal int // the far member's traffic when its partition ended
 }
 
 func newSlowSite(t *testing.T, link simnet.Link, nonVoters int) *slowSite {
@@ -159,7 +162,7 @@ func (s *slowSite) awaitIndex(m *machine, index uint64) {
 // measure runs a catch-up, which returns the number of bytes that m needed, and checks its cost.
 func (s *slowSite) measure(m *machine, catchUp func() (needed int)) {
 	began := time.Now()
-	sentBefore := s.traffic(m)
+	sentBefore := cmp.Or(s.trafficAtHeal, s.traffic(m)) // Entries begin to flow before a reconnect can be observed.
 	needed := float64(catchUp())
 
 	amplification := float64(s.traffic(m)-sentBefore) / needed
