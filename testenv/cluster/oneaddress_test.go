@@ -73,7 +73,7 @@ func (s *session) operate() {
 	}
 	for _, job := range []string{
 		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled", "members add d",
-		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync",
+		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync", "hosts restore /store",
 	} {
 		s.exits(ctl.ExitUsage, job, "tidalctl init") // So do these.
 	}
@@ -120,6 +120,7 @@ func (s *session) operate() {
 	s.run("backup prune copy --keep 1 --dry-run")
 	s.run("backup disable --yes", "no further backup is expected")
 	s.exits(ctl.ExitUsage, "backup enable nas:/orders", "another machine") // It runs on the host of a member.
+	s.exits(ctl.ExitUsage, "backup restore-step inspect --dry-run", "only a whole restore")
 
 	s.run("collections create songs --half-life 30d", "30d")
 	s.run("collections set songs --signal like=5", "like=5")
