@@ -67,6 +67,14 @@ func newAbsence(t *testing.T) *absence {
 	view := r.View()
 	a.log = &history{base: view.Position().Applied, term: max(a.source.dir.Vote(0).Term, away.dir.Vote(0).Term) + 1}
 	do(t, view.Close())
+
+	// The leader may have committed an entry of its own, such as a roster change, while the members were stopping. If only
+	// one of them has applied it, they have no common position to continue from.
+	base := a.log.base.Index
+	if s := away.Participating().Status(); s.Last < base || s.Commit > base || r.Status().Commit > base {
+		t.Logf("starting over: m2 has applied %d entries, and m3 has committed %d of %d", base, s.Commit, s.Last)
+		return newAbsence(t)
+	}
 	do(t, a.log.begin(shard.New(1, ids[1:], 2)))
 	a.log.fill(2)
 	a.left = a.log.last().Index
