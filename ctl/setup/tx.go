@@ -116,7 +116,11 @@ func (tx *Tx) Publish() error {
 		return err
 	}
 
-	tx.staged, tx.changed, tx.reconfigured = nil, false, false
+	// The changes are stored, so publishing again must not create another edition.
+	tx.staged = nil
+	tx.changed = false
+	tx.reconfigured = false
+
 	return errors.Join(tx.writeAll(archives), tx.deleteLeftovers())
 }
 
