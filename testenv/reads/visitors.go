@@ -42,8 +42,8 @@ func visitorFeed(r *rand.Rand, c *catalogue) request {
 	return page("/feed", "user", fmt.Sprint("visitor", r.IntN(c.visitors())))
 }
 
-// eightBoosts returns the maximum number of boosts. They are mild and overlap, so many combinations can reach
-// the page.
+// eightBoosts returns query parameters with eight boosts, the most that a request allows. The boosts are mild and
+// overlap, so items with many different combinations of them compete for the first page.
 func eightBoosts(r *rand.Rand) url.Values {
 	return url.Values{"boost": {
 		"rating>=5^1.2", "rating:3..7^1.1", "price<250^1.3", "price:100..400^1.1", "genre:g0|g2|g4|g6^1.2", "genre:g0|g1|g5^0.9",
