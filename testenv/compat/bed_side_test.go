@@ -25,7 +25,18 @@ import (
 const apiKey = "5f0c1d7e9a3b48c2b6e4f8a1d3c5e7f9"
 
 // build is the programs of one version.
-type build struct{ daemon, ctl string }
+type build struct {
+	daemon, ctl string
+	commit      string // empty for this tree
+}
+
+func treeBuild(t *testing.T) build {
+	return build{daemon: cluster.Binary(t), ctl: cluster.Ctl(t)}
+}
+
+func releasedBuild(t *testing.T, commit string) build {
+	return build{daemon: Program(t, commit, "tidald"), ctl: Program(t, commit, "tidalctl"), commit: commit}
+}
 
 // side is one of the two runs of a program: a cluster of one member, and the files of its operator.
 type side struct {

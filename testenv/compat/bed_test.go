@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-
-	"github.com/tidaldb/tidal/testenv/cluster"
 )
 
 var (
@@ -24,12 +22,12 @@ const fixedSeeds = 3
 // A program that works with a release works in the same way if its cluster is upgraded to this tree at any step.
 func TestSoak_ProgramsOfTheReleasesKeepWorking(t *testing.T) {
 	t.Parallel()
-	tree := build{cluster.Binary(t), cluster.Ctl(t)}
+	tree := treeBuild(t)
 	seen := &coverage{worked: map[string]bool{}, needed: map[*permitted]bool{}}
 	t.Cleanup(func() { seen.check(t) })
 
 	for _, commit := range []string{Previous, Latest} {
-		released := build{Program(t, commit, "tidald"), Program(t, commit, "tidalctl")}
+		released := releasedBuild(t, commit)
 		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 			t.Run(fmt.Sprintf("%s/%d", commit, seed), func(t *testing.T) {
 				t.Parallel()
@@ -76,7 +74,11 @@ func (g game) play(t *testing.T) {
 			continue
 		}
 
-		t.Errorf("%s\n%s\nthe release: %s\nthis tree:   %s", g.describe(i), d.text, want, got)
+		other := "this tree"
+		if i < g.upgradeAt {
+			other = "the release, in the other cluster"
+		}
+		t.Errorf("%s\n%s\nthe release: %s\n%s: %s", g.describe(i), d.text, want, other, got)
 		differences++
 		if differences == *reported {
 			t.FailNow()

@@ -122,7 +122,10 @@ func (a *author) searchDuringSync() {
 		if written.refusal != "" {
 			return written.outcome()
 		}
-		if err != nil {
+
+		// 0.5.0 sometimes loses the lamps in this race, a bug that 0.6.0 fixed. Its reference result is the one after the sync.
+		hasKnownRace := s.commit == Release050
+		if err != nil || hasKnownRace {
 			page = s.requestAs(token, http.MethodGet, path, nil)
 		}
 		return outcome{Refusal: page.refusal, Detail: page.detail, Matches: slices.Sorted(slices.Values(idsOf(page.body)))}

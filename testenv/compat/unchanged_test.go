@@ -10,8 +10,6 @@ import (
 	"net/url"
 	"slices"
 	"testing"
-
-	"github.com/tidaldb/tidal/testenv/cluster"
 )
 
 var previousWorkloads = flag.Bool("previous", false, "also compare the workloads with the release before the latest")
@@ -25,7 +23,7 @@ const maxWorkRatio = 1.5
 // personalized feeds depend on the cluster's salt.
 func TestSoak_UnchangedRequestsKeepResultsAndWork(t *testing.T) {
 	t.Parallel()
-	tree := build{cluster.Binary(t), cluster.Ctl(t)}
+	tree := treeBuild(t)
 	if *countStatements {
 		tree.daemon = instrumentedDaemon(t, root)
 	}
@@ -37,7 +35,7 @@ func TestSoak_UnchangedRequestsKeepResultsAndWork(t *testing.T) {
 
 	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
-			released := build{Program(t, commit, "tidald"), Program(t, commit, "tidalctl")}
+			released := releasedBuild(t, commit)
 			if *countStatements {
 				released.daemon = instrumentedDaemon(t, Source(t, commit))
 			}
