@@ -47,13 +47,27 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 		{
 			language: "english",
 			descriptions: append(
-				// These are too many to read in total, but not in any one shard.
 				slices.Repeat([]string{"a blood pressure gauge"}, 101),
 				"like star wars", "<b>Star</b> Wars", "a star is in STAR\nWARS",
 				"a star on the wall", "water for a star", "add to your list", "un Café Crème"),
 			want: map[string]results{
 				"starwa": {5, 3}, "toy": {1, 0}, "cafecre": {1, 1}, "bloodpres": {101, 101}, "bloodga": {101, 0},
 			},
+		},
+		{
+			language: "english",
+			descriptions: slices.Concat(
+				slices.Repeat([]string{"like star wars", "a star on the wall"}, 150),
+				[]string{"a tea pot", "a tv stand", "see the matrix", "a can opener", "you can dim it", "candle"}),
+			want: map[string]results{
+				"starwa": {300, 150}, "teapo": {1, 1}, "tvst": {1, 1}, "thematr": {1, 1}, "canopen": {1, 1}, "cand": {2, 1},
+			},
+		},
+		{
+			// These are too many to read in total, but not in any one shard. The results fill the page.
+			language:     "english",
+			descriptions: slices.Repeat([]string{"star wars poster"}, 2001),
+			want:         map[string]results{"starwa": {400, 400}, "starpo": {400, 0}, "starpost": {400, 0}},
 		},
 		{
 			language:     "turkish",
@@ -78,7 +92,7 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 
 // countAlike returns the number of results for text, whose ids and scores must be the same in both collections.
 func (p *pair) countAlike(t *testing.T, text string) int {
-	const limit = 200
+	const limit = 400
 	whole := p.scoredPages(t, query.SearchRequest{Collection: "whole", Text: text, Limit: limit}, limit, false)
 	parts := p.scoredPages(t, query.SearchRequest{Collection: "parts", Text: text, Limit: limit}, limit, false)
 	if !slices.Equal(whole, parts) {

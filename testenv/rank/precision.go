@@ -82,6 +82,7 @@ var expansions = []expansion{
 		rule: "unfinished halves", query: "starwa", finds: "Like Star Wars",
 		decoys: []string{"A star on the wall", "Water star", "One star. Wars follow", "It stars Walter"},
 	},
+	{rule: "short halves", query: "teapo", finds: "A tea pot", decoys: []string{"A pot of coffee"}},
 	{rule: "short halves", query: "toy", decoys: []string{"Add it to your list"}},
 	{rule: "short halves", query: "ink", decoys: []string{"Sizes in kilobytes"}},
 	{rule: "short halves", query: "canal", decoys: []string{"You can also fold it"}},

@@ -2,6 +2,7 @@ package interpret
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -13,79 +14,114 @@ import (
 // of another that add up to the query word, so the halves must be distinctive and adjacent.
 
 const (
-	// minSplitLetters is the length of the shortest word that is split. Shorter words span two adjacent words
-	// by chance, as "canal" does in "can also".
-	minSplitLetters = 6
-	// minHalfLetters is the minimum length of each half. Typo correction already covers one extra letter.
-	minHalfLetters = 2
+	// minSplitLetters is the length of the shortest word that is split.
+	minSplitLetters = 4
+	// minLettersAfterFunctionWord is the minimum length of the second half if the first is a function word.
+	// Those precede almost anything: "canal" spans "can also", and "forest" spans "for estimates".
+	minLettersAfterFunctionWord = 4
+
 	// maxHalvesItems limits the items that are read to check one split, in all shards together.
-	maxHalvesItems = 100
-	// distinctiveHalfLetters is the length from which two halves are accepted unchecked beyond that limit.
-	distinctiveHalfLetters = 4
+	maxHalvesItems = 2000
+	// Beyond that limit, a split is accepted if its halves are adjacent in minAdjacentPercent of a sample.
+	sampledHalvesItems = 100
+	minAdjacentPercent = 10
 
 	clauseEnds = ".,;:!?"
 )
 
-// shorterHalf returns the number of letters in the shorter of two halves.
-func shorterHalf(left, right string) int {
-	return min(utf8.RuneCountInString(left), utf8.RuneCountInString(right))
+// functionWords lists the frequent auxiliaries, pronouns and particles that are not stop words, because they can
+// matter in a query.
+var functionWords = map[string][]string{
+	"english": strings.Fields(`all am any be but can did do had has have he her his how if it its may me no not one
+		she so up us was we were who will you`),
 }
 
 // isPlausibleSplit reports whether a user may have meant the folded word left and a word that starts with
 // beginning.
 func (l Lexer) isPlausibleSplit(left, beginning string) bool {
-	letters := utf8.RuneCountInString(left) + utf8.RuneCountInString(beginning)
-	return letters >= minSplitLetters && shorterHalf(left, beginning) >= minHalfLetters && !l.isStopWord(left)
+	begunLetters := utf8.RuneCountInString(beginning)
+	if l.isStopWord(left) || slices.Contains(functionWords[l.schema.Searched().Language], left) {
+		return begunLetters >= minLettersAfterFunctionWord
+	}
+	return utf8.RuneCountInString(left)+begunLetters >= minSplitLetters
 }
 
-// checkHalves restricts the results of begunHalves, among the anticipated terms of the folded word plain, to
-// the items in which the halves are adjacent.
+// checkHalves restricts the results of begunHalves, among the anticipated terms of w, to the items in which the
+// halves are adjacent. It modifies anticipated.
 //
-// It runs after the terms have been chosen, when Items is the total of all shards, so every shard makes the
-// same decision. For the same reason, a term stays even if none of this store's items passes.
-func (e *expander) checkHalves(plain string, anticipated []Term) (kept []Term, err error) {
+// It runs after the terms have been chosen, when Items is the total of all shards, so every shard applies the
+// same limit. A term stays even if none of this store's items passes, so that all shards compute the same scores.
+func (e *expander) checkHalves(w *Word, anticipated []Term) error {
 	if !e.rules.ChecksSplits {
-		return anticipated, nil
+		return nil
 	}
 
-	kept = anticipated[:0]
-	for _, t := range anticipated {
+	for i := range anticipated {
+		t := &anticipated[i]
 		halves, isSplit := strings.CutSuffix(t.Term, openMark)
 		if !isSplit {
-			kept = append(kept, t)
 			continue
 		}
 
-		_, beginning, _ := strings.Cut(halves, termSeparator)
-		left := strings.TrimSuffix(plain, beginning)
-		switch {
-		case t.Items <= maxHalvesItems:
-			t.head, err = e.adjacentHalves(t, left, beginning)
-			if err != nil {
-				return nil, err
-			}
-			kept = append(kept, t)
-		case shorterHalf(left, beginning) >= distinctiveHalfLetters:
-			kept = append(kept, t)
-		default:
-			e.truncate(api.TruncatedCompletions)
+		candidates, err := e.postingsAddedBy(*t, w)
+		if err != nil {
+			return err
 		}
+
+		check := e.adjacentHalves
+		if t.Items > maxHalvesItems {
+			check = e.sampledHalves
+		}
+		_, beginning, _ := strings.Cut(halves, termSeparator)
+		left := strings.TrimSuffix(e.analyzer.Fold(w.Typed), beginning)
+		adjacent, err := check(candidates, left, beginning)
+		if err != nil {
+			return err
+		}
+		t.head = e.derive(t.Term, adjacent)
 	}
-	return kept, nil
+	return nil
 }
 
-// adjacentHalves reads t's items, and returns a head for those that pass hasAdjacent.
-func (d *dictionary) adjacentHalves(t Term, left, beginning string) (text.Head, error) {
-	candidates, err := postingsAmong(d.index, &Match{Term: t}, nil)
+// postingsAddedBy returns t's postings for the items that w does not find anyway. Often there are none to check:
+// "starw" is corrected to "star", which every item with "star wars" contains.
+func (d *dictionary) postingsAddedBy(t Term, w *Word) ([]text.Posting, error) {
+	all, err := postingsAmong(d.index, &Match{Term: t}, nil)
 	if err != nil {
-		return text.Head{}, err
+		return nil, err
 	}
 
-	var adjacent []text.Posting
+	found := d.index.NewSet()
+	w.Postings.AddTo(found)
+	return slices.DeleteFunc(all, func(p text.Posting) bool { return found.Has(p.Number) }), nil
+}
+
+// sampledHalves returns either all candidates or none, depending on an evenly spaced sample. A phrase such as
+// "star wars" is adjacent in most items that contain its words, whereas chance halves hardly ever are.
+func (d *dictionary) sampledHalves(candidates []text.Posting, left, beginning string) ([]text.Posting, error) {
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+	d.truncate(api.TruncatedCompletions)
+
+	sample := make([]text.Posting, min(len(candidates), sampledHalvesItems))
+	for i := range sample {
+		sample[i] = candidates[i*len(candidates)/len(sample)]
+	}
+
+	adjacent, err := d.adjacentHalves(sample, left, beginning)
+	if err != nil || 100*len(adjacent) < minAdjacentPercent*len(sample) {
+		return nil, err
+	}
+	return candidates, nil
+}
+
+// adjacentHalves reads the candidates' items, and returns those that pass hasAdjacent.
+func (d *dictionary) adjacentHalves(candidates []text.Posting, left, beginning string) (adjacent []text.Posting, _ error) {
 	for _, posting := range candidates {
 		attrs, err := d.index.Attrs(posting.Number)
 		if err != nil {
-			return text.Head{}, err
+			return nil, err
 		}
 		if isClearlyApart(attrs, left, beginning) {
 			continue
@@ -98,7 +134,7 @@ func (d *dictionary) adjacentHalves(t Term, left, beginning string) (text.Head, 
 			}
 		}
 	}
-	return d.derive(t.Term, adjacent), nil
+	return adjacent, nil
 }
 
 // isClearlyApart reports whether the stored JSON contains left, but never before beginning. This rejects most

@@ -124,11 +124,6 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		terms, anticipated[i] = cutAnticipated(terms)
 
 		plain := e.analyzer.Fold(w.word)
-		anticipated[i], err = e.checkHalves(plain, anticipated[i])
-		if err != nil {
-			return nil, err
-		}
-
 		matches := weigh(terms, index.Stats, func(t *Term) uint64 {
 			if r.Unweighted {
 				return t.Weight
@@ -142,6 +137,10 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		q.Words[i] = Word{Typed: w.word, Stem: w.term, Matches: matches, Postings: postings, Small: w.small && !r.AllWords, Possessive: w.possessive}
 		q.Words[i].Sure, err = surePostings(index, matches)
 		if err != nil {
+			return nil, err
+		}
+
+		if err := e.checkHalves(&q.Words[i], anticipated[i]); err != nil {
 			return nil, err
 		}
 	}
