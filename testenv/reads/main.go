@@ -43,6 +43,7 @@ type options struct {
 	kept, smallerKept string // data directories
 	memory            int    // MiB
 	reuse             string // a directory for the servers
+	warm              bool
 }
 
 func main() {
@@ -61,6 +62,7 @@ func main() {
 	flag.StringVar(&o.smallerKept, "smaller-data", "", "with -data, the same for -smaller")
 	flag.IntVar(&o.memory, "memory", 0, "the MiB of a container, for which each Tidal gets the GOMEMLIMIT of the chart (default: no limit)")
 	flag.StringVar(&o.reuse, "reuse", "", "a directory in which Tidal and Meilisearch keep their data, so that the next run need not load it")
+	flag.BoolVar(&o.warm, "warm", false, "send all of a row's requests once before measuring it (default: measure shortly after a restart)")
 	names := flag.String("rows", "", "rows, separated by commas (default: all): "+rowNames()+"; with -data, the reads of testenv/site/shop")
 	flag.Parse()
 	log.SetFlags(log.Ltime)

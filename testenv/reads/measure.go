@@ -85,8 +85,13 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	if theirs.server != nil {
 		sides = append(sides, theirs)
 	}
-	// A visitor's first request loads postings and embeddings, which would penalize whichever side sent it.
+
 	warm := warmRequests
+	if b.warm {
+		warm = rowRequests
+	}
+
+	// A visitor's first request loads postings and embeddings, which would penalize whichever side sent it.
 	if r.needsVisitors {
 		warm = visitorRequests
 		for i := range sides {
