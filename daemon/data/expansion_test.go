@@ -64,7 +64,29 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			},
 		},
 		{
-			// These are too many to read in total, but not in any one shard. The results fill the page.
+			// A few relevant items among thousands that merely contain both halves.
+			language: "english",
+			descriptions: slices.Concat(
+				slices.Repeat([]string{"a five star cotton shirt, machine washable"}, 2500),
+				slices.Repeat([]string{"star wars poster"}, 150)),
+			want: map[string]results{"starwa": {400, 150}},
+		},
+		{
+			// Beyond the limit on reads, the items that rank first are the ones checked.
+			language: "english",
+			descriptions: slices.Concat(
+				slices.Repeat([]string{"a five star cotton shirt, machine washable"}, 5100),
+				slices.Repeat([]string{"star wars poster of the death star"}, 150)),
+			want: map[string]results{"starwa": {400, 150}},
+		},
+		{
+			// A sample with a fixed stride would see only the posters.
+			language:     "english",
+			descriptions: slices.Repeat([]string{"star wars poster", "star on wall"}, 320),
+			want:         map[string]results{"starwa": {400, 320}},
+		},
+		{
+			// These are sampled. The results fill the page.
 			language:     "english",
 			descriptions: slices.Repeat([]string{"star wars poster"}, 2001),
 			want:         map[string]results{"starwa": {400, 400}, "starpo": {400, 0}, "starpost": {400, 0}},

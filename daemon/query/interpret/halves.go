@@ -2,6 +2,7 @@ package interpret
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -20,11 +21,12 @@ const (
 	// Those precede almost anything: "canal" spans "can also", and "forest" spans "for estimates".
 	minLettersAfterFunctionWord = 4
 
-	// maxHalvesItems limits the items that are read to check one split, in all shards together.
-	maxHalvesItems = 2000
-	// Beyond that limit, a split is accepted if its halves are adjacent in minAdjacentPercent of a sample.
-	sampledHalvesItems = 100
-	minAdjacentPercent = 10
+	// If more than frequentHalvesItems items in all shards contain both halves, sampledHalvesItems of them are
+	// checked first. A fixed phrase such as "star wars" passes in all of those, which saves reading the rest.
+	frequentHalvesItems = 500
+	sampledHalvesItems  = 64
+	// maxHalvesItems limits the items that a store reads to check one split.
+	maxHalvesItems = 5000
 
 	clauseEnds = ".,;:!?"
 )
@@ -69,8 +71,8 @@ func (e *expander) checkHalves(w *Word, anticipated []Term) error {
 		}
 
 		check := e.adjacentHalves
-		if t.Items > maxHalvesItems {
-			check = e.sampledHalves
+		if t.Items > frequentHalvesItems {
+			check = e.frequentHalves
 		}
 		_, beginning, _ := strings.Cut(halves, termSeparator)
 		left := strings.TrimSuffix(e.analyzer.Fold(w.Typed), beginning)
@@ -96,24 +98,45 @@ func (d *dictionary) postingsAddedBy(t Term, w *Word) ([]text.Posting, error) {
 	return slices.DeleteFunc(all, func(p text.Posting) bool { return found.Has(p.Number) }), nil
 }
 
-// sampledHalves returns either all candidates or none, depending on an evenly spaced sample. A phrase such as
-// "star wars" is adjacent in most items that contain its words, whereas chance halves hardly ever are.
-func (d *dictionary) sampledHalves(candidates []text.Posting, left, beginning string) ([]text.Posting, error) {
-	if len(candidates) == 0 {
-		return nil, nil
-	}
-	d.truncate(api.TruncatedCompletions)
-
-	sample := make([]text.Posting, min(len(candidates), sampledHalvesItems))
-	for i := range sample {
-		sample[i] = candidates[i*len(candidates)/len(sample)]
-	}
-
+// frequentHalves is like adjacentHalves, but bounds the number of reads. It may reorder candidates.
+func (d *dictionary) frequentHalves(candidates []text.Posting, left, beginning string) ([]text.Posting, error) {
+	sample := samplePostings(candidates, sampledHalvesItems)
 	adjacent, err := d.adjacentHalves(sample, left, beginning)
-	if err != nil || 100*len(adjacent) < minAdjacentPercent*len(sample) {
-		return nil, err
+	switch {
+	case err != nil || len(sample) == len(candidates):
+		return adjacent, err
+	case len(adjacent) == len(sample):
+		return candidates, nil
+	case len(candidates) <= maxHalvesItems:
+		return d.adjacentHalves(candidates, left, beginning)
 	}
-	return candidates, nil
+
+	// Check the items that would rank first. The others stay only if they are more likely right than wrong.
+	d.truncate(api.TruncatedCompletions)
+	isMostlyAdjacent := 2*len(adjacent) > len(sample)
+	slices.SortStableFunc(candidates, func(a, b text.Posting) int { return cmp.Compare(b.Weight, a.Weight) })
+
+	adjacent, err = d.adjacentHalves(candidates[:maxHalvesItems], left, beginning)
+	if err == nil && isMostlyAdjacent {
+		adjacent = append(adjacent, candidates[maxHalvesItems:]...)
+	}
+	return adjacent, err
+}
+
+// samplePostings returns a deterministic sample of at most size postings. It uses the golden ratio sequence, because
+// a fixed stride can coincide with a pattern in the catalogue, such as each product's variants.
+func samplePostings(all []text.Posting, size int) []text.Posting {
+	const goldenRatio = 0x9E3779B9 // its fractional part, in 32 bits
+	if len(all) <= size {
+		return all
+	}
+
+	sample := make([]text.Posting, size)
+	for i := range sample {
+		fraction := uint64(uint32(i) * goldenRatio)
+		sample[i] = all[fraction*uint64(len(all))>>32]
+	}
+	return sample
 }
 
 // adjacentHalves reads the candidates' items, and returns those that pass hasAdjacent.
