@@ -60,18 +60,40 @@ const Full = 1000
 // Scores returns the score of each weight of a term that is in n items, by BM25 with k1 = 1.2 and b = 0.75. All scores are
 // multiplied by match/Full. They are below 230,000.
 func (s Stats) Scores(n, match uint64) (scores [256]uint32) {
-	// ln((items + 1) / (n + 1/2)), in score units: Log2 has 16 binary places, and ln 2 is 6931 units.
-	rarity := uint64(Log2(2*(max(s.Items, n)+1))-Log2(2*n+1)) * 6931 >> 16
-	average := max(s.Length*16/max(s.Items, 1), 1)
+	rarity := s.rarity(n)
+	average := s.averageLength()
 	for length := range Weight(32) {
-		// All terms are multiplied by 2 · 4096.
-		saturation := (6*4096 + 18*4096*16*length.Length()/average) / 10
+		saturation := saturationOf(length, average)
 		for class, frequency := range frequencies {
-			frequency *= 4096
-			scores[Weight(class)<<5|length] = uint32(rarity * frequency / (frequency + saturation) * match / Full)
+			scores[Weight(class)<<5|length] = uint32(bm25(rarity, frequency, saturation) * match / Full)
 		}
 	}
 	return scores
+}
+
+// Score returns Scores(n, Full)[w] without computing the rest of the table.
+func (s Stats) Score(n uint64, w Weight) uint32 {
+	saturation := saturationOf(w, s.averageLength())
+	return uint32(bm25(s.rarity(n), frequencies[w>>5], saturation))
+}
+
+// rarity returns the inverse document frequency of a term that is in n items.
+func (s Stats) rarity(n uint64) uint64 {
+	// ln((items + 1) / (n + 1/2)), in score units: Log2 has 16 binary places, and ln 2 is 6931 units.
+	return uint64(Log2(2*(max(s.Items, n)+1))-Log2(2*n+1)) * 6931 >> 16
+}
+
+// averageLength returns the average document length, multiplied by 16.
+func (s Stats) averageLength() uint64 { return max(s.Length*16/max(s.Items, 1), 1) }
+
+// saturationOf returns BM25's k1 · (1 - b + b · length / average), multiplied by 2 · 4096.
+func saturationOf(w Weight, average uint64) uint64 {
+	return (6*4096 + 18*4096*16*w.Length()/average) / 10
+}
+
+func bm25(rarity, frequency, saturation uint64) uint64 {
+	frequency *= 4096
+	return rarity * frequency / (frequency + saturation)
 }
 
 // MatchScores returns Scores for an item that matches, so each is at least 1.

@@ -319,3 +319,16 @@ func TestRemaining_RemovesPostingsFromEveryAddedHead(t *testing.T) {
 		t.Errorf("Remaining = %v, %v, want %v", got, err, want)
 	}
 }
+
+func TestScore_AgreesWithTheTable(t *testing.T) {
+	t.Parallel()
+	for _, stats := range []Stats{{}, {Items: 3, Length: 700}, {Items: 1_000_000, Length: 4_000_000_000}} {
+		for _, n := range []uint64{0, 1, 3, 50_000} {
+			for weight, want := range stats.Scores(n, Full) {
+				if got := stats.Score(n, Weight(weight)); got != want {
+					t.Fatalf("%+v, %d items, weight %d: score %d, want %d", stats, n, weight, got, want)
+				}
+			}
+		}
+	}
+}

@@ -164,7 +164,7 @@ func Frequent(most map[string]text.Weight, titles []string) (words []AlikeWord) 
 func Rarest(words []AlikeWord, s text.Stats) []AlikeWord {
 	for i := range words {
 		w := &words[i]
-		w.Worth = s.Scores(uint64(w.Items), text.Full)[w.weight]
+		w.Worth = s.Score(uint64(w.Items), w.weight)
 	}
 	words = slices.DeleteFunc(words, func(w AlikeWord) bool { return w.Items < 2 || w.Worth == 0 })
 	slices.SortStableFunc(words, func(a, b AlikeWord) int { return cmp.Compare(b.Worth, a.Worth) })

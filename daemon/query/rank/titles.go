@@ -43,7 +43,7 @@ func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
 	var titles, others []AlikeWord
 	for _, w := range words {
 		if w.Title {
-			w.Worth = s.Scores(uint64(w.Items), text.Full)[w.weight]
+			w.Worth = s.Score(uint64(w.Items), w.weight)
 			titles = append(titles, w)
 		} else {
 			others = append(others, w)
