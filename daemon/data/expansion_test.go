@@ -76,8 +76,19 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			language: "english",
 			descriptions: slices.Concat(
 				slices.Repeat([]string{"a five star cotton shirt, machine washable"}, 5100),
-				slices.Repeat([]string{"star wars poster of the death star"}, 150)),
+				slices.Repeat([]string{"star wars poster"}, 150)),
 			want: map[string]results{"starwa": {400, 150}},
+		},
+		{
+			language: "english",
+			descriptions: []string{
+				"this study", "compared with", "hear the bell", "une École Normale", "Caf&eacute; noir",
+				"new\nrain coat", "rain - coat", "rain on a train coat", "чайная ложка", "ложка чайная",
+			},
+			want: map[string]results{
+				"thisstu": {1, 1}, "comparedwi": {1, 1}, "hearth": {1, 0}, "ecolenor": {1, 1}, "cafenoi": {1, 1},
+				"raincoa": {3, 2}, "чайнаялож": {2, 1},
+			},
 		},
 		{
 			// A sample with a fixed stride would see only the posters.

@@ -26,6 +26,8 @@ type dictionary struct {
 	derived   map[string]text.Head // by Term.Term
 	truncated []string
 
+	tokenizedItems int // by admitsHalves
+
 	writingApart map[spacedItem]bool // the results of writesApart for open spacings
 }
 

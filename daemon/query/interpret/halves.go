@@ -1,7 +1,6 @@
 package interpret
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -17,9 +16,9 @@ import (
 const (
 	// minSplitLetters is the length of the shortest word that is split.
 	minSplitLetters = 4
-	// minLettersAfterFunctionWord is the minimum length of the second half if the first is a function word.
-	// Those precede almost anything: "canal" spans "can also", and "forest" spans "for estimates".
-	minLettersAfterFunctionWord = 4
+	// minFunctionSplitLetters replaces it if a half is a function word. Those occur next to almost anything:
+	// "canal" spans "can also", and "hearth" spans "hear the".
+	minFunctionSplitLetters = 7
 
 	// If more than frequentHalvesItems items in all shards contain both halves, sampledHalvesItems of them are
 	// checked first. A fixed phrase such as "star wars" passes in all of those, which saves reading the rest.
@@ -27,8 +26,8 @@ const (
 	sampledHalvesItems  = 64
 	// maxHalvesItems limits the items that a store reads to check one split.
 	maxHalvesItems = 5000
-
-	clauseEnds = ".,;:!?"
+	// maxTokenizedItems limits how many of those items are tokenized, for all splits together.
+	maxTokenizedItems = 100
 )
 
 // functionWords lists the frequent auxiliaries, pronouns and particles that are not stop words, because they can
@@ -41,11 +40,17 @@ var functionWords = map[string][]string{
 // isPlausibleSplit reports whether a user may have meant the folded word left and a word that starts with
 // beginning.
 func (l Lexer) isPlausibleSplit(left, beginning string) bool {
-	begunLetters := utf8.RuneCountInString(beginning)
+	letters := utf8.RuneCountInString(left) + utf8.RuneCountInString(beginning)
 	if l.isStopWord(left) || slices.Contains(functionWords[l.schema.Searched().Language], left) {
-		return begunLetters >= minLettersAfterFunctionWord
+		return letters >= minFunctionSplitLetters
 	}
-	return utf8.RuneCountInString(left)+begunLetters >= minSplitLetters
+	return letters >= minSplitLetters
+}
+
+// mayFollow reports whether the folded word next, which starts with beginning, is a plausible second half.
+func (l Lexer) mayFollow(next, left, beginning string) bool {
+	letters := utf8.RuneCountInString(left) + utf8.RuneCountInString(beginning)
+	return letters >= minFunctionSplitLetters || !l.isStopWord(next)
 }
 
 // checkHalves restricts the results of begunHalves, among the anticipated terms of w, to the items in which the
@@ -65,6 +70,17 @@ func (e *expander) checkHalves(w *Word, anticipated []Term) error {
 			continue
 		}
 
+		stem, beginning, _ := strings.Cut(halves, termSeparator)
+		left := strings.TrimSuffix(e.analyzer.Fold(w.Typed), beginning)
+		occurs, err := e.mayOccur(left, stem)
+		if err != nil {
+			return err
+		}
+		if !occurs {
+			t.head = e.derive(t.Term, nil)
+			continue
+		}
+
 		candidates, err := e.postingsAddedBy(*t, w)
 		if err != nil {
 			return err
@@ -74,8 +90,6 @@ func (e *expander) checkHalves(w *Word, anticipated []Term) error {
 		if t.Items > frequentHalvesItems {
 			check = e.frequentHalves
 		}
-		_, beginning, _ := strings.Cut(halves, termSeparator)
-		left := strings.TrimSuffix(e.analyzer.Fold(w.Typed), beginning)
 		adjacent, err := check(candidates, left, beginning)
 		if err != nil {
 			return err
@@ -83,6 +97,22 @@ func (e *expander) checkHalves(w *Word, anticipated []Term) error {
 		t.head = e.derive(t.Term, adjacent)
 	}
 	return nil
+}
+
+// mayOccur reports whether any item may contain the folded word plain itself, and not just its stem. That saves
+// reading every item with "these" for the split "thesed" + "a".
+func (d *dictionary) mayOccur(plain, stem string) (bool, error) {
+	// A word is indexed as a form unless it is a prefix of its stem. With accents, it may have another stem.
+	if strings.HasPrefix(stem, plain) {
+		return true, nil
+	}
+	stems, err := d.withBegun(nil, plain, 1)
+	if err != nil || len(stems) > 0 {
+		return len(stems) > 0, err
+	}
+
+	forms, err := d.scan("written", text.FormPrefix(plain)+":", func([]byte) uint64 { return text.Full })
+	return len(forms) > 0, err
 }
 
 // postingsAddedBy returns t's postings for the items that w does not find anyway. Often there are none to check:
@@ -100,11 +130,20 @@ func (d *dictionary) postingsAddedBy(t Term, w *Word) ([]text.Posting, error) {
 
 // frequentHalves is like adjacentHalves, but bounds the number of reads. It may reorder candidates.
 func (d *dictionary) frequentHalves(candidates []text.Posting, left, beginning string) ([]text.Posting, error) {
+	if len(candidates) <= sampledHalvesItems {
+		return d.adjacentHalves(candidates, left, beginning)
+	}
+
+	// The sample includes the item that would rank first, where a mistake is the most visible.
+	scores := d.index.Stats.Scores(1, text.Full)
+	bestFirst := func(a, b text.Posting) int { return cmp.Compare(scores[b.Weight], scores[a.Weight]) }
 	sample := samplePostings(candidates, sampledHalvesItems)
+	sample[0] = slices.MinFunc(candidates, bestFirst)
+
 	adjacent, err := d.adjacentHalves(sample, left, beginning)
 	switch {
-	case err != nil || len(sample) == len(candidates):
-		return adjacent, err
+	case err != nil:
+		return nil, err
 	case len(adjacent) == len(sample):
 		return candidates, nil
 	case len(candidates) <= maxHalvesItems:
@@ -114,7 +153,7 @@ func (d *dictionary) frequentHalves(candidates []text.Posting, left, beginning s
 	// Check the items that would rank first. The others stay only if they are more likely right than wrong.
 	d.truncate(api.TruncatedCompletions)
 	isMostlyAdjacent := 2*len(adjacent) > len(sample)
-	slices.SortStableFunc(candidates, func(a, b text.Posting) int { return cmp.Compare(b.Weight, a.Weight) })
+	slices.SortStableFunc(candidates, bestFirst)
 
 	adjacent, err = d.adjacentHalves(candidates[:maxHalvesItems], left, beginning)
 	if err == nil && isMostlyAdjacent {
@@ -123,13 +162,10 @@ func (d *dictionary) frequentHalves(candidates []text.Posting, left, beginning s
 	return adjacent, err
 }
 
-// samplePostings returns a deterministic sample of at most size postings. It uses the golden ratio sequence, because
+// samplePostings returns a deterministic sample of size postings. It uses the golden ratio sequence, because
 // a fixed stride can coincide with a pattern in the catalogue, such as each product's variants.
 func samplePostings(all []text.Posting, size int) []text.Posting {
 	const goldenRatio = 0x9E3779B9 // its fractional part, in 32 bits
-	if len(all) <= size {
-		return all
-	}
 
 	sample := make([]text.Posting, size)
 	for i := range sample {
@@ -139,85 +175,34 @@ func samplePostings(all []text.Posting, size int) []text.Posting {
 	return sample
 }
 
-// adjacentHalves reads the candidates' items, and returns those that pass hasAdjacent.
+// adjacentHalves reads the candidates' items, and returns those in which the halves are adjacent.
 func (d *dictionary) adjacentHalves(candidates []text.Posting, left, beginning string) (adjacent []text.Posting, _ error) {
 	for _, posting := range candidates {
 		attrs, err := d.index.Attrs(posting.Number)
 		if err != nil {
 			return nil, err
 		}
-		if isClearlyApart(attrs, left, beginning) {
-			continue
-		}
-
-		for value := range d.schema.Texts(attrs) {
-			if d.hasAdjacent(value, left, beginning) {
-				adjacent = append(adjacent, posting)
-				break
-			}
+		if d.admitsHalves(attrs, left, beginning) {
+			adjacent = append(adjacent, posting)
 		}
 	}
 	return adjacent, nil
 }
 
-// isClearlyApart reports whether the stored JSON contains left, but never before beginning. This rejects most
-// items without the cost of stripping their markup and tokenizing them.
-func isClearlyApart(attrs []byte, left, beginning string) bool {
-	word := []byte(left)
-	occurs := false
-	for at := 0; at+len(word) < len(attrs); at++ {
-		end := at + len(word)
-		if attrs[at]|0x20 != word[0] || !bytes.EqualFold(attrs[at:end], word) {
-			continue
+// admitsHalves reports whether the halves are adjacent in attrs. Once the query has tokenized maxTokenizedItems, an
+// item gets the benefit of the doubt.
+func (d *dictionary) admitsHalves(attrs []byte, left, beginning string) bool {
+	// The scan sees all attributes, and hidden ones must have no effect.
+	if !d.index.Scope.SomeAttributes {
+		if result := d.scanHalves(attrs, left, beginning); result != maybeAdjacent {
+			return result == clearlyAdjacent
 		}
-		if mayContinueWith(attrs[end:], beginning) {
-			return false
-		}
-		occurs = true
 	}
-	return occurs
-}
 
-// mayContinueWith reports whether rest, which is not empty, may start with a gap and then beginning. It gives
-// markup, escapes and accents the benefit of the doubt.
-func mayContinueWith(rest []byte, beginning string) bool {
-	isLetter := func(b byte) bool { return b|0x20 >= 'a' && b|0x20 <= 'z' }
-	if isLetter(rest[0]) || strings.IndexByte(clauseEnds, rest[0]) >= 0 {
-		return false
-	}
-	if rest[0] != ' ' {
+	if d.tokenizedItems == maxTokenizedItems {
+		d.truncate(api.TruncatedCompletions)
 		return true
 	}
-
-	next := rest[1:]
-	for i := 0; i < min(len(next), len(beginning)) && isLetter(next[i]); i++ {
-		if next[i]|0x20 != beginning[i] {
-			return false
-		}
-	}
-	return true
-}
-
-// hasAdjacent reports whether value contains the folded word left directly before a word that starts with
-// beginning. That word must be in the same clause, and not a stop word: "hearth" does not mean "hear the".
-func (l Lexer) hasAdjacent(value, left, beginning string) bool {
-	previous, previousEnd := "", 0
-	for start, end := range text.Places(value) {
-		word := value[start:end]
-		isCandidate := previousEnd < start && mayShareInitial(previous, left) && mayShareInitial(word, beginning)
-		if isCandidate && l.analyzer.Fold(previous) == left {
-			next := l.analyzer.Fold(word)
-			endsClause := strings.ContainsAny(value[previousEnd:start], clauseEnds)
-			if !endsClause && strings.HasPrefix(next, beginning) && !l.isStopWord(next) {
-				return true
-			}
-		}
-		previous, previousEnd = word, end
-	}
-	return false
-}
-
-// mayShareInitial rules out most words without the cost of folding them.
-func mayShareInitial(word, folded string) bool {
-	return word != "" && (word[0] >= utf8.RuneSelf || word[0]|0x20 == folded[0])
+	d.tokenizedItems++
+	return d.hasAdjacentText(attrs, left, beginning)
 }

@@ -1,0 +1,45 @@
+package interpret
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+func TestScanHalves_AgreesWithTheTokenizer(t *testing.T) {
+	t.Parallel()
+	c := &entity.Collection{}
+	c.Analysis = text.Latest
+	lexer := NewLexer(c, c.Analyzer())
+
+	words := strings.Fields("star star STAR Štar stár stars lodestar wars Wars wárs wall west 4 &Scaron;tar")
+	gaps := []string{" ", " ", " ", "-", " - ", ", ", ". ", "\n", " (", ") ", " <b>", "</b> ", "&nbsp;", "—", ` "`}
+	random := rand.New(rand.NewPCG(1, 2))
+
+	seen := map[adjacency]bool{}
+	for range 5000 {
+		var description strings.Builder
+		for range 3 {
+			description.WriteString(words[random.IntN(len(words))])
+			description.WriteString(gaps[random.IntN(len(gaps))])
+		}
+		attrs, err := json.Marshal(map[string]string{"about": description.String()})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got := lexer.scanHalves(attrs, "star", "wa")
+		seen[got] = true
+		want := lexer.hasAdjacentText(attrs, "star", "wa")
+		if got != maybeAdjacent && (got == clearlyAdjacent) != want {
+			t.Fatalf("%s: the scan returns %d, but adjacent is %t", attrs, got, want)
+		}
+	}
+	if !seen[clearlyApart] || !seen[clearlyAdjacent] {
+		t.Errorf("the scan only returned %v", seen)
+	}
+}
