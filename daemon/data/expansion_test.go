@@ -91,6 +91,14 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			},
 		},
 		{
+			// Only the tokenizer can decide these.
+			language: "english",
+			descriptions: slices.Concat(
+				slices.Repeat([]string{"crème et tarte brûlée", "площадь красная"}, 390),
+				slices.Repeat([]string{"crème brûlée", "красная площадь"}, 10)),
+			want: map[string]results{"cremebru": {400, 10}, "краснаяпло": {400, 10}},
+		},
+		{
 			// A sample with a fixed stride would see only the posters.
 			language:     "english",
 			descriptions: slices.Repeat([]string{"star wars poster", "star on wall"}, 320),

@@ -142,9 +142,10 @@ func needsDecoding(b byte) bool { return b >= utf8.RuneSelf || b == '\\' || b ==
 func isASCIILetter(b byte) bool { return b|0x20 >= 'a' && b|0x20 <= 'z' }
 
 // hasAdjacentText is the exact form of scanHalves. It reads only the searched attributes.
-func (l Lexer) hasAdjacentText(attrs []byte, left, beginning string) bool {
-	for value := range l.schema.Texts(attrs) {
-		if l.hasAdjacent(value, left, beginning) {
+func (d *dictionary) hasAdjacentText(attrs []byte, left, beginning string) bool {
+	for value := range d.schema.Texts(attrs) {
+		d.tokenizedBytes += len(value)
+		if d.hasAdjacent(value, left, beginning) {
 			return true
 		}
 	}

@@ -14,7 +14,7 @@ func TestScanHalves_AgreesWithTheTokenizer(t *testing.T) {
 	t.Parallel()
 	c := &entity.Collection{}
 	c.Analysis = text.Latest
-	lexer := NewLexer(c, c.Analyzer())
+	d := &dictionary{Lexer: NewLexer(c, c.Analyzer())}
 
 	words := strings.Fields("star star STAR Štar stár stars lodestar wars Wars wárs wall west 4 &Scaron;tar")
 	gaps := []string{" ", " ", " ", "-", " - ", ", ", ". ", "\n", " (", ") ", " <b>", "</b> ", "&nbsp;", "—", ` "`}
@@ -32,9 +32,9 @@ func TestScanHalves_AgreesWithTheTokenizer(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		got := lexer.scanHalves(attrs, "star", "wa")
+		got := d.scanHalves(attrs, "star", "wa")
 		seen[got] = true
-		want := lexer.hasAdjacentText(attrs, "star", "wa")
+		want := d.hasAdjacentText(attrs, "star", "wa")
 		if got != maybeAdjacent && (got == clearlyAdjacent) != want {
 			t.Fatalf("%s: the scan returns %d, but adjacent is %t", attrs, got, want)
 		}

@@ -26,7 +26,7 @@ type dictionary struct {
 	derived   map[string]text.Head // by Term.Term
 	truncated []string
 
-	tokenizedItems int // by admitsHalves
+	tokenizedBytes int // by hasAdjacentText
 
 	writingApart map[spacedItem]bool // the results of writesApart for open spacings
 }

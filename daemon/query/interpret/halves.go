@@ -26,8 +26,8 @@ const (
 	sampledHalvesItems  = 64
 	// maxHalvesItems limits the items that a store reads to check one split.
 	maxHalvesItems = 5000
-	// maxTokenizedItems limits how many of those items are tokenized, for all splits together.
-	maxTokenizedItems = 100
+	// maxTokenizedBytes limits how much of those items' text is tokenized, for all splits together.
+	maxTokenizedBytes = 150_000
 )
 
 // functionWords lists the frequent auxiliaries, pronouns and particles that are not stop words, because they can
@@ -189,7 +189,7 @@ func (d *dictionary) adjacentHalves(candidates []text.Posting, left, beginning s
 	return adjacent, nil
 }
 
-// admitsHalves reports whether the halves are adjacent in attrs. Once the query has tokenized maxTokenizedItems, an
+// admitsHalves reports whether the halves are adjacent in attrs. Once the query has tokenized maxTokenizedBytes, an
 // item gets the benefit of the doubt.
 func (d *dictionary) admitsHalves(attrs []byte, left, beginning string) bool {
 	// The scan sees all attributes, and hidden ones must have no effect.
@@ -199,10 +199,9 @@ func (d *dictionary) admitsHalves(attrs []byte, left, beginning string) bool {
 		}
 	}
 
-	if d.tokenizedItems == maxTokenizedItems {
+	if d.tokenizedBytes >= maxTokenizedBytes {
 		d.truncate(api.TruncatedCompletions)
 		return true
 	}
-	d.tokenizedItems++
 	return d.hasAdjacentText(attrs, left, beginning)
 }
