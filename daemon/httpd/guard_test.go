@@ -109,7 +109,11 @@ func TestWriteForMember_NeedsTheCredential(t *testing.T) {
 	} {
 		s := New(Options{Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Access: tc.access})
 		results, err := s.WriteForMember(t.Context(), "another cluster", make([]proxy.Write, 1))
-		if err != nil || len(results) != 1 || api.ProblemOf(results[0].Err).Code != tc.want {
+		if tc.want == api.CodeWrongCluster { // The whole call fails, so that the sender retries it.
+			if err == nil || len(results) != 0 || api.ProblemOf(err).Code != tc.want {
+				t.Errorf("with %s: %+v, %v; want the error %s", tc.name, results, err, tc.want)
+			}
+		} else if err != nil || len(results) != 1 || api.ProblemOf(results[0].Err).Code != tc.want {
 			t.Errorf("with %s: %+v, %v; want %s", tc.name, results, err, tc.want)
 		}
 		if _, err := s.WriteForMember(t.Context(), "another cluster", nil); err == nil || api.ProblemOf(err).Code != tc.want {

@@ -262,16 +262,23 @@ func (s *Server) Dismiss(cause error) {
 }
 
 // ServeMember runs a request of another member, whose context package proxy has made. An error says that it did not
-// run, because the server is stopping.
+// run, because the server is stopping or is not in the sender's cluster.
 func (s *Server) ServeMember(w http.ResponseWriter, r *http.Request) error {
+	// A member that has lost its disk is still in the sender's roster. An error makes the sender treat it as
+	// unreachable, whereas a wrong_cluster response would be relayed to a client, which would not retry it.
+	if err := s.checkCluster(r); err != nil {
+		return err
+	}
 	return s.forMember(r.Context(), func(ctx context.Context) { s.ServeHTTP(w, r.WithContext(ctx)) })
 }
 
 // WriteForMember puts writes of another member, of cluster, into the log. An error says that it did not.
 func (s *Server) WriteForMember(ctx context.Context, cluster string, writes []proxy.Write) (results []proxy.Result, err error) {
-	refusal := s.checkClusterID(cluster)
+	var refusal error
 	if !s.opts.isMember(proxy.TLSOf(ctx)) { // it has checked the API keys of its clients
 		refusal = api.NewProblem(api.CodeUnauthorized, "only members may forward client writes: this needs the peer credential")
+	} else if err := s.checkClusterID(cluster); err != nil {
+		return nil, err // As in ServeMember, so that the sender waits for the next leader.
 	}
 	if len(writes) == 0 && refusal != nil { // A probe of the forwarding has no result that could carry the refusal.
 		return nil, refusal

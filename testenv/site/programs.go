@@ -117,4 +117,9 @@ func (s *site) showLogs() {
 		lines := strings.SplitAfter(string(text), "\n")
 		s.t.Logf("the end of %s:\n%s", filepath.Base(path), strings.Join(lines[max(0, len(lines)-shown):], ""))
 	}
+
+	// CI systems often show only the end of the output.
+	if s.failure != "" {
+		s.t.Log("the run failed on", s.failure)
+	}
 }

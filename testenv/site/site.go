@@ -3,6 +3,7 @@ package site
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -56,8 +57,9 @@ type site struct {
 	dir  string // holds the operator's files; the working directory for all programs
 	logs string
 
-	day  int    // 0 while the site is set up
-	step string // current step, for failure messages
+	day     int    // 0 while the site is set up
+	step    string // current step, for failure messages
+	failure string // the message that ended the run, if any
 
 	programs string // the directory of tidald and tidalctl
 	clock    clock
@@ -168,7 +170,8 @@ func (s *site) must(err error) {
 
 func (s *site) fatalf(format string, args ...any) {
 	s.t.Helper()
-	s.t.Fatalf("day %d, %s: "+format, append([]any{s.day, s.step}, args...)...)
+	s.failure = fmt.Sprintf("day %d, %s: %s", s.day, s.step, fmt.Sprintf(format, args...))
+	s.t.Fatal(s.failure)
 }
 
 // patience returns the timeout for each wait. It only exists to stop a stuck run, so it is generous and
