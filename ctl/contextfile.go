@@ -1,21 +1,18 @@
 package ctl
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -173,7 +170,7 @@ func editFile(path string, edit func([]byte) ([]byte, error)) error {
 		if err != nil {
 			return err
 		}
-		return replaceFile(target, text, mode)
+		return atomicfile.Write(target, text, mode)
 	})
 }
 
@@ -195,26 +192,4 @@ func fileToEdit(path string) (target string, mode fs.FileMode, err error) {
 		return "", 0, errors.New("is not a regular file")
 	}
 	return target, info.Mode().Perm(), nil
-}
-
-func replaceFile(path string, text []byte, mode fs.FileMode) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(tmp.Name()) }() // after the rename there is nothing to remove
-	_, err = tmp.Write(text)
-	if err := errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-
-	// Windows refuses to replace a file while another command reads it, and readers take no lock.
-	deadline := time.Now().Add(time.Second)
-	for {
-		err := os.Rename(tmp.Name(), path)
-		if err == nil || runtime.GOOS != "windows" || time.Now().After(deadline) {
-			return err
-		}
-		_ = client.Sleep(context.Background(), 10*time.Millisecond) // This context is never cancelled.
-	}
 }

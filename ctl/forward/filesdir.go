@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 )
 
 // These are a directory's working files. A glob for the finished files matches none of them.
@@ -191,10 +193,7 @@ func (d *directory) save(s dirState) error {
 	if err := errors.Join(json.NewEncoder(file).Encode(s), file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(temporary, d.file(stateFile)); err != nil {
-		return err
-	}
-	if err := syncDir(d.path); err != nil {
+	if err := atomicfile.Rename(temporary, d.file(stateFile)); err != nil {
 		return err
 	}
 	d.state = s
@@ -255,7 +254,7 @@ func (d *directory) write(lines []byte) error {
 	if err != nil || d.size > 0 {
 		return err
 	}
-	return syncDir(d.path)
+	return atomicfile.SyncDir(d.path)
 }
 
 // finish renames partialFile to the next numbered file. It saves the number first, because the file may be
@@ -291,7 +290,7 @@ func (d *directory) rename() error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := syncDir(d.path); err != nil {
+	if err := atomicfile.SyncDir(d.path); err != nil {
 		return err
 	}
 	s.Finishing = false

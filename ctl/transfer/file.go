@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 )
 
 // WriteFile atomically and durably replaces the file at path with the output of write, gzipped if path ends
@@ -26,24 +28,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		path = real
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.partial")
-	if err != nil {
-		return err
-	}
-	defer func() { _, _ = f.Close(), os.Remove(f.Name()) }() // both fail after a success
-	if err := write(f); err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_, _ = dir.Sync(), dir.Close() // not every system can sync a directory, and the file is complete either way
-	}
-	return nil
+	return atomicfile.Replace(path, filepath.Base(path)+".*.partial", func(f *os.File) error { return write(f) })
 }
 
 func compressed(write func(io.Writer) error) func(io.Writer) error {

@@ -2,8 +2,8 @@ package faults
 
 import (
 	"encoding/json"
-	"os"
 
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -14,10 +14,5 @@ func WriteThrottle(path string, limits api.Throttle) error {
 	if err != nil {
 		return err
 	}
-
-	draft := path + ".new"
-	if err := os.WriteFile(draft, text, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(draft, path)
+	return atomicfile.Write(path, text, 0o600)
 }

@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
@@ -16,36 +16,17 @@ const NoGroup = -1
 // WriteFile atomically and durably creates or replaces the file at path. Its permissions are never wider than
 // mode.
 func WriteFile(path string, content []byte, mode fs.FileMode, group int) error {
-	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(temp.Name()) }() // After the rename there is nothing to remove.
+	return atomicfile.Replace(path, "."+filepath.Base(path)+".*", func(temp *os.File) error {
+		_, err := temp.Write(content)
+		if err != nil {
+			return err
+		}
 
-	_, err = temp.Write(content)
-	if err == nil && group != NoGroup {
-		err = temp.Chown(-1, group)
-	} else if err == nil {
-		err = owner.Inherit(temp)
-	}
-	if err := errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-
-	if err := os.Rename(temp.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(path string) error {
-	if runtime.GOOS == "windows" { // Windows cannot sync directories.
-		return nil
-	}
-
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+		if group == NoGroup {
+			err = owner.Inherit(temp)
+		} else {
+			err = temp.Chown(-1, group)
+		}
+		return errors.Join(err, temp.Chmod(mode))
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -47,14 +48,7 @@ func (c completionCache) put(regions []api.Region, now time.Time) {
 	if err != nil || os.MkdirAll(filepath.Dir(c.path), 0o700) != nil {
 		return
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(c.path), "members-*.tmp") // mode 0600
-	if err != nil {
-		return
-	}
-	_, written := tmp.Write(b)
-	if closed := tmp.Close(); written != nil || closed != nil || os.Rename(tmp.Name(), c.path) != nil {
-		_ = os.Remove(tmp.Name())
-	}
+	_ = atomicfile.Write(c.path, b, 0o600) // The cache is optional.
 }
 
 // get returns what was put at most completionKept ago.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/atomicfile"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -145,18 +146,10 @@ func (d Disk) moveAside(p restoration.Plan) (string, error) {
 			return "", err
 		}
 	}
-	return aside, errors.Join(syncDir(aside), syncDir(filepath.Dir(aside)), syncDir(d.DataDir))
+	return aside, errors.Join(atomicfile.SyncDir(aside), atomicfile.SyncDir(filepath.Dir(aside)), atomicfile.SyncDir(d.DataDir))
 }
 
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
