@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -91,17 +90,7 @@ func (c *Client) Why(ctx context.Context, name string) (api.Why, Source, error) 
 	if err := c.preferAwake(ctx); err != nil {
 		return api.Why{}, Source{}, err
 	}
-	return raceWithin(ctx, c, c.timeout, func(ctx context.Context, endpoint *url.URL) (why api.Why, _ Source, _ error) {
-		path := "/cluster/why/" + segment(name)
-		r, err := c.roundTrip(ctx, http.MethodGet, resolve(endpoint, path, nil), nil, nil)
-		if err != nil {
-			return why, Source{}, err
-		}
-		if err := json.Unmarshal(r.body, &why); err != nil {
-			return api.Why{}, Source{}, foreignErrorf("invalid response from %s: %v", path, err)
-		}
-		return why, sourceOf(endpoint, r.header), nil
-	})
+	return getPatiently[api.Why](ctx, c, "/cluster/why/"+segment(name), nil)
 }
 
 // History reads the changes of leadership and membership that the members remember.

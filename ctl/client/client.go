@@ -211,8 +211,27 @@ type Source struct {
 // get reads path from the endpoint that responds first. A response that is not a T in JSON counts as none: another program
 // listens there.
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, Source, error) {
+	// A member without a quorum takes longer than EndpointTimeout to say so, and would appear to be unreachable.
+	if query.Get("consistency") == api.ConsistencyLinearizable {
+		return getPatiently[T](ctx, c, path, query)
+	}
+
 	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (T, Source, error) {
 		return getAt[T](ctx, c, endpoint, path, query)
+	})
+}
+
+// getPatiently is like get, but each endpoint may use the client's whole timeout.
+func getPatiently[T any](ctx context.Context, c *Client, path string, query url.Values) (T, Source, error) {
+	return raceWithin(ctx, c, c.timeout, func(ctx context.Context, endpoint *url.URL) (value T, _ Source, _ error) {
+		r, err := c.roundTrip(ctx, http.MethodGet, resolve(endpoint, path, query), nil, nil)
+		if err != nil {
+			return value, Source{}, err
+		}
+		if err := json.Unmarshal(r.body, &value); err != nil {
+			return value, Source{}, foreignErrorf("invalid response from %s: %v", path, err)
+		}
+		return value, sourceOf(endpoint, r.header), nil
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // healthy responds unless the request has already been cancelled.
@@ -60,4 +61,20 @@ func TestCollection_LeavesAHangingMemberAfterCancelledCalls(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestClient_WaitsForTheRefusalOfALinearizableRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		withoutQuorum := func(r *http.Request) (*http.Response, error) {
+			if err := client.Sleep(r.Context(), 3*time.Second); err != nil {
+				return nil, err
+			}
+			return refusal("b", api.CodeReadTimeout, "no quorum confirmed the read"), nil
+		}
+
+		_, _, err := newClient(t, network{"a": hung, "b": withoutQuorum}, "a", "b").CurrentCollections(t.Context())
+		if !client.HasCode(err, api.CodeReadTimeout) {
+			t.Errorf("got %v, want read_timeout", err)
+		}
+	})
 }
