@@ -44,6 +44,16 @@ func chooseSources(getenv func(string) string, p profile) ([]source, error) {
 	return append(all, source{Provider: &credentials.IAM{}, name: "the machine's IAM role", optional: true}), nil
 }
 
+// ignoredRoleWarning returns a warning if the AWS tools would assume the profile's role, or "" otherwise.
+func ignoredRoleWarning(p profile, sources []source) string {
+	_, usesEnvironment := sources[0].Provider.(*credentials.Static)
+	if p.role == "" || usesEnvironment {
+		return ""
+	}
+	return fmt.Sprintf("role_arn in the AWS profile %q is not supported, so the profile's own credentials or the machine's role will be used; "+
+		"to assume %q, set the variables that \"aws configure export-credentials --format env\" prints", p.name, p.role)
+}
+
 // chain provides the credentials of the first source that has some. Unlike minio's chain, it reports a source that
 // fails, instead of going on under another identity. Without any credentials requests are anonymous, which is enough
 // for a public bucket.

@@ -37,7 +37,11 @@ type Store struct {
 	c              *minio.Client
 	chain          *chain
 	bucket, prefix string
+	warning        string
 }
+
+// Warning describes an AWS setting that the store ignores. It is empty if there is none.
+func (s *Store) Warning() string { return s.warning }
 
 // Open returns the store at place, s3://BUCKET/PREFIX, and makes no request. Credentials come from the environment
 // (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY), the profile in the files of the AWS tools, or the role of the machine.
@@ -64,6 +68,7 @@ func OpenThrough(place string, wrap func(*http.Transport) http.RoundTripper) (*S
 		return nil, fmt.Errorf("open %s: %w", place, err)
 	}
 	s := &Store{chain: &chain{sources: sources}, bucket: bucket, prefix: strings.Trim(prefix, "/")}
+	s.warning = ignoredRoleWarning(profile, sources)
 	options := &minio.Options{Secure: endpoint.Scheme == "https", Region: chooseRegion(os.Getenv, profile, endpoint), Creds: credentials.New(s.chain)}
 	transport, err := minio.DefaultTransport(options.Secure)
 	if err != nil {

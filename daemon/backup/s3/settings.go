@@ -23,7 +23,8 @@ type profile struct {
 	endpoint        string // for S3 if the profile has one, or else for all services
 	ignoreEndpoints bool
 	region          string
-	err             error // The files cannot be read, or lack the profile that AWS_PROFILE names.
+	role            string // role_arn, which is not supported
+	err             error  // The files cannot be read, or lack the profile that AWS_PROFILE names.
 }
 
 // readProfile reads the profile that the environment selects. The default files are below home, unless that is empty.
@@ -48,6 +49,7 @@ func readProfile(getenv func(string) string, home string) profile {
 		return cmp.Or(keys.Section(p.name).Key(name).String(), config.Section(section).Key(name).String())
 	}
 	p.endpoint, p.region = setting("endpoint_url"), setting("region")
+	p.role = setting("role_arn")
 	p.ignoreEndpoints = strings.EqualFold(setting("ignore_configured_endpoint_urls"), "true")
 	if name := setting("services"); name != "" {
 		if !config.HasSection("services " + name) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
 )
 
 const bucketPlace = "s3://backups/orders"
@@ -172,5 +173,32 @@ func TestProbe_LeavesNothingInADirectory(t *testing.T) {
 	}
 	if err := Probe(t.Context(), dir, backup.Dir{Path: dir}, WriteLog); err == nil {
 		t.Error("a store that cannot take the log passed")
+	}
+}
+
+func TestOpen_WarnsAboutARoleThatIsNotAssumed(t *testing.T) {
+	serveBucket(t, &lockedBucket{})
+	config := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(config, []byte("[default]\nrole_arn = arn:aws:iam::1:role/backup\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("AWS_CONFIG_FILE", config)
+
+	// Opening a store makes no request, so no credentials are fetched.
+	warningOnOpen := func() (warning string) {
+		if _, err := new(Keys).open(bucketPlace, crypt.Keys{Warn: func(text string) { warning += text }}); err != nil {
+			t.Fatal(err)
+		}
+		return warning
+	}
+
+	if got := warningOnOpen(); got != "" {
+		t.Errorf("with keys in the environment, got the warning %q", got)
+	}
+
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "")
+	if got := warningOnOpen(); !strings.Contains(got, "role/backup") {
+		t.Errorf("got the warning %q, want one that names the role", got)
 	}
 }

@@ -88,6 +88,10 @@ func (k *Keys) open(place string, keys crypt.Keys) (backup.Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b, isBucket := root.(bucket); isBucket && b.Warning() != "" && keys.Warn != nil {
+		keys.Warn("warning: " + b.Warning())
+	}
+
 	k.Checked = crypt.New(root, keys)
 	return k.Checked, nil
 }
