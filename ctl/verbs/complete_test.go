@@ -84,6 +84,8 @@ func TestComplete_MembersThatFit(t *testing.T) {
 			"promote":                         "us-west\tlag 0, last contact with the leader 12ms ago\nap-south\tlag 4, last contact with the leader 48ms ago\n",
 			"leader transfer":                 "us-west\tlag 0, last contact with the leader 12ms ago\nap-south\tlag 4, last contact with the leader 48ms ago\n",
 			"events us-west":                  "us-east\tleader, up\nap-south\tvoter, up\n", // as many as one likes
+			"reconcile us-east --with":        "us-west\tvoter, up\nap-south\tvoter, up\n",
+			"join --seed":                     "http://ok\n",
 			"schema":                          "status\tT",
 			"events us-west us-east ap-south": "",
 		} {

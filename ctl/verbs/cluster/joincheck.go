@@ -296,11 +296,17 @@ func (o *joinOptions) seedsOfBundle(name string) []string {
 }
 
 // completeSeed offers the seeds from the locally installed bundle. It falls back to the system directory,
-// because completion for a sudo command runs as the operator, who has no bundle.
+// because completion for a sudo command runs as the operator, who has no bundle. If that is unreadable too, it
+// offers the context's endpoints.
 func (o *joinOptions) completeSeed(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	seeds := bundle.InstalledSeeds(o.f.HostDir())
 	if len(seeds) == 0 {
 		seeds = bundle.InstalledSeeds(bundle.SystemDir)
+	}
+	if len(seeds) == 0 {
+		if c, err := o.f.Client(0); err == nil {
+			seeds = c.Endpoints()
+		}
 	}
 	return slices.DeleteFunc(seeds, func(seed string) bool { return slices.Contains(o.Seeds, seed) }), cobra.ShellCompDirectiveNoFileComp
 }

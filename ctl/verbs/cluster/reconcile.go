@@ -71,8 +71,15 @@ members hold conflicting writes, which were not exchanged.`,
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what differs, and change nothing")
 	cmd.Flags().StringVar(&with, "with", "", "the other `member`; default: the first one that responds")
-	_ = cmd.RegisterFlagCompletionFunc("with", f.CompleteMembers()) // The flag exists.
+	kit.CompleteFlag(cmd, "with", completeOtherMember(f))
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 40, Title: "Reconcile {}", Args: "{}"})
+}
+
+// completeOtherMember completes a flag with the members that are not among the command's arguments.
+func completeOtherMember(f *kit.Factory) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return f.OfferMembers().Suggest(cmd, "", args...)
+	}
 }
 
 // reconcileWith returns a function that sends a reconcile request to the member given by --with, or to any

@@ -94,9 +94,7 @@ There is no time limit unless you pass --timeout. If there is no progress for
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
 	f.OfferMembers().Complete(cmd, "confirm")
 	f.FromCluster(shardNames).Complete(cmd, "shard")
-	kit.CompleteFlag(cmd, "from", func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		return f.OfferMembers().Suggest(cmd, "", args...)
-	})
+	kit.CompleteFlag(cmd, "from", completeOtherMember(f))
 	return ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 70, Title: "Reseed {}", Args: "{}"},
 		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a replica of shard {}", Args: "--shard {}"},
