@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/lifecycle"
 )
 
 func TestMovement_EndsIfEveryAttemptFails(t *testing.T) {
@@ -18,5 +19,17 @@ func TestMovement_EndsIfEveryAttemptFails(t *testing.T) {
 
 	if !m.advance(api.Progress{Step: 2, Bytes: 40}) || !m.advance(api.Progress{Step: 3, Bytes: 40}) {
 		t.Error("an attempt that comes further than all before has not moved")
+	}
+}
+
+func TestProgress_DoesNotStartOverWhileTheReplicaReopens(t *testing.T) {
+	installing := progress(lifecycle.Status{Reseed: &lifecycle.ReseedStatus{Phase: lifecycle.PhaseInstall}}, api.Progress{})
+	if got := progress(lifecycle.Status{Closed: true}, installing); got.Step != 4 || got.Phase != "install" {
+		t.Errorf("after the install, the progress is %+v, want phase 4", got)
+	}
+
+	retrying := lifecycle.Status{Reseed: &lifecycle.ReseedStatus{Phase: lifecycle.PhaseFindSource}}
+	if got := progress(retrying, installing); got.Step != 1 {
+		t.Errorf("a new attempt has the progress %+v, want phase 1", got)
 	}
 }

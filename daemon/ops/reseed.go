@@ -119,7 +119,7 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 			out.OK, out.Index, out.Bytes, out.TookMS = true, s.Replica.Applied, last.Total, api.CeilMS(o.opts.Now().Sub(op.started))
 			return out, nil
 		}
-		now := progress(s)
+		now := progress(s, last)
 		if now.Total == 0 {
 			now.Bytes, now.Total = last.Bytes, last.Total
 		}
@@ -166,8 +166,8 @@ func (m *movement) advance(now api.Progress) bool {
 	return moved
 }
 
-// progress is how far a reseed is.
-func progress(s lifecycle.Status) api.Progress {
+// progress returns how far a reseed has come. last is the previous result, or zero.
+func progress(s lifecycle.Status, last api.Progress) api.Progress {
 	phases := lifecycle.ReseedPhases()
 	p := api.Progress{Of: len(phases), Step: 1, Phase: string(phases[0])}
 	if r := s.Reseed; r != nil {
@@ -175,6 +175,9 @@ func progress(s lifecycle.Status) api.Progress {
 		if r.Phase != "" {
 			p.Phase, p.Step = string(r.Phase), slices.Index(phases, r.Phase)+1
 		}
+	} else if last.Step > 0 {
+		// The reseed stops being pending shortly before the replica is back in service.
+		p.Phase, p.Step = last.Phase, last.Step
 	}
 	if i := s.Install; i != nil {
 		x := status.InstallOf(*i)
