@@ -3,7 +3,6 @@ package tui
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,8 +20,6 @@ import (
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
-
-var updateFleet = flag.Bool("update-fleet", false, "write the golden frames of the fleet")
 
 var fleetNow = time.Date(2026, 12, 17, 14, 22, 12, 0, time.UTC)
 
@@ -146,13 +143,13 @@ func TestFleet_Golden(t *testing.T) {
 			fmt.Fprintf(&frames, "-- %s\n%s\n", scene.name, r.View())
 		}
 		path := filepath.Join("testdata", fmt.Sprintf("fleet.%dx%d.golden", size[0], size[1]))
-		if *updateFleet {
+		if *update {
 			if err := os.WriteFile(path, []byte(frames.String()), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if want, err := os.ReadFile(path); err != nil || frames.String() != string(want) {
-			t.Errorf("%s differs (go test -update-fleet writes it): %v\n%s", path, err, frames.String())
+			t.Errorf("%s differs (go test -update writes it): %v\n%s", path, err, frames.String())
 		}
 	}
 }

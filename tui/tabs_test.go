@@ -21,7 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
-var updateTabs = flag.Bool("update-tabs", false, "write the golden frames of the tabs")
+var update = flag.Bool("update", false, "write the golden frames")
 
 // shows fails unless the frame has each text; one that begins with "!" must be absent.
 func shows(t *testing.T, m model, texts ...string) {
@@ -39,13 +39,13 @@ func TestTabs_Golden(t *testing.T) {
 			for _, size := range [][2]int{{80, 24}, {160, 48}} {
 				got := pressed(watching(trouble, size[0], size[1], theme.Options{}), key).View() + "\n"
 				path := filepath.Join("testdata", "tabs", fmt.Sprintf("%s.%s.%dx%d.golden", name, scene, size[0], size[1]))
-				if *updateTabs {
+				if *update {
 					if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 						t.Fatal(err)
 					}
 				}
 				if want, err := os.ReadFile(path); err != nil || got != string(want) {
-					t.Errorf("%s differs (go test -update-tabs writes it; error %v):\n%s\nwant:\n%s", path, err, got, want)
+					t.Errorf("%s differs (go test -update writes it; error %v):\n%s\nwant:\n%s", path, err, got, want)
 				}
 			}
 		}

@@ -47,7 +47,12 @@ func (b *builder) headline() []string {
 	if c > doctor.Well && onlyNonVoters(st) && others <= max(doctor.Well, min(c, doctor.Drilled)) {
 		return b.nonVoterHeadline(c, names)
 	}
-	return []string{b.trouble(), b.outlook()}
+	if trouble := b.trouble(); trouble != "" {
+		return []string{trouble, b.outlook()}
+	}
+
+	b.out.isAllClear = true
+	return []string{allClear(st), b.outlook()}
 }
 
 // refusedByAll reports whether every voter that does not respond refuses connections, so that its process has ended.
@@ -106,7 +111,7 @@ func (b *builder) nonVoterHeadline(c doctor.Condition, names []string) []string 
 	return []string{inCondition(c, names, "non-voters"), outlook}
 }
 
-// trouble says what is most wrong, leaving out the non-voters.
+// trouble says what is most wrong, leaving out the non-voters. It returns "" if nothing is.
 func (b *builder) trouble() string {
 	c, names := b.worstOf(false)
 	if c <= doctor.Well {
@@ -144,9 +149,8 @@ func inCondition(c doctor.Condition, names []string, noun string) string {
 	return fmt.Sprintf("%d %s %s.", len(names), noun, w.many)
 }
 
-// shardsTrouble says what is wrong with the shards, while all members are well.
-func shardsTrouble(st *api.Status) string {
-	missing, short := 0, 0
+// countShards returns the number of shards without a ready replica, and of those with only some.
+func countShards(st *api.Status) (missing, short int) {
 	for i, ready := range api.ReadyCopies(st.Shards) {
 		switch {
 		case ready == 0:
@@ -155,6 +159,12 @@ func shardsTrouble(st *api.Status) string {
 			short++
 		}
 	}
+	return missing, short
+}
+
+// shardsTrouble says what is wrong with the shards, while all members are well. It returns "" if nothing is.
+func shardsTrouble(st *api.Status) string {
+	missing, short := countShards(st)
 	for _, r := range st.Health.Reasons {
 		switch r.Code {
 		case "shard_unavailable":
@@ -165,13 +175,21 @@ func shardsTrouble(st *api.Status) string {
 			return fmt.Sprintf("%d of %d shards lack a replica.", short, len(st.Shards))
 		}
 	}
-	switch n := len(st.Shards); {
+	switch {
 	case len(st.Health.Reasons) > 0: // a reason that no row shows, possibly of a newer version
 		ofVoter := slices.IndexFunc(st.Health.Reasons, func(r api.Reason) bool { return !isNonVoter(st, r.Member) })
 		r := st.Health.Reasons[max(ofVoter, 0)]
 		return cmp.Or(r.Member, "The cluster") + " has a problem: " + plainCode(r.Code) + "."
 	case st.Health.Level != api.HealthOK:
 		return "The cluster's health is " + words.Or(st.Health.Level) + "."
+	}
+	return ""
+}
+
+// allClear returns the headline for a healthy cluster.
+func allClear(st *api.Status) string {
+	missing, short := countShards(st)
+	switch n := len(st.Shards); {
 	case n > 0 && short > 0: // they have enough copies, and get another one
 		return fmt.Sprintf("All is well: shards %d of %d, %d moving.", n-missing, n, short)
 	case n > 0:

@@ -53,13 +53,14 @@ type Screen struct {
 	Level     string // of the health, upper case
 	Severity  Severity
 	// Admitted is the severity of a problem outside the members' health that has replaced Level.
-	Admitted Severity
-	Headline []string // sentences: what is wrong, and what that means
-	Quorum   Quorum
-	Leader   string
-	Term     string
-	Commit   string
-	Recovery Cell // the age of the recovery point; no text: the context names no store
+	Admitted   Severity
+	Headline   []string // sentences: what is wrong, and what that means
+	isAllClear bool     // the headline reports no problem, so a tab's problem may replace it
+	Quorum     Quorum
+	Leader     string
+	Term       string
+	Commit     string
+	Recovery   Cell // the age of the recovery point; no text: the context names no store
 
 	From         string // the member that was asked; how old that is, where it is old
 	FromSeverity Severity

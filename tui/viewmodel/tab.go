@@ -94,7 +94,8 @@ func (s *Screen) Admit(tabs []TabLabel) {
 			worst = t.Problem
 		}
 	}
-	if worst.Severity != Info && len(s.Headline) > 0 && strings.HasPrefix(s.Headline[0], "All is well") {
+	if worst.Severity != Info && s.isAllClear {
+		s.isAllClear = false
 		s.Headline = append([]string{worst.Sentence}, s.Headline[1:]...)
 	}
 }
