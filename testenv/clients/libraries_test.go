@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // bed is what the tests share, because building the packages and starting members takes most of their time.
@@ -116,7 +117,7 @@ func BenchmarkSignals(b *testing.B) {
 		}
 	}
 
-	median := func(name string) float64 { return slices.Sorted(slices.Values(rates[name]))[len(rates[name])/2] }
+	median := func(name string) float64 { return gauge.Median(rates[name]) }
 	for _, d := range drivers {
 		b.ReportMetric(median(d.name), d.name+"-signals/s")
 		b.ReportMetric(median(d.name)/median("go"), d.name+"/go")

@@ -3,16 +3,13 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/bench"
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // BenchmarkCostOfIdling measures how long a cluster takes to start, what its members use while no client does anything, and
@@ -59,18 +56,13 @@ func BenchmarkCostOfIdling(b *testing.B) {
 func usage(b *testing.B, pid int) (processor time.Duration, memory int64) {
 	b.Helper()
 	testenv.NeedsLinux(b, "the usage of a process in /proc")
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	processor, err := gauge.CPUTime(pid)
 	if err != nil {
 		b.Fatal(err)
 	}
-	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:]) // from the third one of proc(5) on
-	number := func(i int) int64 {
-		n, err := strconv.ParseInt(string(fields[i-3]), 10, 64)
-		if err != nil {
-			b.Fatal(err)
-		}
-		return n
+	memory, err = gauge.RSS(pid)
+	if err != nil {
+		b.Fatal(err)
 	}
-	const ticks = 100 // a second
-	return time.Duration(number(14)+number(15)) * time.Second / ticks, number(24) * int64(os.Getpagesize())
+	return processor, memory
 }

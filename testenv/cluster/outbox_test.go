@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // take writes n signals of item with ack=local to a member, from several clients, and adds them to the
@@ -290,16 +290,9 @@ func resetPeak(t *testing.T, pid int) {
 // peak returns the most bytes that a process had resident.
 func peak(t *testing.T, pid int) (bytes int64) {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	bytes, err := gauge.PeakRSS(pid)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(b)) {
-		if kb, ok := strings.CutPrefix(line, "VmHWM:"); ok {
-			if _, err := fmt.Sscan(kb, &bytes); err != nil {
-				t.Fatalf("%q: %v", line, err)
-			}
-		}
-	}
-	return bytes * 1024
+	return bytes
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 const (
@@ -183,16 +182,9 @@ func catchUp(ctx context.Context, s system, writes int) (float64, error) {
 
 // cpu returns the CPU time of processes in seconds.
 func cpu(pids []int) (seconds float64) {
-	const ticks = 100 // a second: USER_HZ
 	for _, pid := range pids {
-		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			continue
-		}
-		fields := strings.Fields(string(b[strings.LastIndexByte(string(b), ')')+1:]))
-		for _, f := range fields[11:13] { // in user mode, and in the kernel
-			n, _ := strconv.ParseFloat(f, 64)
-			seconds += n / ticks
+		if used, err := gauge.CPUTime(pid); err == nil {
+			seconds += used.Seconds()
 		}
 	}
 	return seconds

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 var value = strings.Repeat("x", valueBytes)
@@ -61,11 +63,8 @@ func until(what string, do func() error) (err error) {
 // peakBytes returns the most memory that one of the processes has had.
 func peakBytes(pids []int) (most int) {
 	for _, pid := range pids {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // A process that is gone has none.
-		_, rest, _ := strings.Cut(string(status), "VmHWM:")
-		var kilobytes int
-		if _, err := fmt.Sscan(rest, &kilobytes); err == nil {
-			most = max(most, kilobytes<<10)
+		if peak, err := gauge.PeakRSS(pid); err == nil { // A process that has exited has none.
+			most = max(most, int(peak))
 		}
 	}
 	return most

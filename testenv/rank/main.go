@@ -26,6 +26,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // Each floor is just below the figure in docs/reference/performance.md. A change that improves a figure should raise its floor.
@@ -284,13 +286,8 @@ func printPairs(what string, all [2][]float64, format, target string) {
 	for i := range all[0] {
 		ratios = append(ratios, all[0][i]/all[1][i])
 	}
-	fmt.Printf("| %s | "+format+" | bleve "+format+": %.2f× [%.2f–%.2f] | %s |\n", what, median(all[0]), median(all[1]),
-		median(ratios), slices.Min(ratios), slices.Max(ratios), target)
-}
-
-func median(all []float64) float64 {
-	slices.Sort(all)
-	return all[len(all)/2]
+	fmt.Printf("| %s | "+format+" | bleve "+format+": %.2f× [%.2f–%.2f] | %s |\n", what, gauge.Median(all[0]), gauge.Median(all[1]),
+		gauge.Median(ratios), slices.Min(ratios), slices.Max(ratios), target)
 }
 
 // cpu returns the CPU time of this process.

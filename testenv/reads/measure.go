@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // warmRequests is the number of warm-up requests sent to each server before a row is measured.
@@ -154,19 +156,14 @@ func (b *bench) measure(ctx context.Context, r row) (string, error) {
 		}
 	}
 	if len(sides) == 1 {
-		return fmt.Sprintf("%.0f µs | %s | skipped | | %s", median(costs[0]), r.peer, note), nil
+		return fmt.Sprintf("%.0f µs | %s | skipped | | %s", gauge.Median(costs[0]), r.peer, note), nil
 	}
 	var ratios []float64
 	for round := range b.rounds {
 		ratios = append(ratios, costs[0][round]/costs[1][round])
 	}
-	return fmt.Sprintf("%.0f µs | %s | %.0f µs | %.2f [%.2f–%.2f] | %s", median(costs[0]), r.peer, median(costs[1]),
-		median(ratios), slices.Min(ratios), slices.Max(ratios), note), nil
-}
-
-func median(all []float64) float64 {
-	sorted := slices.Sorted(slices.Values(all))
-	return (sorted[(len(all)-1)/2] + sorted[len(all)/2]) / 2
+	return fmt.Sprintf("%.0f µs | %s | %.0f µs | %.2f [%.2f–%.2f] | %s", gauge.Median(costs[0]), r.peer, gauge.Median(costs[1]),
+		gauge.Median(ratios), slices.Min(ratios), slices.Max(ratios), note), nil
 }
 
 // usage is a server's CPU time and request counts for one turn.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // nobody is the uid and gid for PostgreSQL when the benchmark runs as root, because PostgreSQL refuses to run
@@ -183,7 +184,7 @@ func (p *postgres) send(ctx context.Context, r request) error {
 	return err
 }
 
-func (p *postgres) used() (time.Duration, error) { return processorTime(p.backend) }
+func (p *postgres) used() (time.Duration, error) { return gauge.CPUTime(p.backend) }
 
 func (p *postgres) stop() {
 	if p.conn != nil {

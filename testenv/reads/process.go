@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // process is a server process with its own directory. It is safe to call stop on the zero value.
@@ -120,27 +120,12 @@ func (p *process) stop() {
 	}
 }
 
-func (p *process) used() (time.Duration, error) { return processorTime(p.cmd.Process.Pid) }
+func (p *process) used() (time.Duration, error) { return gauge.CPUTime(p.cmd.Process.Pid) }
 
 // resident returns the server's resident set size in bytes.
 func (p *process) resident() (int, error) {
-	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	var size, pages int
-	_, err = fmt.Sscan(string(statm), &size, &pages)
-	return pages * os.Getpagesize(), err
-}
-
-// processorTime returns a process's CPU time, from the Linux clock that clock_getcpuclockid(3) returns. That
-// clock has nanosecond resolution, whereas /proc/PID/stat counts 10 ms ticks.
-func processorTime(pid int) (time.Duration, error) {
-	var t unix.Timespec
-	if err := unix.ClockGettime(int32(^pid<<3|2), &t); err != nil {
-		return 0, fmt.Errorf("read the processor time of process %d: %w", pid, err)
-	}
-	return time.Duration(t.Nano()), nil
+	size, err := gauge.RSS(p.cmd.Process.Pid)
+	return int(size), err
 }
 
 // freeAddrs returns n distinct, unused loopback addresses.

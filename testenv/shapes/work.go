@@ -3,13 +3,12 @@ package shapes
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 // Work measures the resources that a process used for an operation.
@@ -50,14 +49,14 @@ func (m *member) work() Work {
 	processor := m.processorTime()
 	metrics, err := m.fetch(http.MethodGet, "http://"+m.metricsAddr+"/metrics", nil)
 	m.must(err)
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.process.PID()))
+	peak, err := gauge.PeakRSS(m.process.PID())
 	m.must(err)
 
 	return Work{
 		Allocated: m.figure(metrics, "go_memstats_alloc_bytes_total"),
 		Committed: m.figure(metrics, "tidal_state_committed_bytes_total"),
 		Processor: processor,
-		Peak:      m.figure(status, "VmHWM:") * 1024,
+		Peak:      float64(peak),
 	}
 }
 
@@ -75,25 +74,12 @@ func (m *member) figure(text []byte, name string) float64 {
 	return 0
 }
 
-// processorTime sums the scheduler's per-thread CPU time, which is in nanoseconds. /proc/PID/stat only has 10
-// ms resolution.
+// processorTime returns the member's CPU time.
 func (m *member) processorTime() time.Duration {
 	m.t.Helper()
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", m.process.PID()))
+	used, err := gauge.CPUTime(m.process.PID())
 	m.must(err)
-
-	var total time.Duration
-	for _, thread := range threads {
-		figures, err := os.ReadFile(thread)
-		if err != nil {
-			continue // The thread has exited.
-		}
-		var running time.Duration
-		_, err = fmt.Sscan(string(figures), &running)
-		m.must(err)
-		total += running
-	}
-	return total
+	return used
 }
 
 // awaitMerges waits for pending posting list merges. latest is the most recent work reading. It returns the

@@ -3,16 +3,15 @@ package site
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
 const probeEvery = 100 * time.Millisecond
@@ -137,15 +136,9 @@ func (s *site) process(m *member) (pid int, started time.Time, err error) {
 
 // peakMiB returns a process's peak resident set size in MiB, or 0 if it has exited.
 func peakMiB(pid int) int {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	peak, err := gauge.PeakRSS(pid)
 	if err != nil {
 		return 0
 	}
-
-	var kibibytes int
-	_, value, _ := strings.Cut(string(status), "VmHWM:")
-	if _, err := fmt.Sscan(value, &kibibytes); err != nil {
-		return 0
-	}
-	return kibibytes / 1024
+	return int(peak >> 20)
 }
