@@ -51,6 +51,10 @@ func (w *commitWatch) sample(ctx context.Context, r *replica.Replica) {
 	if !w.loaded {
 		w.load(status)
 	}
+	hadLeader := status.AppliedTerm > 1 // Term 1 holds only the cluster's initial state.
+	if hadLeader && !w.restarted {
+		w.commits.SawFirstLeader(w.instant())
+	}
 
 	overdue := w.commits.Overdue(time.Now())
 	wasFrozen := !w.sampledAt.IsZero() && time.Since(w.sampledAt) > api.ShortestOutage

@@ -131,6 +131,16 @@ func (t *Tracker) FollowsUnmeasured(now Instant, term uint64) {
 	t.mark = merge(t.mark, received(standIn, now.Monotonic))
 }
 
+// SawFirstLeader records that a new member has had a leader. A new cluster's first mark takes a second or two to
+// spread, and without a stand-in an outage that begins meanwhile would go unrecorded. Any real mark supersedes it.
+func (t *Tracker) SawFirstLeader(now Instant) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.mark.exists() {
+		t.mark = received(api.CommitMark{ClockMS: now.Wall.UnixMilli(), Indirect: true}, now.Monotonic)
+	}
+}
+
 // Report returns what this member sends to its peers.
 func (t *Tracker) Report(now time.Time) *api.Availability {
 	t.mu.Lock()

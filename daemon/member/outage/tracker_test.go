@@ -94,6 +94,21 @@ func TestTracker_DoesNotCountTheTermOfAnEarlierVersion(t *testing.T) {
 	}
 }
 
+func TestTracker_RecordsAnOutageBeforeTheFirstMarkHasSpread(t *testing.T) {
+	survivor := newMember()
+	survivor.SawFirstLeader(at(1))
+	survivor.SawFirstLeader(at(9))
+	checkOutage(t, survivor.Committed(at(10), 3, alone), 9*time.Second, true)
+
+	leader, follower := newMember(), newMember()
+	follower.SawFirstLeader(at(1))
+	lead(leader, 2, 1, 10)
+	gossip(leader, follower, 10, 10)
+	if got := follower.Committed(at(11), 3, withPeer); got != nil {
+		t.Errorf("the stand-in outlived a real mark: %+v", got)
+	}
+}
+
 func TestTracker_DatesAnOutageFromDisk(t *testing.T) {
 	before := newMember()
 	lead(before, 1, 0, 10)
