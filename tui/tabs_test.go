@@ -132,6 +132,7 @@ func TestTabs_ADotEndsAllIsWell(t *testing.T) {
 	for _, m := range []model{ops(refused), ops(old), ops(operation("b", "reseed", "eu-west", api.OperationDone, 290), failed)} {
 		shows(t, m, "!Operations ●", "All is well")
 	}
+	shows(t, ops(operation("c", "reconcile", "eu-west", api.OperationFailed, 280)), "!Operations ●", "All is well")
 }
 
 func TestTabs_WithoutContent(t *testing.T) {

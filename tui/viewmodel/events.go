@@ -257,6 +257,17 @@ func (j journal) expected(r *report, st *api.Status) bool {
 	if r.Kind != "leader_lost" {
 		return false
 	}
+
+	// A follower that merely saw a new term begin has not lost contact. That alone is no sign of a failure, even if
+	// the other members' histories are gone.
+	failure := cmp.Or(
+		near.find("leader_lost", func(x *report) bool { return x.fields.Term == r.fields.Term && !x.fields.Superseded }),
+		near.find("peer_lost", func(x *report) bool { return x.fields.Name == name && !j.shutDown(name, x.At) }),
+	)
+	if r.fields.Superseded && failure == nil {
+		return true
+	}
+
 	// The former leader's own events tell a transfer from a failure. If it runs, they are about to arrive.
 	awaited := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == name && m.Reachable }) &&
 		!slices.ContainsFunc(j, func(x report) bool { return x.Member == name })

@@ -214,6 +214,11 @@ func TestStory(t *testing.T) {
 			3 b trouble_begun {"name":"a","condition":"stuck"}`,
 			want: []string{"0 b: leads term 2 in place of a", "3 a: trouble_begun"},
 		},
+		"a transfer that only a bystander remembers": {script: `
+			0 c leader_lost {"name":"a","term":1,"superseded":true}
+			0.1 c leader_elected {"name":"b","term":2}`,
+			want: []string{"0 b: elected leader of term 2"},
+		},
 		"a leader that wakes up deposed": {script: `
 			0 a state_changed {"was":"leader","term":2}
 			0 a leader_elected {"name":"b","term":2}`,

@@ -59,6 +59,11 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	}
 	report, _ := viewmodel.DataOf[Report](in.Report())
 	for i, op := range report.Operations {
+		// A failed reconcile leaves nothing to repair, because members deliver their queued writes by themselves.
+		if op.Verb == "reconcile" {
+			continue
+		}
+
 		repeated := func(later api.Operation) bool {
 			return later.Verb == op.Verb && later.Target == op.Target && later.State == api.OperationDone
 		}
