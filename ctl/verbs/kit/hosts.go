@@ -66,6 +66,11 @@ func (f *Factory) askPassword(ctx context.Context, m bundle.Member) (string, err
 		return "", err
 	}
 
+	// Automation such as expect answers the prompt before ReadPassword can turn echo off.
+	if err := disableEcho(terminal.Fd(), *state); err != nil {
+		return "", err
+	}
+
 	resume := waits.Mute(ctx)
 	defer resume()
 	_, _ = fmt.Fprintf(f.IO.Err, "password for sudo on %s: ", m.Name) // There is no other place to report a failure.
@@ -83,7 +88,7 @@ func (f *Factory) askPassword(ctx context.Context, m bundle.Member) (string, err
 
 	select {
 	case a := <-typed:
-		return string(a.password), a.err
+		return string(a.password), errors.Join(a.err, term.Restore(terminal.Fd(), state))
 	case <-ctx.Done():
 		return "", errors.Join(context.Cause(ctx), term.Restore(terminal.Fd(), state))
 	}
