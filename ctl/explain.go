@@ -185,7 +185,7 @@ func stateOf(e api.Effect) string {
 	case api.EffectUnknown:
 		return "unknown: the change may have taken effect, or still may"
 	case api.EffectApplied:
-		return "changed, but not completely"
+		return "partially applied"
 	}
 	return "nothing changed"
 }

@@ -88,7 +88,7 @@ func ParseCondition(text string) (Condition, error) {
 		})
 	case property == "boot" && err == nil:
 		c.holds = responds(name, func(r api.Region) (bool, string) {
-			return r.BootEpoch != nil && *r.BootEpoch >= boot, "is in boot " + words.CountOf(r.BootEpoch)
+			return r.BootEpoch != nil && *r.BootEpoch >= boot, "has a boot count of " + words.CountOf(r.BootEpoch)
 		})
 	}
 	if c.holds == nil {

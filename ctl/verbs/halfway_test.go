@@ -61,7 +61,7 @@ func TestBackupPrune_SaysWhatItHasRemoved(t *testing.T) {
 	storeLog(t, backup.Dir{Path: dir}, newYear)
 	ctx := untilGone{context.Background(), filepath.Join(dir, "backups", strings.Repeat("01", 16)+".json")}
 	exit, _, errs := runContext(ctx, t, []string{dead(t)}, "backup", "prune", dir, "--keep", "2", "--yes")
-	if exit == 0 || !strings.Contains(errs, "changed, but not completely: removed 1 backup and 0 files (0 B); gone: 01010101") {
+	if exit == 0 || !strings.Contains(errs, "partially applied: removed 1 backup and 0 files (0 B); gone: 01010101") {
 		t.Errorf("exit %d\n%s", exit, errs)
 	}
 }

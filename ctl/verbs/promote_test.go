@@ -139,7 +139,7 @@ func TestPromote_Outcomes(t *testing.T) {
 		{"refused", promoting{answer: refuse(api.CodeLagTooHigh)}, "--yes", 6, "state  nothing changed", ""},
 		{"refused, with a way on", promoting{answer: refuse(api.CodeLagTooHigh)}, "--yes", 6, "try    tidalctl promote ap-south", ""},
 		{"failed", promoting{answer: refuse(api.CodeTransferFailed)}, "--yes", 1, "[failed: transfer_failed]", ""},
-		{"another leader", promoting{answer: refuse(api.CodeOtherLeader)}, "--yes", 1, "state  changed", ""},
+		{"another leader", promoting{answer: refuse(api.CodeOtherLeader)}, "--yes", 1, "state  partially applied", ""},
 		{"unknown", promoting{answer: refuse(api.CodeOutcomeUnknown)}, "--yes", 9, "state  unknown", ""},
 		{"lost, found done", promoting{answer: lose, op: &api.Operation{State: api.OperationDone, Result: result}}, "--yes", 0, "the response was lost", "us-west is already the leader; nothing changed"},
 		{"lost, found failed", promoting{answer: lose, op: &api.Operation{State: api.OperationFailed, Problem: api.NewProblem(api.CodeTransferFailed, "no")}}, "--yes", 1, "transfer_failed", ""},

@@ -107,7 +107,7 @@ func Codes() []CodeSpec {
 		{CodeTooLarge, http.StatusRequestEntityTooLarge, 64, "The request is larger than the limit", false, EffectNone},
 		{CodeWrongCluster, http.StatusConflict, 6, "The request is meant for another cluster", false, EffectNone},
 		{CodeUnauthorized, http.StatusUnauthorized, 4, "The key is missing or wrong", false, EffectNone},
-		{CodeNotAllowed, http.StatusForbidden, 4, "The key does not have the role that the request needs", false, EffectNone},
+		{CodeNotAllowed, http.StatusForbidden, 4, "The key is not allowed to make this request", false, EffectNone},
 		{CodeForeignHost, http.StatusForbidden, 4, "The request is not for this member", false, EffectNone},
 		{CodeNotFound, http.StatusNotFound, 5, "The requested resource does not exist", false, EffectNone},
 		{CodeUnknownCollection, http.StatusNotFound, 5, "There is no such collection", false, EffectNone},

@@ -66,6 +66,9 @@ func parseParams(raw string, known []string) (params, error) {
 	for name, v := range values {
 		switch {
 		case !slices.Contains(known, name):
+			if len(known) == 0 {
+				return nil, api.BadField(api.Shortened(name), "this route has no such parameter; it accepts none")
+			}
 			return nil, api.BadField(api.Shortened(name), "this route has no such parameter; it accepts %q", known)
 		case name == "boost":
 			out[name] = joinBoosts(v)

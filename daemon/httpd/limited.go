@@ -98,7 +98,10 @@ func checkCollection(key auth.Principal, name string) error {
 	if key.MayUse(name) {
 		return nil
 	}
-	return outOfScope(key, "use the collection "+quoted(name))
+
+	refusal := api.ProblemOf(outOfScope(key, "use the collection "+quoted(name)))
+	refusal.Try = "tidalctl collections list  # then pass one of them with --collection"
+	return refusal
 }
 
 func byParam(fallback string) guard {

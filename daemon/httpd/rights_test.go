@@ -84,7 +84,7 @@ func TestServer_AuditsRefusalsAndDownloads(t *testing.T) {
 	want := []string{
 		"refused GET /items/{id} with unauthorized: 1 request from 127.0.0.1",
 		`refused POST /signals with not_allowed: 1 request with the key "the-read-key" from 127.0.0.1`,
-		`is sending its data as the feed "default": 1 request with the key "the-read-key" from 127.0.0.1`,
+		`is serving data for the feed "default": 1 request with the key "the-read-key" from 127.0.0.1`,
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("events:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -73,7 +73,7 @@ func TestRelay_KeepsTheRoleAndIdentityOfTheClient(t *testing.T) {
 	}
 	want := []string{
 		`refused GET /cluster/snapshot with not_allowed: 1 request with the key "the-read-key" from 127.0.0.1`,
-		`is sending its data as the feed "default": 1 request with the key "the-read-key" from 127.0.0.1`,
+		`is serving data for the feed "default": 1 request with the key "the-read-key" from 127.0.0.1`,
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("events:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -53,7 +53,7 @@ func (DataDownloaded) Kind() Kind { return KindDataDownloaded }
 
 // Text implements Fact.
 func (f DataDownloaded) Text() string {
-	return fmt.Sprintf("is sending its data as the %s %q: %s", f.What, f.Name, requestsText(f.Requests, f.Key, f.Client))
+	return fmt.Sprintf("is serving data for the %s %q: %s", f.What, f.Name, requestsText(f.Requests, f.Key, f.Client))
 }
 
 func requestsText(n int, key, client string) string {

@@ -105,7 +105,7 @@ func All() []Fault {
 			Severity: fmt.Sprintf("each connection to another member is limited to %d KiB/s each way", ThinBytesPerSecond>>10),
 		},
 		{
-			Kind: Starved, Class: Sickness, Command: "starve", Counts: true, Does: "is starved of processor time",
+			Kind: Starved, Class: Sickness, Command: "starve", Counts: true, Does: "is starved of CPU time",
 			Severity: fmt.Sprintf("the process is paused for %s of every %s", StarvedPause, StarvedPause+StarvedRun),
 		},
 		{

@@ -184,7 +184,7 @@ func (a upgradeAnswer) notes() (notes []string) {
 	case a.State == upgradeUnknown:
 		notes = append(notes, "no member that responded reports which capabilities are in use; versions up to 0.2.0 do not")
 	case a.State == upgradeFinalized:
-		notes = append(notes, "finalized: no capabilities are pending, and members cannot downgrade to a version that lacks an active one")
+		notes = append(notes, "finalized: the running version has no pending capabilities, and members cannot downgrade to a version that lacks an active one")
 	case a.State == upgradeActivating:
 		notes = append(notes, "every member is upgraded and none holds the upgrade back, so the leader is about to finalize it")
 	case !a.Held:

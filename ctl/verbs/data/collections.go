@@ -60,7 +60,7 @@ func collectionsDocument(all api.Collections, _ client.Source, s *api.Status) ou
 		for _, c := range all.Collections {
 			kit.AddRow(&t, c.Name, words.Count(c.Items), diskOfCollection(c), kit.YesOrDash(c.Sharded), cmp.Or(noteOfCollection(c), "-"))
 		}
-		return kit.Head(s, t)
+		return kit.OptionalHead(s, t)
 	}}
 }
 
@@ -168,7 +168,7 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 		signals := settingPairs(c.Signals, func(t api.SignalType) string {
 			return strings.TrimSuffix(strconv.FormatFloat(t.Weight, 'f', -1, 64)+" ("+t.Means+")", " ()")
 		})
-		return kit.Head(s, kit.Details(
+		return kit.OptionalHead(s, kit.Details(
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,

@@ -89,7 +89,7 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 			}
 			kit.AddRow(&t, row...)
 		}
-		return kit.Head(s, t)
+		return kit.OptionalHead(s, t)
 	}}
 }
 

@@ -73,7 +73,7 @@ func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Docume
 			}
 		}
 		all := func(names []string) string { return cmp.Or(strings.Join(names, ","), "all") }
-		return kit.Head(s, kit.Details(
+		return kit.OptionalHead(s, kit.Details(
 			"feed", f.Name, "state", f.State, "held by", f.HeldBy, "last error", f.LastError, "expiring", f.Expiring,
 			"lag in entries", lag, "lag in time", behind, "resolved lag", resolved, "lag as of", lagAt,
 			"checkpoint", checkpointOf(f), "stored", stored, "note", note,

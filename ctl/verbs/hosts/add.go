@@ -162,7 +162,11 @@ func (o *addOptions) start(ctx context.Context, d *setup.Dir, hosts *reach.Runne
 	o.f.Note("starting " + o.Member.Name + " on " + o.Member.Host())
 	outcomes, err := j.Start(ctx, []bundle.Member{o.Member})
 	if err == nil && !outcomes[0].Done() {
-		err = errors.New(describe(outcomes))
+		cause := describe(outcomes)
+		if outcomes[0].State == job.Failed { // An earlier release may reject the cluster's keys or settings.
+			cause += "; check that the host has the same Tidal version as the other members"
+		}
+		err = errors.New(cause)
 	}
 	if err != nil {
 		return o.unfinished(o.Member.Name+" was not started", "its host may have the cluster's files", err)

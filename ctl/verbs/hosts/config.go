@@ -247,7 +247,7 @@ func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *an
 	if err != nil || stuck {
 		refused.Effect = api.EffectApplied
 		refused.Exit = ctl.ExitPartial
-		refused.State = "changed, but not completely: a host still has settings that would keep its member from starting"
+		refused.State = "partially applied: a host still has settings that would keep its member from starting"
 		refused.Try = []string{"tidalctl hosts sync  # restores its previous settings"}
 		return refused
 	}

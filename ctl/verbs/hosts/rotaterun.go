@@ -400,7 +400,7 @@ func (o *rotateOptions) interrupted(r *rotation.Rotation, step string, err error
 
 	e := &ctl.ActionError{
 		What: "the rotation has stopped at " + step, Err: kit.RotationRefusal(err), Effect: api.EffectApplied,
-		State: "changed, but not completely: rerun the command to resume",
+		State: "partially applied: rerun the command to resume",
 		Try:   []string{o.again(o.ClientsReady || o.Now)},
 	}
 	if late, ok := errors.AsType[*rotation.TimeoutError](err); ok {

@@ -243,7 +243,7 @@ func (t *task) finish(a answer, err error) error {
 	}
 	e := &ctl.ActionError{
 		What: t.unfinished, Err: err, Effect: api.EffectApplied, Try: []string{commandLine(t.again)},
-		State: "changed, but not completely: rerun the command to finish",
+		State: "partially applied: rerun the command to finish",
 	}
 	if err != nil {
 		cause := ctl.Explain(err, ctl.ImpactChange)

@@ -36,5 +36,5 @@ func Refusal(source client.Source, p *api.Problem) error {
 // Halfway is like ctl.Failed for a command that failed partway through. done describes the changes it had
 // already made.
 func Halfway(what string, err error, done string) error {
-	return &ctl.ActionError{What: what, Err: err, Effect: api.EffectApplied, State: "changed, but not completely: " + done}
+	return &ctl.ActionError{What: what, Err: err, Effect: api.EffectApplied, State: "partially applied: " + done}
 }

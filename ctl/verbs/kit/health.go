@@ -59,6 +59,15 @@ func Head(s *api.Status, sections ...output.Section) output.View {
 	return v
 }
 
+// OptionalHead is like Head, but omits the health if s is nil. It suits commands for application developers, whose
+// API key may not be allowed to read the status.
+func OptionalHead(s *api.Status, sections ...output.Section) output.View {
+	if s == nil {
+		return output.View{Sections: sections}
+	}
+	return Head(s, sections...)
+}
+
 // HealthView is like Head for responses that carry their own leader and term.
 func HealthView(h *api.Health, q *api.Quorum, leader *string, term uint64) output.View {
 	if h == nil || q == nil {

@@ -103,11 +103,11 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); {
 		case n == 0:
 		case s.Events == 1:
-			note("it was imported by %s, and will be skipped (--again)", at)
+			note("it was imported by %s, and will be skipped unless you pass --again", at)
 		case n == s.Events:
-			note("all %s events were imported by %s, and will be skipped (--again)", words.Count(n), at)
+			note("all %s events were imported by %s, and will be skipped unless you pass --again", words.Count(n), at)
 		default:
-			note("the first %s of %s events were imported by %s, and will be skipped (--again)", words.Count(n), words.Count(s.Events), at)
+			note("the first %s of %s events were imported by %s, and will be skipped unless you pass --again", words.Count(n), words.Count(s.Events), at)
 		}
 		if t := s.Future; t.Count > 0 {
 			warn("%s of %s events are in the future, and the cluster will refuse them; the first is line %d with %q (--time-zone, --time-unit, --date-order)",
