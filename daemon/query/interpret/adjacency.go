@@ -2,6 +2,8 @@ package interpret
 
 import (
 	"bytes"
+	"encoding/binary"
+	"math/bits"
 	"strings"
 	"unicode/utf8"
 
@@ -45,20 +47,44 @@ func (l Lexer) scanHalves(attrs []byte, left, beginning string) adjacency {
 	return result
 }
 
+// eachByte has a 1 in each of its bytes. Multiplying it by a byte repeats that byte.
+const eachByte = 0x0101010101010101
+
 // nextStart returns the first offset, from at on, where the next two bytes start word or need decoding. It returns
 // len(attrs) if there is none.
 func nextStart(attrs []byte, at int, word string) int {
-	// Comparing two letters at once keeps the branch predictable.
-	initials := uint16(word[0]) | uint16(word[1])<<8
+	if at+1 < len(attrs) && needsDecoding(attrs[at]) {
+		return at
+	}
+
+	// This loop dominates the cost of checking a split, so it tests eight offsets at a time, using SIMD within a
+	// register (SWAR).
+	const lowerCase, highBits = 0x20 * eachByte, 0x80 * eachByte
+	wantFirst, wantSecond := uint64(word[0])*eachByte, uint64(word[1])*eachByte
+	for ; at+9 <= len(attrs); at += 8 {
+		window := (*[9]byte)(attrs[at : at+9])
+		firsts := binary.LittleEndian.Uint64(window[:8])
+		seconds := binary.LittleEndian.Uint64(window[1:])
+
+		differences := ((firsts | lowerCase) ^ wantFirst) | ((seconds | lowerCase) ^ wantSecond)
+		encoded := seconds | flagZeroBytes(seconds^('\\'*eachByte)) | flagZeroBytes(seconds^('&'*eachByte))
+		if hits := (flagZeroBytes(differences) | encoded) & highBits; hits != 0 {
+			return at + bits.TrailingZeros64(hits)/8
+		}
+	}
+
 	for ; at+1 < len(attrs); at++ {
-		first, second := attrs[at], attrs[at+1]
-		pair := uint16(first) | uint16(second)<<8
-		if pair|0x2020 == initials || needsDecoding(first) || needsDecoding(second) {
+		startsWord := attrs[at]|0x20 == word[0] && attrs[at+1]|0x20 == word[1]
+		if startsWord || needsDecoding(attrs[at+1]) {
 			return at
 		}
 	}
 	return len(attrs)
 }
+
+// flagZeroBytes sets the high bit in the lowest zero byte of x, and in no byte below it. All other bits are
+// unspecified.
+func flagZeroBytes(x uint64) uint64 { return (x - eachByte) &^ x }
 
 // halvesAt is scanHalves for the start of stored only.
 func (l Lexer) halvesAt(stored []byte, left, beginning string) adjacency {

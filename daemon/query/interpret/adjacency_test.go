@@ -43,3 +43,21 @@ func TestScanHalves_AgreesWithTheTokenizer(t *testing.T) {
 		t.Errorf("the scan only returned %v", seen)
 	}
 }
+
+func FuzzNextStart(f *testing.F) {
+	f.Add([]byte(`{"about":"A lone STAR, the last of the east coast's stars\nand stripes &amp; a stár at rest"}`))
+	f.Add([]byte(`sussssssssssssst]]]]]]]]]\]]]]]]]]]]&''''''''''st`))
+
+	f.Fuzz(func(t *testing.T, attrs []byte) {
+		want := len(attrs)
+		for at := len(attrs) - 2; at >= 0; at-- {
+			isEncoded := needsDecoding(attrs[at]) || needsDecoding(attrs[at+1])
+			if isEncoded || strings.EqualFold(string(attrs[at:at+2]), "st") {
+				want = at
+			}
+			if got := nextStart(attrs, at, "star"); got != want {
+				t.Fatalf("%q from %d: got %d, want %d", attrs, at, got, want)
+			}
+		}
+	})
+}
