@@ -10,15 +10,9 @@ import (
 // KindHistoryMissing is the kind of HistoryMissing.
 const KindHistoryMissing Kind = api.EventHistoryMissing
 
-// The reasons why a part of the history is missing.
-const (
-	MissingEarlier    = api.HistoryEarlier
-	MissingUnreadable = api.HistoryUnreadable
-)
-
 // HistoryMissing marks a gap just before the next event in a member's stored history.
 type HistoryMissing struct {
-	Reason string `json:"reason"`
+	Reason string `json:"reason"` // api.HistoryEarlier or api.HistoryUnreadable
 }
 
 // Kind implements Fact.
@@ -26,7 +20,7 @@ func (HistoryMissing) Kind() Kind { return KindHistoryMissing }
 
 // Text implements Fact.
 func (f HistoryMissing) Text() string {
-	if f.Reason == MissingUnreadable {
+	if f.Reason == api.HistoryUnreadable {
 		return "some earlier events may be missing, because its history file is corrupt or inaccessible"
 	}
 	return "has no record of earlier events"
@@ -76,6 +70,6 @@ func (j *Journal) Since(id ID) []Event {
 		return events
 	}
 
-	gap := Event{ID: floor, At: events[0].At, Fact: HistoryMissing{Reason: MissingUnreadable}}
+	gap := Event{ID: floor, At: events[0].At, Fact: HistoryMissing{Reason: api.HistoryUnreadable}}
 	return append([]Event{gap}, events...)
 }

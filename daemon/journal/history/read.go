@@ -15,7 +15,7 @@ import (
 // Read returns the newest limit events from since to until inclusive, oldest first. A zero until means no upper
 // limit. A journal.HistoryMissing event stands in for each part of the history that is unavailable.
 func (s *Store) Read(since, until time.Time, limit int) []api.Event {
-	c := collector{member: s.opts.Member, missing: journal.MissingEarlier}
+	c := collector{member: s.opts.Member, missing: api.HistoryEarlier}
 
 	// The journal takes over from the files at its oldest event, because it also has those that were not stored.
 	recent := s.opts.Journal.All()
@@ -27,12 +27,12 @@ func (s *Store) Read(since, until time.Time, limit int) []api.Event {
 	// A file can exceed the limit by one batch.
 	for _, file := range s.readFiles(4*FileBytes, s.opts.Names.OldEvents, s.opts.Names.Events) {
 		if file.err != nil && !errors.Is(file.err, fs.ErrNotExist) {
-			c.missing = journal.MissingUnreadable
+			c.missing = api.HistoryUnreadable
 		}
 		c.addLines(file.content, oldestRecent)
 	}
 	if s.failing.Load() { // The previous process probably failed too.
-		c.missing = journal.MissingUnreadable
+		c.missing = api.HistoryUnreadable
 	}
 	for _, e := range recent {
 		c.add(e.Encode(s.opts.Member))
@@ -62,7 +62,7 @@ func (c *collector) addLines(content []byte, end api.Event) {
 
 		var e api.Event
 		if json.Unmarshal(parseLine(line), &e) != nil {
-			c.missing = journal.MissingUnreadable
+			c.missing = api.HistoryUnreadable
 			continue
 		}
 		if id, _ := journal.ParseID(e.ID); id.Boot == endID.Boot && !id.Less(endID) {
