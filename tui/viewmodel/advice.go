@@ -52,6 +52,15 @@ func (b *builder) obstacle() obstacle {
 		}
 	}
 
+	// A refused connection comes from the host itself, so the network works.
+	allRefused := len(b.tried.Failures) > 0
+	for _, f := range b.tried.Failures {
+		allRefused = allRefused && f.Code == "refused"
+	}
+	if allRefused {
+		return obstacle{"No member responds.", Advice{"Nothing is listening. Start tidald on the hosts, or check the endpoints:", command}}
+	}
+
 	other := "URL"
 	if len(b.tried.Failures) > 0 {
 		other = words.OtherEndpoint(b.tried.Failures[0].Endpoint)

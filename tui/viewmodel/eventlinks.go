@@ -36,6 +36,47 @@ func (j journal) withLeaders(outages []Outage, st *api.Status) journal {
 	return j
 }
 
+// withIsolations marks the reports of members that were left without a leader while the others elected a new one.
+// It modifies j.
+func (j journal) withIsolations(outages []Outage) journal {
+	for i, begun := range j {
+		if begun.Kind != "outage_begun" || begun.fields.Cause == api.OutageDiskFull {
+			continue
+		}
+
+		since := begun.At.Add(-begun.duration() - noticeTime)
+		election := j.between(since, begun.At).find("leader_elected", func(x *report) bool { return !x.fields.Earlier })
+		if election == nil || election.fields.Name == begun.Member || covered(outages, begun.At, begun.At) {
+			continue
+		}
+
+		// If the member knew that leader, the election came before its trouble.
+		knewLeader := j.between(since, begun.At).find("leader_elected", func(x *report) bool {
+			return x.Member == begun.Member && x.fields.Term == election.fields.Term
+		})
+		if knewLeader != nil {
+			continue
+		}
+
+		// Some losses are only reported as the connections come back.
+		var until time.Time
+		ends := func(x report) bool {
+			return x.Member == begun.Member && (x.Kind == "outage_ended" || x.Kind == "started")
+		}
+		if k := slices.IndexFunc(j[i:], ends); k >= 0 {
+			until = j[i+k].At.Add(clockSlack)
+		}
+
+		during := j.between(since, until)
+		for k := range during {
+			if during[k].Member == begun.Member {
+				during[k].isolated = true
+			}
+		}
+	}
+	return j
+}
+
 // isLoss reports whether r says that its member has lost contact with another one.
 func (r *report) isLoss() bool {
 	silent := r.Kind == "trouble_begun" && r.fields.Condition == api.TroubleSilent
@@ -58,8 +99,12 @@ func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
 }
 
 // isCutOff reports whether the loss in r is its own member's problem, because that member has lost a leader that
-// went on leading the others.
+// went on leading the others, or has missed the election of a new one.
 func (j journal) isCutOff(r *report) bool {
+	// A lost leader that was then replaced is the one at fault.
+	if r.isolated && r.Kind != "leader_lost" {
+		return true
+	}
 	if r.leader == "" || r.Member == r.leader {
 		return false
 	}

@@ -27,6 +27,8 @@ type Event struct {
 	// MayBeOutage is set if a member rejected writes while outages could not be measured.
 	MayBeOutage bool
 
+	afterGap bool // whether Condense has omitted the preceding line
+
 	topic string   // see topicOf
 	fact  string   // equal events are shown once; empty: there is no other
 	lost  []string // the members that lost contact with Member; empty: the event is another one
@@ -69,8 +71,9 @@ var internal = []string{
 // report is an event of one member with its fields decoded.
 type report struct {
 	api.Event
-	leader string // see withLeaders
-	fields struct {
+	leader   string // see withLeaders
+	isolated bool   // see withIsolations
+	fields   struct {
 		ID         string   `json:"id"`
 		Name       string   `json:"name"`
 		Term       uint64   `json:"term"`
@@ -86,6 +89,8 @@ type report struct {
 		Lost       []string `json:"lost"`
 		Earlier    bool     `json:"earlier"`
 		Condition  string   `json:"condition"`
+		Stage      string   `json:"stage"`
+		ByPeer     bool     `json:"by_peer"`
 		Boot       uint64   `json:"boot"`
 		Own        bool     `json:"own"`
 		Superseded bool     `json:"superseded"`
@@ -303,7 +308,7 @@ func (j journal) lines(st *api.Status) []Event {
 // story returns what an operator should read, oldest first. st may be nil.
 func (j journal) story(st *api.Status) []Event {
 	outages := j.outages(st)
-	j = j.withoutEndedTerms().withLeaders(outages, st)
+	j = j.withoutEndedTerms().withLeaders(outages, st).withIsolations(outages)
 	events, sources := j.distinctLines(st)
 
 	var out []Event
@@ -317,7 +322,7 @@ func (j journal) story(st *api.Status) []Event {
 		if len(e.lost) > 0 && st != nil && isNonVoter(st, e.Member) {
 			e.Severity = Warn
 		}
-		e.topic = topicOf(e, sources[i])
+		e.topic = j.topicOf(e, sources[i])
 		out = append(out, e)
 	}
 

@@ -54,6 +54,11 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		e.Severity = Warn
 	case "trouble_begun", "trouble_ended":
 		about(strings.TrimPrefix(r.Text, f.Name+" "))
+		if r.Kind == "trouble_ended" && j.hadSeveralProblems(r) {
+			// The event names the worst problem, but its duration covers all of them.
+			e.Text = "has recovered; it had several problems within " + lasted(r.duration())
+		}
+
 		switch silent := f.Condition == api.TroubleSilent; { // Several members may report this independently.
 		case silent && r.Kind == "trouble_begun":
 			return j.lossLine(e, r), true
@@ -139,6 +144,24 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		}
 	}
 	return e, true
+}
+
+// hadSeveralProblems reports whether the incident that end closes included another problem than the one that it
+// names. Being slow and then stuck at the same stage counts as one.
+func (j journal) hadSeveralProblems(end *report) bool {
+	problem := func(r *report) string { return cmp.Or(r.fields.Stage, r.fields.Condition) }
+
+	for _, r := range slices.Backward(j.between(end.At.Add(-end.duration()-longestSilence), end.At)) {
+		sameSeries := r.Member == end.Member && r.fields.Name == end.fields.Name && r.fields.ByPeer == end.fields.ByPeer
+		switch {
+		case !sameSeries || r.fields.Boot != end.fields.Boot:
+		case r.Kind == "trouble_ended" && r.At.Before(end.At):
+			return false
+		case r.Kind == "trouble_begun" && problem(&r) != problem(end):
+			return true
+		}
+	}
+	return false
 }
 
 // unhealthyLeader returns the leader of term if its peers saw it slow or stuck when it stepped down unasked at the

@@ -73,20 +73,22 @@ func dropRepetitions(lines []Event) []Event {
 	var kept []Event
 	for i, e := range lines {
 		if !dropped[i] {
+			e.afterGap = dropped[i-1]
 			kept = append(kept, e)
 		}
 	}
 	return kept
 }
 
-// joinMembers merges adjacent lines that differ only in their member.
+// joinMembers merges adjacent lines that differ only in their member. It does not merge across omitted lines,
+// which may have shown that one member recovered before the next one failed.
 func joinMembers(lines []Event) (joined []Event) {
 	var members []string
 	for _, e := range lines {
 		if n := len(joined); n > 0 {
 			previous := &joined[n-1]
 			alike := previous.Text == e.Text && e.At.Sub(previous.At) < together
-			if alike && !slices.Contains(members, e.Member) {
+			if alike && !e.afterGap && !slices.Contains(members, e.Member) {
 				members = append(members, e.Member)
 				slices.Sort(members)
 				previous.Member = List(members, 2)
@@ -102,7 +104,7 @@ func joinMembers(lines []Event) (joined []Event) {
 
 // topicOf returns a key that groups recurring events, such as those from a flapping member or a scheduled
 // job. It returns "" for events that are always shown.
-func topicOf(e Event, r *report) string {
+func (j journal) topicOf(e Event, r *report) string {
 	// Either end of a link may be the first to report it.
 	link := func(a, b string) string { return min(a, b) + "/" + max(a, b) }
 
@@ -126,10 +128,28 @@ func topicOf(e Event, r *report) string {
 		return e.Kind + "/" + e.Member + "/" + r.fields.Code + "/" + r.KeyName
 	case "data_downloaded":
 		return e.Kind + "/" + e.Member + "/" + r.KeyName
-	case "stopping", "peer_stopping":
-		return "stopping/" + e.Member
-	case "started", "handed_over":
+	case "started":
+		// Shutdowns are always shown, so without its start the member would appear to have stayed down.
+		if j.endsShutdown(r) {
+			return ""
+		}
+		return e.Kind + "/" + e.Member
+	case "handed_over":
 		return e.Kind + "/" + e.Member
 	}
 	return ""
+}
+
+// endsShutdown reports whether start follows a planned shutdown rather than a crash.
+func (j journal) endsShutdown(start *report) bool {
+	for _, r := range slices.Backward(j.between(time.Time{}, start.At)) {
+		own := r.Member == start.Member
+		switch {
+		case own && r.Kind == "stopping", r.Kind == "peer_stopping" && r.fields.Name == start.Member:
+			return true
+		case own && r.Kind == "started" && r.At.Before(start.At):
+			return false
+		}
+	}
+	return false
 }
