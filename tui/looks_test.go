@@ -214,6 +214,13 @@ func TestLooks_RequestsKeepRateAndLatency(t *testing.T) {
 	shows(t, pressed(m, "7"), "PER S   P99  FAILED", "12,345  32ms    100%", "!/own")
 }
 
+func TestLooks_RefusedConnectionsSuggestStartingTheMembers(t *testing.T) {
+	m := sized(t, options(nil))
+	m.now = m.now.Add(time.Minute)
+	m.state = m.state.Add(viewmodel.Sample{At: m.now, Failures: []viewmodel.Failure{{Code: "refused"}, {Code: "refused"}}})
+	shows(t, m.draw(), "Start tidald", "!network")
+}
+
 func TestLooks_ARefusalIsNoProblemOfTheNetwork(t *testing.T) {
 	for code, want := range map[api.Code]string{
 		api.CodeUnauthorized: "key is missing or was refused", api.CodeNotAllowed: "not allowed to read the status",

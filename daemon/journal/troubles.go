@@ -36,7 +36,7 @@ func (TroubleBegun) Kind() Kind { return KindTroubleBegun }
 // Text implements Fact.
 func (f TroubleBegun) Text() string {
 	text := map[string]string{
-		api.TroubleDiskFull: "has a full disk", api.TroubleUnsteady: "keeps failing", api.TroubleLinks: "has bad links",
+		api.TroubleDiskFull: "has a full disk", api.TroubleUnsteady: "is treated as flapping, after repeated failures", api.TroubleLinks: "has bad links",
 		api.TroubleSilent: "does not respond, although it is connected",
 		api.TroubleBehind: "is more than 5 s behind the leader", api.TroubleNoClients: "refuses new clients, because all its connections are in use",
 	}[f.Condition]
@@ -45,7 +45,7 @@ func (f TroubleBegun) Text() string {
 	case f.Stage != "":
 		text = "is " + api.StageText(f.Condition, f.Stage, float64(f.TookMS))
 	case len(f.Peers) > 0 && f.Condition == api.TroubleUnsteady:
-		text = "keeps losing " + strings.Join(f.Peers, ", ")
+		text = "is treated as flapping, after repeated failures of its links to " + strings.Join(f.Peers, ", ")
 	case len(f.Peers) > 0:
 		text = "has a bad link with " + strings.Join(f.Peers, ", ")
 	case text == "": // a condition added in a newer release
@@ -81,8 +81,13 @@ func (f TroubleEnded) Text() string {
 		return who(f.ID, f.Name) + " responds again, after " + seconds(f.DurationMS)
 	}
 
+	// Flapping is a probation that follows the failures, and covers both ends of a link. Its duration is not downtime.
+	if f.Condition == api.TroubleUnsteady {
+		return who(f.ID, f.Name) + " is no longer treated as flapping, after " + seconds(f.DurationMS)
+	}
+
 	had := map[string]string{
-		api.TroubleDiskFull: "its disk was full", api.TroubleUnsteady: "it kept failing", api.TroubleLinks: "it had bad links",
+		api.TroubleDiskFull: "its disk was full", api.TroubleLinks: "it had bad links",
 		api.TroubleSilent: "it was silent", api.TroubleBehind: "it was behind", api.TroubleNoClients: "it refused new clients",
 	}[f.Condition]
 

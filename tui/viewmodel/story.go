@@ -15,7 +15,7 @@ const (
 
 	// mostAlike is the longest series of lines on one topic that is shown in full. A gap longer than
 	// samePhase starts a new series.
-	mostAlike = 3
+	mostAlike = 9
 	samePhase = time.Hour
 
 	// together is the window within which identical lines from different members are merged.

@@ -137,6 +137,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 		m.noteTrouble(m.Judge())
 	})
+	m.flushTrouble()
 }
 
 func (m *Monitor) measuresLinks() bool { return m.opts.Probes.Streams != nil }

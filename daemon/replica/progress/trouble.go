@@ -142,6 +142,12 @@ func (t *troubles) awaitsMeasures(now time.Time, trouble api.Trouble) bool {
 
 // observe records the current round's symptom s, and reports whether t.latest changed.
 func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
+	// A member stays on probation for a minute after flapping, which must not hide that its disk has space again.
+	isDiskFull := func(r api.Trouble) bool { return r.Condition == api.TroubleDiskFull }
+	if s.Condition == api.TroubleUnsteady && slices.ContainsFunc(t.recorded, isDiskFull) {
+		s = api.Trouble{}
+	}
+
 	if kind := s.Condition + s.Stage; kind != t.symptom {
 		t.symptom, t.since = kind, now
 	}
@@ -203,6 +209,11 @@ func (t *troubles) end(now time.Time) bool {
 	return true
 }
 
+// flush closes the current incident without waiting, if its symptoms are gone. It reports whether it did.
+func (t *troubles) flush(now time.Time) bool {
+	return t.symptom == "" && t.end(now.Add(mostCalm))
+}
+
 // gravity returns the severity rank of t's condition, where 0 is the worst.
 func gravity(t api.Trouble) int {
 	return slices.Index([]string{
@@ -219,6 +230,23 @@ func (m *Monitor) noteTrouble(j *Judgement) {
 
 	for _, c := range m.changes(j, m.opts.DiskFull()) {
 		m.opts.Record(c)
+	}
+}
+
+// flushTrouble records the end of an incident that flap damping is still holding back. The member calls it as it
+// shuts down, because the next process knows nothing about the incident.
+func (m *Monitor) flushTrouble() {
+	if m.opts.Record == nil {
+		return
+	}
+
+	m.mu.Lock()
+	ended := m.troubles.flush(time.Now())
+	latest := m.troubles.latest
+	m.mu.Unlock()
+
+	if ended {
+		m.opts.Record(Change{Trouble: latest, Member: m.Judged().self, Boot: m.opts.Boot})
 	}
 }
 

@@ -141,3 +141,32 @@ func TestTroubles_AHandoverCuresNoLink(t *testing.T) {
 		}
 	}
 }
+
+// observeFor reports a condition to all once a second, from one Unix time to another.
+func observeFor(all *troubles, condition string, from, to int64) {
+	for second := from; second <= to; second++ {
+		all.observe(time.Unix(second, 0), api.Trouble{Condition: condition})
+	}
+}
+
+func TestTroubles_AFullDiskEndsDuringAProbation(t *testing.T) {
+	var all troubles
+	observeFor(&all, api.TroubleDiskFull, 0, 10)
+	observeFor(&all, api.TroubleUnsteady, 11, 13)
+	if got := all.latest; !got.Over || got.Condition != api.TroubleDiskFull || got.DurationMS != 10_000 {
+		t.Errorf("got %+v, want the end of a full disk after 10 s", got)
+	}
+}
+
+func TestTroubles_FlushEndsOnlyAnIncidentThatIsOver(t *testing.T) {
+	var all troubles
+	observeFor(&all, api.TroubleDiskFull, 0, 10)
+	if all.flush(time.Unix(10, 0)) {
+		t.Error("the incident ended while the disk was still full")
+	}
+
+	observeFor(&all, "", 11, 11)
+	if !all.flush(time.Unix(11, 0)) || all.latest.DurationMS != 10_000 {
+		t.Errorf("got %+v, want the end of the incident after 10 s", all.latest)
+	}
+}
