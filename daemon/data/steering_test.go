@@ -338,8 +338,11 @@ func TestBoosts_ReachBeyondTheCandidates(t *testing.T) {
 	}
 }
 
-// interestFactor is the documented factor for the items that a user has shown interest in.
-const interestFactor = 2.5
+// These are the documented factors for the items that a user has shown interest in.
+const (
+	recentInterestFactor = 3
+	olderInterestFactor  = 2
+)
 
 func TestPersonalSearch_MultipliesByThePersonalPartOfTheFeed(t *testing.T) {
 	testenv.Slow(t)
@@ -367,9 +370,12 @@ func TestPersonalSearch_MultipliesByThePersonalPartOfTheFeed(t *testing.T) {
 				r.Boosts = drawn(rng, nil, m.drawBoosts(rng))
 				m.checkSteered(r, plain, func(id string) float64 {
 					if m.viewed[[2]string{user, id}] {
-						return m.factorOf(id, r.Boosts) * interestFactor
+						return m.factorOf(id, r.Boosts) * recentInterestFactor
 					}
-					return m.factorOf(id, r.Boosts) * (1 + 6*votes[id])
+
+					// Votes and factors are both whole millionths.
+					millionths := math.Floor(5.5 * math.Round(votes[id]*1e6))
+					return m.factorOf(id, r.Boosts) * (1 + millionths/1e6)
 				})
 				if _, personal := m.pages(r, 1); personal != counts {
 					t.Errorf("%+v: the counts are %s, and %s without the order", r, personal, counts)
@@ -412,7 +418,7 @@ func TestPersonalSearch_KeepsAnExactTitleFirst(t *testing.T) {
 func TestPersonalSearch_KeepsItsFactorsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for features, want := range map[ident.Capabilities]string{
-		ident.Eager:                     "map[exact:7 liked:7 own:2.5]",
+		ident.Eager:                     "map[exact:6.5 liked:6.5 own:3]",
 		ident.Eager &^ ident.CapRanking: "map[exact:5 liked:5 own:1]",
 	} {
 		m := newMarket(t, features)
@@ -450,7 +456,7 @@ func TestPersonalSearch_BoostsTheUsersOwnInterests(t *testing.T) {
 	records = append(records, itemOf("favourite", map[string]any{"about": "a very tall oak desk light"}), viewOf("ada", "favourite", 9))
 	records = append(records, viewOf("ada", "lamp0", 2), dislike)
 
-	for features, factor := range map[ident.Capabilities]float64{ident.Eager: interestFactor, ident.Eager &^ ident.CapRanking: 1} {
+	for features, factor := range map[ident.Capabilities]float64{ident.Eager: olderInterestFactor, ident.Eager &^ ident.CapRanking: 1} {
 		m := newMarket(t, features)
 		m.write(records...)
 		for _, collection := range bothCollections {
@@ -466,6 +472,40 @@ func TestPersonalSearch_BoostsTheUsersOwnInterests(t *testing.T) {
 				return 1
 			})
 		}
+	}
+}
+
+// Each shard has only a part of the history, so the shards must agree on which interests are recent.
+func TestPersonalSearch_PrefersRecentInterests(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+
+	// The lamps 30 to 34 were bought in one order, which contains the user's 32nd latest interest.
+	const firstOfOrder, lastOfOrder = 30, 34
+	var records []command.Record
+	want := map[string]float64{}
+	for i := range 60 {
+		id := fmt.Sprint("lamp", i)
+		minutesAgo := i + 1
+		if firstOfOrder <= i && i <= lastOfOrder {
+			minutesAgo = firstOfOrder + 1
+		}
+		records = append(records, itemOf(id, map[string]any{"about": "a tall oak desk light"}), viewOf("ada", id, minutesAgo))
+
+		want[id] = olderInterestFactor
+		if i <= lastOfOrder {
+			want[id] = recentInterestFactor
+		}
+	}
+	m.write(records...)
+
+	for _, collection := range bothCollections {
+		r := listing{}
+		r.Collection, r.User, r.Text = collection, "ada", "light"
+		plain, _ := m.whole(r)
+
+		r.Personal, r.Limit = true, 40
+		m.checkSteered(r, plain, func(id string) float64 { return want[id] })
 	}
 }
 

@@ -62,18 +62,18 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 	return p, err
 }
 
-// AllInterests returns the numbers of all items in the user's retained history that they showed interest in,
-// and have not disliked since. Unlike Interests, it is not limited to the latest ones.
-func (p *Requester) AllInterests() ([]uint32, error) {
+// AllInterests returns all items in the user's retained history that they showed interest in, and have not
+// disliked since. Unlike Interests, it is not limited to the latest ones.
+func (p *Requester) AllInterests() ([]Given, error) {
 	interactions, _ := p.history.appendLatest(nil, entity.Interest, len(p.history)*entity.MaxInteractions)
-	items := make([]uint32, 0, len(interactions))
+	items := make([]Given, 0, len(interactions))
 	for _, x := range interactions {
 		n, err := p.number(x.Item)
 		if err != nil {
 			return nil, err
 		}
 		if n != 0 {
-			items = append(items, n)
+			items = append(items, Given{recommend.Given{Item: x.Item, At: x.At}, n})
 		}
 	}
 	return items, nil

@@ -20,6 +20,10 @@ func modelNeighbours(p *Panel, request Request) *Neighbours {
 	slices.SortStableFunc(matches, func(a, b Match) int { return cmp.Compare(b.At, a.At) })
 
 	n := &Neighbours{Step: 2, Latest: p.latest, Users: []byte{}, Sizes: []byte{}}
+	if len(matches) == MaxGiven {
+		n.Since = matches[MaxGiven-1].At
+	}
+
 	users := map[User]neighbour{}
 	order := binary.LittleEndian
 	for k, m := range matches {

@@ -71,6 +71,9 @@ type Neighbours struct {
 	Latest  uint32   `json:"latest,omitempty"`
 	Sizes   []byte   `json:"sizes,omitempty"`
 	Best    uint64   `json:"best,omitempty"`
+	// Since is the Given.At of the oldest given item that counts, across all shards. It is 0 if there are fewer
+	// than MaxGiven.
+	Since int64 `json:"since,omitempty"`
 
 	ids []string // one per given item
 }
@@ -167,7 +170,7 @@ func (n *Neighbours) choose(matches []Match) {
 	defer c.release()
 
 	for k, m := range matches {
-		weight := n.addGiven(m.ID, m.Count)
+		weight := n.addGiven(m.ID, m.At, m.Count)
 		for b := m.Newest; len(b) >= matchBytes; b = b[matchBytes:] {
 			user := binary.LittleEndian.Uint64(b)
 			c.share(user, binary.LittleEndian.Uint32(b[8:]), k, weight).user = User(user)
@@ -194,7 +197,7 @@ func (p *Panel) votersAlone(request Request, n *Neighbours) *Ranking {
 	defer c.release()
 	for k, item := range given {
 		list := p.index.usersOf(item.Item)
-		weight := n.addGiven(item.ID, uint32(len(list)))
+		weight := n.addGiven(item.ID, item.At, uint32(len(list)))
 		for _, x := range list[max(0, len(list)-perItem):] {
 			if slot := x.slot(); slot != requester || !hasRequester {
 				c.share(uint64(slot), x.time(), k, weight).slot = slot
@@ -233,11 +236,14 @@ func (p *Panel) votersOf(n *Neighbours) *Ranking {
 
 // addGiven records the next given item and returns its weight, which is higher for newer items and for items
 // with fewer users.
-func (n *Neighbours) addGiven(id string, users uint32) uint32 {
+func (n *Neighbours) addGiven(id string, at int64, users uint32) uint32 {
 	k := len(n.ids)
 	weight := uint32(1 << 24 / math.Sqrt(float64((uint64(users)+fewUsers)*uint64(1+k))))
 	n.Weights = append(n.Weights, weight)
 	n.ids = append(n.ids, id)
+	if len(n.ids) == MaxGiven {
+		n.Since = at
+	}
 	return weight
 }
 

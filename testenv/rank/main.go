@@ -46,8 +46,10 @@ const (
 	personalGenreFloor    = 0.095
 	personalLettersFloor  = 0.64
 	personalTitleFloor    = 0.995
-	personalRetailFloor   = 0.29
-	personalDeskDropFloor = 0.14
+	personalRetailFloor   = 0.34
+	personalDeskDropFloor = 0.17
+	// This floor must stay above the figure for a plain search.
+	personalLaterVisitFloor = 0.285
 
 	retailFeedFloor   = 0.135
 	retailLikeFloor   = 0.10

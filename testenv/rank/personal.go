@@ -48,21 +48,31 @@ var wordings = []wording{
 func (t *table) personalSearches(data judged) error {
 	products, customers := returningUsers(data.retail, stockCategory)
 	articles, readers := returningUsers(data.deskDrop, arbitraryCategory)
+	stock, purchases, returning := laterVisits(data.retail, stockCategory)
+	byCategory := func(floor float64) []wording { return []wording{{"its category", floor, anyGenre}} }
+
 	return errors.Join(
-		t.personalSearchesIn("MovieLens, a film", data.films, data.people, wordings),
-		t.personalSearchesIn("Online Retail, a product", products, customers, []wording{{"its category", personalRetailFloor, anyGenre}}),
-		t.personalSearchesIn("DeskDrop, an article", articles, readers, []wording{{"its category", personalDeskDropFloor, anyGenre}}),
+		t.personalSearchesIn("MovieLens, a film", data.films, nil, data.people, wordings),
+		t.personalSearchesIn("Online Retail, a product", products, nil, customers, byCategory(personalRetailFloor)),
+		t.personalSearchesIn("Online Retail, a product on a later visit", stock, purchases, returning, byCategory(personalLaterVisitFloor)),
+		t.personalSearchesIn("DeskDrop, an article", articles, nil, readers, byCategory(personalDeskDropFloor)),
 	)
 }
 
 // personalSearchesIn measures the mean reciprocal rank of the item that a person is looking for, with and
-// without order=personal.
-func (t *table) personalSearchesIn(what string, items []document, people []person, wordings []wording) (err error) {
+// without order=personal. earlier, which may be nil, holds events that precede the people's known items.
+func (t *table) personalSearchesIn(what string, items []document, earlier []event, people []person, wordings []wording) (err error) {
 	e, err := openTidal()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, e.close()) }()
+
+	if len(earlier) > 0 {
+		if err := e.replay(earlier); err != nil {
+			return err
+		}
+	}
 	if err := e.rate(items, people); err != nil {
 		return err
 	}

@@ -3,8 +3,10 @@ package main
 import (
 	"hash/crc32"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 )
 
 // This file prepares personalized searches for sites whose users return to the same items. Their data sets
@@ -34,6 +36,44 @@ func returningUsers(site traffic, categoryOf func(id string) string) (items []do
 		}
 	}
 	return items, people
+}
+
+// laterVisits splits site's traffic a month before its end. The 120 days up to then are known, with their real
+// timestamps. Each user who returns searches for two items of the last month, before any new signal of theirs has
+// arrived. Unlike in returningUsers, nobody is in the middle of an order, so the votes of similar users say less.
+func laterVisits(site traffic, categoryOf func(id string) string) (items []document, earlier []event, people []person) {
+	const day = int64(24 * time.Hour / time.Second)
+	cut := site.events[len(site.events)-1].at - 30*day
+
+	known := map[string]bool{}
+	later := map[string][]string{}
+	for _, e := range site.events {
+		switch {
+		case e.at <= cut-120*day:
+		case e.at <= cut:
+			earlier = append(earlier, e)
+			known[e.item] = true
+		case known[e.item]:
+			later[e.user] = append(later[e.user], e.item)
+		}
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(known)) {
+		items = append(items, document{ID: id, genres: []string{categoryOf(id)}})
+	}
+
+	had := histories(earlier)
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, user := range slices.Sorted(maps.Keys(later)) {
+		if len(had[user]) == 0 {
+			continue
+		}
+
+		chosen := later[user]
+		wanted := []string{chosen[random.IntN(len(chosen))], chosen[random.IntN(len(chosen))]}
+		people = append(people, person{name: user, next: wanted})
+	}
+	return items, earlier, people
 }
 
 // digitLetters replaces the digits in a category, so that it is a single word that stemming leaves alone.

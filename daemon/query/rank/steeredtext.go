@@ -299,7 +299,7 @@ func (r *steeredRelevance) offerTier(items text.Set, cut candidate) error {
 
 	some := r.index.CopySet(items)
 	some.Keep(r.taste.exact)
-	if err := offerAll(some, float64(r.taste.exactFactor())); err != nil {
+	if err := offerAll(some, r.taste.exactFactor()); err != nil {
 		return err
 	}
 	some.SetDifference(items, r.taste.exact)

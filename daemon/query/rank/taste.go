@@ -3,23 +3,29 @@ package rank
 import (
 	"iter"
 
+	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
+// These factors compete: votes help where users want something new, as with films, and interests help where they
+// repeat their choices, as in a shop. testenv/rank measures both, and leaves little room in either direction.
 const (
-	// tasteWeight is the amount that the highest collaborative filtering score adds to an item's factor in a
-	// personalized search.
-	tasteWeight = 6
-	// formerTasteWeight replaces tasteWeight until ident.CapRanking is active.
-	formerTasteWeight = 4
-	// interestPoints is the factor for the user's own interests, in units of 1/recommend.One. A higher factor
-	// helps where users repeat their choices, as in a shop, but hurts where they do not, as with films.
-	interestPoints = 2.5 * recommend.One
+	// votePercent is the amount that the highest collaborative filtering score adds to an item's factor in a
+	// personalized search, in percent.
+	votePercent = 550
+	// formerVotePercent replaces votePercent until ident.CapRanking is active.
+	formerVotePercent = 400
+
+	// recentInterestFactor is for the user's latest recommend.MaxGiven interests and any others from the same
+	// moment, such as the rest of an order. olderInterestFactor is for all their earlier interests.
+	recentInterestFactor = 3
+	olderInterestFactor  = 2
+
 	// MaxPersonalFactor is the factor for an exact match with the maximum number of votes.
-	MaxPersonalFactor = (1 + tasteWeight) * (1 + tasteWeight)
+	MaxPersonalFactor = (1 + votePercent/100.0) * (1 + votePercent/100.0)
 
 	maxVotes = recommend.One
 )
@@ -27,33 +33,38 @@ const (
 // Taste personalizes a search with a user's interests and their neighbours' votes. A nil Taste has no effect.
 type Taste struct {
 	affinity *Affinity
-	weight   uint64 // tasteWeight or formerTasteWeight
+	percent  uint64 // votePercent or formerVotePercent
 	// own holds the items that the user has seen. The neighbours were chosen because they share these items,
 	// so their votes for them carry no information.
 	own       text.Set
-	interests text.Set // the subset of own that gets interestPoints
+	interests text.Set // the subset of own that the user showed interest in
+	recent    text.Set // the subset of interests that gets recentInterestFactor
 	exact     text.Set // nil unless the query is a title or an id
 }
 
-// History holds the numbers of a user's items.
+// History holds a user's items.
 type History struct {
-	Items []uint32
+	Items []uint32 // by number
 	// BoostsInterests selects the rules of ident.CapRanking. Without it, Interests must be empty.
 	BoostsInterests bool
-	Interests       []uint32
+	Interests       []panel.Given
 }
 
 // TasteOf returns the Taste for query q, given a user's affinity and history.
 func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, history History) (*Taste, error) {
-	t := &Taste{affinity: affinity, weight: formerTasteWeight, own: index.NewSet(), interests: index.NewSet()}
+	t := &Taste{affinity: affinity, percent: formerVotePercent, own: index.NewSet(), interests: index.NewSet(), recent: index.NewSet()}
 	if history.BoostsInterests {
-		t.weight = tasteWeight
+		t.percent = votePercent
 	}
+
 	for _, number := range history.Items {
 		t.own.Add(number)
 	}
-	for _, number := range history.Interests {
-		t.interests.Add(number)
+	for _, interest := range history.Interests {
+		t.interests.Add(interest.Number)
+		if interest.At >= affinity.since {
+			t.recent.Add(interest.Number)
+		}
 	}
 
 	for _, w := range q.Words {
@@ -76,7 +87,13 @@ func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, histor
 
 // exactFactor returns the extra factor for the items whose title or id was typed. It equals the highest factor of
 // any other item, so they keep their lead.
-func (t *Taste) exactFactor() uint64 { return 1 + t.weight }
+func (t *Taste) exactFactor() float64 { return float64(t.asExact(recommend.One)) / recommend.One }
+
+// asExact multiplies points by exactFactor. Like recommend.One, points are fixed-point, so that all members agree.
+func (t *Taste) asExact(points uint64) uint64 { return points * (100 + t.percent) / 100 }
+
+// pointsFor returns the factor for an item with the given votes, in units of 1/recommend.One.
+func (t *Taste) pointsFor(votes uint64) uint64 { return recommend.One + votes*t.percent/100 }
 
 // factorOf returns Factors.Personal of an item.
 func (t *Taste) factorOf(number uint32) float64 {
@@ -86,14 +103,17 @@ func (t *Taste) factorOf(number uint32) float64 {
 
 	points := uint64(recommend.One)
 	isInterest := t.interests.Has(number)
-	if isInterest {
-		points = interestPoints
-	} else if !t.own.Has(number) {
-		points += t.weight * t.affinity.liked.Find(number).Score
+	switch {
+	case t.recent.Has(number):
+		points *= recentInterestFactor
+	case isInterest:
+		points *= olderInterestFactor
+	case !t.own.Has(number):
+		points = t.pointsFor(t.affinity.liked.Find(number).Score)
 	}
 
 	if t.exact.Has(number) {
-		points *= t.exactFactor()
+		points = t.asExact(points)
 	} else if !isInterest { // The user's own choice outweighs any similarity to their dislikes.
 		points = t.affinity.disliked.Lower(number, points)
 	}
@@ -107,9 +127,9 @@ func (t *Taste) ceiling(votes uint64) float64 {
 		return 0
 	}
 
-	points := recommend.One + t.weight*votes
+	points := t.pointsFor(votes)
 	if t.exact != nil {
-		points *= t.exactFactor()
+		points = t.asExact(points)
 	}
 	return float64(points) / recommend.One
 }
