@@ -76,9 +76,8 @@ func (all reports) continues(o Options) (bool, error) {
 	repeats := o.Source == p.Source || o.Source == p.Pinned()
 
 	if !all.isUnfinished(p) {
-		hasData := all.find(func(r Report) bool { return r.HasData }) != ""
-		if repeats && hasData {
-			return refuse(CodeAlreadyRestored, "the restore %s of %s has already finished, and repeating it could discard newer writes", p.ID, p.Source)
+		if repeats {
+			return false, all.checkRepetition(p)
 		}
 		return false, nil
 	}
@@ -93,6 +92,31 @@ func (all reports) continues(o Options) (bool, error) {
 		return refuse(CodeUnfinished, "the restore %s cannot continue without %s, because the other voters wait for it", p.ID, o.Without[at])
 	}
 	return true, nil
+}
+
+// checkPoint returns a *RefusedError if a new restore with o, whose target has resolved to point, would repeat the
+// latest one. continues cannot detect that if the same point has another name, such as a timestamp and its index.
+func (all reports) checkPoint(o Options, point Point) error {
+	p := all.latest()
+	if p.ID == "" || o.Again == p.ID || !point.isSame(p.Point) {
+		return nil
+	}
+	return all.checkRepetition(p)
+}
+
+// checkRepetition returns a *RefusedError if repeating the finished restore p could discard writes.
+func (all reports) checkRepetition(p Plan) error {
+	if all.find(func(r Report) bool { return r.HasData }) == "" {
+		return nil
+	}
+
+	detail := fmt.Sprintf("the restore %s of %s has already finished, and repeating it could discard newer writes", p.ID, p.Source)
+	return &RefusedError{Code: CodeAlreadyRestored, Detail: detail, Again: p.ID}
+}
+
+// isSame reports whether p contains the same writes as other, even if it comes from another store.
+func (p Point) isSame(other Point) bool {
+	return p.ClusterID == other.ClusterID && p.History == other.History && p.Index == other.Index
 }
 
 // isNewer reports whether p contains later writes than other.

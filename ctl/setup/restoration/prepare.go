@@ -143,7 +143,11 @@ func (r *Restore) plan(ctx context.Context, c Cluster) error {
 	if !slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Plan.Votes(m.Name) }) {
 		return &RefusedError{Code: CodeNoVoter, Detail: "the new cluster would have no voter"}
 	}
-	return r.locate(ctx)
+
+	if err := r.locate(ctx); err != nil {
+		return err
+	}
+	return r.reports.checkPoint(r.Options, r.Plan.Point)
 }
 
 // locate resolves the target. The hosts may disagree, because the store is still growing or because each has

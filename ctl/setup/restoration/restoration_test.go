@@ -136,6 +136,9 @@ func TestRestore_ASecondOneIsDeliberate(t *testing.T) {
 	w.write("N")
 	w.expectRefusal(restoration.Options{Source: first.Plan.Pinned()}, restoration.CodeAlreadyRestored)
 
+	// Any other way to name the same point, such as a timestamp, would discard the same writes.
+	w.expectRefusal(restoration.Options{Source: store + "@2026-12-25T14:02:59Z"}, restoration.CodeAlreadyRestored)
+
 	again := restoration.Options{Source: latest, Again: first.Plan.ID}
 	w.mustRestore(again)
 	w.write("M")
