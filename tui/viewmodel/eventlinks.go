@@ -83,6 +83,22 @@ func (r *report) isLoss() bool {
 	return silent || r.Kind == "peer_lost" || r.Kind == "leader_lost" && r.fields.Name != r.Member
 }
 
+// lostOnlyOthers reports whether observer has lost contact with some members in j, but not with peer.
+func (j journal) lostOnlyOthers(observer, peer string) bool {
+	lostOthers := false
+	for i := range j {
+		r := &j[i]
+		if r.Member != observer || !r.isLoss() {
+			continue
+		}
+		if r.fields.Name == peer {
+			return false
+		}
+		lostOthers = true
+	}
+	return lostOthers
+}
+
 // keepsLeading reports whether leader was running and kept its leadership around the time of r.
 func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
 	running := st != nil && st.Leader != nil && *st.Leader == leader && st.At.After(r.At.Add(api.ShortestOutage))

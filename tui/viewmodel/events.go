@@ -230,16 +230,19 @@ func (j journal) findsSilent(observer, member string, at time.Time) bool {
 
 // endsAbsence reports whether r is the first report that a member is back, after an absence that has no other explanation.
 func (j journal) endsAbsence(r *report) bool {
-	name, since := r.fields.Name, r.At.Add(-time.Duration(r.fields.Duration)*time.Millisecond)
+	name, since := r.fields.Name, r.At.Add(-r.duration())
 
 	// A member that has restarted says so itself.
 	restarted := j.between(since.Add(-clockSlack), r.At.Add(clockSlack)).find("started", func(x *report) bool {
 		return x.Member == name && x.At.After(since.Add(-clockSlack)) && x.At.Before(r.At.Add(clockSlack))
 	})
 
-	// Both ends of each link report its return.
+	// Both ends of each link report its return. After a shutdown, it is clear which end was away, and the reports
+	// about other members belong to their own restarts.
+	wasShutDown := j.shutDown(name, since)
 	earlier := j.around(r.At, oneLoss).find("peer_connected", func(x *report) bool {
-		same := x.fields.Name == name || x.Member == r.Member || x.Member == name || x.fields.Name == r.Member
+		sharesEnd := x.Member == r.Member || x.Member == name || x.fields.Name == r.Member
+		same := x.fields.Name == name || sharesEnd && !wasShutDown
 		return same && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
 	})
 	thawed := j.findsSilent(r.Member, name, r.At) || j.findsSilent(name, r.Member, r.At)
@@ -283,7 +286,8 @@ func (j journal) expected(r *report, st *api.Status) bool {
 			return x.Member == r.Member && x.fields.Condition == api.TroubleSilent && about(x.fields.Name) && x.At.Sub(r.At).Abs() < oneLoss
 		}) != nil
 	}
-	if silent(func(n string) bool { return n != name }) && !silent(func(n string) bool { return n == name }) {
+	leaderIsSilent := silent(func(n string) bool { return n == name })
+	if silent(func(n string) bool { return n != name }) && !leaderIsSilent {
 		return true
 	}
 
@@ -292,7 +296,10 @@ func (j journal) expected(r *report, st *api.Status) bool {
 		return near.find("peer_lost", func(x *report) bool { return x.Member == r.Member && (x.fields.Name == name) == isLeader }) != nil
 	}
 	steppedDown := near.find("leader_lost", func(x *report) bool { return x.Member == name && x.fields.Own }) != nil
-	if r.Kind == "leader_lost" && steppedDown && lost(false) && !lost(true) && !silent(func(n string) bool { return n == name }) {
+
+	// A non-voter may not notice the missing voters at all. The former leader's reports then show who is gone.
+	othersAreGone := lost(false) || near.lostOnlyOthers(name, r.Member)
+	if steppedDown && othersAreGone && !lost(true) && !leaderIsSilent {
 		return true
 	}
 	return r.Member == name || awaited || j.handover(r.fields.Term, r.At) != nil || j.transferred(r.fields.Term, r.At)

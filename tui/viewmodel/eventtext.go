@@ -39,14 +39,13 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		if f.Earlier {
 			return e, false
 		}
-		about(fmt.Sprintf("elected leader of term %d", f.Term))
-		if h := j.handover(f.Term-1, r.At); h != nil {
-			e.Text = fmt.Sprintf("leads term %d in place of %s", f.Term, h.Member)
-		} else if j.transferred(f.Term-1, r.At) {
-			e.Text = fmt.Sprintf("leads term %d after a planned transfer", f.Term)
-			if former := j.unhealthyLeader(f.Term-1, r.At); former != "" {
-				e.Text = fmt.Sprintf("leads term %d in place of %s", f.Term, former)
-			}
+		switch how, former := j.successionOf(r); how {
+		case byHandover:
+			about(fmt.Sprintf("leads term %d in place of %s", f.Term, former))
+		case byPlannedTransfer:
+			about(fmt.Sprintf("leads term %d after a planned transfer", f.Term))
+		default:
+			about(fmt.Sprintf("elected leader of term %d", f.Term))
 		}
 	case "handed_over":
 		// The reason has to fit into 80 columns.
@@ -70,6 +69,12 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			}) == nil
 		}
 	case "peer_connected":
+		// This line only appears if the member's own record of its start is gone.
+		if j.shutDown(f.Name, r.At.Add(-r.duration())) {
+			about("is back after " + lasted(r.duration()))
+			return e, j.endsAbsence(r)
+		}
+
 		peer := f.Name
 		if j.wasInTouch(r) {
 			e.Member = f.Name
@@ -88,11 +93,11 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		boot, _, _ := strings.Cut(r.ID, "-")
 		e.Text = "was shut down"
 		if boot != "" {
-			e.fact = shutdownFact(r.Member, boot)
+			e.fact = j.shutdownFact(r.Member, boot, r.At)
 		}
 	case "peer_stopping":
 		about("was shut down")
-		e.fact = shutdownFact(e.Member, fmt.Sprint(f.Boot))
+		e.fact = j.shutdownFact(e.Member, fmt.Sprint(f.Boot), r.At)
 	case "fault_begun":
 		e.Text = fmt.Sprintf("drill fault %s started, for up to %s", f.ID, time.Duration(f.Duration)*time.Millisecond)
 	case "fault_ended":
@@ -164,6 +169,30 @@ func (j journal) hadSeveralProblems(end *report) bool {
 	return false
 }
 
+// succession is the way in which a member became the leader.
+type succession int
+
+const (
+	byElection succession = iota
+	byPlannedTransfer
+	byHandover // from a leader that was unhealthy
+)
+
+// successionOf returns how the leader in the report elected came to lead. former is set only for a handover.
+func (j journal) successionOf(elected *report) (_ succession, former string) {
+	formerTerm := elected.fields.Term - 1
+	if h := j.handover(formerTerm, elected.At); h != nil {
+		return byHandover, h.Member
+	}
+	if !j.transferred(formerTerm, elected.At) {
+		return byElection, ""
+	}
+	if former := j.unhealthyLeader(formerTerm, elected.At); former != "" {
+		return byHandover, former
+	}
+	return byPlannedTransfer, ""
+}
+
 // unhealthyLeader returns the leader of term if its peers saw it slow or stuck when it stepped down unasked at the
 // given time, and otherwise "". Its own explanation is lost if it has since been replaced.
 func (j journal) unhealthyLeader(term uint64, at time.Time) string {
@@ -182,8 +211,16 @@ func (j journal) unhealthyLeader(term uint64, at time.Time) string {
 	return trouble.fields.Name
 }
 
-// shutdownFact returns the deduplication key for a shutdown, which both the member and its peers report.
-func shutdownFact(member, boot string) string { return "shutdown/" + member + "/" + boot }
+// shutdownFact returns the deduplication key for a shutdown at the given time, which both the member and its peers
+// report. The key includes the id with which the member was last added, because a replacement has its predecessor's
+// name and counts its boots from 1 again.
+func (j journal) shutdownFact(member, boot string, at time.Time) string {
+	id := ""
+	if added := j.between(time.Time{}, at).find("member_added", func(r *report) bool { return r.fields.Name == member }); added != nil {
+		id = added.fields.ID
+	}
+	return "shutdown/" + member + "/" + id + "/" + boot
+}
 
 // firstReturn returns the first report of a peer reconnecting to the member that logged start, or nil.
 func (j journal) firstReturn(start *report) *report {

@@ -119,7 +119,8 @@ func (j journal) topicOf(e Event, r *report) string {
 	case "peer_connected":
 		return e.Kind + "/" + link(r.Member, r.fields.Name)
 	case "leader_elected":
-		return e.Kind + "/" + e.Member
+		how, _ := j.successionOf(r)
+		return fmt.Sprint(e.Kind, "/", e.Member, "/", how)
 	case "trouble_begun", "trouble_ended":
 		return e.Kind + "/" + e.Member + "/" + r.fields.Condition
 	case "clock_skewed":

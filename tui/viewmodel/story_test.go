@@ -101,6 +101,30 @@ func TestStory(t *testing.T) {
 			status: stopped("b", "c", "d"),
 			want:   []string{"0 b, c, d: lost contact with a and e", "0 cluster: writes stopped: no quorum without b, c, d"},
 		},
+		"a non-voter that stays in touch with a leader whose followers are frozen": {script: `
+			1 a leader_lost {"name":"a","term":1,"own":true}
+			2.8 e leader_lost {"name":"a","term":1}
+			2.9 a trouble_begun {"name":"b","condition":"silent"}
+			2.9 a trouble_begun {"name":"c","condition":"silent"}`,
+			status: stopped("b", "c"),
+			want:   []string{"0 cluster: writes stopped: no quorum without b, c", "2 b, c: lost contact with a"},
+		},
+		"a member and its replacement, which are shut down in their first boots": {script: `
+			0 a peer_stopping {"name":"c","id":"3","boot":1}
+			20 a member_added {"name":"c","id":"4","replaces":"3"}
+			30 a,b peer_stopping {"name":"c","id":"4","boot":1}
+			30 c stopping {}`,
+			want: []string{"0 c: was shut down", "20 c: was added as a learner, to replace c", "30 c: was shut down"},
+		},
+		"a rolling restart that includes a member whose own history is gone": {script: `
+			0 a peer_stopping {"name":"b","boot":2}
+			1 b started {"boot":3,"version":"1"}
+			1.2 a peer_connected {"name":"b","duration_ms":1200}
+			4 a,b peer_stopping {"name":"c","boot":2}
+			6 a peer_connected {"name":"c","duration_ms":2000}
+			6.1 b peer_connected {"name":"c","duration_ms":2100}`,
+			want: []string{"0 b: was shut down", "1 b: started, version 1, after 1s away", "4 c: was shut down", "6 c: is back after 2s"},
+		},
 		"a few restarts, which are all told": {script: `
 			0 a started {"boot":1,"version":"1"}
 			100 a started {"boot":1,"version":"2"}
@@ -258,6 +282,26 @@ func TestStory_OfALinkThatFlaps(t *testing.T) {
 	}
 	if got := tell(flapping(t, 21), nil); !slices.Equal(got, want) {
 		t.Errorf("got\n  %s", strings.Join(got, "\n  "))
+	}
+}
+
+func TestStory_DoesNotCollapseTransfersIntoElections(t *testing.T) {
+	var script strings.Builder
+	script.WriteString(`0 a leader_elected {"name":"a","term":1}` + "\n")
+	for i := 1; i <= 24; i++ {
+		leader := []string{"a", "b"}[i%2]
+		fmt.Fprintf(&script, "%d c operation_started {\"verb\":\"promote\",\"name\":%q}\n", 60*i, leader)
+		fmt.Fprintf(&script, "%d.1 c leader_elected {\"name\":%q,\"term\":%d}\n", 60*i, leader, i+1)
+	}
+
+	got := tell(night(t, script.String()), nil)
+	for _, want := range []string{
+		"0 a: elected leader of term 1",
+		"120 a: leads term 3 after a planned transfer (the first of 12 like it within 22m0s)",
+	} {
+		if !slices.Contains(got, want) {
+			t.Errorf("no line %q in\n  %s", want, strings.Join(got, "\n  "))
+		}
 	}
 }
 
