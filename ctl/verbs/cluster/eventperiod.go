@@ -46,12 +46,18 @@ func parsePeriod(since, until string, now time.Time) (period, error) {
 		return period{}, err
 	}
 
-	// In "--since 23:00 --until 01:00", the end is the first such time after the start.
-	if end.timeOfDay && start.absolute {
+	switch {
+	// In "--since 23:00 --until 01:00", the end is the first such time after the start. After a duration, that
+	// only applies if the most recent occurrence is too early.
+	case end.timeOfDay && (start.absolute || end.at.Before(start.at)):
 		end.at = onDayOf(start.at, end.at)
 		if end.at.Before(start.at) {
 			end.at = end.at.AddDate(0, 0, 1)
 		}
+
+	// The same date for both means that whole day, rather than its first second.
+	case end.dateOnly && end.at.Equal(start.at):
+		end.at = end.at.AddDate(0, 0, 1).Add(-time.Second)
 	}
 
 	p := period{since: start.at, until: end.at}
@@ -76,6 +82,7 @@ type moment struct {
 	at        time.Time
 	absolute  bool // it was not given as a duration
 	timeOfDay bool // it had no date
+	dateOnly  bool // it had no time of day
 	ambiguous bool // it had no date or no zone
 }
 
@@ -131,7 +138,9 @@ func parseAbsolute(text string, now time.Time) (moment, bool) {
 					at = at.AddDate(0, 0, -1)
 				}
 			}
-			return moment{at: at, absolute: true, timeOfDay: timeOfDay, ambiguous: timeOfDay || zone == ""}, true
+			return moment{
+				at: at, absolute: true, timeOfDay: timeOfDay, dateOnly: layout == time.DateOnly, ambiguous: timeOfDay || zone == "",
+			}, true
 		}
 	}
 	return moment{}, false

@@ -46,6 +46,9 @@ unreachable or shut down, elections, membership changes, operations and corrupti
 are worded as in the console, and listed under the member they concern. For a recurring
 event, the first and last occurrences are shown. The last line sums up the outages.
 
+MEMBER selects whose history is read. That member's history has its view of the other members
+too, but begins again if its disk is replaced.
+
 --since and --until accept a duration (12h, 7d), a time of day (03:00), a date or a timestamp.
 Times without a zone are local; append Z for UTC. The output is always in UTC.
 
