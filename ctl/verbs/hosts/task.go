@@ -175,7 +175,7 @@ func (t *task) open(ctx context.Context, d *setup.Dir, options job.Options) (*jo
 	}
 
 	for _, line := range j.Tx.Uninstalled(j.Roster).Lines() {
-		t.f.Note("still to be installed: " + line)
+		t.f.Note("including an earlier change that is not on all hosts yet: " + line)
 	}
 	if edits := j.Tx.Edits(); len(edits) > 0 {
 		t.f.Note("your edit of " + strings.Join(edits, " and ") + " stays out of the bundles until you run tidalctl bundle write")
