@@ -509,6 +509,34 @@ func TestPersonalSearch_PrefersRecentInterests(t *testing.T) {
 	}
 }
 
+func TestPersonalSearch_WeighsVotesByTheShareOfFreshInterests(t *testing.T) {
+	t.Parallel()
+	const week = 7 * 24 * 60
+	for _, tc := range []struct {
+		minutesAgo []int // of ada's interests
+		want       float64
+	}{
+		{[]int{1, 2}, 6.5},
+		{[]int{1, week}, 5.25},
+		{[]int{week, week + 1}, 4},
+	} {
+		m := newMarket(t, ident.Eager)
+		m.write(itemOf("liked", map[string]any{"title": "Camping Lamp"}), viewOf("bob", "liked", 0))
+		for i, minutesAgo := range tc.minutesAgo {
+			id := fmt.Sprint("tent", i)
+			m.write(itemOf(id, map[string]any{"title": "Tent"}), viewOf("ada", id, minutesAgo), viewOf("bob", id, 0))
+		}
+
+		for _, collection := range bothCollections {
+			r := listing{}
+			r.Collection, r.User, r.Text, r.Personal = collection, "ada", "lamp", true
+			if got, _ := m.whole(r); len(got) != 1 || got[0].factor != tc.want {
+				t.Errorf("%s, interests from %v minutes ago: %+v, want the factor %g", collection, tc.minutesAgo, got, tc.want)
+			}
+		}
+	}
+}
+
 // During an upgrade, a shard would ignore the new fields. A replicated collection needs no other member.
 func TestSteering_IsRefusedWhileAShardMayIgnoreIt(t *testing.T) {
 	t.Parallel()

@@ -30,6 +30,9 @@ func modelNeighbours(p *Panel, request Request) *Neighbours {
 		weight := uint32(1 << 24 / math.Sqrt(float64((uint64(m.Count)+fewUsers)*uint64(1+k))))
 		n.Weights = append(n.Weights, weight)
 		n.ids = append(n.ids, m.ID)
+		if m.At >= 1000*(int64(p.latest)-day) {
+			n.Fresh++
+		}
 		for b := range slices.Chunk(m.Newest, matchBytes) {
 			user := User(order.Uint64(b))
 			x, known := users[user]

@@ -74,6 +74,8 @@ type Neighbours struct {
 	// Since is the Given.At of the oldest given item that counts, across all shards. It is 0 if there are fewer
 	// than MaxGiven.
 	Since int64 `json:"since,omitempty"`
+	// Fresh is the number of given items whose Given.At, in Unix milliseconds, is at most a day before Latest.
+	Fresh int `json:"fresh,omitempty"`
 
 	ids []string // one per given item
 }
@@ -193,6 +195,8 @@ func (p *Panel) votersAlone(request Request, n *Neighbours) *Ranking {
 		requester, hasRequester = p.slots[*request.Requester]
 	}
 
+	n.Latest = max(n.Latest, p.latest)
+
 	c := newCandidates(len(given) * perItem)
 	defer c.release()
 	for k, item := range given {
@@ -219,7 +223,6 @@ func (p *Panel) votersAlone(request Request, n *Neighbours) *Ranking {
 		n.Sizes[i] = byte(len(items))
 		r.voters = append(r.voters, voter{neighbour: x, items: items})
 	}
-	n.Latest = max(n.Latest, p.latest)
 	n.Step = Steps - 1
 	return r
 }
@@ -235,14 +238,18 @@ func (p *Panel) votersOf(n *Neighbours) *Ranking {
 }
 
 // addGiven records the next given item and returns its weight, which is higher for newer items and for items
-// with fewer users.
+// with fewer users. REQUIRES: n.Latest is final.
 func (n *Neighbours) addGiven(id string, at int64, users uint32) uint32 {
 	k := len(n.ids)
 	weight := uint32(1 << 24 / math.Sqrt(float64((uint64(users)+fewUsers)*uint64(1+k))))
 	n.Weights = append(n.Weights, weight)
 	n.ids = append(n.ids, id)
+
 	if len(n.ids) == MaxGiven {
 		n.Since = at
+	}
+	if int64(n.Latest)-at/1000 <= day {
+		n.Fresh++
 	}
 	return weight
 }

@@ -48,8 +48,9 @@ const (
 	personalTitleFloor    = 0.995
 	personalRetailFloor   = 0.34
 	personalDeskDropFloor = 0.17
-	// This floor must stay above the figure for a plain search.
-	personalLaterVisitFloor = 0.285
+	// These floors must stay above the figures for a plain search.
+	personalLaterVisitFloor = 0.36
+	personalBroadVisitFloor = 0.215
 
 	retailFeedFloor   = 0.135
 	retailLikeFloor   = 0.10

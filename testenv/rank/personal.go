@@ -49,12 +49,15 @@ func (t *table) personalSearches(data judged) error {
 	products, customers := returningUsers(data.retail, stockCategory)
 	articles, readers := returningUsers(data.deskDrop, arbitraryCategory)
 	stock, purchases, returning := laterVisits(data.retail, stockCategory)
+	shelves, _, _ := laterVisits(data.retail, arbitraryCategory)
 	byCategory := func(floor float64) []wording { return []wording{{"its category", floor, anyGenre}} }
 
 	return errors.Join(
 		t.personalSearchesIn("MovieLens, a film", data.films, nil, data.people, wordings),
 		t.personalSearchesIn("Online Retail, a product", products, nil, customers, byCategory(personalRetailFloor)),
 		t.personalSearchesIn("Online Retail, a product on a later visit", stock, purchases, returning, byCategory(personalLaterVisitFloor)),
+		t.personalSearchesIn("Online Retail, a product on a later visit", shelves, purchases, returning,
+			[]wording{{"one of ten arbitrary categories", personalBroadVisitFloor, anyGenre}}),
 		t.personalSearchesIn("DeskDrop, an article", articles, nil, readers, byCategory(personalDeskDropFloor)),
 	)
 }

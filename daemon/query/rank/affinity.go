@@ -79,7 +79,10 @@ type Affinity struct {
 	liked, disliked *recommend.Ranking
 	reasons         *recommend.Neighbours // nil if another member resolves the reasons
 	ofGiven         bool                  // This is a similar-items feed, which has no popularity component.
-	since           int64                 // see recommend.Neighbours.Since
+
+	// These describe the user's latest interests across all shards. See recommend.Neighbours.
+	since        int64
+	given, fresh int
 
 	// These are zero unless the neighbours have too few items. See Resemble.
 	resembling      map[uint32]*Resemblance // for items without votes
@@ -100,6 +103,8 @@ func Ask(c *corpus.Corpus, q Question, options panel.Options, common *Neighbours
 	ready, err := panel.Use(c.View, c.Schema, options, func(users *recommend.Panel) {
 		a.liked = users.Rank(q.Liked, common.Liked)
 		a.since = common.Liked.Since
+		a.given = len(common.Liked.Weights)
+		a.fresh = common.Liked.Fresh
 		if len(q.Disliked.Given) > 0 || common.Disliked.Len() > 0 {
 			a.disliked = users.Rank(q.Disliked, common.Disliked)
 		}

@@ -13,10 +13,12 @@ import (
 // These factors compete: votes help where users want something new, as with films, and interests help where they
 // repeat their choices, as in a shop. testenv/rank measures both, and leaves little room in either direction.
 const (
-	// votePercent is the amount that the highest collaborative filtering score adds to an item's factor in a
-	// personalized search, in percent.
-	votePercent = 550
-	// formerVotePercent replaces votePercent until ident.CapRanking is active.
+	// freshVotePercent is the amount that the highest collaborative filtering score adds to an item's factor in a
+	// personalized search, in percent, if all the interests behind the votes are from the last day. Votes predict
+	// much less on a later visit, so the amount falls to staleVotePercent as those interests age.
+	freshVotePercent = 550
+	staleVotePercent = 300
+	// formerVotePercent replaces both until ident.CapRanking is active.
 	formerVotePercent = 400
 
 	// recentInterestFactor is for the user's latest recommend.MaxGiven interests and any others from the same
@@ -25,7 +27,7 @@ const (
 	olderInterestFactor  = 2
 
 	// MaxPersonalFactor is the factor for an exact match with the maximum number of votes.
-	MaxPersonalFactor = (1 + votePercent/100.0) * (1 + votePercent/100.0)
+	MaxPersonalFactor = (1 + freshVotePercent/100.0) * (1 + freshVotePercent/100.0)
 
 	maxVotes = recommend.One
 )
@@ -33,7 +35,7 @@ const (
 // Taste personalizes a search with a user's interests and their neighbours' votes. A nil Taste has no effect.
 type Taste struct {
 	affinity *Affinity
-	percent  uint64 // votePercent or formerVotePercent
+	percent  uint64 // what the highest vote adds to a factor
 	// own holds the items that the user has seen. The neighbours were chosen because they share these items,
 	// so their votes for them carry no information.
 	own       text.Set
@@ -54,7 +56,7 @@ type History struct {
 func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, history History) (*Taste, error) {
 	t := &Taste{affinity: affinity, percent: formerVotePercent, own: index.NewSet(), interests: index.NewSet(), recent: index.NewSet()}
 	if history.BoostsInterests {
-		t.percent = votePercent
+		t.percent = affinity.votePercent()
 	}
 
 	for _, number := range history.Items {
@@ -83,6 +85,11 @@ func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, histor
 		}
 	}
 	return t, nil
+}
+
+// votePercent interpolates between staleVotePercent and freshVotePercent by the share of fresh interests.
+func (a *Affinity) votePercent() uint64 {
+	return uint64(staleVotePercent + (freshVotePercent-staleVotePercent)*a.fresh/max(a.given, 1))
 }
 
 // exactFactor returns the extra factor for the items whose title or id was typed. It equals the highest factor of
