@@ -36,29 +36,16 @@ func (j journal) withLeaders(outages []Outage, st *api.Status) journal {
 	return j
 }
 
-// withIsolations marks the reports of members that were left without a leader while the others elected a new one.
-// It modifies j.
+// withIsolations marks the reports of members that were left without a leader while the others kept theirs or
+// elected a new one. It modifies j.
 func (j journal) withIsolations(outages []Outage) journal {
 	for i, begun := range j {
-		if begun.Kind != "outage_begun" || begun.fields.Cause == api.OutageDiskFull {
-			continue
-		}
-
-		since := begun.At.Add(-begun.duration() - noticeTime)
-		election := j.between(since, begun.At).find("leader_elected", func(x *report) bool { return !x.fields.Earlier })
-		if election == nil || election.fields.Name == begun.Member || covered(outages, begun.At, begun.At) {
-			continue
-		}
-
-		// If the member knew that leader, the election came before its trouble.
-		knewLeader := j.between(since, begun.At).find("leader_elected", func(x *report) bool {
-			return x.Member == begun.Member && x.fields.Term == election.fields.Term
-		})
-		if knewLeader != nil {
+		if begun.Kind != "outage_begun" || begun.fields.Cause == api.OutageDiskFull || covered(outages, begun.At, begun.At) {
 			continue
 		}
 
 		// Some losses are only reported as the connections come back.
+		since := begun.At.Add(-begun.duration() - noticeTime)
 		var until time.Time
 		ends := func(x report) bool {
 			return x.Member == begun.Member && (x.Kind == "outage_ended" || x.Kind == "started")
@@ -68,13 +55,49 @@ func (j journal) withIsolations(outages []Outage) journal {
 		}
 
 		during := j.between(since, until)
+		keptLeader := during.rediscoveredLeader(begun.Member)
+		if keptLeader == "" && !j.between(since, begun.At).missedElection(begun.Member) {
+			continue
+		}
+
 		for k := range during {
-			if during[k].Member == begun.Member {
-				during[k].isolated = true
+			r := &during[k]
+			switch {
+			case r.Member != begun.Member:
+			case keptLeader == "":
+				r.isolated = true
+			case r.isLoss():
+				r.leader = keptLeader
 			}
 		}
 	}
 	return j
+}
+
+// missedElection reports whether the others elected a leader in j that member never found.
+func (j journal) missedElection(member string) bool {
+	election := j.find("leader_elected", func(x *report) bool { return !x.fields.Earlier })
+	if election == nil || election.fields.Name == member {
+		return false
+	}
+
+	// If the member knew that leader, the election came before its trouble.
+	return j.find("leader_elected", func(x *report) bool { return x.Member == member && x.fields.Term == election.fields.Term }) == nil
+}
+
+// rediscoveredLeader returns the leader that member lost in j and then found again in the same term, or "". This
+// shows that the leader went on leading, even if its own history is unavailable.
+func (j journal) rediscoveredLeader(member string) string {
+	lost := j.find("leader_lost", func(x *report) bool { return x.Member == member && !x.fields.Own })
+	if lost == nil {
+		return ""
+	}
+
+	found := j.between(lost.At, time.Time{}).find("leader_elected", func(x *report) bool { return x.Member == member })
+	if found == nil || found.fields.Term != lost.fields.Term {
+		return ""
+	}
+	return found.fields.Name
 }
 
 // isLoss reports whether r says that its member has lost contact with another one.

@@ -237,13 +237,17 @@ func (j journal) endsAbsence(r *report) bool {
 		return x.Member == name && x.At.After(since.Add(-clockSlack)) && x.At.Before(r.At.Add(clockSlack))
 	})
 
-	// Both ends of each link report its return. After a shutdown, it is clear which end was away, and the reports
-	// about other members belong to their own restarts.
-	wasShutDown := j.shutDown(name, since)
-	earlier := j.around(r.At, oneLoss).find("peer_connected", func(x *report) bool {
-		sharesEnd := x.Member == r.Member || x.Member == name || x.fields.Name == r.Member
-		same := x.fields.Name == name || sharesEnd && !wasShutDown
-		return same && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
+	// Both ends of each link report its return, and a member that was away reports each of its links. But after a
+	// shutdown, or with a second witness, it is clear that the peer was away, so other peers' returns are separate.
+	near := j.around(r.At, oneLoss)
+	witness := near.find("peer_connected", func(x *report) bool { return x.fields.Name == name && x.Member != r.Member })
+	peerWasAway := witness != nil || j.shutDown(name, since)
+
+	earlier := near.find("peer_connected", func(x *report) bool {
+		aboutPeer := x.fields.Name == name || x.Member == name
+		aboutObserver := x.fields.Name == r.Member || x.Member == r.Member
+		duringAbsence := x.At.After(since) && x.At.Before(r.At)
+		return duringAbsence && (aboutPeer || aboutObserver && !peerWasAway)
 	})
 	thawed := j.findsSilent(r.Member, name, r.At) || j.findsSilent(name, r.Member, r.At)
 	return restarted == nil && earlier == nil && !thawed
@@ -270,7 +274,7 @@ func (j journal) expected(r *report, st *api.Status) bool {
 	// the other members' histories are gone.
 	failure := cmp.Or(
 		near.find("leader_lost", func(x *report) bool { return x.fields.Term == r.fields.Term && !x.fields.Superseded }),
-		near.find("peer_lost", func(x *report) bool { return x.fields.Name == name && !j.shutDown(name, x.At) }),
+		near.find("peer_lost", func(x *report) bool { return x.fields.Name == name && !j.shutDown(name, x.At) && !j.isCutOff(x) }),
 	)
 	if r.fields.Superseded && failure == nil {
 		return true

@@ -125,6 +125,41 @@ func TestStory(t *testing.T) {
 			6.1 b peer_connected {"name":"c","duration_ms":2100}`,
 			want: []string{"0 b: was shut down", "1 b: started, version 1, after 1s away", "4 c: was shut down", "6 c: is back after 2s"},
 		},
+		"a transfer and a partitioned non-voter, without the histories of either leader": {script: `
+			0 c leader_lost {"name":"a","term":2,"superseded":true}
+			0 c,e leader_elected {"name":"b","term":3}
+			4 e leader_lost {"name":"b","term":3}
+			4.9 e peer_lost {"name":"b"}
+			4.9 e peer_lost {"name":"a"}
+			4.9 e peer_lost {"name":"c"}
+			5 c peer_lost {"name":"e"}
+			7 e outage_begun {"cause":"no_majority","duration_ms":3000}
+			17.3 e peer_connected {"name":"b","duration_ms":15000}
+			17.3 e leader_elected {"name":"b","term":3,"earlier":true}
+			17.4 e peer_connected {"name":"a","duration_ms":15000}
+			17.7 e outage_ended {"cause":"no_majority","duration_ms":13500}
+			18.5 c peer_connected {"name":"e","duration_ms":16000}
+			18.5 e peer_connected {"name":"c","duration_ms":16000}`,
+			want: []string{
+				"0 b: elected leader of term 3", "4 e: lost contact with 3 members", "17 e: reconnected to b after 15s",
+				"17 e: accepts writes again; it rejected writes for 14s",
+			},
+		},
+		"restarts in quick succession, without the member's own history": {script: `
+			0 a,b peer_stopping {"name":"c","boot":1}
+			1 a peer_connected {"name":"c","duration_ms":1000}
+			1.1 b peer_connected {"name":"c","duration_ms":1100}
+			5 a,b peer_stopping {"name":"c","boot":2}
+			7 a peer_connected {"name":"c","duration_ms":2000}`,
+			want: []string{"0 c: was shut down", "1 c: is back after 1s", "5 c: was shut down", "7 c: is back after 2s"},
+		},
+		"two members that return one after the other, without their own histories": {script: `
+			12 c peer_connected {"name":"b","duration_ms":12000}
+			12.1 e peer_connected {"name":"b","duration_ms":12000}
+			17 c peer_connected {"name":"a","duration_ms":17000}
+			17.1 e peer_connected {"name":"a","duration_ms":17000}`,
+			want: []string{"12 c: reconnected to b after 12s", "17 c: reconnected to a after 17s"},
+		},
 		"a few restarts, which are all told": {script: `
 			0 a started {"boot":1,"version":"1"}
 			100 a started {"boot":1,"version":"2"}
