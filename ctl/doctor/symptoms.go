@@ -74,7 +74,7 @@ var symptoms = []Symptom{
 		fails:   "{members} {has|have} found a second cluster",
 		Command: "tidalctl explain other_cluster",
 		Steps: []string{
-			"choose the cluster to keep: in the newer cluster's /cluster/status/local, identity.other_clusters marks the original",
+			"choose the cluster to keep: in the newer cluster's /cluster/status/local, identity.other_clusters marks the original; after a deliberate restore, keep the restored cluster instead",
 			"back up the other cluster: tidalctl backup save STORE",
 			"stop all of the other cluster's members, move their data directories aside, and start them with the cluster_id that you are keeping",
 			"if the cluster that you are keeping has lost quorum: tidalctl recover plan --out plan.json",

@@ -15,7 +15,7 @@ func symptomExplanations() []Explanation {
 			[]string{"tidalctl status"}},
 		{"other_cluster", []string{AboutHealth}, "A second cluster is running at a member's address",
 			"This is a split brain. Usually, members with empty disks bootstrapped a second cluster while the original one, which has the data, could not reach them. Clients may be writing to both, and the two cannot be merged.",
-			[]string{"choose the cluster to keep: in the newer cluster's /cluster/status/local, identity.other_clusters marks the original", "back up the other cluster: tidalctl backup save STORE", "stop all of the other cluster's members, move their data directories aside, and start them with the cluster_id that you are keeping", "if the cluster that you are keeping has lost quorum: tidalctl recover plan --out plan.json", "if the two are unrelated: tidalctl members remove NAME, and give each its own peer key"}},
+			[]string{"choose the cluster to keep: in the newer cluster's /cluster/status/local, identity.other_clusters marks the original; after a deliberate restore, keep the restored cluster instead", "back up the other cluster: tidalctl backup save STORE", "stop all of the other cluster's members, move their data directories aside, and start them with the cluster_id that you are keeping", "if the cluster that you are keeping has lost quorum: tidalctl recover plan --out plan.json", "if the two are unrelated: tidalctl members remove NAME, and give each its own peer key"}},
 		{"unresolved", []string{AboutWarning}, "Replicas have diverged, and no majority agrees",
 			"The voters' states differ. Without a majority there is no way to tell which is correct, so no member is repaired automatically.",
 			[]string{"tidalctl verify", "tidalctl verify --trust NAME"}},

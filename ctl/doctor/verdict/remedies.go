@@ -38,7 +38,7 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster (split brain).", Example: "ID",
-			Action: "Back up {members}, then restart empty with cluster_id: {value}", Lead: "Steps:",
+			Action: "Unless restored, back up {members}; restart empty with cluster_id: {value}", Lead: "Steps:",
 			Command: "tidalctl explain other_cluster",
 			find:    secondCluster,
 		},

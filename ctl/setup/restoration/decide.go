@@ -12,6 +12,8 @@ type RefusedError struct {
 	Code, Detail string
 	// Again is the Options.Again that would begin a new restore instead, or empty if that would not help.
 	Again string
+	// Continue is the Options.Source that would continue the unfinished restore, or empty if that would not help.
+	Continue string
 	// Hosts holds the errors of any hosts that are the cause.
 	Hosts HostsError
 }
@@ -25,6 +27,7 @@ const (
 	CodeHostNotReady    = "host_not_ready"
 	CodeNoBackup        = "backup_unreadable"
 	CodeNoVoter         = "no_voter"
+	CodeOtherCluster    = "other_cluster"
 )
 
 // reports holds the hosts' reports, by member name.
@@ -83,7 +86,8 @@ func (all reports) continues(o Options) (bool, error) {
 	}
 
 	if !repeats {
-		return refuse(CodeUnfinished, "the restore %s is unfinished; to continue it, restore %s", p.ID, p.Source)
+		detail := fmt.Sprintf("the restore %s is unfinished; to continue it, restore %s", p.ID, p.Source)
+		return false, &RefusedError{Code: CodeUnfinished, Detail: detail, Again: p.ID, Continue: p.Source}
 	}
 	if name := all.find(func(r Report) bool { return r.PhaseIn(p) == Emptied && r.HasData }); name != "" {
 		return refuse(CodeUnfinished, "the restore %s cannot continue, because %s was started by hand since, and may have newer writes", p.ID, name)
@@ -98,10 +102,17 @@ func (all reports) continues(o Options) (bool, error) {
 // latest one. continues cannot detect that if the same point has another name, such as a timestamp and its index.
 func (all reports) checkPoint(o Options, point Point) error {
 	p := all.latest()
-	if p.ID == "" || o.Again == p.ID || !point.isSame(p.Point) {
+	if p.ID == "" || o.Again == p.ID {
 		return nil
 	}
-	return all.checkRepetition(p)
+
+	// An index resolves to the newest history that has it, but an operator who names this one has most likely
+	// copied it from p.
+	namesSameIndex := point.Target == fmt.Sprint("index=", p.Point.Index)
+	if point.isSame(p.Point) || namesSameIndex {
+		return all.checkRepetition(p)
+	}
+	return nil
 }
 
 // checkRepetition returns a *RefusedError if repeating the finished restore p could discard writes.
@@ -112,6 +123,33 @@ func (all reports) checkRepetition(p Plan) error {
 
 	detail := fmt.Sprintf("the restore %s of %s has already finished, and repeating it could discard newer writes", p.ID, p.Source)
 	return &RefusedError{Code: CodeAlreadyRestored, Detail: detail, Again: p.ID}
+}
+
+// checkStrangers returns a *RefusedError if a member that p would not stop is calling one of p's members. That
+// member would keep calling, and an empty member that has been called never creates a cluster.
+func (all reports) checkStrangers(p Plan) error {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		for _, stranger := range all[name].Status.Strangers {
+			if !p.Has(stranger) {
+				detail := fmt.Sprintf("%s belongs to an older cluster and is calling %s, which would keep the new cluster from forming; "+
+					"stop tidald on its host, and rerun the command in ten seconds", stranger, name)
+				return &RefusedError{Code: CodeOtherCluster, Detail: detail}
+			}
+		}
+	}
+	return nil
+}
+
+// checkCalled returns a *RefusedError if p's cluster cannot form, because an old cluster has called an empty member.
+func (all reports) checkCalled(p Plan) error {
+	name := all.find(func(r Report) bool { return r.Status.Awaited != "" })
+	if name == "" || all.hasFormed(p) {
+		return nil
+	}
+
+	detail := fmt.Sprintf("a member of the old cluster %.8s is running and has called %s, which keeps the new cluster from forming; "+
+		"stop tidald on any host that was left out, and rerun the command", all[name].Status.Awaited, name)
+	return &RefusedError{Code: CodeOtherCluster, Detail: detail}
 }
 
 // isSame reports whether p contains the same writes as other, even if it comes from another store.

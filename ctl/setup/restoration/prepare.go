@@ -143,6 +143,9 @@ func (r *Restore) plan(ctx context.Context, c Cluster) error {
 	if !slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Plan.Votes(m.Name) }) {
 		return &RefusedError{Code: CodeNoVoter, Detail: "the new cluster would have no voter"}
 	}
+	if err := r.reports.checkStrangers(r.Plan); err != nil {
+		return err
+	}
 
 	if err := r.locate(ctx); err != nil {
 		return err

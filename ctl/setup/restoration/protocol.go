@@ -122,6 +122,12 @@ type Status struct {
 	HoldsShards bool   `json:"holds_shards"`
 	Ready       bool   `json:"ready"`
 	Detail      string `json:"detail"` // why it is not ready
+
+	// Strangers names the members of older clusters that have just called it.
+	Strangers []string `json:"strangers,omitempty"`
+	// Awaited is the id of an existing cluster that has called the member while it had no data. The member will
+	// then only join that cluster, and never create one.
+	Awaited string `json:"awaited,omitempty"`
 }
 
 // Report is the result of Inspect.
@@ -167,6 +173,9 @@ type Request struct {
 	Former string `json:"former,omitempty"`
 	// Copies is set if the host needs room for a copy of the backup.
 	Copies bool `json:"copies,omitempty"`
+	// Unformed is set if no host has the new cluster's data yet, so any cluster that has called a member is an
+	// old one.
+	Unformed bool `json:"unformed,omitempty"`
 
 	Source    string   `json:"source,omitempty"`
 	Identity  []string `json:"identity,omitempty"` // the lines of an age identity file

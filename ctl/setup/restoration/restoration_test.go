@@ -149,6 +149,43 @@ func TestRestore_ASecondOneIsDeliberate(t *testing.T) {
 	w.expectData("new3 A")
 }
 
+// Every restore begins a new history, so the index that a plan has printed may later exist in another one too.
+func TestRestore_DoesNotTakeItsOwnIndexForAnotherPoint(t *testing.T) {
+	w := newWorld(t)
+	w.mustRestore(restoration.Options{Source: store + "@2026-12-25T14:02:59Z"})
+	w.write("N")
+
+	w.history = "another"
+	w.expectRefusal(restoration.Options{Source: store + "@index=2"}, restoration.CodeAlreadyRestored)
+	w.expectData("new1 ABN")
+}
+
+func TestRestore_RefusesWhileAMemberOfAnotherClusterIsCalling(t *testing.T) {
+	w := newWorld(t)
+	w.mustRestore(restoration.Options{Source: latest})
+
+	w.stranger = "d"
+	earlier := restoration.Options{Source: store + "@index=1"}
+	w.expectRefusal(earlier, restoration.CodeOtherCluster)
+	w.expectData("new1 AB")
+
+	w.stranger = ""
+	w.mustRestore(earlier)
+	w.expectData("new2 A")
+}
+
+func TestRestore_ContinuesOnceAnOldMemberHasStoppedCalling(t *testing.T) {
+	w := newWorld(t)
+	o := restoration.Options{Source: latest}
+
+	w.stranger = "d"
+	w.expectRefusal(o, restoration.CodeOtherCluster)
+
+	w.stranger = ""
+	w.mustRestore(o)
+	w.expectData("new1 AB")
+}
+
 func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
 	w := newWorld(t)
 	w.killBefore(restoration.Start)

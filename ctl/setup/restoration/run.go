@@ -84,7 +84,11 @@ func (r *Restore) start(ctx context.Context, files Files) error {
 		r.Note("starting " + namesOf(r.Unstarted()))
 	}
 
-	_, err = r.onEach(ctx, r.before(Restored), Start, func(request *Request) { request.Bundle = bundles[request.Member] })
+	unformed := !r.reports.hasFormed(r.Plan)
+	_, err = r.onEach(ctx, r.before(Restored), Start, func(request *Request) {
+		request.Bundle = bundles[request.Member]
+		request.Unformed = unformed
+	})
 	return err
 }
 
@@ -100,14 +104,21 @@ func (r *Restore) await(ctx context.Context) error {
 		}
 
 		unready := HostsError{}
+		wasCalled := false
 		for name, response := range responses {
 			if !response.Status.Ready {
 				unready[name] = errors.New(response.Status.Detail)
 			}
+			wasCalled = wasCalled || response.Status.Awaited != ""
 		}
 		if len(unready) == 0 {
 			r.ClusterID, err = r.restoredCluster(responses)
 			return err
+		}
+		if wasCalled {
+			if err := r.checkCaller(ctx); err != nil {
+				return err
+			}
 		}
 
 		waited := time.Since(began)
@@ -116,6 +127,21 @@ func (r *Restore) await(ctx context.Context) error {
 		}
 		r.Note(fmt.Sprintf("still waiting after %s: %v", waited.Round(time.Second), unready))
 	}
+}
+
+// checkCaller returns an error if the cluster that has called an empty member is not the new one. It inspects the
+// hosts again, because the new cluster may have formed just after they last responded.
+func (r *Restore) checkCaller(ctx context.Context) error {
+	responses, err := r.onEach(ctx, r.Members, Inspect, nil)
+	if err != nil {
+		return err
+	}
+
+	current := reports{}
+	for name, response := range responses {
+		current[name] = response.Report
+	}
+	return current.checkCalled(r.Plan)
 }
 
 // restoredCluster returns the id of the ready members' cluster. It fails if they have instead rejoined the

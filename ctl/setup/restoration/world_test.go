@@ -34,8 +34,12 @@ type world struct {
 	machines []*machine
 
 	archived string // the writes in the store
+	history  string // the log history in which targets are found
 	pinned   string // cluster_id in the directory
 	clusters int    // the number of restored clusters
+
+	// stranger, if set, names a running member of the old cluster that takes no part in the restore.
+	stranger string
 
 	// fuse is the number of actions until the operator and all steps are killed. If it is negative, they never are.
 	fuse int
@@ -97,6 +101,14 @@ func (w *world) act(do func()) error {
 func (w *world) bootstrap() {
 	a, b := w.machines[0], w.machines[1]
 	if !a.running || !b.running && !b.down {
+		return
+	}
+
+	// Like tidald, an empty member never bootstraps once an existing cluster has called it.
+	if a.data() == "" && w.stranger != "" {
+		w.writeFile(filepath.Join(a.Disk.DataDir, "awaited"), "old")
+	}
+	if a.data() == "" && a.awaited() != "" {
 		return
 	}
 
@@ -191,8 +203,17 @@ func (m *machine) backup() string {
 
 func (m *machine) Status(context.Context) restoration.Status {
 	cluster, _, hasData := strings.Cut(m.data(), " ")
-	return restoration.Status{ClusterID: cluster, Index: 1000, Ready: m.running && hasData, HoldsShards: m.holdsShards}
+	s := restoration.Status{ClusterID: cluster, Index: 1000, Ready: m.running && hasData, HoldsShards: m.holdsShards}
+	if !hasData {
+		s.Awaited = m.awaited()
+	}
+	if strings.HasPrefix(cluster, "new") && m.w.stranger != "" {
+		s.Strangers = []string{m.w.stranger}
+	}
+	return s
 }
+
+func (m *machine) awaited() string { return read(m.Disk.DataDir, "awaited") }
 
 func (m *machine) Check(context.Context, []byte) ([]string, error)       { return nil, nil }
 func (m *machine) Await(ctx context.Context) (restoration.Status, error) { return m.Status(ctx), nil }
@@ -231,7 +252,12 @@ func (m *machine) Locate(_ context.Context, source string, _ []string) (restorat
 	if err != nil {
 		index = len(m.w.archived)
 	}
-	return restoration.Point{Target: fmt.Sprint("index=", index), ClusterID: "old", Backup: "b1", UsesLog: true, Index: uint64(index)}, nil, nil
+
+	target := fmt.Sprint("index=", index)
+	if strings.HasSuffix(source, "Z") { // A timestamp is already exact, so it is not converted.
+		target = strings.TrimPrefix(source, store+"@")
+	}
+	return restoration.Point{Target: target, ClusterID: "old", History: m.w.history, Backup: "b1", UsesLog: true, Index: uint64(index)}, nil, nil
 }
 
 func (m *machine) Copy(ctx context.Context, source string, _ []string, dir string) error {

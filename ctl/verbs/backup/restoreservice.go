@@ -112,6 +112,14 @@ func restoreStatusOf(local api.LocalStatus) restoration.Status {
 	if local.Roster != nil {
 		s.HoldsShards = slices.ContainsFunc(local.Roster.Members, func(m api.Member) bool { return m.ID == local.ID && m.HoldShards })
 	}
+	if identity := local.Identity; identity != nil {
+		s.Awaited = identity.Awaited
+		for _, other := range identity.Others {
+			if other.Original {
+				s.Strangers = append(s.Strangers, other.Member)
+			}
+		}
+	}
 
 	details := []string{local.Phase}
 	for _, check := range local.Checks {

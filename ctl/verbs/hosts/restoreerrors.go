@@ -39,6 +39,11 @@ func (o *restoreOptions) explained(err error) error {
 	if refused.Again != "" {
 		e.Try = []string{"tidalctl status", o.line(refused.Again, o.Without) + "  # only to start over, and lose all writes since that restore"}
 	}
+	if refused.Continue != "" {
+		unfinished := *o
+		unfinished.Source = refused.Continue
+		e.Try = append([]string{unfinished.line("", o.Without)}, e.Try...)
+	}
 
 	unreached := slices.DeleteFunc(slices.Sorted(maps.Keys(refused.Hosts)), func(name string) bool { return !reach.IsUnreached(refused.Hosts[name]) })
 	if len(unreached) > 0 {

@@ -35,7 +35,7 @@ func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 		checks = append(checks, restoreHostCheck(r, m))
 	}
 	for _, name := range r.Without {
-		checks = append(checks, restoreWarning("host", name+" is left out; if its host comes back, stop tidald there at once, because it still has the old cluster's data and keys"))
+		checks = append(checks, restoreWarning("host", name+" is left out; if its host comes back, stop tidald and any backup jobs there at once, because it still has the old cluster's data and keys"))
 	}
 	for _, o := range j.States() {
 		if slices.Contains(o.Edited, bundle.APIKeys) {
@@ -155,6 +155,9 @@ func restoredNotes(r *restoration.Restore) []string {
 	notes := []string{"backups have resumed"}
 	if len(r.BackupHosts()) == 0 {
 		store := words.Quote(r.Plan.Store)
+		if len(r.Identity) > 0 { // Jobs that name no recipients would trust whatever the store lists.
+			store += " --recipients-file FILE"
+		}
 		notes = []string{
 			"backups are off; if no other cluster uses the store, run these commands on " + cmp.Or(r.Reader.Host(), "a host that can write to it") + ":",
 			"  sudo tidalctl backup save " + store + " --override=other_cluster",

@@ -24,6 +24,8 @@ const (
 	lostAndFound = "lost+found"
 	// lockFile is the file that a running member keeps locked.
 	lockFile = "LOCK"
+	// awaitedFile is where an empty member records that an existing cluster has called it.
+	awaitedFile = "awaited"
 	// reserveBytes leaves room for the new cluster's first log segments.
 	reserveBytes = 128 << 20
 )

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
@@ -93,6 +94,12 @@ func (h Host) begin(ctx context.Context, former restoration.Record, request rest
 }
 
 func (h Host) start(ctx context.Context, record restoration.Record, request restoration.Request) (warnings []string, _ error) {
+	if request.Unformed && record.Phase == restoration.Starting {
+		if err := h.forgetCaller(ctx); err != nil {
+			return nil, err
+		}
+	}
+
 	hasData := bundle.HasData(h.Disk.DataDir)
 	switch {
 	case record.Phase >= restoration.Restored, record.Phase == restoration.Starting && hasData:
@@ -112,6 +119,20 @@ func (h Host) start(ctx context.Context, record restoration.Record, request rest
 		return nil, err
 	}
 	return h.Service.Create(ctx, request.Bundle)
+}
+
+// forgetCaller stops an empty member that an old cluster has called, and deletes its record of that call, so that
+// it can take part in creating the new cluster.
+func (h Host) forgetCaller(ctx context.Context) error {
+	path := filepath.Join(h.Disk.DataDir, awaitedFile)
+	if bundle.HasData(h.Disk.DataDir) || !exists(path) {
+		return nil
+	}
+
+	if err := h.Service.Stop(ctx); err != nil {
+		return err
+	}
+	return os.Remove(path)
 }
 
 func (h Host) tidy(ctx context.Context, record restoration.Record, request restoration.Request) error {
