@@ -26,6 +26,9 @@ chmod +x login`
 // asColleague prefixes a command to run it in a second operator's cluster directory.
 const asColleague = "HOME=$PWD/colleague "
 
+// againFlag finds the flag with which a refusal offers to start another restore.
+var againFlag = regexp.MustCompile(`--again \S+`)
+
 func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o := operate(t, hosts.Enter(t, "db1", "db2", "db3", "db4"))
 	if o == nil {
@@ -91,11 +94,22 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	// A deliberate second restore returns to the old cluster's log, without a host that is gone.
 	o.PowerOff("db3")
 	refusal, _ := o.Try(confirmed) // Only its advice is needed.
-	again := "tidalctl hosts restore '" + store + "@index=" + index + "' --confirm=prod " + regexp.MustCompile(`--again \S+`).FindString(refusal)
+	again := "tidalctl hosts restore '" + store + "@index=" + index + "' --confirm=prod " + againFlag.FindString(refusal)
 	o.refused(again, ctl.ExitRefused, "--without db3")
 	o.run(again + " --without db3")
 	o.expectBooks("saved", "followed")
 	o.refused(again+" --without db3", ctl.ExitRefused, "already finished")
+
+	// That host returns with the old cluster's data. Its calls would keep yet another cluster from forming.
+	refusal, _ = o.Try(again + " --without db3")
+	third := "tidalctl hosts restore '" + store + "@index=" + index + "' --without db3 " + againFlag.FindString(refusal)
+	o.PowerOn("db3")
+	o.until(third+" --dry-run", "db3 belongs to an older cluster")
+
+	o.RunAsRoot("db3", "systemctl stop tidald")
+	o.until(third+" --dry-run && echo accepted", "accepted\n")
+	o.run(third + " --confirm=prod")
+	o.expectBooks("saved", "followed")
 }
 
 func (o *operator) writeBook(id string) {
