@@ -132,6 +132,11 @@ func (p page) beginsWithRestart() bool {
 	return boot != "1" && number == "1"
 }
 
+// isFounder reports whether the member's events include the creation of the cluster.
+func (p page) isFounder() bool {
+	return slices.ContainsFunc(p.events, func(e api.Event) bool { return e.Kind == "born" })
+}
+
 func isUnreadable(gap api.Event) bool {
 	var fields struct {
 		Reason string `json:"reason"`

@@ -148,6 +148,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	if err != nil {
 		return ctl.Failed(eventsNotRead, err)
 	}
+	members := len(places)
 	if places, err = o.choose(places); err != nil {
 		return ctl.Failed(eventsNotRead, err)
 	}
@@ -186,7 +187,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		o.f.Incomplete(lost.Member + ": " + lost.Text)
 	}
 
-	known := coverageOf(pages)
+	known := coverageOf(pages, members)
 	o.f.Incomplete(known.warnings(o.Period)...)
 
 	var consume func(context.Context, streams) error

@@ -18,10 +18,16 @@ type coverage struct {
 	// upgraded is when the last member began to keep a history, if that is later than from. Until then, it probably
 	// ran a version that does not measure outages.
 	upgraded time.Time
+
+	// quorate is when half of the members' histories have begun, if that is later than from. An outage is recorded
+	// by the majority that ends it, so before then every member that recorded it may be gone.
+	quorate time.Time
+	// minority is set if the pages of fewer than half of the members were read.
+	minority bool
 }
 
-// coverageOf combines the members' pages. Every member records the outages, so the longest history counts.
-func coverageOf(pages []page) coverage {
+// coverageOf combines the pages that were read from a cluster with the given number of members.
+func coverageOf(pages []page, members int) coverage {
 	var c coverage
 	var starts []time.Time
 	for _, p := range pages {
@@ -31,7 +37,7 @@ func coverageOf(pages []page) coverage {
 
 		starts = append(starts, p.from)
 		c.gaps = append(c.gaps, p.gaps...)
-		c.created = c.created || slices.ContainsFunc(p.events, func(e api.Event) bool { return e.Kind == "born" })
+		c.created = c.created || p.isFounder()
 		if p.unstored {
 			c.unstored = append(c.unstored, p.member)
 		}
@@ -45,7 +51,29 @@ func coverageOf(pages []page) coverage {
 			c.upgraded = p.from
 		}
 	}
+
+	half := (members + 1) / 2
+	c.minority = len(starts) < half
+
+	late := startsAfter(pages, c.from)
+	lacking := half - (len(starts) - len(late))
+	if lacking > 0 && !c.minority {
+		c.quorate = late[lacking-1]
+	}
 	return c
+}
+
+// startsAfter returns the starts of the histories that begin after from, in order. Founders are left out, because
+// they may have started one by one, but nothing happened until the cluster was created.
+func startsAfter(pages []page, from time.Time) (starts []time.Time) {
+	for _, p := range pages {
+		if p.err == nil && p.from.After(from) && !p.isFounder() {
+			starts = append(starts, p.from)
+		}
+	}
+
+	slices.SortFunc(starts, time.Time.Compare)
+	return starts
 }
 
 // warnings describes the parts of p for which events are missing.
@@ -55,8 +83,8 @@ func (c coverage) warnings(p period) (all []string) {
 		all = append(all, "the available history begins at "+eventTime(c.from, time.Time{})+"; earlier events are only in the members' logs")
 	}
 
-	if !p.since.IsZero() && c.upgraded.After(p.since) {
-		all = append(all, c.upgradeCaveat(time.Time{}))
+	if caveat := c.missingOutages(p, time.Time{}); caveat != "" && !p.since.IsZero() {
+		all = append(all, caveat)
 	}
 
 	for i, gap := range c.gaps {
@@ -69,8 +97,15 @@ func (c coverage) warnings(p period) (all []string) {
 	return all
 }
 
-func (c coverage) upgradeCaveat(now time.Time) string {
-	return "outages before " + eventTime(c.upgraded, now) + " may be missing, because not all members were recording them yet"
+// missingOutages explains why p may have had outages that the histories lack, or returns "" if there is no reason.
+func (c coverage) missingOutages(p period, now time.Time) string {
+	switch {
+	case c.quorate.After(p.since) && c.quorate.After(c.upgraded):
+		return "outages before " + eventTime(c.quorate, now) + " may be missing, because most members have no record of that time"
+	case c.upgraded.After(p.since):
+		return "outages before " + eventTime(c.upgraded, now) + " may be missing, because not all members were recording them yet"
+	}
+	return ""
 }
 
 // summarize returns the timeline's last line: the number of outages in lines, and their total duration.
@@ -95,11 +130,13 @@ func summarize(lines []viewmodel.Event, p period, known coverage, now time.Time)
 	}
 
 	var caveat string
-	switch {
+	switch missing := known.missingOutages(p, now); {
 	case len(known.unstored) > 0:
 		caveat = "; upgrade " + viewmodel.List(known.unstored, 3) + " to measure all outages"
-	case known.upgraded.After(p.since):
-		caveat = "; " + known.upgradeCaveat(now)
+	case missing != "":
+		caveat = "; " + missing
+	case known.minority:
+		caveat = "; the members that were not read may have recorded others"
 	case slices.ContainsFunc(lines, func(line viewmodel.Event) bool { return line.MayBeOutage }):
 		caveat = "; members also rejected writes during an upgrade, when outages could not be measured"
 	}

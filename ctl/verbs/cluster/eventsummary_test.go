@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -14,9 +15,11 @@ func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
 	outage := func(ms int64, upperBound bool) viewmodel.Event {
 		return viewmodel.Event{Kind: "outage_begun", Outage: &viewmodel.Outage{Outage: api.Outage{DurationMS: ms, UpperBound: upperBound}}}
 	}
+	founder := func(h int) page { return page{from: hour(h), events: []api.Event{{Kind: "born"}}} }
 
 	for _, tc := range []struct {
 		pages         []page
+		unasked       int
 		lines         []viewmodel.Event
 		want, warning string
 	}{
@@ -32,9 +35,21 @@ func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
 		{pages: []page{{}, {from: hour(7), events: []api.Event{{ID: "2-1"}}}}, want: "outages before 07:00:00Z may be missing", warning: "may be missing"},
 		{pages: []page{{}, {from: hour(7), events: []api.Event{{ID: "1-1"}}}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
 		{pages: []page{{member: "a", unstored: true}}, want: "upgrade a to measure all outages"},
+
+		// The one member with a history may have been down when an outage ended.
+		{
+			pages: []page{{}, {from: hour(8)}, {from: hour(7)}},
+			want:  "No outages recorded since 03:00:00Z, up to 06:00:00Z; outages before 07:00:00Z may be missing", warning: "most members have no record",
+		},
+		{pages: []page{{}, {err: io.EOF}, {from: hour(7)}}, want: "outages before 07:00:00Z may be missing", warning: "most members have no record"},
+		{pages: []page{{}, {err: io.EOF}, {err: io.EOF}}, want: "the members that were not read may have recorded others"},
+		{pages: []page{{}}, unasked: 2, want: "the members that were not read may have recorded others"},
+		{pages: []page{{}, {}, {from: hour(7)}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
+		{pages: []page{{}, {from: hour(2)}, {from: hour(7)}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
+		{pages: []page{founder(4), founder(5), {from: hour(7)}}, want: "No outages since the cluster was created at 04:00:00Z, up to 06:00:00Z."},
 	} {
 		asked := period{since: hour(3), until: hour(6)}
-		known := coverageOf(tc.pages)
+		known := coverageOf(tc.pages, len(tc.pages)+tc.unasked)
 		if got := summarize(tc.lines, asked, known, hour(9)); !strings.Contains(got, tc.want) {
 			t.Errorf("the summary is %q, want %q", got, tc.want)
 		}
