@@ -32,11 +32,11 @@ func (ClusterOutage) Kind() Kind { return KindClusterOutage }
 
 // Text implements Fact.
 func (f ClusterOutage) Text() string {
-	text := "the cluster could not commit writes for "
-	if f.UpperBound {
-		text += "at most "
+	duration := seconds(f.DurationMS)
+	if f.UpperBound { // Rounding down would understate it.
+		duration = "at most " + seconds((f.DurationMS+999)/1000*1000)
 	}
-	text += seconds(f.DurationMS)
+	text := "the cluster could not commit writes for " + duration
 
 	if why := api.Outage(f).Why(); why != "" {
 		text += ": " + why
