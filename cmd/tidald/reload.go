@@ -29,7 +29,10 @@ func reloader(flags config.Flags, topology string, getenv func(string) string) f
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		return config.Load(flags, func(name string) string {
-			if value, set := next[name]; set {
+			// This process still has the variables that have been deleted from the file, but the next one will not.
+			value, isSet := next[name]
+			_, wasSet := first[name]
+			if isSet || wasSet {
 				return value
 			}
 			return getenv(name)

@@ -35,3 +35,32 @@ func TestReloader_SeesTheVariablesOfTheNextStart(t *testing.T) {
 		}
 	}
 }
+
+// A restore sets TIDAL_RESTORE for one start, and then deletes it from the file.
+func TestReloader_ForgetsADeletedVariable(t *testing.T) {
+	dir := t.TempDir()
+	topology, variables := filepath.Join(dir, "tidal.yaml"), filepath.Join(dir, "tidald.env")
+	for path, text := range map[string]string{
+		topology:  "members: [{name: a, http_addr: '127.0.0.1:1', grpc_addr: '127.0.0.1:2'}]",
+		variables: "TIDAL_RESTORE=/copy",
+	} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	environment := map[string]string{"TIDAL_RESTORE": "/copy", "TIDAL_NAME": "a"}
+	flags := config.Flags{Config: topology, DataDir: dir}
+	reload := reloader(flags, topology, func(name string) string { return environment[name] })
+	if err := os.WriteFile(variables, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	next, err := reload()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if next.Restore != "" || next.Name != "a" {
+		t.Errorf("the next start would restore %q as member %q, want no restore as member a", next.Restore, next.Name)
+	}
+}
