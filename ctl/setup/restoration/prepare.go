@@ -82,7 +82,7 @@ func Prepare(ctx context.Context, c Cluster, o Options) (*Restore, error) {
 	case err != nil:
 		return nil, err
 	case continues:
-		return r, r.resume(ctx)
+		return r, r.resume(ctx, c)
 	case unready != nil:
 		return nil, refusal(CodeHostNotReady, unready)
 	}
@@ -106,7 +106,7 @@ func (r *Restore) inspect(ctx context.Context, members []bundle.Member) error {
 
 // resume adopts the hosts' plan. Its member list wins over this operator's, and over the new cluster's
 // roster, which lacks the non-voters until they have joined.
-func (r *Restore) resume(ctx context.Context) error {
+func (r *Restore) resume(ctx context.Context, c Cluster) error {
 	r.Plan = r.reports.latest()
 	r.Continues = true
 	r.Stopped = true
@@ -121,6 +121,14 @@ func (r *Restore) resume(ctx context.Context) error {
 	// replacement that has joined the new cluster, and must keep its data.
 	if r.reports.hasFormed(r.Plan) {
 		r.Members = r.where(func(m bundle.Member) bool { return r.Phase(m) > Untouched || !r.Report(m).HasData })
+		return nil
+	}
+
+	// No member can have joined yet, so any that the plan lacks were left out, even if this run does not say so.
+	for _, m := range c.Members {
+		if !r.Plan.Has(m.Name) && !slices.Contains(r.Without, m.Name) {
+			r.Without = append(slices.Clip(r.Without), m.Name)
+		}
 	}
 	return nil
 }

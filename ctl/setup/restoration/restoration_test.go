@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
@@ -183,6 +184,22 @@ func TestRestore_ContinuesOnceAnOldMemberHasStoppedCalling(t *testing.T) {
 
 	w.stranger = ""
 	w.mustRestore(o)
+	w.expectData("new1 AB")
+}
+
+func TestRestore_RemembersWhichMembersItLeftOut(t *testing.T) {
+	w := newWorld(t)
+	w.machines[1].down = true
+	w.fatalStep = restoration.Start
+	if _, err := w.restore(restoration.Options{Source: latest, Without: []string{"b"}}); err == nil {
+		t.Fatal("the restore was not interrupted")
+	}
+	w.fatalStep = ""
+
+	r := w.mustRestore(restoration.Options{Source: latest})
+	if !slices.Equal(r.Without, []string{"b"}) {
+		t.Errorf("the rerun leaves out %q, want b", r.Without)
+	}
 	w.expectData("new1 AB")
 }
 

@@ -139,6 +139,12 @@ func (o *restoreOptions) prepare(ctx context.Context, d *setup.Dir) (*restoratio
 		return nil, nil, err
 	}
 
+	// A restore that continues may leave out more members than this command line does.
+	advice := "the unfinished restore leaves it out, so stop it, or start over with --again " + r.Plan.ID
+	if err := files.requireStopped(r.Without, advice); err != nil {
+		return nil, nil, err
+	}
+
 	files.restore = r
 	if err := files.adapt(); err != nil {
 		return nil, nil, err

@@ -50,14 +50,21 @@ func (files *restoreFiles) survey(ctx context.Context, without []string) (c rest
 		return c, err
 	}
 
-	j := files.job
-	for _, name := range without {
-		if _, responds := j.Roster.Reporting().Named(name); responds {
-			detail := name + " is still running, and would keep the others from creating a new cluster; stop it, or restore it too"
-			return c, &ctl.RefusedError{Code: "still_running", Detail: detail}
+	if err := files.requireStopped(without, "stop it, or restore it too"); err != nil {
+		return c, err
+	}
+	return clusterOf(files.job)
+}
+
+// requireStopped refuses the restore with the given advice if one of the named members responds.
+func (files *restoreFiles) requireStopped(names []string, advice string) error {
+	for _, name := range names {
+		if _, responds := files.job.Roster.Reporting().Named(name); responds {
+			detail := name + " is still running, and would keep the others from creating a new cluster; " + advice
+			return &ctl.RefusedError{Code: "still_running", Detail: detail}
 		}
 	}
-	return clusterOf(j)
+	return nil
 }
 
 // clusterOf returns the members of j's cluster. If the roster is available, it decides membership and roles.
