@@ -38,7 +38,7 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster (split brain).", Example: "ID",
-			Action: "Unless restored, back up {members}; restart empty with cluster_id: {value}", Lead: "Steps:",
+			Action: "Keep cluster_id: {value}, or keep {members} if you restored them on purpose", Lead: "Steps:",
 			Command: "tidalctl explain other_cluster",
 			find:    secondCluster,
 		},
