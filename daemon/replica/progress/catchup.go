@@ -158,7 +158,7 @@ func (c *CatchUp) move(now time.Time, p Position) {
 	}
 
 	// The time without contact says nothing about the member's rate.
-	resumes := p.Reconnects && !c.last.Reconnects && now.Sub(c.movedAt) > c.patience()
+	resumes := p.Reconnects && !c.last.Reconnects && c.sinceLastStep(now) > c.patience()
 	if resumes {
 		c.steps = nil
 		c.movedAt = now
@@ -190,6 +190,16 @@ func (c *CatchUp) move(now time.Time, p Position) {
 		c.movedAt = now
 	}
 	c.last = p
+}
+
+// sinceLastStep returns how long the member has not advanced. movedAt alone does not tell, because a member that
+// has just regained contact seems to lack nothing until it learns the leader's last index.
+func (c *CatchUp) sinceLastStep(now time.Time) time.Duration {
+	idle := now.Sub(c.movedAt)
+	if len(c.steps) == 0 {
+		return idle
+	}
+	return max(idle, now.Sub(c.steps[len(c.steps)-1].at))
 }
 
 // patience returns how long the member may go without progress before it counts as stalled.

@@ -132,3 +132,24 @@ func TestByVolume_DoesNotMistakeOneBatchForAGain(t *testing.T) {
 		}
 	}
 }
+
+// A heartbeat can restore contact a moment before the member learns what it has missed.
+func TestCatchUp_RateExcludesAPartitionThatAHeartbeatEnds(t *testing.T) {
+	var c CatchUp
+	start := time.Unix(1e9, 0)
+	observe := func(second int, p Position) *api.CatchUp {
+		p.Phase = api.CatchUpLog
+		return c.Observe(start.Add(time.Duration(second)*time.Second), p, 0)
+	}
+
+	observe(0, Position{At: 9, Goal: 10, Joins: true, InContact: true})
+	observe(1, Position{At: 10, Goal: 10, InContact: true})
+	observe(30, Position{At: 10, Goal: 10})
+	observe(31, Position{At: 10, Goal: 10, InContact: true})
+	observe(32, Position{At: 10, Goal: 320, InContact: true, Reconnects: true})
+
+	got := observe(34, Position{At: 12, Goal: 320, InContact: true, Reconnects: true})
+	if got.Rate != 0 || got.ETAMS != nil || !got.Advances() {
+		t.Errorf("got %+v, want progress at a rate that is not known yet", got)
+	}
+}
