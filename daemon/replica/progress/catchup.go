@@ -80,6 +80,9 @@ type CatchUp struct {
 	last, best Position
 	setbacks   int
 
+	// reconnected is set once the member has returned from an absence during this catch-up.
+	reconnected bool
+
 	began   uint64 // the first position of the phase
 	steps   trail  // progress within the current phase
 	movedAt time.Time
@@ -157,11 +160,14 @@ func (c *CatchUp) move(now time.Time, p Position) {
 		c.setbacks++
 	}
 
-	// The time without contact says nothing about the member's rate.
-	resumes := p.Reconnects && !c.last.Reconnects && c.sinceLastStep(now) > c.patience()
-	if resumes {
+	// The time without contact says nothing about the member's rate. The first absence always counts, because a
+	// heartbeat or an entry may have reset the idle time just before. Later ones count only if they are long, because
+	// on a slow link contact also lapses during each batch.
+	reconnects := p.Reconnects && !c.last.Reconnects
+	if reconnects && (!c.reconnected || now.Sub(c.movedAt) > c.patience()) {
 		c.steps = nil
 		c.movedAt = now
+		c.reconnected = true
 	}
 
 	if p.Phase != c.last.Phase || direction < 0 {
@@ -190,16 +196,6 @@ func (c *CatchUp) move(now time.Time, p Position) {
 		c.movedAt = now
 	}
 	c.last = p
-}
-
-// sinceLastStep returns how long the member has not advanced. movedAt alone does not tell, because a member that
-// has just regained contact seems to lack nothing until it learns the leader's last index.
-func (c *CatchUp) sinceLastStep(now time.Time) time.Duration {
-	idle := now.Sub(c.movedAt)
-	if len(c.steps) == 0 {
-		return idle
-	}
-	return max(idle, now.Sub(c.steps[len(c.steps)-1].at))
 }
 
 // patience returns how long the member may go without progress before it counts as stalled.

@@ -133,23 +133,28 @@ func TestByVolume_DoesNotMistakeOneBatchForAGain(t *testing.T) {
 	}
 }
 
-// A heartbeat can restore contact a moment before the member learns what it has missed.
-func TestCatchUp_RateExcludesAPartitionThatAHeartbeatEnds(t *testing.T) {
-	var c CatchUp
-	start := time.Unix(1e9, 0)
-	observe := func(second int, p Position) *api.CatchUp {
-		p.Phase = api.CatchUpLog
-		return c.Observe(start.Add(time.Duration(second)*time.Second), p, 0)
-	}
+// After a partition, a heartbeat or the first batch can arrive before the member learns what it has missed.
+func TestCatchUp_RateExcludesAPartition(t *testing.T) {
+	for name, first := range map[string]Position{
+		"a heartbeat": {At: 10, Goal: 10, InContact: true},
+		"a batch":     {At: 11, Goal: 11, InContact: true},
+	} {
+		var c CatchUp
+		start := time.Unix(1e9, 0)
+		observe := func(second int, p Position) *api.CatchUp {
+			p.Phase = api.CatchUpLog
+			return c.Observe(start.Add(time.Duration(second)*time.Second), p, 0)
+		}
 
-	observe(0, Position{At: 9, Goal: 10, Joins: true, InContact: true})
-	observe(1, Position{At: 10, Goal: 10, InContact: true})
-	observe(30, Position{At: 10, Goal: 10})
-	observe(31, Position{At: 10, Goal: 10, InContact: true})
-	observe(32, Position{At: 10, Goal: 320, InContact: true, Reconnects: true})
+		observe(0, Position{At: 9, Goal: 10, Joins: true, InContact: true})
+		observe(1, Position{At: 10, Goal: 10, InContact: true})
+		observe(30, Position{At: 10, Goal: 11})
+		observe(31, first)
+		observe(32, Position{At: first.At, Goal: 320, InContact: true, Reconnects: true})
 
-	got := observe(34, Position{At: 12, Goal: 320, InContact: true, Reconnects: true})
-	if got.Rate != 0 || got.ETAMS != nil || !got.Advances() {
-		t.Errorf("got %+v, want progress at a rate that is not known yet", got)
+		got := observe(34, Position{At: 12, Goal: 320, InContact: true, Reconnects: true})
+		if got.Rate != 0 || got.ETAMS != nil || !got.Advances() {
+			t.Errorf("after %s: got %+v, want progress at a rate that is not known yet", name, got)
+		}
 	}
 }
