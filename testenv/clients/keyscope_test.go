@@ -92,7 +92,7 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		{"blog", "import items items.csv --collection comments --yes", "", 0},
 		{"blog", "import items items.csv --collection posts --yes", "", 0},
 		{"blog", "import signals views.csv --collection posts --yes", "", 0},
-		{"blog", "collections list", "status could not be read", 0},
+		{"blog", "collections list", "comments", 0},
 		{"blog", "search raft --collection posts", "", 0},
 		{"blog", "search raft", "is limited to", ctl.ExitAuth},
 		{"blog", "recommend --user ann --collection posts", "Paxos", 0},
@@ -128,6 +128,13 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		}
 		if step.key == "blog" && strings.Contains(string(output), "payroll") {
 			t.Errorf("%s: the output names another application's collection", step.line)
+		}
+
+		// The key may not read the cluster status, which says nothing about the cluster's health.
+		for _, alarm := range []string{"no leader", "status could not be read"} {
+			if strings.Contains(string(output), alarm) {
+				t.Errorf("%s: the output says %q about a healthy cluster", step.line, alarm)
+			}
 		}
 	}
 }
