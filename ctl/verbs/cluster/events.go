@@ -148,7 +148,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	if err != nil {
 		return ctl.Failed(eventsNotRead, err)
 	}
-	members := len(places)
+	members := kit.NamesOf(places, func(p client.Place) string { return p.Member })
 	if places, err = o.choose(places); err != nil {
 		return ctl.Failed(eventsNotRead, err)
 	}
@@ -187,7 +187,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		o.f.Incomplete(lost.Member + ": " + lost.Text)
 	}
 
-	known := coverageOf(pages, members)
+	known := coverageOf(pages, votersAmong(members, status))
 	o.f.Incomplete(known.warnings(o.Period)...)
 
 	var consume func(context.Context, streams) error

@@ -19,17 +19,29 @@ type coverage struct {
 	// ran a version that does not measure outages.
 	upgraded time.Time
 
-	// quorate is when half of the members' histories have begun, if that is later than from. An outage is recorded
+	// quorate is when half of the voters' histories have begun, if that is later than from. An outage is recorded
 	// by the majority that ends it, so before then every member that recorded it may be gone.
 	quorate time.Time
-	// minority is set if the pages of fewer than half of the members were read.
+	// minority is set if the pages of fewer than half of the voters were read.
 	minority bool
 }
 
-// coverageOf combines the pages that were read from a cluster with the given number of members.
-func coverageOf(pages []page, members int) coverage {
+// votersAmong returns the members that status does not list as non-voters. status may be nil.
+func votersAmong(members []string, status *api.Status) []string {
+	if status == nil {
+		return members
+	}
+
+	return slices.DeleteFunc(slices.Clone(members), func(name string) bool {
+		return slices.ContainsFunc(status.Regions, func(r api.Region) bool { return r.Name == name && r.Role == api.RoleNonVoter })
+	})
+}
+
+// coverageOf combines the pages that were read from a cluster with the given voters.
+func coverageOf(pages []page, voters []string) coverage {
 	var c coverage
 	var starts []time.Time
+	var votersRead []page
 	for _, p := range pages {
 		if p.err != nil {
 			continue
@@ -40,6 +52,9 @@ func coverageOf(pages []page, members int) coverage {
 		c.created = c.created || p.isFounder()
 		if p.unstored {
 			c.unstored = append(c.unstored, p.member)
+		}
+		if slices.Contains(voters, p.member) {
+			votersRead = append(votersRead, p)
 		}
 	}
 
@@ -52,11 +67,11 @@ func coverageOf(pages []page, members int) coverage {
 		}
 	}
 
-	half := (members + 1) / 2
-	c.minority = len(starts) < half
+	half := (len(voters) + 1) / 2
+	c.minority = len(votersRead) < half
 
-	late := startsAfter(pages, c.from)
-	lacking := half - (len(starts) - len(late))
+	late := startsAfter(votersRead, c.from)
+	lacking := half - (len(votersRead) - len(late))
 	if lacking > 0 && !c.minority {
 		c.quorate = late[lacking-1]
 	}
@@ -67,7 +82,7 @@ func coverageOf(pages []page, members int) coverage {
 // they may have started one by one, but nothing happened until the cluster was created.
 func startsAfter(pages []page, from time.Time) (starts []time.Time) {
 	for _, p := range pages {
-		if p.err == nil && p.from.After(from) && !p.isFounder() {
+		if p.from.After(from) && !p.isFounder() {
 			starts = append(starts, p.from)
 		}
 	}
@@ -101,7 +116,7 @@ func (c coverage) warnings(p period) (all []string) {
 func (c coverage) missingOutages(p period, now time.Time) string {
 	switch {
 	case c.quorate.After(p.since) && c.quorate.After(c.upgraded):
-		return "outages before " + eventTime(c.quorate, now) + " may be missing, because most members have no record of that time"
+		return "outages before " + eventTime(c.quorate, now) + " may be missing, because most voters have no record of that time"
 	case c.upgraded.After(p.since):
 		return "outages before " + eventTime(c.upgraded, now) + " may be missing, because not all members were recording them yet"
 	}

@@ -39,17 +39,34 @@ func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
 		// The one member with a history may have been down when an outage ended.
 		{
 			pages: []page{{}, {from: hour(8)}, {from: hour(7)}},
-			want:  "No outages recorded since 03:00:00Z, up to 06:00:00Z; outages before 07:00:00Z may be missing", warning: "most members have no record",
+			want:  "No outages recorded since 03:00:00Z, up to 06:00:00Z; outages before 07:00:00Z may be missing", warning: "most voters have no record",
 		},
-		{pages: []page{{}, {err: io.EOF}, {from: hour(7)}}, want: "outages before 07:00:00Z may be missing", warning: "most members have no record"},
+		{pages: []page{{}, {err: io.EOF}, {from: hour(7)}}, want: "outages before 07:00:00Z may be missing", warning: "most voters have no record"},
 		{pages: []page{{}, {err: io.EOF}, {err: io.EOF}}, want: "the members that were not read may have recorded others"},
 		{pages: []page{{}}, unasked: 2, want: "the members that were not read may have recorded others"},
+
+		// Non-voters take no part in ending an outage, so they neither vouch for a period nor cast doubt on it.
+		{
+			pages: []page{{member: "replica1"}, {member: "replica2"}, {}, {from: hour(8)}, {from: hour(7)}},
+			want:  "outages before 07:00:00Z may be missing", warning: "have no record",
+		},
+		{
+			pages: []page{{member: "replica1", from: hour(7)}, {member: "replica2", err: io.EOF}, {}},
+			want:  "No outages since 03:00:00Z, up to 06:00:00Z.",
+		},
+
 		{pages: []page{{}, {}, {from: hour(7)}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
 		{pages: []page{{}, {from: hour(2)}, {from: hour(7)}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
 		{pages: []page{founder(4), founder(5), {from: hour(7)}}, want: "No outages since the cluster was created at 04:00:00Z, up to 06:00:00Z."},
 	} {
 		asked := period{since: hour(3), until: hour(6)}
-		known := coverageOf(tc.pages, len(tc.pages)+tc.unasked)
+		members := make([]string, tc.unasked)
+		for _, p := range tc.pages {
+			members = append(members, p.member)
+		}
+		status := &api.Status{Regions: []api.Region{{Name: "replica1", Role: api.RoleNonVoter}, {Name: "replica2", Role: api.RoleNonVoter}}}
+
+		known := coverageOf(tc.pages, votersAmong(members, status))
 		if got := summarize(tc.lines, asked, known, hour(9)); !strings.Contains(got, tc.want) {
 			t.Errorf("the summary is %q, want %q", got, tc.want)
 		}
