@@ -102,6 +102,7 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		{"blog", "users show ann --collection posts", "Raft", 0},
 		{"blog", "users delete ann --all-collections --confirm=ann", "limited to its own collections", 0},
 		{"blog", "export --format csv --collection posts", "Paxos", 0},
+		{"blog", "export --format csv", "this API key can read only", ctl.ExitNotFound},
 		{"blog", "export blog.ndjson", "", 0},
 
 		// The key loads its own export, although it cannot store a cursor in the default collection.

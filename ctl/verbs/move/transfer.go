@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +43,7 @@ func transferCluster(ctx context.Context, f *kit.Factory, meter *kit.Meter, side
 // transferError converts an error from package transfer to one with the right exit code.
 func transferError(err error) error {
 	if e, ok := errors.AsType[*transfer.UnknownCollectionError](err); ok {
-		return &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, e.Known)}
+		return unknownCollection(e)
 	}
 	if e, ok := errors.AsType[*transfer.ConflictError](err); ok {
 		return &ctl.RefusedError{Code: e.Reason, Detail: e.Detail}
@@ -54,6 +55,18 @@ func transferError(err error) error {
 		return fmt.Errorf("the same command is running elsewhere, or the target's collection %q was deleted: %w", api.DefaultCollection, err)
 	}
 	return err
+}
+
+// unknownCollection explains e. A key that is limited to collections cannot tell whether any others exist.
+func unknownCollection(e *transfer.UnknownCollectionError) error {
+	notFound := &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, e.Known)}
+
+	// The default collection always exists, so only such a key gets a listing without it.
+	isLimited := len(e.Known) > 0 && !slices.Contains(e.Known, api.DefaultCollection)
+	if !isLimited {
+		return notFound
+	}
+	return fmt.Errorf("this API key can read only %s; among those, %w", kit.CollectionList(e.Known), notFound)
 }
 
 // transferFlags holds the flags shared by "copy" and "import export".
