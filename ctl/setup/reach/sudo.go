@@ -104,7 +104,7 @@ func (r *Runner) runAsRoot(ctx context.Context, c call) (Result, error) {
 		return result, &Error{Unreached: true, Detail: lastLines(result.Stderr) + advice}
 	}
 	if r.AskPassword == nil {
-		const advice = "; if sudo needs a password, run the command on a terminal, or permit tar and tidalctl with NOPASSWD"
+		const advice = "; if sudo needs a password, run the command on a terminal without redirecting stderr, or permit tar and tidalctl with NOPASSWD"
 		return result, r.abandon(c, lastLines(result.Stderr)+advice)
 	}
 
