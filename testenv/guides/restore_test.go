@@ -91,12 +91,28 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.RunAsRoot("db2", "test -d /var/lib/tidal/lost+found/tidal.before-*/groups")
 	o.RunAsRoot("db3", "grep "+o.clusterID()+" /etc/tidal/tidal.yaml && ! grep -e ^contractor -e TIDAL_RESTORE /etc/tidal/api.keys /etc/tidal/tidald.env")
 
+	// The members were started with settings that the restore has since removed, which must not block a restart.
+	o.run("tidalctl rolling restart --yes")
+	o.expectBooks("saved", "followed", "newer")
+
 	// A deliberate second restore returns to the old cluster's log, without a host that is gone.
 	o.PowerOff("db3")
 	refusal, _ := o.Try(confirmed) // Only its advice is needed.
 	again := "tidalctl hosts restore '" + store + "@index=" + index + "' --confirm=prod " + againFlag.FindString(refusal)
 	o.refused(again, ctl.ExitRefused, "--without db3")
-	o.run(again + " --without db3")
+	o.refused("KILL_AFTER=stop "+again+" --without db3 || exit", 137, "")
+
+	// The rerun remembers who was left out, and refuses to continue while that member is running.
+	o.PowerOn("db3")
+	o.until(again+" --dry-run", "db3 is still running")
+	o.PowerOff("db3")
+
+	result := o.Run(again)
+	for _, want := range []string{"db3 is left out", "db1 still has data from before earlier restores: /var/lib/tidal.before-"} {
+		if !strings.Contains(result, want) {
+			t.Errorf("the result does not say %q:\n%s", want, result)
+		}
+	}
 	o.expectBooks("saved", "followed")
 	o.refused(again+" --without db3", ctl.ExitRefused, "already finished")
 

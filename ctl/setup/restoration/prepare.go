@@ -206,6 +206,13 @@ func (r *Restore) Report(m bundle.Member) Report { return r.reports[m.Name] }
 // Phase returns the progress that m's host last reported.
 func (r *Restore) Phase(m bundle.Member) Phase { return r.Report(m).PhaseIn(r.Plan) }
 
+// EarlierData returns the directories on m's host that hold the data from before other restores. If r replaces an
+// unfinished restore, that is where the old cluster's data is.
+func (r *Restore) EarlierData(m bundle.Member) []string {
+	isOwn := func(dir string) bool { return strings.HasSuffix(dir, r.Plan.ID) }
+	return slices.DeleteFunc(slices.Clone(r.Report(m).Asides), isOwn)
+}
+
 // MovesData reports whether Run would stop a member and move its data aside.
 func (r *Restore) MovesData() bool { return len(r.before(Emptied)) > 0 }
 

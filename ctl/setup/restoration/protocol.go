@@ -136,6 +136,8 @@ type Report struct {
 	Status  Status `json:"status"`
 	DataDir string `json:"data_dir"`
 	HasData bool   `json:"has_data"`
+	// Asides lists the directories to which this and any earlier restore have moved data, oldest first.
+	Asides []string `json:"asides,omitempty"`
 	// RunsBackups is set if the host has backup jobs to resume.
 	RunsBackups bool `json:"runs_backups"`
 }

@@ -219,6 +219,34 @@ func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
 	}
 }
 
+func TestRestore_FindsTheDataThatAnAbandonedAttemptMoved(t *testing.T) {
+	for _, step := range []restoration.Step{restoration.Start, restoration.Await} {
+		w := newWorld(t)
+		w.killBefore(step)
+
+		o := restoration.Options{Source: store + "@index=1"}
+		o.Again = w.expectRefusal(o, restoration.CodeUnfinished)
+		r := w.mustRestore(o)
+
+		for _, m := range r.Members {
+			earlier := r.EarlierData(m)
+			if len(earlier) != 1 || read(earlier[0], "groups", "0") != "old ABCD" {
+				t.Errorf("killed before %s: the earlier data of %s is in %q, want the old cluster's", step, m.Name, earlier)
+			}
+		}
+	}
+}
+
+func TestRestore_DoesNotListItsOwnDataAsEarlier(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Start)
+
+	r := w.mustRestore(restoration.Options{Source: latest})
+	if earlier := r.EarlierData(r.Members[0]); len(earlier) > 0 {
+		t.Errorf("the only restore lists earlier data in %q", earlier)
+	}
+}
+
 func TestRestore_DoesNotContinueOverDataFromAManualStart(t *testing.T) {
 	w := newWorld(t)
 	w.killBefore(restoration.Start)

@@ -35,7 +35,7 @@ func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 		checks = append(checks, restoreHostCheck(r, m))
 	}
 	for _, name := range r.Without {
-		checks = append(checks, restoreWarning("host", name+" is left out; if its host comes back, stop tidald and any backup jobs there at once, because it still has the old cluster's data and keys"))
+		checks = append(checks, restoreWarning("host", leftOutWarning(name)))
 	}
 	for _, o := range j.States() {
 		if slices.Contains(o.Edited, bundle.APIKeys) {
@@ -52,11 +52,29 @@ func restoreWarning(code, detail string) api.Check {
 	return api.Check{Code: code, OK: true, Warning: true, Detail: detail}
 }
 
-func restoreHostCheck(r *restoration.Restore, m bundle.Member) api.Check {
-	data := "it has no old data"
-	if report := r.Report(m); report.HasData && r.Phase(m) < restoration.Emptied {
-		data = "its data in " + report.DataDir + " is moved aside"
+func leftOutWarning(member string) string {
+	return member + " is left out; if its host comes back, stop tidald and any backup jobs there at once, " +
+		"because it still has the old cluster's data and keys"
+}
+
+// describeOldData says what happens to the data on m's host.
+func describeOldData(r *restoration.Restore, m bundle.Member) string {
+	report := r.Report(m)
+	earlier := r.EarlierData(m)
+
+	switch isEmptied := r.Phase(m) >= restoration.Emptied; {
+	case report.HasData && !isEmptied:
+		return "its data in " + report.DataDir + " is moved aside"
+	case isEmptied && report.Record.Aside != "":
+		return "its data is already in " + report.Record.Aside
+	case len(earlier) > 0:
+		return "an earlier restore has moved its data to " + earlier[len(earlier)-1]
 	}
+	return "it has no old data"
+}
+
+func restoreHostCheck(r *restoration.Restore, m bundle.Member) api.Check {
+	data := describeOldData(r, m)
 
 	switch unreadable := r.Unreadable[m.Name]; {
 	case !r.Plan.Votes(m.Name):
@@ -124,6 +142,8 @@ type restoredMember struct {
 	Role   string `json:"role"`
 	// OldData is the directory on the host to which the data was moved, if there was any.
 	OldData string `json:"old_data,omitempty"`
+	// EarlierData lists the directories on the host to which other restores have moved data, oldest first.
+	EarlierData []string `json:"earlier_data,omitempty"`
 	// Backups is set if the host's backup jobs were resumed.
 	Backups bool `json:"backups"`
 }
@@ -133,7 +153,10 @@ func restoredDocument(r *restoration.Restore) output.Document {
 	result := restoredCluster{ID: p.ID, Store: p.Store, Target: p.Point.Target, Index: p.Point.Index, ClusterID: r.ClusterID}
 	for _, m := range r.Members {
 		report := r.Report(m)
-		member := restoredMember{Member: m.Name, Host: m.Host(), Role: api.RoleNonVoter, OldData: report.Record.Aside, Backups: report.RunsBackups}
+		member := restoredMember{
+			Member: m.Name, Host: m.Host(), Role: api.RoleNonVoter,
+			OldData: report.Record.Aside, EarlierData: r.EarlierData(m), Backups: report.RunsBackups,
+		}
 		if p.Votes(m.Name) {
 			member.Role = api.RoleVoter
 		}
@@ -168,6 +191,17 @@ func restoredNotes(r *restoration.Restore) []string {
 	pinnedOnHost := slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Report(m).Record.PinsCluster })
 	if r.Plan.PinsCluster || pinnedOnHost {
 		notes = append(notes, "cluster_id is set to the new id, which takes effect at the next restart: tidalctl rolling restart")
+	}
+
+	// The plan has warned of this too, but perhaps in an earlier run, or to another operator.
+	for _, name := range r.Without {
+		notes = append(notes, leftOutWarning(name))
+	}
+
+	for _, m := range r.Members {
+		if earlier := r.EarlierData(m); len(earlier) > 0 {
+			notes = append(notes, m.Name+" still has data from before earlier restores: "+strings.Join(earlier, ", "))
+		}
 	}
 	return append(notes, "keep any old data until you have checked the cluster, because it may be the only copy of later writes")
 }

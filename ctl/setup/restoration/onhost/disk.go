@@ -26,6 +26,8 @@ const (
 	lockFile = "LOCK"
 	// awaitedFile is where an empty member records that an existing cluster has called it.
 	awaitedFile = "awaited"
+	// asidePrefix and a restore's id make the name of the directory for the old data.
+	asidePrefix = "before-"
 	// reserveBytes leaves room for the new cluster's first log segments.
 	reserveBytes = 128 << 20
 )
@@ -126,7 +128,7 @@ func (d Disk) checkRoom(ctx context.Context, p restoration.Plan, copies bool) er
 // string if there were none. The data directory itself stays, because it may be a mount point, a link's target
 // or a path in the unit's sandbox.
 func (d Disk) moveAside(p restoration.Plan) (string, error) {
-	aside := d.beside("before-" + p.ID)
+	aside := d.beside(asidePrefix + p.ID)
 	names, err := d.contents()
 	if err != nil {
 		return "", err
@@ -149,6 +151,19 @@ func (d Disk) moveAside(p restoration.Plan) (string, error) {
 		}
 	}
 	return aside, errors.Join(atomicfile.SyncDir(aside), atomicfile.SyncDir(filepath.Dir(aside)), atomicfile.SyncDir(d.DataDir))
+}
+
+// asides returns the directories that moveAside has created, oldest first.
+func (d Disk) asides() (dirs []string) {
+	parent, prefix := filepath.Split(d.beside(asidePrefix))
+	entries, _ := os.ReadDir(parent) // The list is only informational, and must not block a restore.
+
+	for _, entry := range entries {
+		if entry.IsDir() && strings.HasPrefix(entry.Name(), prefix) {
+			dirs = append(dirs, filepath.Join(parent, entry.Name()))
+		}
+	}
+	return dirs
 }
 
 func exists(path string) bool {

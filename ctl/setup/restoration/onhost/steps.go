@@ -15,7 +15,7 @@ import (
 func (h Host) inspect(ctx context.Context, record restoration.Record) restoration.Report {
 	return restoration.Report{
 		Record: record, Status: h.Service.Status(ctx), RunsBackups: len(h.backupUnits(ctx, record)) > 0,
-		DataDir: h.Disk.DataDir, HasData: bundle.HasData(h.Disk.DataDir),
+		DataDir: h.Disk.DataDir, HasData: bundle.HasData(h.Disk.DataDir), Asides: h.Disk.asides(),
 	}
 }
 
