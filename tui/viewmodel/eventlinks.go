@@ -40,7 +40,7 @@ func (j journal) withLeaders(outages []Outage, st *api.Status) journal {
 // elected a new one. It modifies j.
 func (j journal) withIsolations(outages []Outage) journal {
 	for i, begun := range j {
-		if begun.Kind != "outage_begun" || begun.fields.Cause == api.OutageDiskFull || covered(outages, begun.At, begun.At) {
+		if begun.Kind != "outage_begun" || begun.fields.Cause == api.OutageDiskFull {
 			continue
 		}
 
@@ -54,8 +54,13 @@ func (j journal) withIsolations(outages []Outage) journal {
 			until = j[i+k].At.Add(clockSlack)
 		}
 
+		// A frozen majority also resumes with the same leader, so that proves nothing during an outage. A missed
+		// election does, even if the others lose their quorum right afterwards.
 		during := j.between(since, until)
-		keptLeader := during.rediscoveredLeader(begun.Member)
+		var keptLeader string
+		if !covered(outages, begun.At, begun.At) {
+			keptLeader = during.rediscoveredLeader(begun.Member)
+		}
 		if keptLeader == "" && !j.between(since, begun.At).missedElection(begun.Member) {
 			continue
 		}
@@ -134,7 +139,17 @@ func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
 		isLater := x.At.After(r.At.Add(-clockSlack))
 		running = running || x.Member == leader && isLater && x.Kind != "started" && x.Kind != "stopping"
 	}
-	return running
+	return running || j.lostLeaderAlone(leader, r)
+}
+
+// lostLeaderAlone reports whether r's member has found leader again shortly after r, and no other member has lost it.
+// A healthy leader may record nothing for hours, so this can be the only sign that it was running.
+func (j journal) lostLeaderAlone(leader string, r *report) bool {
+	foundAgain := j.between(r.At, r.At.Add(oneLoss)).find("leader_elected", func(x *report) bool {
+		return x.Member == r.Member && x.fields.Name == leader
+	})
+	otherLoss := j.around(r.At, noticeTime).find("leader_lost", func(x *report) bool { return x.Member != r.Member })
+	return foundAgain != nil && otherLoss == nil
 }
 
 // isCutOff reports whether the loss in r is its own member's problem, because that member has lost a leader that

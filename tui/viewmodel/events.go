@@ -437,9 +437,18 @@ func (e Event) lostBy(member string) Event {
 	return e
 }
 
-// sameLoss reports whether a and b are about contact with the same member, lost at the same time.
-func sameLoss(a, b Event) bool {
-	return len(a.lost) > 0 && len(b.lost) > 0 && a.Member == b.Member && a.At.Sub(b.At).Abs() < oneLoss
+// sameLoss reports whether next, which is about one link, belongs to the loss of contact in line.
+func sameLoss(line, next Event) bool {
+	if len(line.lost) == 0 || len(next.lost) == 0 || line.Member != next.Member {
+		return false
+	}
+
+	// One link is reported in several ways, some of them late. But a link that fails long after the others is a
+	// new incident, which must not be dated back.
+	if slices.Contains(line.lost, next.lost[0]) {
+		return next.At.Sub(line.At) < oneLoss
+	}
+	return next.At.Sub(line.At) < noticeTime
 }
 
 // nameOf returns the name of the member with an id, also of one that has been removed since.

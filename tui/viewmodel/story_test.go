@@ -256,6 +256,49 @@ func TestStory(t *testing.T) {
 			30.1 c peer_connected {"name":"a","duration_ms":30000}`,
 			want: []string{"-60 a: elected leader of term 1", "0 c: lost contact with a", "30 c: reconnected to a after 30s"},
 		},
+		"a partitioned region, and then a frozen leader": {script: `
+			-60 a,b,c,d,e leader_elected {"name":"d","term":3}
+			1 a,c leader_lost {"name":"d","term":3}
+			1.2 b leader_lost {"name":"d","term":3,"superseded":true}
+			1.3 c,a,b leader_elected {"name":"c","term":4}
+			1.7 d leader_lost {"name":"d","term":3,"own":true}
+			2.5 a,b,c peer_lost {"name":"d"}
+			2.7 e leader_lost {"name":"d","term":3}
+			2.7 e,d peer_lost {"name":"a"}
+			2.8 e,d peer_lost {"name":"b"}
+			2.9 e,d peer_lost {"name":"c"}
+			3.4 a,b,c peer_lost {"name":"e"}
+			5.6 d,e outage_begun {"cause":"no_majority","duration_ms":3000}
+			9.1 a,b leader_lost {"name":"c","term":4}
+			11.4 a,b trouble_begun {"name":"c","condition":"silent"}
+			12.8 a,b outage_begun {"cause":"no_leader","duration_ms":3000}
+			21 a,b,d,e leader_elected {"name":"a","term":5}
+			21.1 d,e outage_ended {"cause":"no_majority","duration_ms":18500}
+			21.3 a,b outage_ended {"cause":"no_leader","duration_ms":11500}` + outage("a,b,d,e", 8, 21, `"cause":"no_majority","members":["c","d","e"]`),
+			want: []string{
+				"-60 d: elected leader of term 3", "1 d: lost contact with 3 members", "1 c: elected leader of term 4",
+				"2 e: lost contact with 3 members", "8 cluster: writes stopped: no quorum without c, d, e", "9 c: lost contact with a and b",
+				"21 a: elected leader of term 5", "21 d, e: accepts writes again; it rejected writes for 19s", "21 cluster: writes resumed after 13s",
+			},
+		},
+		"two links of one member that fail one after the other": {script: `
+			0 a peer_lost {"name":"c"}
+			7 b peer_lost {"name":"c"}
+			9 a,b trouble_begun {"name":"c","condition":"silent"}`,
+			want: []string{"0 c: lost contact with a", "7 c: lost contact with b"},
+		},
+		"a follower that briefly loses a quiet leader": {script: `
+			-60 a,b,c leader_elected {"name":"a","term":1}
+			0 c leader_lost {"name":"a","term":1}
+			2 c leader_elected {"name":"a","term":1,"earlier":true}`,
+			want: []string{"-60 a: elected leader of term 1", "0 c: lost contact with a"},
+		},
+		"a leader that pauses for less than an election": {script: `
+			-60 a,b,c leader_elected {"name":"a","term":1}
+			0 b,c leader_lost {"name":"a","term":1}
+			0.5 b,c leader_elected {"name":"a","term":1,"earlier":true}`,
+			want: []string{"-60 a: elected leader of term 1", "0 a: lost contact with b and c"},
+		},
 		"a replacement": {script: `
 			0 a member_added {"id":"4","name":"b","replaces":"2"}
 			5 a member_removed {"id":"2","name":"b"}
