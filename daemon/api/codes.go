@@ -141,7 +141,7 @@ func Codes() []CodeSpec {
 		{CodeInterrupted, http.StatusServiceUnavailable, 1, "The member restarted before the operation took effect", true, EffectNone},
 		{CodeNotLeader, http.StatusMisdirectedRequest, 8, "This member is not the leader", true, EffectNone},
 		{CodeOverloaded, http.StatusTooManyRequests, 1, "A queue is full", true, EffectNone},
-		{CodeDiskFull, http.StatusInsufficientStorage, 1, "The leader's disk is almost full", true, EffectNone},
+		{CodeDiskFull, http.StatusInsufficientStorage, 1, "Too few members have enough disk space", true, EffectNone},
 		{CodeOutboxFull, http.StatusTooManyRequests, 1, "The outbox is full: too many writes are waiting for a leader", true, EffectNone},
 		{CodeOutboxFailed, http.StatusServiceUnavailable, 1, "The member's outbox is not accepting writes", true, EffectNone},
 		{CodeNoLeader, http.StatusServiceUnavailable, 8, "No leader is known", true, EffectNone},
