@@ -91,6 +91,22 @@ func (c *Cluster) staysBehind(ctx context.Context, s replica.Status, target iden
 	}
 }
 
+// lagCheck judges whether target, which has confirmed the leader's log up to match, is close enough to last.
+func lagCheck(target string, match, last uint64) api.Check {
+	behind := last - min(match, last)
+	detail := fmt.Sprintf("%s is %d entries behind", target, behind)
+
+	// Raft resets every match index at an election, so zero says nothing about the member's log.
+	if match == 0 {
+		detail = target + " has not confirmed any entry to this leader, so its lag is unknown"
+	}
+
+	return api.Check{
+		Code: api.CheckLag, OK: behind <= api.MaxTransferLag, Measured: new(float64(behind)), Threshold: new(float64(api.MaxTransferLag)), Unit: "entries",
+		Detail: fmt.Sprintf("%s; a transfer allows at most %d", detail, api.MaxTransferLag),
+	}
+}
+
 // transferChecks measures what a transfer needs of target itself.
 func (c *Cluster) transferChecks(ctx context.Context, s replica.Status, target membership.Member) []api.Check {
 	p, isVoter := progressOf(s, target.ID)
@@ -134,11 +150,7 @@ func (c *Cluster) transferChecks(ctx context.Context, s replica.Status, target m
 			clock.OK, clock.Detail = false, fmt.Sprintf("%s's clock is off by about %s: it would transfer its leadership", target.Name, x.Skew.Abs().Round(time.Millisecond))
 		}
 	}
-	behind := s.Last - min(p.Match, s.Last)
-	lag := api.Check{
-		Code: api.CheckLag, OK: behind <= api.MaxTransferLag, Measured: new(float64(behind)), Threshold: new(float64(api.MaxTransferLag)), Unit: "entries",
-		Detail: fmt.Sprintf("%s is %d entries behind; a transfer allows at most %d", target.Name, behind, api.MaxTransferLag),
-	}
+	lag := lagCheck(target.Name, p.Match, s.Last)
 	idle := api.Check{Code: api.CheckIdle, OK: s.Transferee == 0, Detail: "no leadership transfer is in progress"}
 	if s.Transferee != 0 {
 		idle.Detail = fmt.Sprintf("a leadership transfer to member %s is in progress", s.Transferee)
