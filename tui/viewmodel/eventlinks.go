@@ -47,24 +47,27 @@ func (j journal) withIsolations(outages []Outage) journal {
 		// Some losses are only reported as the connections come back.
 		since := begun.At.Add(-begun.duration() - noticeTime)
 		var until time.Time
+		isMeasured := false
 		ends := func(x report) bool {
 			return x.Member == begun.Member && (x.Kind == "outage_ended" || x.Kind == "started")
 		}
 		if k := slices.IndexFunc(j[i:], ends); k >= 0 {
-			until = j[i+k].At.Add(clockSlack)
+			end := j[i+k]
+			until = end.At.Add(clockSlack)
+			isMeasured = end.Kind == "outage_ended" && !end.fields.Unmeasured
 		}
 
-		// A frozen majority also resumes with the same leader, so that proves nothing during an outage. A missed
-		// election does, even if the others lose their quorum right afterwards.
-		during := j.between(since, until)
+		// Without a cluster outage, the others had a leader. A missed election shows that too, even if they lost
+		// their quorum right afterwards.
 		var keptLeader string
-		if !covered(outages, begun.At, begun.At) {
-			keptLeader = during.rediscoveredLeader(begun.Member)
+		if isMeasured && !covered(outages, begun.At, begun.At) {
+			keptLeader = j.between(since, begun.At.Add(noticeTime)).unreplacedLeader(begun.Member)
 		}
 		if keptLeader == "" && !j.between(since, begun.At).missedElection(begun.Member) {
 			continue
 		}
 
+		during := j.between(since, until)
 		for k := range during {
 			r := &during[k]
 			switch {
@@ -90,19 +93,18 @@ func (j journal) missedElection(member string) bool {
 	return j.find("leader_elected", func(x *report) bool { return x.Member == member && x.fields.Term == election.fields.Term }) == nil
 }
 
-// rediscoveredLeader returns the leader that member lost in j and then found again in the same term, or "". This
-// shows that the leader went on leading, even if its own history is unavailable.
-func (j journal) rediscoveredLeader(member string) string {
+// unreplacedLeader returns the leader that member lost in j, or "" if there is none or a successor was elected.
+func (j journal) unreplacedLeader(member string) string {
 	lost := j.find("leader_lost", func(x *report) bool { return x.Member == member && !x.fields.Own })
 	if lost == nil {
 		return ""
 	}
 
-	found := j.between(lost.At, time.Time{}).find("leader_elected", func(x *report) bool { return x.Member == member })
-	if found == nil || found.fields.Term != lost.fields.Term {
+	successor := j.find("leader_elected", func(x *report) bool { return x.fields.Term > lost.fields.Term })
+	if successor != nil {
 		return ""
 	}
-	return found.fields.Name
+	return lost.fields.Name
 }
 
 // isLoss reports whether r says that its member has lost contact with another one.
@@ -129,6 +131,10 @@ func (j journal) lostOnlyOthers(observer, peer string) bool {
 
 // keepsLeading reports whether leader was running and kept its leadership around the time of r.
 func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
+	if j.lostLeaderAlone(leader, r) {
+		return true
+	}
+
 	running := st != nil && st.Leader != nil && *st.Leader == leader && st.At.After(r.At.Add(api.ShortestOutage))
 	for _, x := range j.between(r.At.Add(-noticeTime), r.At.Add(oneLoss)) {
 		elected := x.Kind == "leader_elected" && !x.fields.Earlier
@@ -139,16 +145,18 @@ func (j journal) keepsLeading(leader string, r *report, st *api.Status) bool {
 		isLater := x.At.After(r.At.Add(-clockSlack))
 		running = running || x.Member == leader && isLater && x.Kind != "started" && x.Kind != "stopping"
 	}
-	return running || j.lostLeaderAlone(leader, r)
+	return running
 }
 
 // lostLeaderAlone reports whether r's member has found leader again shortly after r, and no other member has lost it.
 // A healthy leader may record nothing for hours, so this can be the only sign that it was running.
 func (j journal) lostLeaderAlone(leader string, r *report) bool {
 	foundAgain := j.between(r.At, r.At.Add(oneLoss)).find("leader_elected", func(x *report) bool {
-		return x.Member == r.Member && x.fields.Name == leader
+		return x.Member == r.Member && x.fields.Name == leader && x.fields.Earlier
 	})
-	otherLoss := j.around(r.At, noticeTime).find("leader_lost", func(x *report) bool { return x.Member != r.Member })
+	otherLoss := j.around(r.At, noticeTime).find("leader_lost", func(x *report) bool {
+		return x.Member != r.Member && x.fields.Name == leader
+	})
 	return foundAgain != nil && otherLoss == nil
 }
 
@@ -202,7 +210,36 @@ func (j journal) endsOwnSilence(r *report) bool {
 
 // wasInTouch reports whether the reconnection in r is the peer's return, rather than that of r's own member.
 func (j journal) wasInTouch(r *report) bool {
-	return r.leader != "" && j.around(r.At, oneLoss).find(r.Kind, func(x *report) bool {
-		return x.Member == r.leader && x.fields.Name == r.fields.Name
-	}) != nil
+	peer := r.fields.Name
+	if peer == r.leader {
+		return false
+	}
+
+	// The leader's history may be gone. The member that more of the others have found again is then the one that was away.
+	near := j.around(r.At, oneLoss)
+	finders := near.findersOf(peer)
+	return slices.Contains(finders, r.leader) || len(finders) > len(near.findersOf(r.Member))
+}
+
+// findersOf returns the members that have reconnected to member in j.
+func (j journal) findersOf(member string) (names []string) {
+	for i := range j {
+		r := &j[i]
+		if r.Kind == "peer_connected" && r.fields.Name == member && !slices.Contains(names, r.Member) {
+			names = append(names, r.Member)
+		}
+	}
+	return names
+}
+
+// isThawing reports whether the loss in r only means that its member runs again after a freeze. Such a member finds
+// its connections closed, and reopens them at once.
+func (j journal) isThawing(r *report) bool {
+	foundByOthers := j.around(r.At, noticeTime).find("peer_connected", func(x *report) bool {
+		return x.fields.Name == r.Member && x.duration() > noticeTime
+	})
+	reopened := j.between(r.At, r.At.Add(noticeTime)).find("peer_connected", func(x *report) bool {
+		return x.Member == r.Member && x.fields.Name == r.fields.Name && x.duration() < noticeTime
+	})
+	return foundByOthers != nil && reopened != nil
 }

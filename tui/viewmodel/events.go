@@ -232,10 +232,13 @@ func (j journal) findsSilent(observer, member string, at time.Time) bool {
 func (j journal) endsAbsence(r *report) bool {
 	name, since := r.fields.Name, r.At.Add(-r.duration())
 
-	// A member that has restarted says so itself.
+	// A member that has restarted says so itself, unless the others could not reach it until much later.
 	restarted := j.between(since.Add(-clockSlack), r.At.Add(clockSlack)).find("started", func(x *report) bool {
 		return x.Member == name && x.At.After(since.Add(-clockSlack)) && x.At.Before(r.At.Add(clockSlack))
 	})
+	if restarted != nil && r.At.Sub(restarted.At) > noticeTime && j.firstReturn(restarted) == r {
+		return true
+	}
 
 	// Both ends of each link report its return, and a member that was away reports each of its links. But after a
 	// shutdown, or with a second witness, it is clear that the peer was away, so other peers' returns are separate.
@@ -267,7 +270,9 @@ func (j journal) expected(r *report, st *api.Status) bool {
 		return true
 	}
 	if r.Kind != "leader_lost" {
-		return false
+		// A frozen member's connections time out long after the leader has reported it.
+		longSilent := j.findsSilent(r.leader, name, r.At.Add(-noticeTime)) && j.findsSilent(r.leader, name, r.At)
+		return longSilent || j.isThawing(r)
 	}
 
 	// A follower that merely saw a new term begin has not lost contact. That alone is no sign of a failure, even if

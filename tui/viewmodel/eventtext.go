@@ -87,7 +87,8 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			e.Text = fmt.Sprintf("started, version %v", f.Version)
 		}
 		if back := j.around(r.At, stopTime).firstReturn(r); back != nil {
-			e.Text += ", after " + lasted(back.duration()) + " away"
+			left := back.At.Add(-back.duration())
+			e.Text += ", after " + lasted(r.At.Sub(left)) + " away"
 		}
 	case "stopping":
 		boot, _, _ := strings.Cut(r.ID, "-")

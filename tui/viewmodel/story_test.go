@@ -158,7 +158,7 @@ func TestStory(t *testing.T) {
 			12.1 e peer_connected {"name":"b","duration_ms":12000}
 			17 c peer_connected {"name":"a","duration_ms":17000}
 			17.1 e peer_connected {"name":"a","duration_ms":17000}`,
-			want: []string{"12 c: reconnected to b after 12s", "17 c: reconnected to a after 17s"},
+			want: []string{"12 b: reconnected to c after 12s", "17 a: reconnected to c after 17s"},
 		},
 		"a few restarts, which are all told": {script: `
 			0 a started {"boot":1,"version":"1"}
@@ -186,7 +186,7 @@ func TestStory(t *testing.T) {
 			50 c outage_ended {"cause":"no_majority","duration_ms":50000}
 			50 b,c leader_elected {"name":"b","term":2}`,
 			want: []string{
-				"0 a: lost contact with c", "49 a: lost contact with b", "50 b: elected leader of term 2",
+				"0 c: lost contact with a", "49 a: lost contact with b", "50 b: elected leader of term 2",
 				"50 c: accepts writes again; it rejected writes for 50s",
 			},
 		},
@@ -195,7 +195,7 @@ func TestStory(t *testing.T) {
 			50 b,c leader_elected {"name":"b","term":2}
 			50.4 c outage_ended {"cause":"no_majority","duration_ms":50000}` + outage("b,c", 30, 50, `"cause":""`),
 			want: []string{
-				"0 a: lost contact with c", "30 a: lost contact with b", "30 cluster: writes stopped",
+				"0 c: lost contact with a", "30 a: lost contact with b", "30 cluster: writes stopped",
 				"50 b: elected leader of term 2", "50 cluster: writes resumed after 20s", "50 c: accepts writes again; it rejected writes for 50s",
 			},
 		},
@@ -298,6 +298,47 @@ func TestStory(t *testing.T) {
 			0 b,c leader_lost {"name":"a","term":1}
 			0.5 b,c leader_elected {"name":"a","term":1,"earlier":true}`,
 			want: []string{"-60 a: elected leader of term 1", "0 a: lost contact with b and c"},
+		},
+		"a restart behind a firewall": {script: `
+			0 c stopping {}
+			0 a,b peer_stopping {"name":"c","boot":1}
+			0.1 a,b peer_lost {"name":"c"}
+			2 c started {"boot":2,"version":"1"}
+			16 a peer_connected {"name":"c","duration_ms":16000}
+			16.5 b peer_connected {"name":"c","duration_ms":16500}`,
+			want: []string{"0 c: was shut down", "2 c: started, version 1, after 2s away", "16 c: is back after 16s"},
+		},
+		"a frozen leader, whose connections time out": {script: `
+			1 b,c leader_lost {"name":"a","term":1}
+			1.5 b,c leader_elected {"name":"b","term":2}
+			4 b trouble_begun {"name":"a","condition":"silent"}
+			11.5 c,b peer_lost {"name":"a"}`,
+			want: []string{"1 a: lost contact with b and c", "1 b: elected leader of term 2"},
+		},
+		"a member that thaws, without its leader's history": {script: `
+			15 c peer_connected {"name":"a","duration_ms":15000}
+			15.01 a peer_lost {"name":"b"}
+			15.01 a peer_lost {"name":"c"}
+			15.2 d peer_connected {"name":"a","duration_ms":15200}
+			15.3 a peer_connected {"name":"c","duration_ms":1000}
+			15.6 a peer_connected {"name":"b","duration_ms":1000}`,
+			want: []string{"15 a: reconnected to c after 15s"},
+		},
+		"a crash just as a partition heals": {script: `
+			15 c peer_connected {"name":"a","duration_ms":15000}
+			15.1 a peer_connected {"name":"c","duration_ms":15000}
+			15.2 d peer_connected {"name":"a","duration_ms":15200}
+			15.3 c peer_lost {"name":"b"}`,
+			want: []string{"15 a: reconnected to c after 15s", "15 b: lost contact with c"},
+		},
+		"a former leader whose slow link delays its successor's heartbeats": {script: `
+			0 a handed_over {"term":1}
+			0 a leader_lost {"name":"a","term":1,"own":true}
+			1.6 b leader_lost {"name":"a","term":1}
+			1.8 b,c,a leader_elected {"name":"b","term":2}
+			4.4 a leader_lost {"name":"b","term":2}
+			5 a leader_elected {"name":"b","term":2,"earlier":true}`,
+			want: []string{"0 a: handed_over", "1 b: leads term 2 in place of a", "4 a: lost contact with b"},
 		},
 		"a replacement": {script: `
 			0 a member_added {"id":"4","name":"b","replaces":"2"}
