@@ -157,10 +157,11 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		o.f.Note(note)
 	}
 
-	// An ongoing outage has not been recorded yet, and only appears in the status.
+	// An ongoing outage has not been recorded yet, and only appears in the status. The status also names the voters,
+	// whose histories must cover the period.
 	var status *api.Status
 	var asking sync.WaitGroup
-	if o.tellsStory() {
+	if o.tellsStory() || o.Period.isSet() {
 		asking.Go(func() { status = kit.ReadHealth(ctx, c) })
 	}
 	pages := o.read(ctx, c, places)
