@@ -232,6 +232,20 @@ func (j journal) findersOf(member string) (names []string) {
 	return names
 }
 
+// isLongFrozen reports whether the loss in r only means that the connection to a frozen member has timed out, well
+// after the leader reported that member.
+func (j journal) isLongFrozen(r *report) bool {
+	leader := r.leader
+	if leader == "" {
+		election := j.between(r.At.Add(-longestSilence), r.At).find("leader_elected", func(x *report) bool { return !x.fields.Earlier })
+		if election == nil {
+			return false
+		}
+		leader = election.fields.Name
+	}
+	return j.findsSilent(leader, r.fields.Name, r.At.Add(-noticeTime)) && j.findsSilent(leader, r.fields.Name, r.At)
+}
+
 // isThawing reports whether the loss in r only means that its member runs again after a freeze. Such a member finds
 // its connections closed, and reopens them at once.
 func (j journal) isThawing(r *report) bool {
@@ -239,7 +253,7 @@ func (j journal) isThawing(r *report) bool {
 		return x.fields.Name == r.Member && x.duration() > noticeTime
 	})
 	reopened := j.between(r.At, r.At.Add(noticeTime)).find("peer_connected", func(x *report) bool {
-		return x.Member == r.Member && x.fields.Name == r.fields.Name && x.duration() < noticeTime
+		return x.Member == r.Member && x.fields.Name == r.fields.Name
 	})
 	return foundByOthers != nil && reopened != nil
 }

@@ -270,9 +270,7 @@ func (j journal) expected(r *report, st *api.Status) bool {
 		return true
 	}
 	if r.Kind != "leader_lost" {
-		// A frozen member's connections time out long after the leader has reported it.
-		longSilent := j.findsSilent(r.leader, name, r.At.Add(-noticeTime)) && j.findsSilent(r.leader, name, r.At)
-		return longSilent || j.isThawing(r)
+		return j.isLongFrozen(r) || j.isThawing(r)
 	}
 
 	// A follower that merely saw a new term begin has not lost contact. That alone is no sign of a failure, even if

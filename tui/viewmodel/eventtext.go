@@ -42,6 +42,8 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		switch how, former := j.successionOf(r); how {
 		case byHandover:
 			about(fmt.Sprintf("leads term %d in place of %s", f.Term, former))
+		case byUnexplainedTransfer:
+			about(fmt.Sprintf("leads term %d after a transfer from %s, reason unknown", f.Term, former))
 		case byPlannedTransfer:
 			about(fmt.Sprintf("leads term %d after a planned transfer", f.Term))
 		default:
@@ -176,10 +178,12 @@ type succession int
 const (
 	byElection succession = iota
 	byPlannedTransfer
-	byHandover // from a leader that was unhealthy
+	byHandover            // from a leader that was unhealthy
+	byUnexplainedTransfer // either of the last two
 )
 
-// successionOf returns how the leader in the report elected came to lead. former is set only for a handover.
+// successionOf returns how the leader in the report elected came to lead. former is set only if the line
+// names the previous leader.
 func (j journal) successionOf(elected *report) (_ succession, former string) {
 	formerTerm := elected.fields.Term - 1
 	if h := j.handover(formerTerm, elected.At); h != nil {
@@ -188,28 +192,29 @@ func (j journal) successionOf(elected *report) (_ succession, former string) {
 	if !j.transferred(formerTerm, elected.At) {
 		return byElection, ""
 	}
-	if former := j.unhealthyLeader(formerTerm, elected.At); former != "" {
-		return byHandover, former
+	if former := j.leaderWithoutRecord(formerTerm, elected.At); former != "" {
+		return byUnexplainedTransfer, former
 	}
 	return byPlannedTransfer, ""
 }
 
-// unhealthyLeader returns the leader of term if its peers saw it slow or stuck when it stepped down unasked at the
-// given time, and otherwise "". Its own explanation is lost if it has since been replaced.
-func (j journal) unhealthyLeader(term uint64, at time.Time) string {
+// leaderWithoutRecord returns the leader of term if nothing in j says why it stepped down at the given time, and
+// otherwise "". Only the leader itself records whether it was unhealthy, and it may be down or replaced.
+func (j journal) leaderWithoutRecord(term uint64, at time.Time) string {
 	near := j.around(at, oneLoss)
 	lost := near.find("leader_lost", func(r *report) bool { return r.fields.Term == term })
-	if lost == nil || j.transferRequest(at) != nil || j.shutDown(lost.fields.Name, at) {
+	if lost == nil {
 		return ""
 	}
 
-	trouble := near.find("trouble_begun", func(r *report) bool {
-		return r.fields.Name == lost.fields.Name && r.fields.Condition != api.TroubleBehind
+	leader := lost.fields.Name
+	hasRecord := slices.ContainsFunc(near, func(r report) bool {
+		return r.Member == leader && (r.Kind == "leader_lost" || r.Kind == "state_changed")
 	})
-	if trouble == nil {
+	if hasRecord || j.transferRequest(at) != nil || j.shutDown(leader, at) {
 		return ""
 	}
-	return trouble.fields.Name
+	return leader
 }
 
 // shutdownFact returns the deduplication key for a shutdown at the given time, which both the member and its peers

@@ -229,6 +229,7 @@ func TestStory(t *testing.T) {
 		},
 		"a drain and a restart": {script: `
 			0 b,c leader_lost {"name":"a","term":1,"superseded":true}
+			0.05 a state_changed {"was":"leader","term":2}
 			0.1 b,c leader_elected {"name":"b","term":2}
 			20 b,c peer_stopping {"name":"a","boot":1}
 			20.1 b,c peer_lost {"name":"a"}
@@ -312,8 +313,13 @@ func TestStory(t *testing.T) {
 			1 b,c leader_lost {"name":"a","term":1}
 			1.5 b,c leader_elected {"name":"b","term":2}
 			4 b trouble_begun {"name":"a","condition":"silent"}
-			11.5 c,b peer_lost {"name":"a"}`,
-			want: []string{"1 a: lost contact with b and c", "1 b: elected leader of term 2"},
+			11.5 c,b peer_lost {"name":"a"}
+			15 b operation_started {"verb":"promote","name":"c"}
+			15.2 b,c leader_elected {"name":"c","term":3}`,
+			want: []string{
+				"1 a: lost contact with b and c", "1 b: elected leader of term 2",
+				"15 c: leadership transfer requested", "15 c: leads term 3 after a planned transfer",
+			},
 		},
 		"a member that thaws, without its leader's history": {script: `
 			15 c peer_connected {"name":"a","duration_ms":15000}
@@ -321,7 +327,7 @@ func TestStory(t *testing.T) {
 			15.01 a peer_lost {"name":"c"}
 			15.2 d peer_connected {"name":"a","duration_ms":15200}
 			15.3 a peer_connected {"name":"c","duration_ms":1000}
-			15.6 a peer_connected {"name":"b","duration_ms":1000}`,
+			15.6 a peer_connected {"name":"b","duration_ms":15000}`,
 			want: []string{"15 a: reconnected to c after 15s"},
 		},
 		"a crash just as a partition heals": {script: `
@@ -351,11 +357,11 @@ func TestStory(t *testing.T) {
 			5 b member_removed {"id":"2","name":"b"}`,
 			want: []string{"0 b: joined with 0 B of data from a former member", "5 b: has replaced its previous instance, member 2"},
 		},
-		"a handover by a leader whose events are lost": {script: `
+		"a transfer from a leader whose events are lost, and whose trouble may have come later": {script: `
 			0 b leader_lost {"name":"a","term":1,"superseded":true}
 			0.1 b leader_elected {"name":"b","term":2}
 			3 b trouble_begun {"name":"a","condition":"stuck"}`,
-			want: []string{"0 b: leads term 2 in place of a", "3 a: trouble_begun"},
+			want: []string{"0 b: leads term 2 after a transfer from a, reason unknown", "3 a: trouble_begun"},
 		},
 		"a transfer that only a bystander remembers": {script: `
 			0 c leader_lost {"name":"a","term":1,"superseded":true}
