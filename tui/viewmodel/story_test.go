@@ -346,6 +346,15 @@ func TestStory(t *testing.T) {
 			5 a leader_elected {"name":"b","term":2,"earlier":true}`,
 			want: []string{"0 a: handed_over", "1 b: leads term 2 in place of a", "4 a: lost contact with b"},
 		},
+		"a lost leader while outages cannot be measured": {script: lonely + `
+			50 c outage_ended {"cause":"no_majority","duration_ms":50000,"unmeasured":true}`,
+			want: []string{"0 a: lost contact with c", "50 c: accepts writes again; it rejected writes for 50s"},
+		},
+		"an election that is just too short for an outage": {script: lonely + `
+			3.1 b,c leader_elected {"name":"b","term":2}
+			3.4 c outage_ended {"cause":"no_leader","duration_ms":3400}`,
+			want: []string{"0 a: lost contact with c", "3 b: elected leader of term 2", "3 c: accepts writes again; it rejected writes for 3s"},
+		},
 		"a replacement": {script: `
 			0 a member_added {"id":"4","name":"b","replaces":"2"}
 			5 a member_removed {"id":"2","name":"b"}
