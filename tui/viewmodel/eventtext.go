@@ -179,7 +179,7 @@ const (
 	byElection succession = iota
 	byPlannedTransfer
 	byHandover            // from a leader that was unhealthy
-	byUnexplainedTransfer // either of the last two
+	byUnexplainedTransfer // from a leader whose history is missing
 )
 
 // successionOf returns how the leader in the report elected came to lead. former is set only if the line
