@@ -48,9 +48,9 @@ func usageText(cmd *cobra.Command) string {
 		}
 	})
 
-	explained := "Global Flags:\n" + strings.TrimRight(cmd.InheritedFlags().FlagUsages(), "\n")
+	explained := "Global Flags:\n" + manual.FlagUsages(cmd.InheritedFlags())
 	named := `Global Flags (see "tidalctl --help"): ` + strings.Join(names, ", ")
-	return strings.TrimRight(strings.Replace(cmd.UsageString(), explained, named, 1), "\n")
+	return strings.TrimRight(strings.Replace(manual.UsageText(cmd), explained, named, 1), "\n")
 }
 
 // topic is a page of help that belongs to no command.

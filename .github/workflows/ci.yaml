@@ -65,7 +65,7 @@ jobs:
           go-version: ${{ inputs.go-version || '1.26.x' }}
           check-latest: true # The stage "advisories" must check the standard library that a release gets.
           cache: false # All jobs would share one key, although they compile with different flags.
-      - uses: mamba-org/setup-micromamba@v2 # Without it, a stage compiles its tools from source.
+      - uses: mamba-org/setup-micromamba@v3 # Without it, a stage compiles its tools from source.
         with:
           init-shell: none
           post-cleanup: none

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
+	"github.com/tidaldb/tidal/ctl/manual"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -85,7 +86,7 @@ func newRoot() *cobra.Command {
 
 // printHelp prints what cobra would, within the width of a terminal.
 func printHelp(cmd *cobra.Command, _ []string) {
-	text := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short)) + "\n\n" + cmd.UsageString()
+	text := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short)) + "\n\n" + manual.UsageText(cmd)
 	_, _ = fmt.Fprint(cmd.OutOrStdout(), words.FitHelp(text))
 }
 

@@ -1,4 +1,4 @@
-// Package manual generates man pages from the help text of a cobra command tree.
+// Package manual formats the usage text of a cobra command tree, and generates man pages from its help text.
 //
 // It is linked into both tidald and tidalctl, so it depends only on cobra. Cobra's own generator would pull
 // in a Markdown parser, and would reflow help text whose line breaks and columns are laid out by hand.
