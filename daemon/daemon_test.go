@@ -81,6 +81,7 @@ func request(t testing.TB, method, url, body string) (int, string) {
 }
 
 func TestDaemon_AloneIsACompleteCluster(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	c := load(t, dir, "")

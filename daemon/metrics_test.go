@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/golden"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
@@ -138,6 +139,7 @@ func TestMetrics_DocumentIsCurrent(t *testing.T) {
 
 // Names say the package, what is counted and in what unit; a counter ends in _total.
 func TestMetrics_NamesKeepTheRules(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	packages := map[string]bool{}
 	entries, err := os.ReadDir(".")

@@ -209,6 +209,7 @@ func (r *regions) until(what string, f func() error) {
 }
 
 func TestSurface_ForwardedWriteLandsOnLeaderAndReplicates(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()

@@ -231,6 +231,7 @@ func TestDaemon_MutualTLS(t *testing.T) {
 
 // With TLS and keys: the bearer key is asked for, follows its file, and members need none of each other.
 func TestDaemon_TLSWithKeys(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s := startSecure(t, "auth: {key_file: keys, peer_key_file: peer.key}\n", "")
 	user := s.client("")

@@ -11,10 +11,12 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/harm"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The application has no failover for the member a, and is not concerned by the faults of b. Each attempt waits for up to patience.
 func TestRun_PassesNoApplicationThatOnlyOutwaitsAFault(t *testing.T) {
+	testenv.Slow(t)
 	const s = time.Second
 	fault := func(name string) harm.Fault { return harm.Fault{Members: []string{name}} }
 	effects := map[string][]harm.Effect{

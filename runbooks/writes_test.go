@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // counting is a cluster of a and b behind one URL. It refuses each third signal, and does not respond to each fifth, which
@@ -86,6 +87,7 @@ func (c *counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestWrites_FindWhatIsLostAndWhatIsTooMuch(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const many = 1000 // more than there are writes of unknown outcome
 	for _, tc := range []struct {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Slow skips the test in a plain `go test ./...`. Use it for tests that build a binary or take about a second
-// or more. They still run with the full or soak build tag, or when selected with -run, as in CI.
+// Slow skips the test in a plain `go test ./...`. Use it for tests that build a binary or take a third of a
+// second or more. They still run with the full or soak build tag, or when selected with -run, as in CI.
 func Slow(t testing.TB) {
 	t.Helper()
 	if isPlainRun() {

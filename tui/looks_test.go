@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/requests"
@@ -64,6 +65,7 @@ func eachTab(m model, check func(title string, m model)) {
 
 // Each list has a bar from its pointer to its other end, with many colours, with few and with none.
 func TestLooks_EveryListHasASelectionBar(t *testing.T) {
+	testenv.Slow(t)
 	states := map[string]model{"calm": withEveryTab(false), "trouble": withEveryTab(true)}
 	for name, look := range map[string]theme.Options{
 		"": {Colors: theme.True}, "-light": {Colors: theme.True, Light: true}, "-256": {Colors: theme.Ansi256}, "-16": {Colors: theme.Ansi16}, "-mono": {Screen: true},
@@ -133,6 +135,7 @@ func TestLooks_AProtectedContextIsMarkedOnEveryTab(t *testing.T) {
 
 // The members of a StatefulSet differ only in their last character, which no place may cut off.
 func TestLooks_LongNamesStayDistinct(t *testing.T) {
+	testenv.Slow(t)
 	const prefix = "tidal-orders-production-eu-"
 	cutName := regexp.MustCompile(`tid[a-z-]*…( |$|\n)`)
 	base := withEveryTab(true)
@@ -222,6 +225,7 @@ func TestLooks_RefusedConnectionsSuggestStartingTheMembers(t *testing.T) {
 }
 
 func TestLooks_ARefusalIsNoProblemOfTheNetwork(t *testing.T) {
+	testenv.Slow(t)
 	for code, want := range map[api.Code]string{
 		api.CodeUnauthorized: "key is missing or was refused", api.CodeNotAllowed: "not allowed to read the status",
 		"tls": "TLS handshake failed", "foreign": "not from this cluster", api.CodeInternal: "explain internal",

@@ -11,6 +11,7 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -93,6 +94,7 @@ func TestLogs_WrapALineThatIsHigherThanTheScreen(t *testing.T) {
 }
 
 func TestLogs_FitTheScreenAndStayText(t *testing.T) {
+	testenv.Slow(t)
 	d, log := followingLogs(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	keys := []string{"j", "k", "g", "G", "space", "w", "s", "l", "h", "/7", "/zz"}

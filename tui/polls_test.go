@@ -11,6 +11,7 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/operations"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
@@ -124,6 +125,7 @@ func TestPolls_OneAtATime(t *testing.T) {
 }
 
 func TestPolls_PauseAndThePast(t *testing.T) {
+	testenv.Slow(t)
 	var c polledCluster
 	m := c.pass(t, pressed(c.watch(t), "4"), 5)
 	m = c.pass(t, pressAndPoll(t, pressed(m, " "), "r"), 4)
@@ -139,6 +141,7 @@ func TestPolls_PauseAndThePast(t *testing.T) {
 
 // A pause that outlasts the five minutes of history still shows its reports.
 func TestPolls_ALongPause(t *testing.T) {
+	testenv.Slow(t)
 	var c polledCluster
 	m := c.pass(t, pressed(c.watch(t), "4"), 5)
 	shows(t, c.pass(t, pressed(m, " "), 320), "heal at-5s")

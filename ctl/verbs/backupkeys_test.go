@@ -7,9 +7,12 @@ import (
 	"testing"
 
 	"filippo.io/age"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestBackup_Encrypted(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	names := []string{"PLAIN", storedBackup(t), "DIR", dir}

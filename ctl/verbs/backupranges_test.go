@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // storeLog stores the log of four days from the first, with 100 entries in each segment of a day, and a backup at the beginning
@@ -77,6 +78,7 @@ func backupSays(t *testing.T, args string, want int, texts ...string) {
 }
 
 func TestBackupCopy_TakesTheLogThatATargetNeeds(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	storeLog(t, backup.Dir{Path: dir}, newYear)
@@ -99,6 +101,7 @@ func TestBackupCopy_TakesTheLogThatATargetNeeds(t *testing.T) {
 }
 
 func TestBackup_RefusesWhatAMemberRefuses(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	segments := storeLog(t, backup.Dir{Path: dir}, newYear)

@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -133,6 +134,7 @@ func TestCommands_OfARecording(t *testing.T) {
 
 // A change of a protected cluster needs its name on the command line, whatever the command.
 func TestProtected_EveryCommandThatChanges(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	key := filepath.Join(t.TempDir(), "key")

@@ -10,9 +10,11 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestContext_AddAndRemove(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const secret = "9f86d081884c7d65"
 	home, url := t.TempDir(), member(t, "ok")

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -42,6 +43,7 @@ func withNames(t *testing.T) http.HandlerFunc {
 }
 
 func TestComplete_NamesOfEveryKind(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	store := storedBackup(t)
 	_, id, _ := run(t, nil, "backup", "list", store, "-o", "name")
@@ -78,6 +80,7 @@ func TestComplete_NamesOfEveryKind(t *testing.T) {
 }
 
 func TestIncomplete_IsSaidOnStderrInEveryFormat(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	all := schemas(t)
 	for line, reasons := range map[string][]string{
@@ -121,6 +124,7 @@ func TestFeedsShow_HasTheSettings(t *testing.T) {
 }
 
 func TestContext_ListUseShow(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "kept.yaml"), filepath.Join(dir, "config.yaml")

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A page for every command, in roff that a formatter takes without a word, with the text of the help.
 func TestDocsMan(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "man")
 	exit, out, errs := run(t, nil, "docs", "man", "--dir", dir)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // drainable is a cluster of voters named db1, db2 and so on, which transfers its leadership as it is asked to.
@@ -71,6 +72,7 @@ func (d *drainable) status() api.Status {
 }
 
 func TestDrain(t *testing.T) {
+	testenv.Slow(t)
 	onlyOnTwo := []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "db2", State: api.CopyReady}}}}
 	apart := []api.BadLink{{From: "db2", To: "db3", Down: true}}
 	for name, c := range map[string]struct {

@@ -9,10 +9,12 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // None of these lines gets as far as a cluster.
 func TestDrill_ChecksItsFileAndFlagsFirst(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	endpoints := []string{dead(t)}
 	for _, tc := range []struct {

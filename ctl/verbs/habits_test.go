@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func newTree(t *testing.T) *cobra.Command {
@@ -85,6 +86,7 @@ func TestHabits_EveryNounAloneLists(t *testing.T) {
 }
 
 func TestHabits_NoHeadersLeavesARowForEachName(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	lines := [][]string{{"status"}, {"schema"}, {"explain"}, {"backup", "list", storedChanges(t)}}
 	for _, noun := range lists(t) {
@@ -129,6 +131,7 @@ func TestHabits_EveryFlagHasItsOtherForms(t *testing.T) {
 
 // The order of kubectl leads to every command of every noun.
 func TestHabits_VerbBeforeItsNoun(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	nowhere := []string{dead(t)}
 	root := newTree(t)
@@ -147,6 +150,7 @@ func TestHabits_VerbBeforeItsNoun(t *testing.T) {
 }
 
 func TestHabits_GetTheRightHint(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	nowhere := []string{dead(t)}
 	for line, want := range map[string]string{
@@ -214,6 +218,7 @@ func TestWait_TakesConditionsAsArguments(t *testing.T) {
 
 // Every command that only reads shows each request that it sends, and never the key.
 func TestVerbose_ShowsEveryRequest(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const secret = "9f86d081884c7d65"
 	key := filepath.Join(t.TempDir(), "key")

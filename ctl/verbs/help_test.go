@@ -11,9 +11,11 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestHelp_FitsEightyColumns(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	// unfold returns the lines of a text as a shell reads them.
 	unfold := func(text string) (lines []string) {

@@ -122,6 +122,7 @@ func TestHints_NameTheContextOfTheDirectory(t *testing.T) {
 
 // The commands under hosts find the directory by the context, so none of them can reach the cluster of a directory without one.
 func TestHints_NameNoHostsForADirectoryWithoutAContext(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := newMachine(t)
 	m.want(0, "", "init prod a b c --dir ~/prod")
@@ -134,6 +135,7 @@ func TestHints_NameNoHostsForADirectoryWithoutAContext(t *testing.T) {
 
 // To the members of another cluster, a directory merely looks outdated.
 func TestRotate_WarnsOfTheDirectoryOfAnotherCluster(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := newMachine(t)
 	m.want(0, "", "init prod a b c --dir ~/prod")
@@ -164,6 +166,7 @@ func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 }
 
 func TestInit_TakesAnAuthorityWithItsKey(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := newMachine(t)
 	own := initializedDir(t)
@@ -200,6 +203,7 @@ func TestInit_WarnsOfAnAuthorityThatEndsEarly(t *testing.T) {
 }
 
 func TestInit_WarnsOfLocalhostBesideOtherHosts(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := newMachine(t)
 	m.want(0, "addresses", "init prod localhost b c --dir ~/prod --dry-run")
@@ -225,6 +229,7 @@ func TestInit_TakesCertificatesThatWereIssuedElsewhere(t *testing.T) {
 }
 
 func TestBundle_AddMoveAndRemoveKeepTheContextCurrent(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := newMachine(t)
 	m.want(ctl.ExitUsage, "no context created by tidalctl init", "bundle add d")
@@ -244,6 +249,7 @@ func TestBundle_AddMoveAndRemoveKeepTheContextCurrent(t *testing.T) {
 }
 
 func TestBundleWrite_RefusesWhatTheMembersWould(t *testing.T) {
+	testenv.Slow(t)
 	testenv.NeedsLinux(t, "modes of files")
 	t.Parallel()
 	m := newMachine(t)
@@ -274,6 +280,7 @@ func TestBundleWrite_RefusesWhatTheMembersWould(t *testing.T) {
 }
 
 func TestBundleInstall_GivesTheHostAContext(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	host := newMachine(t)
 	own := initializedDir(t)

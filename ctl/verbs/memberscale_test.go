@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // oversized is a cluster of db-0 and a stopped db-1. It refuses the first changes with the codes, and counts all.
@@ -35,6 +36,7 @@ func oversized(changes *atomic.Int32, codes ...api.Code) http.Handler {
 
 // The hook before a rollback passes although no member responds. Every other form needs the cluster.
 func TestMembersScale_WithoutAResponse(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	down := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
 	for flags, want := range map[string]int{"--prepare --override=healthy": 0, "--prepare": 124, "--override=healthy": 124} {
@@ -46,6 +48,7 @@ func TestMembersScale_WithoutAResponse(t *testing.T) {
 }
 
 func TestMembersScale(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const remove = "db --voters 1 --confirm=db --override=healthy"
 	for _, c := range []struct {

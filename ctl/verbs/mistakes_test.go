@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // portForMembers returns the address of a server that begins each connection with the settings of HTTP/2, as gRPC does.
@@ -40,6 +42,7 @@ func portForMembers(t *testing.T) string {
 }
 
 func TestHints_DoNotRepeatAWrongSchemeOrPort(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	plain := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(plain.Close)

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // faulty is one member that answers for faults as a test says.
@@ -128,6 +129,7 @@ func TestPartition_SaysWhoHoldsItAndUntilWhen(t *testing.T) {
 }
 
 func TestPartition_Outcomes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name   string

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // serveKept responds to a request for the requests or the log of a member, and reports whether r is one.
@@ -40,6 +41,7 @@ func serveKept(w http.ResponseWriter, r *http.Request) bool {
 
 // Of four members, one is down and one runs a release without the routes.
 func TestRequestsAndLogs(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newEventCluster(t, "a", "b")
 	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

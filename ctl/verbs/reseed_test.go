@@ -106,6 +106,7 @@ func (m *mending) routes(t *testing.T) http.Handler {
 
 // A reseed shows each step once, with bytes, rate and remaining time, and at the end what was done.
 func TestReseed_ShowsItsProgress(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := &mending{progress: []*api.Progress{
 		{Phase: "fetch", Step: 2, Of: 4, Bytes: 1 << 20, Total: 4 << 20, Rate: 1 << 20, ETAMS: new(int64(3000))},

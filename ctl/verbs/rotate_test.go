@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -52,6 +53,7 @@ func memberOfBundle(t *testing.T, dir string) string {
 }
 
 func TestRotate_SaysWhatComesNext(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m, err := bundle.ParseMember("a.example")
 	if err != nil {

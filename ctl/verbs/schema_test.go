@@ -337,6 +337,7 @@ func typeOf(value any) string {
 
 // The check finds what it should: a schema that admits everything would prove nothing.
 func TestSchema_TheCheckBites(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	status := schemas(t)["tidalctl.status/v1"]
 	_, out, _ := run(t, []string{member(t, "ok")}, "status", "-o", "json")

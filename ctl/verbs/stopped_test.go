@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestStoppedBySIGTERM_SaysWhatWasDone(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name, args  string

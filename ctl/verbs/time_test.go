@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // script is a cluster that changes with time: what it answers is decided by how long the test has run.
@@ -66,6 +67,7 @@ func readStatus(t *testing.T, name string) api.Status {
 var errRefused = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 
 func TestWait_UntilTheConditionHolds(t *testing.T) {
+	testenv.Slow(t)
 	ok, degraded, critical, split, unknown := readStatus(t, "ok"), readStatus(t, "degraded"), readStatus(t, "critical"), readStatus(t, "split"), readStatus(t, "unknown")
 	without := readStatus(t, "ok")
 	without.Regions = without.Regions[:2]
@@ -119,6 +121,7 @@ func TestWait_UntilTheConditionHolds(t *testing.T) {
 
 // Progress: nothing is said twice, but something every half minute; on a terminal one line.
 func TestWait_Progress(t *testing.T) {
+	testenv.Slow(t)
 	critical := readStatus(t, "critical")
 	answer := func(time.Duration) (api.Status, error) { return critical, nil }
 	synctest.Test(t, func(t *testing.T) {

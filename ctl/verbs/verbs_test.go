@@ -330,6 +330,7 @@ func problem(code api.Code) func(*testing.T) string {
 
 // With -o json an error is one line of JSON, wherever -o stands and even when flags do not parse.
 func TestErrors_AsJSON(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, args := range []string{"status -o json", "wait --for=leader --timeout 1s -o json", "-o json typo", "status --no-such-flag -ojson", "members typo --output=json"} {
 		exit, out, errs := run(t, []string{"http://127.0.0.1:1"}, strings.Fields(args)...)

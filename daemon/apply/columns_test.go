@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // shop is a group with a model of the prices of its items.
@@ -139,6 +140,7 @@ func (g *group) convert(between func()) bool {
 }
 
 func TestConvert_ReplacesTheColumnsThatAnEarlierReleaseHasLeftBehind(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s, rng := newShop(t, 3500), rand.New(rand.NewPCG(1, 2))
 	s.asEarlierRelease(func() { s.change(rng) })
@@ -180,6 +182,7 @@ func TestConvert_FindsABlockThatBeginsDuringTheLastStep(t *testing.T) {
 }
 
 func TestColumns_OfMapsKeyedByUserHaveFewKeys(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, users := range []int{5, 60, 2000} {
 		s := newShop(t, 0)
@@ -194,6 +197,7 @@ func TestColumns_OfMapsKeyedByUserHaveFewKeys(t *testing.T) {
 }
 
 func TestColumns_KeepLittleOfWhatIsGone(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 1500
 	s, rng := newShop(t, items), rand.New(rand.NewPCG(1, 2))

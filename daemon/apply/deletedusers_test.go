@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // traces returns the places that have a user after the entry e was applied.
@@ -41,6 +42,7 @@ func (g *group) traces(user string, e *pb.Entry) (places []string) {
 }
 
 func TestDeletedUser_IsNotBroughtBackByEarlierWrites(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const user, before, deleted, after = "zoe@mail.example", now + 999, now + 1000, now + 1001
 	type records = []command.Record

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // newManagedGroup returns a group whose log uses all capabilities.
@@ -158,6 +159,7 @@ func (p *partial) replay(t fataler, g *group, entries []*pb.Entry) state.Sum {
 // The state does not depend on how the entries are batched. A copy of a shard that applies them late, when the name stands for another
 // collection, has at each index what a copy had that applied them at once.
 func TestDeleteCollection_IsTheSameInEveryBatchAndCopy(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		single, batched := newManagedGroup(t), newManagedGroup(t)

@@ -6,12 +6,14 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func numberedKey(n int) command.Key { return command.Key{Hash: command.HashKey("", strconv.Itoa(n))} }
 
 // A filter that lacked a key while it grows, or while it is filled after a start, would let a repetition count twice.
 func TestHashFilter_NeverHidesAKey(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const keys, step = 20_000, 250
 	g := newCurrentGroup(t)

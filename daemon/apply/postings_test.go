@@ -34,6 +34,7 @@ func (g *group) settle() {
 // Runs are merged a part at a time. Whatever is written between two parts, and also after a restart, the postings are those of the
 // items' terms.
 func TestRuns_AreMergedInParts(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	g := newGroup(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // positionIn returns the position after the first lines of a version of a file.
@@ -60,6 +61,7 @@ func (g *group) storedSource(collection, name string) (s entity.Source) {
 // Parts that are repeated, overlap, leave gaps or belong to another file count each line once: in the state, in change feeds and
 // in the copies of shards, however the log is divided into batches.
 func TestParts_CountEachLineOnce(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	type model struct {
 		at      entity.SourcePosition

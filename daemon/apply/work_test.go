@@ -69,6 +69,7 @@ func TestEntry_TakesAllTermsOutOfTheIndexUntilTheLogAllowsTheBound(t *testing.T)
 }
 
 func TestBatch_EndsAfterItHasReadEnoughFormerItems(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := newCurrentGroup(t)
 	defer g.close()

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // memory is the contents of a store.
@@ -125,6 +127,7 @@ func newMemory() *memory { return &memory{files: map[string]memoryFile{}, saved:
 // Whatever runs at the same time, fails or is killed: a backup that was reported as saved can be read until it is pruned,
 // and a later prune leaves nothing but the backups.
 func TestStore_CommandsDoNotHarmEachOther(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	checked := 0
 	for seed := range uint64(40) {

@@ -27,6 +27,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/budget"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // stepClock is a deadline that is measured in the steps of turns, on all members.
@@ -226,6 +227,7 @@ func drawRead(t *rapid.T, d *Data) func(context.Context) (int, error) {
 
 // The test is not parallel, because it counts the allocations of the process.
 func TestReads_StayWithinTheirBudget(t *testing.T) {
+	testenv.Slow(t)
 	const lateSteps, lateBytes, allBytes = 32, 8 << 20, 256 << 20
 	p, errLate := newPair(t), errors.New("late")
 	rapid.Check(t, func(t *rapid.T) {

@@ -85,6 +85,7 @@ func newPairWithMugs(t *testing.T) *pair {
 
 // Other clients write faster than the index follows, so it never catches up. The search must not wait for their items.
 func TestSearch_WaitsOnlyForTheItemsThatArePendingWhenItArrives(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPairWithMugs(t)
@@ -135,6 +136,7 @@ func (c *lateCopies) Read(ctx context.Context, number int, least, hope uint64, f
 }
 
 func TestSearch_WaitsForCopiesThatLackTheClientsWrite(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, isSilent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -155,6 +157,7 @@ func TestSearch_WaitsForCopiesThatLackTheClientsWrite(t *testing.T) {
 }
 
 func TestSearch_WaitsForAChangeOfTheSettingsUntilItsDeadline(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, collection := range []string{"whole", "parts"} {
 		synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // cursorAfter returns a cursor of two parts that remembers so many items.
@@ -56,6 +57,7 @@ func TestDecodeCursor_ReadsStoredCursors(t *testing.T) {
 }
 
 func TestCursor_FitsIntoAURL(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for items := 1; items < api.MaxRemembered; items++ {
 		c := cursorAfter(items)

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // describedItems returns a replicated and a sharded collection with one item for each description.
@@ -37,6 +38,7 @@ func describedItems(t *testing.T, features ident.Capabilities, language string, 
 
 // A 0.6.0 member may hold a shard until ident.CapRanking is active, so all members keep its rules until then.
 func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	type results struct{ before, after int }
 	for _, tc := range []struct {

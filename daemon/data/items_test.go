@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Members of an earlier version ignore the selection. The list is still complete, and each request reads a bounded part.
@@ -98,6 +99,7 @@ func TestWatches_NoteTheWritesOfTheirItems(t *testing.T) {
 
 // A scan would end its round before the last of these items. The index finds them, whether they are indexed or pending.
 func TestSelection_SkipsToFewMatches(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	x := newTwins(t, 1)
 	defer x.close()

@@ -276,6 +276,7 @@ func TestNear_UsesEachItemsFirstPlace(t *testing.T) {
 
 // All items are due north of the origin, so sorting by latitude is an independent way to sort by distance.
 func TestNear_BreaksTiesBySort(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m, rng := newMarket(t, ident.Eager), rand.New(rand.NewPCG(9, 10))
 	var records []command.Record

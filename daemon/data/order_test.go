@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // equalItems returns twins with items that differ only in their ids. They are created in that order, in entries of random sizes.
@@ -53,6 +54,7 @@ func rankedIDs(items []query.Ranked) (ids []string) {
 
 // A copy or an import creates items in the order of their ids, and timing decides which of them share an entry.
 func TestShards_TiesDoNotDependOnWhereEntriesEnd(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		ids := numberedIDs(rapid.IntRange(3, 20).Draw(t, "items"))
@@ -77,6 +79,7 @@ func TestShards_TiesDoNotDependOnWhereEntriesEnd(t *testing.T) {
 
 // A shard has its ties in the order of their creation, which need not be that of their ids.
 func TestShards_TiesDoNotDependOnWherePagesEnd(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		ids := rapid.Permutation(numberedIDs(20)).Draw(t, "ids")

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestFacets_SurviveAnItemFullOfValues(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	tags := make([]int, 12_500) // This nearly fills api.MaxItemBytes.
 	for i := range tags {

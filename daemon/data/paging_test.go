@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // product is the model of an item for the tests of pages.
@@ -129,6 +130,7 @@ func checkPages(t *rapid.T, items int, diverse bool, read func(p Page, limit int
 }
 
 func TestPages_AreTheWholeList(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		x := newTwins(t, rapid.IntRange(1, 3).Draw(t, "shards"))

@@ -18,12 +18,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A sharded collection has the personal feeds of a replicated one, and the same items like others: order, scores and explanations.
 // If a shard does not respond, they are those of a collection that never had its items. docs/reference/shards.md lists where the two may
 // differ: the test has few items and users, each with several interests at different times, and creates each item in its own entry.
 func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		x := newTwins(t, rapid.IntRange(1, 4).Draw(t, "shards"))

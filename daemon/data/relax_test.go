@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func (p *pair) search(t rapid.TB, r query.SearchRequest) api.SearchAnswer {
@@ -57,6 +58,7 @@ func withMostWords(all []product, words []string) (best []product, most int) {
 
 // Members of earlier releases choose the matches so, and may hold shards until the capability is active.
 func TestSearch_DescribesTheItemsWithTheMostWordsInShardsOfEarlierReleases(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		p, all := drawStockWith(t, ident.Eager&^(ident.CapTitles|ident.CapProse))
@@ -153,6 +155,7 @@ func (p *pair) unrefined(t *rapid.T, typed string) []query.Hit {
 }
 
 func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		p, all := drawStock(t)
@@ -197,6 +200,7 @@ func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
 }
 
 func TestSearch_SortsByAnAttributeAndThenByTheScore(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		p, all := drawStock(t)

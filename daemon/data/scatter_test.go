@@ -29,6 +29,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // twins are a replicated collection called whole, and a sharded one called parts, with the same writes.
@@ -186,6 +187,7 @@ func floats(all ...float32) (b []byte) {
 // Whatever was written, a sharded collection answers a search as a replicated one does: the same items in the same order with
 // the same scores, explanations, matches, corrections and facets, for any number of shards.
 func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	vocabulary := []string{"alien", "aliens", "godfather", "godmother", "the", "night", "nights", "dark", "running", "run", "runaway", "x", "heatwave", "heat", "wave", "god-father", "résumé", "c#", "猫",
 		"for", "night's", "<b>resume</b>", "-dark"}

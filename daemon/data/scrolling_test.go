@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // reader is the user who scrolls.
@@ -142,6 +143,7 @@ func (s *changingShop) read(t rapid.TB, l list, next string, limit int, diverse 
 // Whatever is written between two pages, a page has the first items of the present list that were on no earlier page, and the pages
 // end only when no such item is left. So nothing comes twice, and nothing that is in the list all the time is passed over.
 func TestPages_AreTheBestOfTheRest(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		x := newTwins(t, rapid.IntRange(1, 3).Draw(t, "shards"))
@@ -193,6 +195,7 @@ func (s *changingShop) scroll(t *rapid.T, l list) {
 
 // A cursor forgets its items at the limit, and a list that does not change still continues to its end.
 func TestPages_ContinueBeyondTheRememberedItems(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 2*api.MaxRemembered + 300
 	x := newTwins(t, 3)
@@ -229,6 +232,7 @@ func TestPages_ContinueBeyondTheRememberedItems(t *testing.T) {
 // Shown items are left out before the others are counted. If the hash of one were that of an item which the cursor only counts, the
 // next page would begin one item too late, and the risk of that would grow with the depth.
 func TestPages_LoseNoItemBeyondTheRememberedOnes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const limit = api.MaxRemembered
 	x := newTwins(t, 3)

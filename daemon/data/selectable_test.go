@@ -14,9 +14,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestSearchShards_ShopPagesAreThoseOfAReplicatedCollection(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	schema := entity.Schema{HalfLife: time.Hour, Types: []entity.SignalType{{Name: "view", Milli: 1000}}}
 	stored := []string{"running", "runs", "cunning", "shoes", "shoe", "red", "bus"}

@@ -445,6 +445,7 @@ func TestPersonalSearch_KeepsItsFactorsDuringAnUpgrade(t *testing.T) {
 // The user has no neighbours, and more interests than collaborative filtering considers. The favourite is the
 // oldest of them, and has the lowest text score.
 func TestPersonalSearch_BoostsTheUsersOwnInterests(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dislike := viewOf("ada", "lamp0", 1)
 	dislike.Type = "no"

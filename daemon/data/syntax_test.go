@@ -13,9 +13,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestSearchShards_PhrasesAndSynonymsAreThoseOfAReplicatedCollection(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synonyms, err := entity.MakeSynonyms(map[string][]string{"nyc": {"new york"}, "new york": {"nyc", "newark"}, "new": {"newark", "night"}})
 	if err != nil {

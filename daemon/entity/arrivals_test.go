@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func listOf(t interface{ Fatalf(string, ...any) }, record []byte) (all []Interaction) {
@@ -68,6 +70,7 @@ func TestArrivals_MatchModel(t *testing.T) {
 }
 
 func TestArrivals_FullRecordLosesTheOldest(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const half = MaxInteractions / 2
 	for _, c := range []struct{ liked, seen, wantLiked, wantSeen int }{

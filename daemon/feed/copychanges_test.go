@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // copier sends the lines of a feed to another replica, as one request to /ingest does.
@@ -134,6 +135,7 @@ func withLikes(name string, halfLife time.Duration, milli uint64) command.Collec
 // A schema that is sent again is newer than the place that the snapshot has reached. The items before that place that had no
 // totals may have got some since.
 func TestSnapshot_KeepsTheFirstSignalOfAnItemThatItHasPassed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for limit := 1; limit <= 6; limit++ {
 		for before := 1; before <= 6; before++ {
@@ -168,6 +170,7 @@ func TestSnapshot_ForgetsInteractionsWithDeletedItems(t *testing.T) {
 
 // A copy has the data of its source, although collections are made, changed and deleted while the snapshot is read.
 func TestSnapshot_CopiesChangingCollections(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		c := newCopier(t)

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // newQuietReplica returns a replica with the feed "items". Its next entry has the index 4.
@@ -168,6 +169,7 @@ func TestCheckpoint_MovesOnALeaderWithAShortLog(t *testing.T) {
 
 // Whatever is cut, confirmed or selected, a reader gets either an error or all changes after its position.
 func TestQuiet_NeverHidesAChange(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newQuietReplica(t)

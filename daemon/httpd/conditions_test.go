@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/httpd"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func wantStatus(t *testing.T, g got, status int) got {
@@ -37,6 +38,7 @@ var wildcard = regexp.MustCompile(`\{\w+\}`)
 
 // The second request on a connection is served only after the handler of the first has returned.
 func TestHead_EndsOnEveryRoute(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	b := start(t, options{peerKey: []byte("secret")}, "a", "b")[1]
 	for _, rt := range httpd.Routes() {
@@ -168,6 +170,7 @@ func TestConditions_OfChanges(t *testing.T) {
 }
 
 func TestConditions_OneOfConcurrentChangesSucceeds(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	a := start(t, options{}, "a")[0]
 	a.member.Activate(t, ident.Eager|ident.CapManage)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const itemLine = `{"kind":"item","id":"a"}` + "\n"
@@ -100,6 +102,7 @@ type timeless struct{ *httptest.ResponseRecorder }
 func (timeless) SetWriteDeadline(time.Time) error { return nil }
 
 func TestHeldResponse_IsBoundedAndWhole(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	to := timeless{httptest.NewRecorder()}
 	held := &heldResponse{ResponseWriter: to}

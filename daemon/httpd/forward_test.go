@@ -147,6 +147,7 @@ func TestForwarding_CarriesTheTimeThatIsLeft(t *testing.T) {
 
 // The member where a request runs ends its work when the caller's time is over, and says what it knows.
 func TestForwarding_EndsWithTheCallersTime(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	nodes := start(t, options{}, "a", "b", "c") // a leads
 	a, b := nodes[0], nodes[1]

@@ -25,6 +25,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The marker counts with the credential of the members and never without, whatever else a request
@@ -306,6 +307,7 @@ func TestLines_ReachASlowReader(t *testing.T) {
 }
 
 func TestServer_BoundsHeaders(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -333,6 +335,7 @@ func TestServer_BoundsHeaders(t *testing.T) {
 // Connections that do nothing cost the others nothing, and one too many is closed at once. Both ends are
 // in this process: TIDAL_TEST_CONNECTIONS=10000 needs 20,000 descriptors.
 func TestServer_IdleConnections(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	idle := 500
 	if n, err := strconv.Atoi(os.Getenv("TIDAL_TEST_CONNECTIONS")); err == nil && n > 0 {

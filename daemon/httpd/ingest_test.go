@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // stream is one request of POST /ingest, its lines written and its answers read by a test.
@@ -194,6 +195,7 @@ func TestIngest_LinesOfAFeed(t *testing.T) {
 
 // The lines are short, so their bytes would let one entry delete all these items.
 func TestIngest_DividesTheDeletionOfLargeItems(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items, mostInAnEntry = 600, 256
 	s := start(t, options{}, "a")[0].ingest("")
@@ -364,6 +366,7 @@ func TestIngest_WaitsForRoom(t *testing.T) {
 
 // What is not settled is bounded: the server does not read on.
 func TestIngest_StopsReadingAtItsBound(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
 	release := make(chan struct{})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 var boundedReads = []string{"/items/i", "/items", "/sources", "/sources/s", "/collections", "/collections/default", "/feed", "/users/u", "/search", "/sharded/feed", "/sharded/search"}
@@ -27,6 +28,7 @@ func TestMaxLag_BadValues(t *testing.T) {
 }
 
 func TestMaxLag_EveryReadRefusesWithoutALeader(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	n := start(t, options{quorum: 20 * time.Millisecond}, "a")[0]
 	n.member.Lead(3, 0)

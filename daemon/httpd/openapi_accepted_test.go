@@ -285,6 +285,7 @@ func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
 const placedItem = `{"id":"placed","lat":0,"lng":0}`
 
 func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	n, doc := documented(t)
 	// within returns the probes of the fields of a schema and of the schemas in it, each as a field of that schema.

@@ -12,6 +12,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // parsed returns the document as JSON values.
@@ -120,6 +121,7 @@ func TestOpenAPI_IsTheTableOfRoutes(t *testing.T) {
 
 // Every schema is complete without the others, and each operation has its own name.
 func TestOpenAPI_Schemas(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	doc := parsed(t)
 	c := jsonschema.NewCompiler()

@@ -8,9 +8,11 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestServer_Search(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
 	n.member.Activate(t, ident.CapSearch)

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/inspect"
 	"github.com/tidaldb/tidal/daemon/wal"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const dir = "/log"
@@ -103,6 +104,7 @@ func TestLog_DumpShowsWhatIsThere(t *testing.T) {
 // Whatever bit rots is found, and named by segment, offset and index, unless it is in the last frame
 // or behind it: that looks like a write that was cut short.
 func TestLog_VerifyNamesEveryFlippedByte(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	fs := makeLog(t)
 	var lastSegment string

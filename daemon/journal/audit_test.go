@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // refusals returns the events of j as "key code requests", and the sum of their requests.
@@ -51,6 +52,7 @@ func TestAudit_CountsByKeyAndCode(t *testing.T) {
 
 // Many keys that are refused all day take bounded memory, leave room in the journal, and are all counted.
 func TestAudit_IsBounded(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const keys, rounds = 3 * maxSubjects, 24 * 60 * 2

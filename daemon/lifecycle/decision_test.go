@@ -15,10 +15,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Whatever was decided, only something graver takes its place.
 func TestDecision_TheGravestCounts(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, first := range append(Causes(), reasonCompacted, reasonOperator) {
 		for _, then := range append(Causes(), reasonCompacted, reasonOperator) {

@@ -157,6 +157,7 @@ func (l *lone) failLog(fs *simfs.FS) {
 
 // Any call of the attempt itself may fail, a read too. That is no damage, and the next attempt succeeds.
 func TestReopen_FailsItself(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for nth := int64(1); ; nth += 3 {
 		l, fs := loneOnSimulatedDisk(t)

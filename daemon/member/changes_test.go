@@ -533,6 +533,7 @@ func (w *watcher) Chunk(peer.SnapshotChunk) error {
 // A learner whose first data takes longer to arrive than it may be silent does not count as one that never came. It
 // has no stream yet: its request for the data is the only contact.
 func TestCoordinator_ALearnerThatInstallsDoesNotExpire(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1")
 	l.policy.LearnerTTL = 20 * time.Second

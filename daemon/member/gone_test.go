@@ -149,6 +149,7 @@ func TestRemove_GoneMembersWhileAReplacementIsPending(t *testing.T) {
 }
 
 func TestRemove_ALiveHolderBesideAGoneOne(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, copies := range []int{3, 4} { // With four, only the member that is gone could hold the last copy.
 		l, holders, _ := shardedFive(t, copies)

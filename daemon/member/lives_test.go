@@ -229,6 +229,7 @@ func (n *node) installs() uint64 {
 // If installing an artifact takes much longer than any timeout, while the source has long sent everything, it is
 // installed once. The leader repeats its notice, finds that the member is there, and does not start another transfer.
 func TestReseed_IsNotStartedAgainWhileItTakesItsTime(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLabWith(t, lifecycle.Retention{LogBytes: 64 << 10}, "n1", "n2", "n3")
 	l.run(time.Second)

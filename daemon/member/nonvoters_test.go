@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // nonVoter starts a machine that joins as a non-voter, and waits until it has caught up.
@@ -47,6 +48,7 @@ func (l *lab) wantNonVoter(n *node) {
 }
 
 func TestNonVoter_KeepsItsRoleUntilItIsPromoted(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1", "n2", "n3")
 	if l.leader().features().Has(ident.CapNonVoters) {
@@ -156,6 +158,7 @@ func TestNonVoter_CanBeTheSurvivor(t *testing.T) {
 }
 
 func TestNonVoter_LostOneHoldsNothingBack(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLabWith(t, lifecycle.Retention{LogBytes: 64 << 10, PinBytes: 128 << 10}, "n1", "n2", "n3")
 	edge := l.nonVoter("edge")

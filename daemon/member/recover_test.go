@@ -48,6 +48,7 @@ func without(ids []ident.MemberID, id ident.MemberID) (left []ident.MemberID) {
 // A cluster continues from a member that is quarantined, whatever for, before and after a restart. Only a binary that
 // cannot read the log cannot continue.
 func TestRecover_FromAQuarantinedMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, c := range lifecycle.Causes() {
 		for _, restarts := range []bool{false, true} {

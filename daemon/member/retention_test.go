@@ -143,6 +143,7 @@ func TestRetention_AShardWithTooFewCopiesRefusesWritesWhenTheLogIsFull(t *testin
 // A member joins by a snapshot while a copy is away. Then the only two disks that had the latest writes go: one is removed
 // in good order, the other is lost.
 func TestRetention_ASnapshotComesWithTheLogThatShardsNeed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newShardLab(t, 1<<30)
 	l.grow()
@@ -166,6 +167,7 @@ func TestRetention_ASnapshotComesWithTheLogThatShardsNeed(t *testing.T) {
 
 // The only sound copy is older than the log of its own member. Another member has not dropped its log yet.
 func TestRetention_ACopyContinuesFromAnotherLog(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newShardLab(t, 1<<30)
 	l.grow()

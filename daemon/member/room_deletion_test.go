@@ -136,6 +136,7 @@ func TestRoom_AWaitingMemberCostsItsSourcesNoSnapshot(t *testing.T) {
 }
 
 func TestRoom_AMemberJoinsAfterDeletions(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1", "n2")
 	l.run(time.Second)
@@ -225,6 +226,7 @@ func TestRoom_AStandInIsInstalledWhileAnotherMemberIsDown(t *testing.T) {
 }
 
 func TestRoom_AStandInTakesNoSnapshotFromBeforeItsDiskFilled(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1", "n2", "n3")
 	l.run(time.Second)
@@ -289,6 +291,7 @@ func exhaustedHolder(t *testing.T, recopyAfter time.Duration) (*lab, *node) {
 // A shard has two copies, and must survive the loss of any one disk. So the copy that fills a disk stays, even after its items were
 // deleted, until another member has taken it over.
 func TestRoom_AnExhaustedHolderKeepsACopyThatItsShardNeeds(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := exhaustedHolder(t, time.Hour)
 	l.deleteBulk("clips", 2*bulkItems)
@@ -340,6 +343,7 @@ func TestRoom_NoStateIsGivenUpIfTheTailDoesNotFit(t *testing.T) {
 
 // The disk has overflowed between two measurements, so the member cannot even store that it is quarantined.
 func TestRoom_AMemberWithoutAFreeByteRecoversAfterDeletions(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1", "n2", "n3")
 	l.barriers = true

@@ -70,6 +70,7 @@ func (l *lab) catchesUp(x *node) {
 }
 
 func TestRoom_AMemberGivesUpItsStateAndStillVotes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := leftBehind(t, "n1", "n2", "n3")
 	x.leave(900 << 10)
@@ -164,6 +165,7 @@ func TestRoom_MembersDoNotCountOnEachOther(t *testing.T) {
 
 // A follower that has no room for the next entries cannot apply the deletions behind them.
 func TestRoom_AnExhaustedMemberCatchesUpAfterDeletions(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLabWith(t, lifecycle.Retention{LogBytes: 16 << 10}, "n1", "n2", "n3")
 	l.run(time.Second)

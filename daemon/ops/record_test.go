@@ -6,9 +6,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestOperations_RecordTheirOutcomes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := opstest.New(t, opstest.Genesis("a", "b", "c"), "a")
 	m.Lead(2, 1)

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/durabletest"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -154,6 +155,7 @@ func (k *acknowledged) check(fs vfs.FS) error {
 
 // The power fails at every call that changes the disk, and again while the next opening is under way.
 func TestBox_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var k *acknowledged
 	durabletest.Sweep(t, func(vfs.FS) { k = newAcknowledged() }, func(fs vfs.FS) error { return k.live(fs) },

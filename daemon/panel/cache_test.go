@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The two packages do not import each other.
@@ -127,6 +128,7 @@ func (g *group) use(c *entity.Collection, o Options) (found []recommend.Scored, 
 
 // A panel that has followed the commits is the one that a scan finds, whoever else reads it meanwhile.
 func TestUse_EqualsAScan(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for seed := range uint64(8) {
 		rng, g := rand.New(rand.NewPCG(seed, 1)), newGroup(t, []int64{0, 1}[seed/4], "a", "b")
@@ -167,6 +169,7 @@ func TestUse_EqualsAScan(t *testing.T) {
 
 // The panel of a large collection is built and updated in the background. A deleted user leaves it at once.
 func TestUse_LeavesALargePanelToTheTask(t *testing.T) {
+	testenv.Slow(t)
 	const users, each = 2100, 100
 	synctest.Test(t, func(t *testing.T) {
 		g, c := newGroup(t, 0, "a"), collection(0)
@@ -219,6 +222,7 @@ func TestUse_LeavesALargePanelToTheTask(t *testing.T) {
 
 // The task pauses after a slow update. Deletions do not wait for it, and neither does a log that fills up.
 func TestWork_Pauses(t *testing.T) {
+	testenv.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		g, c := newGroup(t, 0, "a"), collection(0)
 		var records []command.Record

@@ -405,6 +405,7 @@ func TestNetwork_IdlePeersAreHeard(t *testing.T) {
 }
 
 func TestNetwork_Probe(t *testing.T) {
+	testenv.Slow(t)
 	a, b := startMember(t, 1, anyPort), startMember(t, 2, anyPort)
 	request := ProbeRequest{Name: "us-west", Incarnation: ident.Incarnation{7}, TopologyDigest: [32]byte{31: 8}}
 	got, err := a.Probe(testContext(t), b.addr, request)

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const collection entity.CollectionID = 1
@@ -124,6 +125,7 @@ func describe(t *testing.T, r source, term []byte) string {
 
 // Views of several ages read in turns, while postings are added, removed and merged.
 func TestCached_AnswersAsAReader(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, budget := range []int64{1, 100 << 10, 64 << 20} {
 		s, r := newShelf(t, budget), rand.New(rand.NewPCG(1, uint64(budget)))

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A scoped search lists thousands of terms for its last word. To look each of them up again takes a search in every run, which made
 // such searches twenty times as expensive while items were written in small requests.
 func TestConfined_ListsTheTermsOfItsItemsWithoutLookingThemUp(t *testing.T) {
+	testenv.Slow(t)
 	const items, terms, commits, frequentTerms = 3000, 400, 30, 3
 	for seed, inScope := range []int{100, 100, 100, 100, 100, 2, 2, 2} {
 		random := rand.New(rand.NewPCG(uint64(seed), 0))

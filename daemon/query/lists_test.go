@@ -198,6 +198,7 @@ func TestSurvey_FollowsTheCollection(t *testing.T) {
 
 // A search compares only as many embeddings as its limit needs, yet every limit gives the beginning of the same list.
 func TestSearch_ByVectorHasOneOrder(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	space := vectortest.NewSpace(128)
 	g := newEmbedded(t, 0)

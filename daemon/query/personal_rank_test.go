@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // skewed returns a number below n; k has a probability that is about proportional to 1/(k+10).
@@ -31,6 +32,7 @@ func (g *group) declareDislikes() {
 // A member with the columns and the panel in memory answers as one without memory for them, also past the part of the ranking that
 // the columns have in order.
 func TestFeed_PersonalDoesNotDependOnMemory(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items, users = 2800, 150
 	groups := []*group{newGroupWithin(t, false, 0), newGroupWithin(t, false, 1)}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // stock gives a group items with two of so many words, and a signal for each on average.
@@ -31,6 +32,7 @@ func anySignal(rng *rand.Rand, items int) command.Signal {
 }
 
 func TestSearch_IsTheSameWithAndWithoutColumns(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items, words = 3000, 4
 	with, without := newGroup(t, false), newGroupWithin(t, false, 1)
@@ -91,6 +93,7 @@ func TestSearch_RaisesPopularMatchesWhateverTheLimit(t *testing.T) {
 
 // A group without memory keeps no unions of the words that a prefix begins. Items become popular from far behind, and others come and go.
 func TestSearch_IsTheSameWithAndWithoutKeptUnions(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 4000
 	with, without := newGroup(t, false), newGroupWithin(t, false, 1)

@@ -22,6 +22,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // group applies a log to a store.
@@ -207,6 +208,7 @@ func movies(g *group) {
 
 // What must not bring a member down, or make it answer wrongly.
 func TestSearch_InTrouble(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := newGroup(t, false)
 	defer g.close()

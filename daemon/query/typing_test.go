@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // compounds are words that people write together or apart, each in its parts. Some begin like others, and the stems of some are shorter
@@ -92,6 +93,7 @@ func TestTyping_NoKeystrokeLosesAnItemThatTheWholeTextFinds(t *testing.T) {
 }
 
 func TestTyping_KeepsTheMatchesOfEarlierReleases(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		g, texts := drawTyping(t)

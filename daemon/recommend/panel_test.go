@@ -108,6 +108,7 @@ func TestPanel_DependsOnlyOnTheHistories(t *testing.T) {
 
 // A panel is built from many more users than fit, without keeping them all, and in whichever order they arrive.
 func TestPanel_BuildsInBoundedMemory(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const users = 40_000
 	limits := Limits{Entries: users / 2, Least: 2}

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const today = 20_000 * day
@@ -119,6 +121,7 @@ func plainScores(users []History, r Request) (scores map[uint32]float64, parts m
 }
 
 func TestRank_EqualsTheFormulas(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for seed := range uint64(40) {
 		rng := rand.New(rand.NewPCG(seed, 1))

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // group is three replicas on fake disks. Every message that leaves is checked against the disk.
@@ -197,6 +198,7 @@ func TestGroup_TransfersLeadership(t *testing.T) {
 // refused is nowhere, what is unknown is there at most once; and a linearizable read that began
 // after an acknowledgement sees the write, wherever it is asked.
 func TestGroup_AcknowledgedWritesSurvive(t *testing.T) {
+	testenv.Slow(t)
 	g := three(t, 0) // in real time, because the writers never wait
 	leads(t, g.replicas...)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -149,6 +149,7 @@ func genesisOf(n int) membership.Genesis {
 }
 
 func TestReal_ASingleMemberGoesOnWhereItStopped(t *testing.T) {
+	testenv.Slow(t)
 	m, n := create(t, 1, genesisOf(1)), newNetwork(t)
 	for life := range uint64(3) {
 		m.boot(t, n)

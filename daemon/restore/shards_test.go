@@ -26,6 +26,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -206,6 +207,7 @@ func (f *former) compare(fs *simfs.FS, self ident.MemberID) (copies int, d state
 }
 
 func TestShards_AreRestoredAtOneIndexOnAnyNumberOfMembers(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	f := newFormer(t)
 	for members, want := range map[int]int{1: 2, 3: 4, 5: 6} {
@@ -243,6 +245,7 @@ func TestShards_AreRestoredWithTheConfiguredCopies(t *testing.T) {
 }
 
 func TestShards_ARestoreBeginsAgainAfterAPowerLoss(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	f, whole := newFormer(t), simfs.New()
 	f.must(f.restore(whole, 1, 1))

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // pair is a member that stages and one that fetches, with a source between them.
@@ -316,6 +317,7 @@ func (f *tiredFile) SyncTo(n int64) (bool, error) {
 // A file that does not get to the disk, which shows when others have arrived already, voids the artifact:
 // the next attempt brings all of it.
 func TestFetch_BeginsAnewWhenTheDiskFailsBehind(t *testing.T) {
+	testenv.Slow(t)
 	for _, foreground := range []bool{false, true} {
 		for at := int64(1); ; at++ {
 			m, src := pair(t)

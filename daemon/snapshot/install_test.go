@@ -20,6 +20,7 @@ import (
 // I9: the state at i together with the entries i+1 to j is what the entries 1 to j give, wherever
 // state was flushed, the artifact was staged, and the log was cut.
 func TestInstall_IsWhatTheLogGives(t *testing.T) {
+	testenv.Slow(t)
 	rapid.Check(t, func(r *rapid.T) {
 		j := rapid.Uint64Range(3, 60).Draw(r, "j")
 		i := rapid.Uint64Range(2, j).Draw(r, "i")

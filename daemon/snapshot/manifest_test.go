@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
@@ -95,6 +96,7 @@ func TestManifest_EveryBitCounts(t *testing.T) {
 
 // What a manifest says is refused even where its checksum is right: it comes from the network.
 func TestDecodeManifest_RefusesHarm(t *testing.T) {
+	testenv.Slow(t)
 	file := func(name string, size int64) func(*Manifest) {
 		return func(m *Manifest) { m.Files = []File{{Name: name, Bytes: size}} }
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // slow is a store whose checkpoints wait.
@@ -144,6 +145,7 @@ func TestStager_DiscardsWhatFailed(t *testing.T) {
 
 // A table that has rotted, in whatever block, is not shipped.
 func TestStager_ShipsNoRot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	mem := vfs.NewMem()
 	m := member(t, mem, 1, 20)

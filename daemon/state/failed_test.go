@@ -12,11 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // From any change of the disk on, every change fails. Readers see the data that they saw before, and end, while the
 // store is still open: the owner of a failed store closes it only after them.
 func TestStore_ReadersDoNotWaitForAFailedDisk(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for from := int64(1); ; from++ {
 		mem := vfs.NewMem()

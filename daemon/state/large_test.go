@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const bulky = 3 // a table
@@ -47,6 +48,7 @@ func openBulky(t *testing.T, fs vfs.FS) *state.Store {
 // A large store writes its tables through a buffer, and several of them in one flush. Whichever call on a table fails, and
 // although the power is lost then, the store has whole commits, among them all that Flush has confirmed.
 func TestStore_LargeOneKeepsWhatWasFlushed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	base := vfs.NewCrashableMem()
 	if err := create(base); err != nil {

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
 // A disk has far less room than the state takes. Deleted keys from all over the state give their space back, and the disk never
 // overflows. Without any room, Reclaim leaves the store alone and tries again later.
 func TestReclaim_OnAFullDisk(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const keys, valueBytes = 2400, 10 << 10
 	fs := simfs.New()

@@ -11,11 +11,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A scan may take hours. Compactions that replace all files meanwhile must not double the disk space that the store needs,
 // and what the scan reads must not change.
 func TestScan_DoesNotKeepReplacedFiles(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	mem := vfs.NewMem()
 	if err := create(mem); err != nil {

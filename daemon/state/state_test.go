@@ -317,6 +317,7 @@ func TestMetrics_AreThereWhileTheStoreIsOpen(t *testing.T) {
 
 // The store flushes automatically, and FlushedIndex follows.
 func TestCommit_FlushesAsItGoes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s := mustCreate(t, vfs.NewMem())
 	chunk := bytes.Repeat([]byte("incompressible? it does not matter"), 32<<10) // 1 MiB

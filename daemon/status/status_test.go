@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func newParts(t *testing.T, m *opstest.Member, ask ops.Remote) opstest.Parts {
@@ -113,6 +114,7 @@ func TestStatus_NamesWhyARowIsMissing(t *testing.T) {
 }
 
 func TestStatus_BeforeBirth(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := opstest.New(t, opstest.Genesis("a", "b", "c"), "b")
 	m.Uninitialized(membership.Waiting{Name: "a", Reason: "refused"})

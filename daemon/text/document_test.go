@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestSorter_EqualsAStableSort(t *testing.T) {
@@ -34,6 +36,7 @@ func TestSorter_EqualsAStableSort(t *testing.T) {
 
 // Members have analysed different words before, so the cache of an Analyzer must never change a term.
 func TestAnalyzer_DoesNotDependOnEarlierWords(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	used := NewAnalyzer(DefaultLanguage)
 	for i := range 20_000 {

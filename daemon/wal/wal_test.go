@@ -21,6 +21,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
@@ -570,6 +571,7 @@ func TestOpen_CutTail(t *testing.T) {
 // Every bit of a log is flipped: that is damage, unless it is in the last frame or behind it, where it
 // cannot be distinguished from a torn write. What comes back is never something else.
 func TestOpen_FlipEveryBit(t *testing.T) {
+	testenv.Slow(t)
 	d := newDamaged(t)
 	last := d.after[len(d.after)-1]
 	for name, whole := range d.files {
@@ -873,6 +875,7 @@ func TestOpen_Metrics(t *testing.T) {
 
 // On the real file system.
 func TestLog_OperatingSystem(t *testing.T) {
+	testenv.Slow(t)
 	o := Options{Dir: t.TempDir() + "/a/log", FirstSegmentBytes: 4096, SegmentBytes: 1 << 20}
 	mustCreate(t, o, ident.EntryID{Term: 1, Index: 1})
 	l, _ := mustOpen(t, o)

@@ -18,6 +18,7 @@ import (
 // For an application, the death of the leader is one slow write, on any remaining member. The port of a dead process
 // refuses connections, so no member waits for the election timeout (300 ms with the timings of dev).
 func TestCluster_FailsOver(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	failOver(t, 2)
 }

@@ -83,6 +83,7 @@ func (i *importing) views(collection, id string, want uint64) {
 
 // The commands are taken from the page. Odd users like the comedies, and even users the horror films, which more users have rated.
 func TestImport_GettingStartedGivesAPersonalFeed(t *testing.T) {
+	testenv.Slow(t)
 	page, err := os.ReadFile("../../docs/start/getting-started.md")
 	if err != nil {
 		t.Fatal(err)

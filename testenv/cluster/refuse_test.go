@@ -8,11 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // What an operator does by mistake is refused in words that name the mistake, with an exit code of
 // its class.
 func TestServe_RefusesMistakes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	binary := Binary(t)
 	c := Start(t, binary, Options{Nodes: 1})

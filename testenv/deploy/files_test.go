@@ -106,6 +106,7 @@ func TestQueries_NameMetricsOfMembers(t *testing.T) {
 
 // The command of an alert or a check is one that tidalctl has.
 func TestAlerts_NameCommands(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	commands := map[string]string{}
 	for _, c := range doctor.Symptoms() {

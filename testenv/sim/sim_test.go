@@ -27,7 +27,7 @@ var (
 	seedFlag     = flag.Uint64("seed", 0, "play this one seed, and nothing else")
 	traceFlag    = flag.String("trace", "", "with -seed: write all that happens to this file")
 	aloneFlag    = flag.Bool("alone", false, "with -repeat: in this process")
-	seedsFlag    = flag.Uint64("seeds", seedCount(4, 10), "play this many seeds")
+	seedsFlag    = flag.Uint64("seeds", seedCount(1, 10), "play this many seeds")
 	firstFlag    = flag.Uint64("first", 1, "the first of them")
 	shardedFlag  = flag.Uint64("sharded", seedCount(0, 6), "play this many seeds with a sharded collection")
 	restoredFlag = flag.Uint64("restored", seedCount(0, 6), "play this many seeds that begin with a backup")

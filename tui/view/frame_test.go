@@ -137,6 +137,7 @@ var sgr = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 // Colour only repeats what words and shapes say.
 func TestFrame_ReadsTheSameWithoutColor(t *testing.T) {
+	testenv.Slow(t)
 	for _, scene := range scenes.All() {
 		for _, size := range sizes {
 			s := screen(scene, viewmodel.Choices{})

@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // repeating is an endless file.
@@ -39,6 +41,7 @@ func openEndless(t testing.TB, head, row string) *Reader {
 }
 
 func TestReader_DoesNotAllocateForARow(t *testing.T) {
+	testenv.Slow(t)
 	for _, f := range endlessFiles {
 		r := openEndless(t, f.head, f.row)
 		if n := testing.AllocsPerRun(1000, func() {

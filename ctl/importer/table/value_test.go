@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestColumns_Types(t *testing.T) {
@@ -60,6 +62,7 @@ func TestColumns_Dates(t *testing.T) {
 }
 
 func TestColumns_AfterTheLookAhead(t *testing.T) {
+	testenv.Slow(t)
 	head := "n;b;d;e\n" + strings.Repeat("1;true;13/04/2025;\n", lookAheadRows)
 	checkEnds(t, []fileCase{
 		{name: "text among numbers", file: head + "x\n2\n", want: rows(`refused line 10002: column "n": "x" is not a number; --text n keeps the column as text`, "n=2")},

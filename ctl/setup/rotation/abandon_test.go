@@ -63,6 +63,7 @@ func TestAbandon_GoesBackWithoutAFailingRequest(t *testing.T) {
 }
 
 func TestRun_DoesNotUndoARevocationByHand(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	q := Request{Kind: APIKey, Key: "gateway"}
@@ -86,6 +87,7 @@ func TestRun_DoesNotUndoARevocationByHand(t *testing.T) {
 }
 
 func TestRun_OnlyEndsOnceTheOldSecretIsDeleted(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	q := Request{Kind: APIKey, Key: "gateway"}
@@ -107,6 +109,7 @@ func TestRun_OnlyEndsOnceTheOldSecretIsDeleted(t *testing.T) {
 }
 
 func TestRun_AsksOnlyIfTheOldSecretIsInUse(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
@@ -141,6 +144,7 @@ func TestRun_AsksOnlyIfTheOldSecretIsInUse(t *testing.T) {
 }
 
 func TestRun_RenewsAYearAfterAnUnconfirmedRenewal(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
@@ -161,6 +165,7 @@ func TestRun_RenewsAYearAfterAnUnconfirmedRenewal(t *testing.T) {
 }
 
 func TestRun_KeepsTheNamesOfCertificates(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 

@@ -50,6 +50,7 @@ func (c *fakeCluster) expectNoMemberAccepts(secret string) {
 }
 
 func TestRun_RevokesADeletedKeyAndShipsNoOtherEdit(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := withContractor(t)
 	c.editKeys(func(keys credential.KeyFile) credential.KeyFile {

@@ -97,6 +97,7 @@ func TestRun_ReplacesTheCredentialWithoutAFailingRequest(t *testing.T) {
 }
 
 func TestRun_LeavesRestartedMembersTheRevokedSecret(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	q := Request{Kind: APIKey, Key: "gateway"}
 	for _, abandon := range []bool{false, true} {
@@ -202,6 +203,7 @@ func TestRun_WithAMemberThatIsDown(t *testing.T) {
 }
 
 func TestRun_GivesARemovedMemberNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	c.removed = c.hosts[2:]
@@ -244,6 +246,7 @@ func TestRun_InstallsNothingWithoutARoster(t *testing.T) {
 }
 
 func TestRun_ChecksAMemberThatJoinsWhileClientsPrepare(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	dir := c.dir()
@@ -265,6 +268,7 @@ func TestRun_ChecksAMemberThatJoinsWhileClientsPrepare(t *testing.T) {
 }
 
 func TestRun_WaitsForThePublishersOfAHub(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for publishers, want := range []Outcome{Finished, AwaitingClients} {
 		c := newCluster(t)
@@ -280,6 +284,7 @@ func TestRun_WaitsForThePublishersOfAHub(t *testing.T) {
 }
 
 func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	o := Options{Install: c.install, ClientsReady: true, Token: func() string { return gatewaySecret }}
@@ -290,6 +295,7 @@ func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
 }
 
 func TestRun_AfterExpiry(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for kind, age := range map[Kind]time.Duration{Certificates: 2 * setup.DefaultLifetime, Authority: 11 * setup.DefaultLifetime} {
 		synctest.Test(t, func(t *testing.T) {
@@ -310,6 +316,7 @@ func TestRun_AfterExpiry(t *testing.T) {
 }
 
 func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	rotate := func(q Request) {
@@ -409,6 +416,7 @@ func TestCheckStart_WarnsOfDoubleCountsUntilTheUpgradeIsFinal(t *testing.T) {
 }
 
 func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	for _, q := range []Request{{Kind: Authority}, {Kind: APIKey, Key: "gateway"}} {

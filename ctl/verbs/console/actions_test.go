@@ -7,10 +7,12 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
 func TestActions_FitTheState(t *testing.T) {
+	testenv.Slow(t)
 	const name = "ap-south"
 	row := func(edit func(*api.Region)) func(*api.Status) {
 		return func(s *api.Status) { edit(scenes.Row(s, name)) }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -46,6 +47,7 @@ func logOfSizes(sizes []int, requests *atomic.Int64) func(http.ResponseWriter, *
 }
 
 func TestFeedsPoller_ShowsTheNewestChangesAfterABulkLoad(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for name, sizes := range map[string][]int{
 		"one write after a load":     append(slices.Repeat([]int{1000}, 40), 1),

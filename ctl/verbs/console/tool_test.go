@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/verbstest"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -103,6 +104,7 @@ func TestInvocation_AddsFlagsWhereTheyCount(t *testing.T) {
 }
 
 func TestConsoleTool_EveryActionIsACommandWithADryRun(t *testing.T) {
+	testenv.Slow(t)
 	tool := toolAt(t, nil)
 	for _, kind := range []string{"member", "shard", "feed", "operation", "fault", "drill", "finding"} {
 		args := []string{"1"}

@@ -209,6 +209,7 @@ func drawPicture(r *rand.Rand) Picture {
 }
 
 func TestRelief_ComesToRest(t *testing.T) {
+	testenv.Slow(t)
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 3000 {
 		p := drawPicture(r)
@@ -223,6 +224,7 @@ func TestRelief_ComesToRest(t *testing.T) {
 }
 
 func TestSide_WritesOutlastTheSpareVoters(t *testing.T) {
+	testenv.Slow(t)
 	r := rand.New(rand.NewPCG(2, 1))
 	for range testenv.Cases(3000) {
 		p := drawPicture(r)

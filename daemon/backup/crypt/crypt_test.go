@@ -22,6 +22,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const secret = "a secret row"
@@ -87,6 +88,7 @@ func noPlaintext(t *testing.T, dir backup.Dir) {
 }
 
 func TestStore_FilesAreThoseOfAge(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	hybrid := must(age.GenerateHybridIdentity())
 	name := []string{hybrid.Recipient().String()}
@@ -113,6 +115,7 @@ func TestStore_FilesAreThoseOfAge(t *testing.T) {
 }
 
 func TestStore_DamageIsFoundAndRepairedWithoutTheIdentity(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r, ids := newKey()
 	dir, other := backup.Dir{Path: t.TempDir()}, strings.ToUpper(secret)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const items = 20_000
@@ -161,6 +162,7 @@ func frontOfSort(scores map[uint32]uint32, among text.Set, limit int) (all []Sco
 }
 
 func TestTop_IsTheFrontOfASort(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 40 {

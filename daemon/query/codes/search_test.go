@@ -249,6 +249,7 @@ func checkCache(t *testing.T, budget *memory.Budget, view *state.View) (ordered 
 }
 
 func TestSearch_WhileOthersSearchAndCommit(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r, b := rand.New(rand.NewPCG(8, 9)), newBench(t, 0)
 	b.change(r, 1, testNext, 0.95)
@@ -271,6 +272,7 @@ func TestSearch_WhileOthersSearchAndCommit(t *testing.T) {
 
 // Warm ends, also if the codes do not fit or commits overtake its views. It leaves no step to the searches.
 func TestWarm(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const segments = testNext/segmentItems + 1
 	for _, c := range []struct {
@@ -332,6 +334,7 @@ func TestWarm(t *testing.T) {
 
 // After some searches, a search reads no codes from the store, also after changes.
 func TestSearch_CatchesUp(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r, b := rand.New(rand.NewPCG(10, 11)), newBench(t, 0)
 	b.change(r, 1, testNext, 0.7)

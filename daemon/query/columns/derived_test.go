@@ -50,6 +50,7 @@ func TestAttribute_BesideAMapHasAColumn(t *testing.T) {
 }
 
 func TestAttribute_ThatIsAddedToAFullPlaceGetsAColumn(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 700
 	for name, users := range map[string]int{"small maps": 50, "large maps": 100} {

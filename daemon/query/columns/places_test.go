@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 var geoJSON = filter.Spelling{GeoJSON: "at"}
@@ -72,6 +73,7 @@ func checkLocations(t *testing.T, c *Columns, spelling filter.Spelling) {
 }
 
 func TestLocations_FollowWritesAndEvictionsInEveryView(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 6
 	for spelling := range locationFormats {

@@ -23,6 +23,7 @@ func withPending(t *testing.T) *group {
 }
 
 func TestCommit_NotesAWriteOnceHoweverManyAttributesWereRead(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := withPending(t)
 	for i := range 500 {

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Once the log uses notes, the digest covers no detail of a refusal, and each note goes when its record does.
 func TestState_HasProseOnlyInNotes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	steps := recordedLog(t)
 	for _, last := range []string{"notes parts refusals", "notes parts sources are evicted", steps[len(steps)-1].Name} {

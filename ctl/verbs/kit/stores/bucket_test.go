@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const bucketPlace = "s3://backups/orders"
@@ -107,6 +108,7 @@ func serveBucket(t *testing.T, b *lockedBucket) backup.Store {
 }
 
 func TestBucket_ContinuesTransfersThatBreak(t *testing.T) {
+	testenv.Slow(t)
 	b := &lockedBucket{flaky: true}
 	ctx, store, want := t.Context(), serveBucket(t, b), "0123456789"
 	if err := store.Put(ctx, "objects/a", strings.NewReader(want), 10); err != nil {

@@ -142,6 +142,7 @@ func TestRun_NeverClaimsWhatTheStoreLacksAndNeverLosesAMoment(t *testing.T) {
 }
 
 func TestRun_KeepsFewFiles(t *testing.T) {
+	testenv.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1)
 		stop := w.follow(0)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // save saves a full backup as "backup save" does, and returns its index.
@@ -23,6 +25,7 @@ func (w *world) logged(text string) (lines []string) {
 }
 
 func TestRun_LeavesNoHoleBeforeABackupThatOvertakesIt(t *testing.T) {
+	testenv.Slow(t)
 	for name, c := range map[string]struct {
 		fullEvery time.Duration
 		happens   func(*testing.T, *world)
@@ -55,6 +58,7 @@ func TestRun_LeavesNoHoleBeforeABackupThatOvertakesIt(t *testing.T) {
 }
 
 func TestRun_CopiesTheLogBeforeBackupsThatWereSavedWhileItWasDown(t *testing.T) {
+	testenv.Slow(t)
 	for dropped := range 4 { // The members lack the log before this many of the three backups.
 		for _, limit := range []int{0, 7} {
 			t.Run(fmt.Sprintf("dropped %d, limit %d", dropped, limit), func(t *testing.T) {
