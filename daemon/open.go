@@ -335,7 +335,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 		Beat: d.beat, Dial: d.opts.Dial, Resolve: d.resolver.Resolve, OnMoved: d.resolver.Move, Paths: &d.paths,
 		Self: h.SelfHello, Handler: h, Keys: d.peerKeys,
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
-		Outboxes: h, Progress: m.Monitor(), Services: d.requests.Register,
+		Outboxes: h, Progress: m.Monitor(), Bypasses: m.Leadership(), Services: d.requests.Register,
 		OnStatus: h.PeerChanged, OnRefusedConnection: m.Leadership().PeerGone,
 		Introduce: h.Introduce, OnOtherCluster: h.OtherCluster,
 		OnDuplicate: h.PeerDuplicated, OnClock: m.PeerClock, Now: d.opts.Now,

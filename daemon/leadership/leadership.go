@@ -52,6 +52,9 @@ type Options struct {
 	StaysWhenSlow bool
 	// Connected returns the peers that are connected, in any order.
 	Connected func() []ident.MemberID
+	// Connect and Distance measure the bandwidth and the latency to a member. Only RunBandwidthTests needs them.
+	Connect  func(ctx context.Context, addr string, bytes int) (bytesPerSecond float64, failure string)
+	Distance func(addr string) peer.Distance
 
 	Tick          time.Duration // of the raft clock
 	ElectionTicks int
@@ -74,6 +77,7 @@ type Leadership struct {
 	deposal deposal
 
 	handovers handovers
+	bandwidth bandwidthTests
 }
 
 // spell is a time in which a leader is not well, or only for less than relapseWithin.
@@ -88,6 +92,7 @@ type spell struct {
 func New(o Options) *Leadership {
 	set := metric.Set{Registerer: o.Metrics}
 	l := &Leadership{opts: o, transfers: set.Counters("tidal_member_handovers_total", "Leadership transfers that this member started automatically.", "reason")}
+	l.bandwidth.requests = make(chan peer.Bypass, 1)
 	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed, becauseStuck, becauseSlow, becauseLinks} {
 		l.transfers.WithLabelValues(reason)
 	}

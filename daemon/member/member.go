@@ -260,6 +260,7 @@ func New(o Options) *Member {
 		Monitor: m.monitor, StaysWhenSlow: o.StaysWhenSlow,
 		Self: self, Roster: m.Roster, Participating: m.participating, Connected: func() []ident.MemberID { return m.handler.connected.all() },
 		Clocks: func() leadership.Clocks { return m.voters() }, Probe: m.prober.members, Space: m.space,
+		Connect: o.Probes.Connect, Distance: o.Distance,
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Journal: o.Journal, Metrics: o.Metrics,
 	})
 	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
@@ -417,6 +418,7 @@ func (m *Member) Start() error {
 	restarted := m.opts.Dir.Member().ID != 0
 	m.done.Go(func() { m.watchCommits(ctx, restarted) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
+	m.done.Go(func() { m.leadership.RunBandwidthTests(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
 	m.done.Go(func() { m.handler.rollback.Run(ctx) })
 	m.done.Go(func() { m.copies.Run(ctx) })

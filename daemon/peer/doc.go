@@ -8,8 +8,8 @@
 //
 // Guarantees: Send never blocks, and its queues are bounded. Messages of one stream arrive in order, each at most
 // once. The Handler only gets messages whose sender is the member of the handshake and whose receiver is this member.
-// Messages can be lost; raft sends them again, and lost ones are counted by reason. While a large frame from a
-// leader is arriving, the Handler also gets heartbeats on that leader's behalf; see liveness.go.
+// Messages can be lost; raft sends them again, and lost ones are counted by reason. A heartbeat that is stuck
+// behind a large frame may also arrive early, over the pair's other stream; see bypass.go.
 //
 // A member may have a table of faults, for drills: Faults, enforced here and in package proxy. A fault drops or
 // delays what is sent. Streams stay open and become silent, as in a network that loses packets.

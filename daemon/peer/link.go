@@ -94,6 +94,9 @@ type link struct {
 	pinged     atomic.Int64  // when the last ping left, likewise; also its number
 	asked      atomic.Uint64 // the peer's own ping that is not answered; 0: none
 
+	// unansweredAt is when the oldest heartbeat was queued to which the peer has not responded, like contactAt; 0: none.
+	unansweredAt atomic.Int64
+
 	// These are IP addresses, or nil. See leads.go.
 	lead, reached atomic.Pointer[string]
 
@@ -136,6 +139,9 @@ func (l *link) enqueue(g ident.GroupID, m *pb.Message) {
 	if p.bytes > MaxMessageBytes-frameBytes {
 		l.net.metrics.dropped(l.label, dropTooLarge, 1)
 		return
+	}
+	if m.GetType() == pb.MsgHeartbeat {
+		l.bypassIfUnanswered(g, m)
 	}
 	if d := l.net.opts.Faults.Judge(l.party(), Out).Delay; d > 0 {
 		p.due = int64(l.net.elapsed() + d)
@@ -332,7 +338,7 @@ func (l *link) handshake(ctx context.Context, c *Conn) (grpc.BidiStreamingClient
 	return stream, hello, nil
 }
 
-// read takes pongs until the stream ends.
+// read takes pongs and bypassing heartbeats until the stream ends.
 func (l *link) read(stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame]) error {
 	for {
 		f, err := stream.Recv()
@@ -343,6 +349,9 @@ func (l *link) read(stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame])
 			continue
 		}
 		l.noteContact()
+		if len(f.GetBatches()) > 0 {
+			l.receiveBypass(f)
+		}
 		if ping := f.GetPing(); ping != 0 { // is this process alive?
 			l.asked.Store(ping)
 			beat.Wake(l.wake)

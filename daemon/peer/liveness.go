@@ -4,23 +4,20 @@ import (
 	"context"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
-// On a slow link, heartbeats and pings wait behind bulk data (head-of-line blocking): one full frame takes 3.5 s at
-// 300 kB/s. The receiver therefore treats the arriving bytes themselves as evidence that the sender is alive.
+// On a slow link, pings wait behind bulk data (head-of-line blocking): one full frame takes 3.5 s at 300 kB/s. The
+// receiver therefore treats the arriving bytes as evidence that the link works. They say nothing about the sender,
+// which may have stepped down or frozen since it wrote them.
 const (
 	// An incomplete frame counts as progress each time both this many bytes have arrived and this much time has passed.
-	// A link that carries less than progressBytes per election timeout is treated as down.
-	progressBytes    = 32 << 10
+	progressBytes    = 16 << 10
 	progressInterval = 50 * time.Millisecond
 
 	// replyEvery is how often the receiver of bulk data sends something back. gRPC's keepalive closes a connection on
@@ -54,47 +51,89 @@ func (c *meteredConn) Read(p []byte) (int, error) {
 // LocalAddr returns the inflow, because addresses are the only part of a connection that gRPC exposes to handlers.
 func (c *meteredConn) LocalAddr() net.Addr { return &c.inflow }
 
-// inflow detects that a frame is arriving slowly but steadily.
+// inflow measures the frame that is arriving on a connection.
 type inflow struct {
 	net.Addr
 	progress chan struct{} // capacity 1
 
-	bytes atomic.Int64 // read since the last complete frame or progress signal
-	since time.Time    // when the first of those bytes was read; owned by the connection's reader
+	mu          sync.Mutex
+	frame       arrival // since the last complete frame
+	step        arrival // since the last complete frame or progress signal
+	hasProgress bool    // the frame has made progress since takeProgress was last called
 }
 
-func (f *inflow) add(n int) {
-	bytes := f.bytes.Add(int64(n))
-	if bytes == int64(n) {
-		f.since = time.Now()
+// arrival counts the bytes that were read since a point in time.
+type arrival struct {
+	bytes int
+	since time.Time // when the first of them was read
+}
+
+func (a *arrival) add(bytes int) {
+	if a.bytes == 0 {
+		a.since = time.Now()
 	}
-	if bytes >= progressBytes && time.Since(f.since) >= progressInterval {
-		f.bytes.Store(0)
+	a.bytes += bytes
+}
+
+func (f *inflow) add(bytes int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.frame.add(bytes)
+	f.step.add(bytes)
+
+	if f.step.bytes >= progressBytes && time.Since(f.step.since) >= progressInterval {
+		f.step = arrival{}
+		f.hasProgress = true
 		beat.Wake(f.progress)
 	}
 }
 
-// liveness stands in for the heartbeats and pings that are queued behind the frames of one inbound stream.
+// completeFrame starts the measurement of the next frame.
+func (f *inflow) completeFrame() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.frame = arrival{}
+	f.step = arrival{}
+	f.hasProgress = false
+}
+
+// bytesPerSecond returns the average rate at which the incomplete frame has been arriving, or 0 if there is none.
+func (f *inflow) bytesPerSecond() float64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return float64(f.frame.bytes) / max(time.Since(f.frame.since), progressInterval).Seconds()
+}
+
+// takeProgress reports whether the incomplete frame has made progress since the last call.
+func (f *inflow) takeProgress() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	hadProgress := f.hasProgress
+	f.hasProgress = false
+	return hadProgress
+}
+
+// liveness keeps one inbound stream, and the link that it belongs to, from timing out while large frames arrive. Its
+// goroutine also sends the bypassing heartbeats that travel in the stream's other direction.
 type liveness struct {
-	net     *Network
-	session *session
-	self    ident.MemberID
-	inflow  *inflow
+	net      *Network
+	session  *session
+	inflow   *inflow
+	bypasses chan *peerpb.Frame // capacity 1
 
 	mu        sync.Mutex
-	group     ident.GroupID
-	term      uint64 // in which the sender led, according to its last message; 0 if it did not
 	repliedAt time.Time
 }
 
 // watchLiveness starts watching the stream whose context is ctx. The caller must call stop.
-func (n *Network) watchLiveness(ctx context.Context, s *session, self ident.MemberID) (l *liveness, stop func()) {
-	l = &liveness{net: n, session: s, self: self, inflow: &inflow{}, repliedAt: time.Now()}
+func (n *Network) watchLiveness(ctx context.Context, s *session) (l *liveness, stop func()) {
+	l = &liveness{net: n, session: s, inflow: &inflow{}, bypasses: make(chan *peerpb.Frame, 1), repliedAt: time.Now()}
 	if p, ok := grpcpeer.FromContext(ctx); ok {
 		if metered, ok := p.LocalAddr.(*inflow); ok {
 			l.inflow = metered
 		}
 	}
+	s.liveness.Store(l)
 
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -105,6 +144,8 @@ func (n *Network) watchLiveness(ctx context.Context, s *session, self ident.Memb
 				return
 			case <-l.inflow.progress:
 				l.progressed()
+			case f := <-l.bypasses:
+				_ = s.send(f) // If the stream has broken, the next receive reports it.
 			}
 		}
 	})
@@ -115,32 +156,16 @@ func (n *Network) watchLiveness(ctx context.Context, s *session, self ident.Memb
 	}
 }
 
-// received records a complete frame, before its messages are delivered.
+// received records a complete frame.
 func (l *liveness) received(f *peerpb.Frame) {
-	l.inflow.bytes.Store(0)
+	l.inflow.completeFrame()
 
-	l.mu.Lock()
-	for _, batch := range f.GetBatches() {
-		for _, m := range batch.GetMessages() {
-			l.group = ident.GroupID(batch.GetGroup())
-			l.term = leaderTerm(m)
-		}
-	}
 	if f.GetPing() != 0 {
+		l.mu.Lock()
 		l.repliedAt = time.Now() // The pong is a reply.
+		l.mu.Unlock()
 	}
-	l.mu.Unlock()
-
 	l.replyIfDue()
-}
-
-// leaderTerm returns the term of a message that only a leader sends, and 0 for any other message.
-func leaderTerm(m *pb.Message) uint64 {
-	switch m.GetType() {
-	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap, pb.MsgReadIndexResp:
-		return m.GetTerm()
-	}
-	return 0
 }
 
 // progressed handles the arrival of another part of a frame.
@@ -149,20 +174,8 @@ func (l *liveness) progressed() {
 		return
 	}
 
-	sender := l.session.hello.Member
-	if link := l.net.link(sender); link != nil {
+	if link := l.net.link(l.session.hello.Member); link != nil {
 		link.noteReceived()
-	}
-
-	l.mu.Lock()
-	group, term := l.group, l.term
-	l.mu.Unlock()
-
-	// The heartbeat resets the follower's election timer, and the response satisfies the leader's quorum check. It
-	// commits nothing and confirms no read, so to Raft it is a delayed copy of the term's first heartbeat.
-	if term != 0 {
-		heartbeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(sender)), To: new(uint64(l.self)), Term: &term}
-		l.net.opts.Handler.Deliver(sender, group, []*pb.Message{heartbeat})
 	}
 	l.replyIfDue()
 }

@@ -5,9 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
@@ -19,67 +16,71 @@ func (r *replyCounter) Send(*peerpb.Frame) error {
 	return nil
 }
 
-// newLiveness returns member 2's view of a stream from member 1, whose last message had the given type.
-func newLiveness(t *testing.T, last pb.MessageType) (*liveness, chan delivery, *replyCounter) {
+// inboundStream is member 2's end of a stream from member 1, without a network or goroutines.
+type inboundStream struct {
+	*liveness
+	link      *link // from member 2 to member 1
+	delivered chan delivery
+	replies   *replyCounter
+}
+
+func newInboundStream(t *testing.T, opts Options) inboundStream {
 	m := &member{id: 2, delivered: make(chan delivery, 1000)}
-	network := New(Options{Self: m.self, Handler: handler{m}})
+	opts.Self = m.self
+	opts.Handler = handler{m}
+	network := New(opts)
 	t.Cleanup(network.Stop)
 
 	replies := &replyCounter{}
+	session, _ := network.sessions.open(Hello{Member: 1}, replies)
 	l := &liveness{
 		net:       network,
-		session:   &session{hello: Hello{Member: 1}, stream: replies},
-		self:      m.id,
+		session:   session,
 		inflow:    &inflow{progress: make(chan struct{}, 1)},
+		bypasses:  make(chan *peerpb.Frame, 1),
 		repliedAt: time.Now(),
 	}
-	for _, kind := range []pb.MessageType{pb.MsgHeartbeat, last} {
-		sent := &pb.Message{Type: &kind, Term: new(uint64(7)), Commit: new(uint64(9)), Context: []byte("a read")}
-		l.received(&peerpb.Frame{Batches: []*peerpb.Batch{{Messages: []*pb.Message{sent}}}})
-	}
-	return l, m.delivered, replies
+	session.liveness.Store(l)
+	return inboundStream{liveness: l, link: newLink(network, Peer{ID: 1}), delivered: m.delivered, replies: replies}
 }
 
-func TestLiveness_StandsInForQueuedHeartbeats(t *testing.T) {
+// arrive lets a tenth of a second pass, in which part of a frame is read.
+func (s inboundStream) arrive(bytes int) {
+	time.Sleep(100 * time.Millisecond)
+	s.inflow.add(bytes)
+	if len(s.inflow.progress) > 0 {
+		<-s.inflow.progress
+		s.progressed()
+	}
+}
+
+func TestLiveness_RepliesToBulkDataButDeliversNothing(t *testing.T) {
 	for name, tc := range map[string]struct {
-		last                pb.MessageType
 		bytesPerRead        int
 		wholeFrames, fenced bool
-		heartbeats, replies int
+		replies             int
 	}{
-		"a large frame":               {last: pb.MsgApp, bytesPerRead: 16 << 10, heartbeats: 15, replies: 1},
-		"a trickle":                   {last: pb.MsgApp, bytesPerRead: 1 << 10},
-		"a backlog of small frames":   {last: pb.MsgApp, bytesPerRead: 16 << 10, wholeFrames: true, replies: 1},
-		"a leader that stepped down":  {last: pb.MsgPreVote, bytesPerRead: 16 << 10, replies: 1},
-		"a process that was replaced": {last: pb.MsgApp, bytesPerRead: 16 << 10, fenced: true},
+		"a large frame":               {bytesPerRead: 16 << 10, replies: 1},
+		"a trickle":                   {bytesPerRead: 256},
+		"a backlog of small frames":   {bytesPerRead: 16 << 10, wholeFrames: true, replies: 1},
+		"a process that was replaced": {bytesPerRead: 16 << 10, fenced: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l, delivered, replies := newLiveness(t, tc.last)
-				l.session.fenced.Store(tc.fenced)
+				s := newInboundStream(t, Options{})
+				s.received(heartbeatFrame(1, 2))
+				s.session.fenced.Store(tc.fenced)
 
 				for range 30 {
-					time.Sleep(100 * time.Millisecond)
-					l.inflow.add(tc.bytesPerRead)
+					s.arrive(tc.bytesPerRead)
 					if tc.wholeFrames {
-						l.received(&peerpb.Frame{})
-					}
-					if len(l.inflow.progress) > 0 {
-						<-l.inflow.progress
-						l.progressed()
+						s.received(&peerpb.Frame{})
 					}
 				}
 
-				if len(delivered) != tc.heartbeats || replies.frames != tc.replies {
-					t.Errorf("%d heartbeats and %d replies, want %d and %d", len(delivered), replies.frames, tc.heartbeats, tc.replies)
-				}
-
-				// With a commit index or a context, the heartbeat would claim something that the leader has not said.
-				want := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(uint64(7))}
-				for range len(delivered) {
-					if got := (<-delivered).msgs[0]; !proto.Equal(got, want) {
-						t.Fatalf("delivered %v, want %v", got, want)
-					}
+				// The sender may have stepped down or frozen since it wrote these bytes.
+				if len(s.delivered) != 0 || s.replies.frames != tc.replies {
+					t.Errorf("%d messages and %d replies, want 0 and %d", len(s.delivered), s.replies.frames, tc.replies)
 				}
 			})
 		})

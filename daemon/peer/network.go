@@ -91,6 +91,9 @@ type Options struct {
 	// Progress exchanges the measurements of the members with every ping. May be nil.
 	Progress Progress
 
+	// Bypasses decides about heartbeats that overtake a congested stream. nil: none are sent or accepted.
+	Bypasses Bypasses
+
 	// Faults is the fault table. nil: there are no drills.
 	Faults *Faults
 

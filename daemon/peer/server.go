@@ -143,7 +143,7 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		l.offerLead(source)
 		beat.Wake(l.hint) // it is up: our own stream to it need not wait for its pause to end
 	}
-	live, stopWatching := s.net.watchLiveness(stream.Context(), here, reply.Member)
+	live, stopWatching := s.net.watchLiveness(stream.Context(), here)
 	defer stopWatching()
 	deliver := func(g ident.GroupID, msgs []*pb.Message) { s.net.opts.Handler.Deliver(hello.Member, g, msgs) }
 	missed := false // a fault dropped what is said only once
@@ -173,6 +173,7 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		}
 		if l := s.net.link(hello.Member); l != nil {
 			l.noteReceived()
+			l.noteResponses(f)
 			if f.GetPing() != 0 { // A lead lasts for one attempt, and this one is still good.
 				l.offerLead(source)
 			}

@@ -44,6 +44,8 @@ type session struct {
 	done   chan struct{} // closed: the stream has ended
 	fenced atomic.Bool
 
+	liveness atomic.Pointer[liveness] // nil until the handshake is complete
+
 	ping   atomic.Uint64 // the number of the last ping
 	answer chan struct{} // capacity 1: it was answered
 
@@ -170,6 +172,16 @@ func (all *sessions) open(h Hello, stream sender) (*session, bool) {
 	}
 	all.newest[h.Member] = s
 	return s, true
+}
+
+// livenessOf returns the liveness of the stream that member id has open to this member, or nil.
+func (all *sessions) livenessOf(id ident.MemberID) *liveness {
+	all.Lock()
+	defer all.Unlock()
+	if s := all.newest[id]; s != nil {
+		return s.liveness.Load()
+	}
+	return nil
 }
 
 // isNewest reports whether the member of s has opened no session since.

@@ -47,6 +47,9 @@ type loop struct {
 	// standIn counts the ticks until this replica campaigns to replace a lost leader; 0: it does not.
 	standIn int
 
+	// commitAtTick is the commit index at the previous tick.
+	commitAtTick uint64
+
 	// transfer is the call of TransferLeader under way; nil: none.
 	transfer *transfer
 	// moving says that leadership may be moving; the machine knows.
@@ -165,6 +168,7 @@ func (l *loop) handle(e any) {
 
 // tick is one tick of the raft clock.
 func (l *loop) tick() {
+	l.watchCommit() // before the tick's heartbeats leave, because they report the result
 	l.step(consensus.Input{Tick: true})
 	if l.standIn > 0 {
 		if l.standIn--; l.standIn == 0 {

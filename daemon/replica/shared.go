@@ -30,6 +30,7 @@ type shared struct {
 	applied       appliedIndex
 	appliedWrites atomic.Uint64 // of clients
 	appliedBytes  atomic.Uint64 // of payloads
+	stalledTicks  atomic.Int64  // see Replica.CommitStalled
 	speed         applySpeed
 	received      atomic.Int64 // bytes of peer messages in inbox
 

@@ -68,23 +68,25 @@ func (s *slowSite) throttle(m *machine) {
 	}
 }
 
-// load writes batches through the leader, and returns the last one's log index. The items hold random data, which keeps
-// a snapshot from compressing to nothing.
-func (s *slowSite) load(batches int) (index uint64) {
+// nextBatch returns the items of another batch. They hold random data, which keeps a snapshot from compressing to nothing.
+func (s *slowSite) nextBatch() (items []map[string]any) {
 	const itemsPerBatch = 20
+	s.batches++
+	random := rand.NewChaCha8([32]byte{byte(s.batches)})
+
+	for i := range itemsPerBatch {
+		photo := make([]byte, base64.StdEncoding.DecodedLen(batchBytes/itemsPerBatch))
+		_, _ = random.Read(photo) // It cannot fail.
+		items = append(items, map[string]any{"collection": "photos", "id": fmt.Sprint(s.batches, "-", i), "photo": photo})
+	}
+	return items
+}
+
+// load writes batches through the leader, and returns the last one's log index.
+func (s *slowSite) load(batches int) (index uint64) {
 	for range batches {
-		s.batches++
-		random := rand.NewChaCha8([32]byte{byte(s.batches)})
-
-		var items []map[string]any
-		for i := range itemsPerBatch {
-			photo := make([]byte, base64.StdEncoding.DecodedLen(batchBytes/itemsPerBatch))
-			_, _ = random.Read(photo) // It cannot fail.
-			items = append(items, map[string]any{"collection": "photos", "id": fmt.Sprint(s.batches, "-", i), "photo": photo})
-		}
-
 		var written struct{ Index uint64 }
-		r := s.request(http.MethodPost, s.url(s.leader)+"/items", items)
+		r := s.request(http.MethodPost, s.url(s.leader)+"/items", s.nextBatch())
 		if !r.succeeded() || json.Unmarshal(r.body, &written) != nil {
 			s.fail("batch %d got %d: %s", s.batches, r.status, r.body)
 		}

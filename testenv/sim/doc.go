@@ -37,6 +37,7 @@
 //   - nonvoters.go: a non-voter never votes, campaigns or leads, is in no set of voters, and keeps its role until it is
 //     promoted by request, also over the loss of its disk
 //   - guarantee.go: every write to a shard is on as many disks as the shard has copies, less those that were lost
+//   - slowleader.go: a majority with good links keeps committing while a leader's large write crosses slow links
 //   - address.go: after members moved, or exchanged addresses, all of them and the log agree on the new addresses
 //
 // Logs are kept short. So members that were away fetch artifacts, over connections that break, and install them, as

@@ -26,6 +26,7 @@ type network struct {
 	c *cluster
 	conditions
 	cuts map[link]int // how many faults cut the link
+	slow *slowLinks   // nil: no link is slow
 }
 
 func newNetwork(c *cluster) network {
@@ -68,8 +69,9 @@ func (n *network) send(from *member, msg *pb.Message) {
 		c.sometimes("message doubled")
 	}
 	as := sender{from, from.life, from.as}
+	queued := n.slowDelay(as, to, msg, b)
 	for range copies {
-		delay := c.plan.tick/200 + c.upTo(n.delayMax)
+		delay := queued + c.plan.tick/200 + c.upTo(n.delayMax)
 		if c.chance(n.stray) {
 			delay = c.upTo(maxStray)
 			c.sometimes("message late by minutes")
@@ -108,4 +110,5 @@ func (n *network) heal() {
 	clear(n.cuts)
 	n.conditions = n.c.plan.network
 	n.stray = 0
+	n.slow = nil
 }

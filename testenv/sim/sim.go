@@ -58,6 +58,8 @@ type Options struct {
 	NonVoters bool
 	// UnevenDisks makes a third of the faults full disks, many of which have no room for a snapshot beside the state.
 	UnevenDisks bool
+	// SlowLeaders replaces all faults with leaders that send a large write on slow links.
+	SlowLeaders bool
 	// Restore is the backup with which the cluster begins, see SaveFormer; nil: it begins without data.
 	Restore *restore.Backup
 	// Each is called after every event with the hash of what happened so far, in the calls of every file
@@ -240,6 +242,7 @@ func newCluster(seed uint64, opts Options) *cluster {
 	if opts.Shards && seed%2 == 1 {
 		c.plan.outlastCompactions()
 	}
+	c.planSlowLeaders()
 	c.nonVoters = newNonVoters(c)
 	c.planUnevenDisks()
 	c.oracle = newOracle(c)

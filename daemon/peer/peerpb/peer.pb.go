@@ -47,9 +47,12 @@ type Frame struct {
 	// copies come with a ping: how far the caller's copies of shards are.
 	Copies []*CopyReport `protobuf:"bytes,20,rep,name=copies,proto3" json:"copies,omitempty"`
 	// progress comes with reports: the measurements of the caller, as the JSON of its status has them.
-	Progress      []byte `protobuf:"bytes,21,opt,name=progress,proto3" json:"progress,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Progress []byte `protobuf:"bytes,21,opt,name=progress,proto3" json:"progress,omitempty"`
+	// commit_stalled_ms comes with a heartbeat that the callee sends in batches: how long its commit index has not advanced
+	// although it has uncommitted entries. Callers up to 0.7.0 ignore the callee's batches.
+	CommitStalledMs uint64 `protobuf:"varint,22,opt,name=commit_stalled_ms,json=commitStalledMs,proto3" json:"commit_stalled_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Frame) Reset() {
@@ -164,6 +167,13 @@ func (x *Frame) GetProgress() []byte {
 		return x.Progress
 	}
 	return nil
+}
+
+func (x *Frame) GetCommitStalledMs() uint64 {
+	if x != nil {
+		return x.CommitStalledMs
+	}
+	return 0
 }
 
 type CopyReport struct {
@@ -2113,7 +2123,7 @@ const file_peer_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
 	"peer.proto\x12\rtidal.peer.v1\x1a\n" +
-	"raft.proto\"\xe4\x03\n" +
+	"raft.proto\"\x90\x04\n" +
 	"\x05Frame\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12.\n" +
 	"\abatches\x18\x02 \x03(\v2\x14.tidal.peer.v1.BatchR\abatches\x12\x12\n" +
@@ -2127,7 +2137,8 @@ const file_peer_proto_rawDesc = "" +
 	"\x05clock\x18\n" +
 	" \x01(\x03R\x05clock\x121\n" +
 	"\x06copies\x18\x14 \x03(\v2\x19.tidal.peer.v1.CopyReportR\x06copies\x12\x1a\n" +
-	"\bprogress\x18\x15 \x01(\fR\bprogress\"\xbd\x01\n" +
+	"\bprogress\x18\x15 \x01(\fR\bprogress\x12*\n" +
+	"\x11commit_stalled_ms\x18\x16 \x01(\x04R\x0fcommitStalledMs\"\xbd\x01\n" +
 	"\n" +
 	"CopyReport\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
