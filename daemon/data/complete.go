@@ -54,9 +54,11 @@ func (s *scatter) areOnlyBehind() bool {
 
 // readWaiting is like readParts, but waits, if necessary, for the user panel and for the items that were
 // pending when the read arrived. If the client passes the index of its write, it also waits for lagging shard
-// replicas. It returns a *query.IndexBehindError if indexing does not catch up before ctx's deadline.
+// replicas. If the shards have used other settings than this member, it repeats the read. It returns a
+// *query.IndexBehindError if indexing does not catch up before ctx's deadline.
 func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) error) (Reflected, []api.UnavailableShard, error) {
 	var backlog query.Backlog
+	var patience settingsPatience
 	isWaiting, namesWrite := false, how.MinIndex > 0
 	attempt := func(p partSet) (err error) {
 		// Shard replicas index items as they apply each write. They fall behind only after a settings change
@@ -83,6 +85,14 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 			if !beat.Sleep(ctx, buildingPoll) {
 				return ref, missing, context.Cause(ctx)
 			}
+			continue
+		}
+
+		if changed, ok := errors.AsType[*settingsChangedError](err); ok {
+			if !patience.lasts(changed) || !sleepBefore(ctx, began, pause) {
+				return ref, missing, changed.error
+			}
+			pause = min(2*pause, lastIndexPoll)
 			continue
 		}
 

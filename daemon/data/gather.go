@@ -101,7 +101,7 @@ func (g *gathering) unsettled() []ShardTop {
 func (g *gathering) receive(parts []ShardPart) []ShardTop {
 	for _, part := range parts {
 		best, ok := g.got[part.Shard]
-		usable := part.Failed == "" && part.answers(g.q) || part.Refused != nil
+		usable := part.Failed == "" && part.answers(g.q) && !part.predates(&g.q) || part.Refused != nil
 		better := !ok || !g.settled(part.Shard) && part.Applied > best.Applied
 		if usable && better {
 			g.got[part.Shard] = part

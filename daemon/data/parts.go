@@ -131,8 +131,12 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	}
 	p.shards = d.Shards.over(ctx, placement, common)
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
+	p.shards.common.Shows = p.scope.Attributes
 
 	err = run(p)
+	if err == nil {
+		err = p.shards.confirmSettings(ctx, &p.c, ref.AppliedIndex, how.current)
+	}
 	if absent, ok := errors.AsType[*query.NoItemError](err); ok && p.shards.stale() { // The replica may not have the item yet.
 		err = &ShardUnavailableError{d.Shards.unavailable(placement, []int{p.shards.shardOf(absent.ID)})}
 	}

@@ -34,6 +34,8 @@ type scatter struct {
 	former  bool           // a shard has responded that runs a version without panels of users
 	from    []int          // how many items of each shard's list precede the page; nil: none
 
+	agreement agreement
+
 	needs   []query.Need    // of the request; nil: it has none
 	surveys []*query.Survey // of needs, for each shard; nil: the shard has returned none
 }
@@ -48,7 +50,8 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 		round, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
-		q.Scope = x.common.Scope
+		q.CollectionID, q.Version, q.created = common.CollectionID, common.Version, common.created
+		q.Scope, q.Shows = x.common.Scope, x.common.Shows
 		if x.stale() {
 			q.Hope = x.applied // The result is behind already, and a wait in each round would exceed the deadline.
 		}
@@ -58,6 +61,7 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 		for number, part := range got {
 			servedBy[number] = part.holder
 			size += part.bytes()
+			x.agreement.note(&q, &part)
 		}
 		if err := cmp.Or(context.Cause(ctx), budget.Of(ctx).Hold(ctx, size)); err != nil {
 			x.failed = err
@@ -250,6 +254,9 @@ func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
 			last = max(last, ref.AppliedIndex+*ref.LagEvents)
 		}
 		ref.LagEvents = new(last - s.applied)
+		ref.stale = true
+	}
+	if len(s.agreement.differing) > 0 {
 		ref.stale = true
 	}
 	if s.applied > 0 {

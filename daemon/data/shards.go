@@ -107,6 +107,15 @@ type ShardQuery struct {
 	// Scope applies to Feed, Words, Terms, Traits, Search, Overlap, Places and Resemble.
 	Scope query.Scope `json:"scope,omitzero"`
 
+	// CollectionID and Version identify the coordinator's collection and settings; see checkSettings. They are 0 in the
+	// queries of 0.7.0 and earlier, and in those for a snapshot's Range, whose keys contain the id.
+	CollectionID entity.CollectionID `json:"collection_id,omitempty"`
+	Version      uint64              `json:"version,omitempty"`
+	// Shows lists the attributes that the token may see, if Scope.SomeAttributes is set.
+	Shows []string `json:"shows,omitempty"`
+
+	created uint64 // entity.Collection.Created; only the coordinator needs it
+
 	Item   string               `json:"item,omitempty"`
 	Feed   *query.FeedRequest   `json:"feed,omitempty"`
 	Words  *string              `json:"words,omitempty"`  // a text, for whose words the shard returns its statistics
@@ -157,6 +166,10 @@ type ShardPart struct {
 	Refused *api.Problem `json:"refused,omitempty"` // what is wrong with the request
 	Applied uint64       `json:"applied"`           // index that it reflects
 	Scoped  bool         `json:"scoped,omitempty"`  // the query had a Scope, which an older member ignores
+
+	// Checked confirms that the holder has applied checkSettings, which 0.7.0 and earlier do not. OtherSettings is its result.
+	Checked       bool `json:"checked,omitempty"`
+	OtherSettings bool `json:"other_settings,omitempty"`
 
 	// Steered confirms ShardQuery.steers. This version relies on capSteering instead, but earlier members refuse a part without it.
 	Steered bool `json:"steered,omitempty"`
@@ -229,6 +242,7 @@ func (s *Shards) Acknowledged(ack string, index uint64) {
 // what this member has applied or acknowledged.
 func (s *Shards) query(c entity.Collection, read Read, ref Reflected) ShardQuery {
 	q := ShardQuery{Collection: c.Name, Least: max(read.MinIndex, ref.fresh), Hope: ref.AppliedIndex, Now: s.data.opts.LogTime().UnixMilli()}
+	q.CollectionID, q.Version, q.created = c.ID, c.Version, c.Created
 	if read.Linearizable {
 		q.Least = ref.AppliedIndex
 	}
@@ -320,8 +334,9 @@ func (s *Shards) Placement() (shard.Placement, error) {
 // Read reads the copies of this member. A shard that cannot be read says why.
 func (s *Shards) Read(ctx context.Context, q ShardQuery) []ShardPart {
 	parts := make([]ShardPart, len(q.Tops))
+	awaited := q.Hope
 	for i, top := range q.Tops {
-		hope := q.Hope
+		hope := awaited
 		read := func(admit func(*state.View) error) error {
 			defer func() { hope = q.Least }() // a second read has waited for it already
 			return s.Copies.Read(ctx, top.Shard, q.Least, hope, func(view *state.View) (err error) {
@@ -345,7 +360,7 @@ func (s *Shards) Read(ctx context.Context, q ShardQuery) []ShardPart {
 		}
 		parts[i].Shard = top.Shard
 		if err == nil && parts[i].Applied < q.Hope {
-			q.Hope = q.Least // the copies advance together, and a wait for each of them would exceed the deadline
+			awaited = q.Least // the copies advance together, and a wait for each of them would exceed the deadline
 		}
 	}
 	return parts
@@ -362,7 +377,18 @@ func (s *Shards) read(view *state.View, q ShardQuery, top ShardTop) (out ShardPa
 	if err != nil {
 		return out, err
 	}
-	return readShard(view, c, q, top, partBytes/len(q.Tops))
+	indexed, err := indexedWith(view, &c)
+	if err != nil {
+		return out, err
+	}
+	differs, err := checkSettings(&q, &c, indexed, view.Position().Applied.Index)
+	if err != nil {
+		return out, err
+	}
+
+	out, err = readShard(view, c, q, top, partBytes/len(q.Tops))
+	out.Checked, out.OtherSettings = true, differs
+	return out, err
 }
 
 // fit returns the items after the first skip, as far as they have at most room bytes together; at least one.
