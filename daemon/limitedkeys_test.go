@@ -91,7 +91,7 @@ func (c sharedCluster) try(hop int, p probe, header ...string) (int, string) {
 // volatileFields depend on log positions, timing or a cluster's identity.
 var volatileFields = strings.Fields(`index term version applied_index as_of epoch sequence lag_events lag_entries
 	at ts updated_at age_ms lag_ms lag_at checkpoint_lag_seconds resolved_lag_seconds state held_by score mantissa
-	replicated_to pending bytes indexing request_id origin salt user_hash`)
+	replicated_to pending bytes indexing request_id origin salt user_hash created_index`)
 
 var feedPosition = regexp.MustCompile(`"[0-9a-f]{8}-\d+[-@0-9a-f]*"`)
 

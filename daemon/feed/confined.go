@@ -15,6 +15,22 @@ import (
 // that was scanned, such as another collection's name, and the size of a batch shows how many keys were
 // skipped. A confined snapshot therefore never counts or stops at a key that it does not return.
 
+// followScope applies Query.Scope. It must be called after the entries to be filtered have been chosen: the scope is
+// then at least as new as each of them.
+func (r *Reader) followScope(ofFeed []string) error {
+	if r.Scope == nil {
+		return nil
+	}
+
+	collections, err := r.Scope(ofFeed)
+	if err != nil {
+		return err
+	}
+	r.Collections = collections
+	r.Confined = collections != nil
+	return nil
+}
+
 // confineSections replaces the section with all schemas by one for each of collections, and removes the
 // idempotency receipts, of which there can be too many to skip in one read.
 func confineSections(all []section, collections []string) (confined []section) {

@@ -16,7 +16,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/feed/round"
 	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -90,6 +89,9 @@ type Query struct {
 
 	// Confined hides every trace of collections other than those in Filter.Collections, which must not be empty.
 	Confined bool
+	// Scope, if set, replaces Filter.Collections and Confined in every Read. It receives the feed's collections, and
+	// returns those that the client may see now, or nil for all. An error ends the reader before it skips a change.
+	Scope func(ofFeed []string) ([]string, error)
 }
 
 // Reader reads one feed. It belongs to one goroutine, which closes it.
@@ -291,6 +293,9 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	// The log may go on behind what is in memory. A stream finds that out when it waits, but a page would end early.
 	if r.Follow && r.Feed == api.DefaultFeed && r.at.Row == "" && !r.Applied { // whose settings never change
 		if run := r.source.newest(r.at); len(run) > 0 {
+			if err := r.followScope(nil); err != nil {
+				return nil, false, err
+			}
 			r.mode = r.Mode
 			return r.take(run, limit, nil, r.Filter), r.at.Next() <= run[len(run)-1].index, nil
 		}
@@ -305,6 +310,9 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	}
 	named, err := find(log.view, r.Feed) // it may have been changed
 	if err != nil {
+		return nil, false, err
+	}
+	if err := r.followScope(named.Collections); err != nil {
 		return nil, false, err
 	}
 	var passed *change.Position
@@ -340,6 +348,9 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
+
+	// Another reader may have decoded entries that are newer than the view. One of them could change the feed's filter.
+	run = run[:min(uint64(len(run)), log.end.Index+1-run[0].index)]
 	lines = r.take(run, limit, passed, filters...)
 	if r.Applied {
 		if err := log.attachReceipts(lines); err != nil {
@@ -349,16 +360,13 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	return lines, r.at.Next() <= log.end.Index, nil
 }
 
-// attachReceipts gives lines the receipts of their idempotency keys. Lines that another reader has decoded can be newer than the
-// view of l, so it opens another view.
-func (l *log) attachReceipts(lines []*change.Line) (err error) {
-	view := l.replica.View()
-	defer closing.Into(&err, view)
-	collections, err := apply.LoadSchemas(view)
+// attachReceipts gives lines the receipts of their idempotency keys.
+func (l *log) attachReceipts(lines []*change.Line) error {
+	collections, err := apply.LoadSchemas(l.view)
 	if err != nil {
 		return err
 	}
-	return change.AttachReceipts(lines, view, collections)
+	return change.AttachReceipts(lines, l.view, collections)
 }
 
 // take returns the lines of run after the position that match all filters, and moves the position behind them. It stops

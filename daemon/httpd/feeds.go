@@ -232,7 +232,7 @@ func (s *changeFeeds) feedOfOther(ctx context.Context, w http.ResponseWriter, r 
 		defer there.Close()
 		if a.Status == http.StatusOK {
 			relayHeader(w.Header(), a.Header)
-			return linesFor(w, r).relay(there)
+			return linesFor(w, r).relay(unchangedScope{from: there, r: r})
 		}
 		p, _ := a.Problem()
 		floor, err := change.ParsePosition(p.Floor)

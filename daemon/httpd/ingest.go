@@ -96,7 +96,7 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	if copies {
 		read = st.d.Change
 	}
-	st.decode = confineLines(r.key, &st.d.Out, read)
+	st.decode = confineLines(r, &st.d.Out, read)
 	return st
 }
 

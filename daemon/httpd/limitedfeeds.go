@@ -74,20 +74,39 @@ func confineQuery(r *request, q *feed.Query) error {
 	}
 
 	q.Confined = true
+	name := q.Feed
 	list, given := r.params["collection"]
 	switch {
 	case !given:
 		q.Collections = r.key.Collections
+		q.Scope = func(ofFeed []string) ([]string, error) { return currentScope(r, name, ofFeed) }
 	case r.key.MayUse(list): // A name can contain commas.
 		q.Collections = []string{list}
 	default:
 		q.Collections = strings.Split(list, ",")
 	}
 
-	for _, name := range q.Collections {
-		if err := checkCollection(r.key, name); err != nil {
+	for _, collection := range q.Collections {
+		if err := checkCollection(r.key, collection); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// currentScope returns the collections that r receives from the named feed, which selects ofFeed, or nil for all.
+//
+// A named feed is delivered either whole or not at all. Otherwise its checkpoint would pass changes that the feed
+// includes, but that the key may not see.
+func currentScope(r *request, name string, ofFeed []string) ([]string, error) {
+	key, err := r.currentKey()
+	switch {
+	case err != nil:
+		return nil, err
+	case name == api.DefaultFeed || key.MayUseAll(ofFeed):
+		return key.Collections, nil
+	case r.marked: // Only the member that has forwarded r can tell whether the key has grown along with the feed.
+		return nil, errScopeChanged
+	}
+	return nil, foreignFeed(key, name)
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -45,10 +44,10 @@ func isFence(r *request) bool {
 	return key != "" && string(r.body) == fmt.Sprintf(`[{"collection":%q,"item":"fence","signal":"fence"}]`, key)
 }
 
-// confineLines returns a version of read that refuses lines outside key's scope. read must decode one line
+// confineLines returns a version of read that refuses lines outside the scope of r's key. read must decode one line
 // and add at most one record to out.
-func confineLines(key auth.Principal, out *command.Builder, read func([]byte) error) func([]byte) error {
-	if !key.Limited() {
+func confineLines(r *request, out *command.Builder, read func([]byte) error) func([]byte) error {
+	if !r.key.Limited() {
 		return read
 	}
 
@@ -63,11 +62,11 @@ func confineLines(key auth.Principal, out *command.Builder, read func([]byte) er
 		if added.Kind() == command.RecordApplied {
 			carried, _ := added.Record().(command.Carried)
 			*out = before
-			return addConfinedFact(key, out, carried)
+			return addConfinedFact(r, out, carried)
 		}
 
 		collection, _ := data.TargetOf(added)
-		err := checkCollection(key, collection)
+		err := r.checkCollection(collection)
 		if err != nil {
 			*out = before
 		}
@@ -75,11 +74,11 @@ func confineLines(key auth.Principal, out *command.Builder, read func([]byte) er
 	}
 }
 
-// addConfinedFact adds the part of an export's deduplication state that affects only key's collections. It
+// addConfinedFact adds the part of an export's deduplication state that affects only the collections of r's key. It
 // skips the rest without an error, so that the key can import what an operator has exported. The strings in
 // carried may alias out's spare capacity.
-func addConfinedFact(key auth.Principal, out *command.Builder, carried command.Carried) error {
-	if err := checkCollection(key, carried.Collection); err != nil {
+func addConfinedFact(r *request, out *command.Builder, carried command.Carried) error {
+	if err := r.checkCollection(carried.Collection); err != nil {
 		return err
 	}
 
@@ -95,7 +94,7 @@ func addConfinedFact(key auth.Principal, out *command.Builder, carried command.C
 		fact.Everywhere = false
 		add(fact)
 	case command.Origin: // A collection inherits its origin's deleted users, and would reveal them.
-		if key.MayUse(string(fact)) {
+		if r.checkCollection(string(fact)) == nil {
 			add(command.Origin(strings.Clone(string(fact))))
 		}
 	case command.UsedKey: // All collections share the receipts, so a forged one could suppress others' writes.

@@ -54,7 +54,8 @@ func (s *writes) relayStream(w http.ResponseWriter, r *request, l proxy.Leader, 
 	go func() {
 		defer close(sent)
 		// Without its other methods, each side gets what there is as it comes.
-		_, err := io.CopyBuffer(struct{ io.Writer }{there}, struct{ io.Reader }{body}, make([]byte, relayBytes))
+		lines := unchangedScope{from: body, r: r, changed: in.interrupt}
+		_, err := io.CopyBuffer(struct{ io.Writer }{there}, lines, make([]byte, relayBytes))
 		if err == nil {
 			err = there.CloseWrite()
 		}

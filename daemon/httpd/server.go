@@ -351,6 +351,7 @@ type request struct {
 	hasher *command.Hasher // of the idempotency keys of a write
 
 	key        auth.Principal     // its API key; zero if it has none, or was forwarded for an unlimited one
+	streamKey  *streamKey         // nil unless it is a stream of this member's own client; see currentKey
 	narrowRole auth.Role          // through which alone its key may use the route, see route.narrowRole
 	scope      *data.Scope        // of its token; nil: it has none
 	search     *api.SearchRequest // the decoded body, see searchBody; nil: not decoded yet

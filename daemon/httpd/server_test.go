@@ -70,6 +70,7 @@ type options struct {
 	slow       time.Duration
 	revoked    *atomic.Bool // no key is valid any longer; nil: they are
 	narrowed   *atomic.Bool // every key is limited to the collection posts; nil: none is
+	grown      *atomic.Bool // every limited key has gained the collection comments; nil: none has
 	serves     func() bool
 }
 
@@ -151,6 +152,9 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 			p, ok := o.keys[secret]
 			if o.narrowed != nil && o.narrowed.Load() {
 				p.Collections = []string{"posts"}
+			}
+			if o.grown != nil && o.grown.Load() && p.Limited() {
+				p.Collections = append([]string{"comments"}, p.Collections...)
 			}
 			return p, ok && (o.revoked == nil || !o.revoked.Load())
 		}

@@ -161,7 +161,7 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	} else {
 		d.Collection = p.Collection
 	}
-	read = confineLines(r.key, &d.Out, read)
+	read = confineLines(r, &d.Out, read)
 	for line := range bytes.Lines(bytes.TrimPrefix(r.body, []byte("\ufeff"))) {
 		p.To.Lines++
 		if p.To.Lines-p.From.Lines > api.MaxRecords {

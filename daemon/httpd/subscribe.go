@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/record"
 )
@@ -61,7 +60,7 @@ func (s *changeFeeds) subscribe(w http.ResponseWriter, r *request) error {
 	requests, read := make(chan api.Subscription, maxWaitingSubscriptions), make(chan struct{})
 	go func() {
 		defer close(read)
-		if err := readSubscriptions(ctx, r.key, lines, requests); err != nil {
+		if err := readSubscriptions(ctx, r.checkCollection, lines, requests); err != nil {
 			cancel(err)
 		}
 	}()
@@ -97,7 +96,7 @@ func take(requests <-chan api.Subscription, to *feed.Gateway) error {
 }
 
 // readSubscriptions reads the lines of a gateway until their end, after which it still receives.
-func readSubscriptions(ctx context.Context, key auth.Principal, in io.Reader, requests chan<- api.Subscription) error {
+func readSubscriptions(ctx context.Context, checkCollection func(string) error, in io.Reader, requests chan<- api.Subscription) error {
 	lines := bufio.NewScanner(in)
 	for lines.Scan() {
 		if record.Blank(lines.Bytes()) {
@@ -108,7 +107,7 @@ func readSubscriptions(ctx context.Context, key auth.Principal, in io.Reader, re
 			return err
 		}
 		if q.Collection != "" {
-			if err := checkCollection(key, q.Collection); err != nil {
+			if err := checkCollection(q.Collection); err != nil {
 				return err
 			}
 		}

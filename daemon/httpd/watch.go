@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
@@ -23,15 +24,16 @@ func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func()
 	// The certificate of a relayed request is that of the member that relays it, which checks the client's.
 	caller, _ := proxy.CallerOf(r.Context())
 	relayed := caller.Client != "" && s.opts.isMember(r.TLS)
-	opened := r.key
+	key := &streamKey{last: r.key, authorize: func() (auth.Principal, error) {
+		_, err := s.opts.authorize(&asked, rt)
+		return asked.key, err
+	}}
+	r.streamKey = key
 	allowed := func() error {
 		if !relayed && s.opts.ClientCert != nil && !s.opts.ClientCert(asked.TLS) {
 			return errCertificate
 		}
-		_, err := s.opts.authorize(&asked, rt)
-		if err == nil && !asked.key.MayUseAll(opened.Collections) {
-			return outOfScope(asked.key, "continue a stream that was opened with a wider scope")
-		}
+		_, err := key.current()
 		return err
 	}
 	if err := allowed(); err != nil {
