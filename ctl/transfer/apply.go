@@ -74,7 +74,7 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
-	next, stop := iter.Pull2(p.in.lines(reading, a.at.Mark, p.needsSalt))
+	next, stop := iter.Pull2(p.in.lines(reading, a.at.Mark, targetState{needsSalt: p.needsSalt, received: p.received}))
 	defer stop()
 	for cursor := ""; ; {
 		barrier, err := a.sendData(ctx, cursor, next, stopReading)
@@ -281,6 +281,11 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 	var c api.Change
 	if err := json.Unmarshal(l.Text, &c); err != nil {
 		return fmt.Errorf("read the settings of %q: %w", l.Collection, err)
+	}
+	if l.added {
+		if err := a.beginAdded(ctx, c.Collection); err != nil {
+			return err
+		}
 	}
 	if c.Kind == api.KindDeleteCollection {
 		if owned, err := a.owns(ctx, c.Collection); err != nil {

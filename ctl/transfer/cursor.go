@@ -23,23 +23,34 @@ const (
 // afterFacts is the value of cursor.row in stageLog if the facts were sent.
 const afterFacts = "ff"
 
+// addedPrefix precedes the stage in the stored form of a cursor that has added set.
+const addedPrefix = "added-"
+
 // cursor holds everything that a stream needs to resume after a line. Collections are sent in name order.
 type cursor struct {
 	log        string // the position in the change feed up to which the changes were sent
 	stage      stage
 	collection string
 	row        string // the part of a snapshot position after the "@"
+
+	// added is set while the stages are repeated for collection alone, after all others are complete. See added.go.
+	added bool
 }
 
 // String returns the form that the target stores. It is less than api.MaxMarkBytes long.
 func (c cursor) String() string {
-	return c.log + " " + string(c.stage) + " " + c.row + " " + url.PathEscape(c.collection)
+	stage := string(c.stage)
+	if c.added {
+		stage = addedPrefix + stage
+	}
+	return c.log + " " + stage + " " + c.row + " " + url.PathEscape(c.collection)
 }
 
 func parseCursor(text string) (cursor, error) {
 	if parts := strings.Split(text, " "); len(parts) == 4 && indexOf(parts[0]) != 0 {
 		name, err := url.PathUnescape(parts[3])
-		c := cursor{log: parts[0], stage: stage(parts[1]), row: parts[2], collection: name}
+		stageName, added := strings.CutPrefix(parts[1], addedPrefix)
+		c := cursor{log: parts[0], stage: stage(stageName), row: parts[2], collection: name, added: added}
 		if err == nil && slices.Contains([]stage{stageWaiting, stageRows, stageComplete, stageFacts, stageLog}, c.stage) {
 			return c, nil
 		}
@@ -50,8 +61,13 @@ func parseCursor(text string) (cursor, error) {
 // begun reports whether collection already exists in the target, and so needs its changes. Other collections'
 // changes will be covered by their snapshots.
 func (c cursor) begun(collection string) bool {
-	all := c.stage == stageFacts || c.stage == stageLog
+	all := c.stage == stageFacts || c.complete(collection)
 	return all || collection < c.collection || collection == c.collection && c.stage != stageWaiting
+}
+
+// complete reports whether all rows and facts of collection have been sent.
+func (c cursor) complete(collection string) bool {
+	return c.stage == stageLog || c.added && collection != c.collection
 }
 
 // filling reports whether the rows of a collection are being sent.

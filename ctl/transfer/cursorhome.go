@@ -43,7 +43,7 @@ func (a *applier) createCursorHome(ctx context.Context) error {
 		return err
 	}
 
-	for l, err := range a.in.lines(ctx, "", false) {
+	for l, err := range a.in.lines(ctx, "", targetState{}) {
 		if err != nil {
 			return err
 		}

@@ -58,7 +58,7 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts, analyses}); err != nil {
 		return 0, err
 	}
-	for l, err := range s.lines(ctx, "", true) {
+	for l, err := range s.lines(ctx, "", targetState{needsSalt: true}) {
 		if err != nil {
 			return lines, err
 		}
@@ -119,7 +119,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		}
 	}
 	in.name = fmt.Sprintf("export-%x", sum.Sum(nil)[:16])
-	in.lines = func(ctx context.Context, after string, _ bool) iter.Seq2[Line, error] {
+	in.lines = func(ctx context.Context, after string, _ targetState) iter.Seq2[Line, error] {
 		return linesAfter(ctx, file, after)
 	}
 	return in, lines, nil

@@ -33,7 +33,7 @@ func TestReadExport_EveryFormIsTheSameInput(t *testing.T) {
 			t.Fatalf("%q: %d lines, %v, %v", text, lines, in.sharded, err)
 		}
 		var rest []string
-		for l, err := range in.lines(t.Context(), "1", false) {
+		for l, err := range in.lines(t.Context(), "1", targetState{}) {
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -48,6 +48,7 @@ type Plan struct {
 	cursorHome string // the target collection that stores the cursor
 	stored     api.Source
 	needsSalt  bool
+	recordsIDs bool   // the runs that this one resumes have stored the id of each collection that they wrote to
 	checkedAt  string // the target's log position just before Filled was computed
 }
 

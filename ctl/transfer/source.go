@@ -24,6 +24,8 @@ type Line struct {
 
 	position *api.AppliedSource // the source position in Text, if any
 
+	added bool // the line declares an added collection; see added.go
+
 	// keyHash is the api.Change.KeyHash that was omitted from Text. It is set only after a copy's snapshot
 	// phase.
 	keyHash string
@@ -49,8 +51,8 @@ type Input struct {
 	deletes map[string]bool
 	// analysis returns collection's analyzer version in the input, or 0 if it is unknown.
 	analysis func(ctx context.Context, collection string) (number int, isGuess bool, err error)
-	// lines returns the lines that follow the cursor after. needsSalt means that the target has no salt yet.
-	lines func(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error]
+	// lines returns the lines that follow the cursor after.
+	lines func(ctx context.Context, after string, target targetState) iter.Seq2[Line, error]
 }
 
 // Collections returns the names of the collections, in order.
@@ -131,10 +133,10 @@ func (s *Source) selects(collection string) bool {
 // errAbandoned ends a stream whose consumer wants no more lines.
 var errAbandoned = errors.New("the consumer has stopped")
 
-func (s *Source) lines(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error] {
+func (s *Source) lines(ctx context.Context, after string, target targetState) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
 		wanted := true // Tracked separately, because a cancelled ctx masks errAbandoned.
-		st := &stream{Source: s, needsSalt: needsSalt, pageLimit: maxPageLimit, yield: func(l Line) bool {
+		st := &stream{Source: s, target: target, sent: map[string]bool{}, pageLimit: maxPageLimit, yield: func(l Line) bool {
 			wanted = yield(l, nil)
 			return wanted
 		}}

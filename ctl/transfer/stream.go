@@ -2,8 +2,10 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -33,14 +35,15 @@ const (
 // has a fixed size, and after the last row the lines add up to a consistent point-in-time state.
 type stream struct {
 	*Source
-	yield func(Line) bool
+	yield  func(Line) bool
+	target targetState
+	sent   map[string]bool // the known results of inTarget
 
 	at      cursor
 	schemas map[string]api.Schema // the selected collections' schemas as of at.log
 
 	page      client.Batch // buffered changes that follow at.log
 	pageLimit int
-	needsSalt bool
 	text      bytes.Buffer
 }
 
@@ -63,12 +66,39 @@ func (s *stream) run(ctx context.Context, after string) error {
 	if s.facts && s.at.stage == stageLog && s.at.row != afterFacts { // The copy began before an upgrade.
 		s.at.stage = stageFacts
 	}
-	for s.at.stage != stageLog {
+
+	if err := s.sendSnapshots(ctx); err != nil || !s.Follow {
+		return err
+	}
+	if s.CaughtUp != nil {
+		s.CaughtUp()
+	}
+
+	for {
+		if err := s.followLog(ctx); !errors.Is(err, errAdded) {
+			return err
+		}
+		if err := s.sendSnapshots(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// sendSnapshots sends all rows and facts that the target lacks, followed by kindWhole.
+func (s *stream) sendSnapshots(ctx context.Context) (err error) {
+	for {
 		switch s.at.stage {
 		case stageComplete:
 			s.at = next(s.at, s.schemas)
 		case stageFacts:
 			err = s.sendFacts(ctx)
+		case stageLog:
+			var added string
+			added, err = s.firstAdded(ctx)
+			if err == nil && added == "" {
+				return s.sendWhole()
+			}
+			s.at = cursor{log: s.at.log, stage: stageWaiting, collection: added, added: true}
 		default:
 			err = s.sendCollection(ctx)
 		}
@@ -76,21 +106,22 @@ func (s *stream) run(ctx context.Context, after string) error {
 			return err
 		}
 	}
+}
+
+func (s *stream) sendWhole() error {
 	if !s.yield(Line{Kind: kindWhole, Cursor: s.at.String()}) {
 		return errAbandoned
 	}
-	if !s.Follow {
-		return nil
-	}
-	if s.CaughtUp != nil {
-		s.CaughtUp()
-	}
-	return s.followLog(ctx)
+	return nil
 }
 
 // next returns the cursor at the start of the collection after at.collection, or at the start of the facts if
 // there is none.
 func next(at cursor, schemas map[string]api.Schema) cursor {
+	if at.added {
+		return cursor{log: at.log, stage: stageFacts, collection: at.collection, added: true}
+	}
+
 	to := cursor{log: at.log, stage: stageFacts}
 	for name := range schemas {
 		if name > at.collection && (to.stage == stageFacts || name < to.collection) {
@@ -140,10 +171,25 @@ func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(a
 
 // sendFacts sends the rest of the facts. They have one snapshot for all collections, because receipts are not stored by collection.
 func (s *stream) sendFacts(ctx context.Context) error {
+	collections := s.Collections
+	if s.at.added {
+		collections = []string{s.at.collection}
+	}
+	needsFacts := func(name string) (bool, error) {
+		if !s.selects(name) || s.at.complete(name) {
+			return false, nil
+		}
+		return s.inTarget(ctx, name)
+	}
+
+	lastRow := ""
 	if s.facts {
-		err := s.rowsAtCursor(ctx, s.factsQuery(s.Collections...), func(row api.Change) error {
-			if row.Kind != api.KindApplied || !s.selects(row.Collection) {
+		err := s.rowsAtCursor(ctx, s.factsQuery(collections...), func(row api.Change) error {
+			if row.Kind != api.KindApplied {
 				return nil
+			}
+			if needed, err := needsFacts(row.Collection); err != nil || !needed {
+				return err
 			}
 			s.at.row = position.RowOf(row.ID)
 			return s.send(row)
@@ -151,17 +197,20 @@ func (s *stream) sendFacts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		for _, name := range slices.Sorted(maps.Keys(s.schemas)) {
-			if !s.schemas[name].Sharded {
-				continue
+			needed, err := needsFacts(name)
+			if needed && s.schemas[name].Sharded {
+				err = s.resetDoubts(ctx, name, s.send)
 			}
-			if err := s.resetDoubts(ctx, name, s.send); err != nil {
+			if err != nil {
 				return err
 			}
 		}
-		s.at.row = afterFacts
+		lastRow = afterFacts
 	}
-	s.at.stage = stageLog
+
+	s.at = cursor{log: s.at.log, stage: stageLog, row: lastRow}
 	return nil
 }
 
@@ -260,12 +309,18 @@ func (s *stream) readPage(ctx context.Context) error {
 	})
 }
 
-// followLog sends changes until it fails.
+// followLog sends changes until it fails, or returns errAdded.
 func (s *stream) followLog(ctx context.Context) error {
+	s.page = client.Batch{} // The stream overtakes it.
 	return s.follow(ctx, s.query(s.Collections...), func() string { return s.at.log }, func(b client.Batch) error {
 		for _, c := range b.Changes {
 			if err := s.change(ctx, c); err != nil {
 				return err
+			}
+		}
+		if len(b.Changes) > 0 {
+			if added, err := s.firstAdded(ctx); err != nil || added != "" {
+				return cmp.Or(err, errAdded)
 			}
 		}
 		if s.at.log == b.Position {
@@ -279,8 +334,11 @@ func (s *stream) followLog(ctx context.Context) error {
 // change sends c, a change from the log, if the target needs it.
 func (s *stream) change(ctx context.Context, c api.Change) error {
 	name := c.Collection
-	needed := s.selects(name) && s.at.begun(name)
-	if needed && s.needsSalt && c.Kind == api.KindSignal && c.User != "" {
+	needed, err := s.needs(ctx, c)
+	if err != nil {
+		return err
+	}
+	if needed && s.target.needsSalt && c.Kind == api.KindSignal && c.User != "" {
 		if err := s.sendSalt(ctx, c); err != nil {
 			return err
 		}
@@ -355,14 +413,21 @@ func (s *stream) send(c api.Change) error {
 	if c.Kind == api.KindSchema && s.at.filling(c.Collection) {
 		c.Schema = new(relaxed(*c.Schema))
 	}
-	s.needsSalt = s.needsSalt && c.Kind != api.KindInteraction
+	s.target.needsSalt = s.target.needsSalt && c.Kind != api.KindInteraction
 	c.ID, c.AsOf = s.at.log, 0 // without as_of, the target applies every line
 
 	line := Line{Kind: c.Kind, Collection: c.Collection, Cursor: s.at.String()}
 	if c.Kind == api.KindApplied {
 		line.position = c.Applied[0].Source
 	}
-	if s.at.stage == stageLog {
+	switch c.Kind {
+	case api.KindSchema:
+		line.added = s.at.added && s.at.filling(c.Collection) && !s.sent[c.Collection]
+		s.sent[c.Collection] = true
+	case api.KindDeleteCollection:
+		s.sent[c.Collection] = c.Collection == api.DefaultCollection // That one is recreated empty.
+	}
+	if s.at.complete(c.Collection) {
 		line.keyHash = c.KeyHash
 	}
 	c.KeyHash = ""

@@ -68,6 +68,8 @@ func (p *Plan) checkIDs(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		p.recordsIDs = p.recordsIDs || id != ""
+
 		settings, err := p.target.settings(ctx, name)
 		if err != nil {
 			return err

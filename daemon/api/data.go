@@ -172,6 +172,8 @@ type Collections struct {
 type CollectionSize struct {
 	Name    string `json:"name"`
 	Sharded bool   `json:"sharded"`
+	// CreatedIndex is the log index at which the collection was created. It is absent if that is not recorded.
+	CreatedIndex uint64 `json:"created_index,omitempty"`
 	// Items counts the items in the search index, without those of UnavailableShards.
 	Items uint64 `json:"items"`
 	// Bytes estimates the disk space of one copy of the data and its indexes, without the log. Older members leave it out.

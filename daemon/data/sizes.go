@@ -111,7 +111,7 @@ func bytesOf(view *state.View, c entity.CollectionID) (*uint64, error) {
 }
 
 func sizeOf(c entity.Collection, counts query.Statistics) api.CollectionSize {
-	size := api.CollectionSize{Name: c.Name, Sharded: c.Sharded, Items: counts.Items, UnavailableShards: []api.UnavailableShard{}}
+	size := api.CollectionSize{Name: c.Name, Sharded: c.Sharded, CreatedIndex: c.Created, Items: counts.Items, UnavailableShards: []api.UnavailableShard{}}
 	if counts.Unindexed > 0 {
 		size.Indexing = &api.Indexing{Pending: counts.Unindexed}
 	}

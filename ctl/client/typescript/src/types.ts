@@ -411,6 +411,8 @@ export interface UserHistory {
 export interface CollectionSize {
   /** The estimated disk space used by one copy of its data and indexes. */
   bytes?: number;
+  /** The log index at which the collection was created, if that is recorded. */
+  created_index?: number;
   /** Present while some items are not indexed yet. */
   indexing?: Indexing;
   /** The number of items in the search index. */

@@ -446,6 +446,8 @@ class CollectionSize(TypedDict):
 
     bytes: NotRequired[int]
     """The estimated disk space used by one copy of its data and indexes."""
+    created_index: NotRequired[int]
+    """The log index at which the collection was created, if that is recorded."""
     indexing: NotRequired[Indexing]
     """Present while some items are not indexed yet."""
     items: int
