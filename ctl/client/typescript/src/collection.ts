@@ -5,7 +5,7 @@ import { forCollection, plain, signalOf } from "./options.js";
 import { Ranking, pages } from "./ranking.js";
 import * as tables from "./tables.js";
 import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
-import { checkedFilter, toId, toJSON, toText } from "./values.js";
+import { attrsToJSON, checkedFilter, toId, toJSON, toText } from "./values.js";
 import { type Fields, type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
 
 /** An item to write: its attributes plus an id. */
@@ -115,7 +115,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
 
   /** Updates the attributes given in patch. A value of null removes the attribute. */
   async patchItem(id: Id, patch: { [Name in keyof T]?: T[Name] | Partial<T[Name]> | null }, options: ConditionalOptions = {}): Promise<Written> {
-    const body = `{"attrs":${toJSON(patch, "patch")}}`;
+    const body = `{"attrs":${attrsToJSON(patch, "patch")}}`;
     return this.#writeOne({ method: "PATCH", path: `/items/${segment(id, "id")}`, query: [nested], body }, options, "ifVersion");
   }
 

@@ -34,22 +34,48 @@ export function isIterable(value: unknown): value is Iterable<unknown> {
  * Encodes a value as JSON. Errors give the path of the invalid part, starting with field.
  *
  * JSON.stringify would refuse a bigint, write NaN and an invalid Date as null, and lose the elements of a Set, a Map or a typed array.
+ * A top-level member named attrs holds an item's attributes, whose numbers are written as attributeNumber describes.
  */
-export function toJSON(value: unknown, field: string, depth = 0): string {
+export function toJSON(value: unknown, field: string): string {
+  return encode(value, field, 0, false);
+}
+
+/** Like toJSON, for an object that holds an item's attributes. */
+export function attrsToJSON(attrs: unknown, field: string): string {
+  return encode(attrs, field, 0, true);
+}
+
+function encode(value: unknown, field: string, depth: number, inAttrs: boolean): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (value === null || value === undefined) return "null";
+  if (typeof value === "number" && inAttrs) return attributeNumber(value, field);
   if (typeof value !== "object") return toText(value, field);
 
   if (depth > maxDepth) throw new InvalidError(`${field.slice(0, 80)}: is nested more than ${maxDepth} levels deep, or contains itself`);
   if (isFlat(value)) return JSON.stringify(value);
   if (isDate(value)) return JSON.stringify(toText(value, field));
-  if (hasToJSON(value)) return toJSON(value.toJSON(), field, depth + 1);
-  if (value instanceof Map || typeName(value) === "Map") return objectToJSON(value as Map<unknown, unknown>, field, depth);
+  if (hasToJSON(value)) return encode(value.toJSON(), field, depth + 1, inAttrs);
+  if (value instanceof Map || typeName(value) === "Map") return encodeObject(value as Map<unknown, unknown>, field, depth, inAttrs);
   if (typeName(value) === "Promise") throw new InvalidError(`${field}: is a Promise; await it`);
-  if (!isIterable(value)) return objectToJSON(Object.entries(value), field, depth);
+  if (!isIterable(value)) return encodeObject(Object.entries(value), field, depth, inAttrs);
 
-  const elements = Array.from(value, (element, i) => toJSON(element, `${field}[${i}]`, depth + 1));
+  const elements = Array.from(value, (element, i) => encode(element, `${field}[${i}]`, depth + 1, inAttrs));
   return `[${elements.join(",")}]`;
+}
+
+/**
+ * Writes a number in an attribute so that fromJSON returns the same number.
+ *
+ * Members store a number's spelling. From 2^53 on, an exponent therefore marks a number, and plain digits mark a bigint.
+ */
+function attributeNumber(value: number, field: string): string {
+  if (isOrdinary(value) || !Number.isFinite(value)) return toText(value, field);
+  return value === 0 ? "-0" : value.toExponential();
+}
+
+/** Reports whether a value is a number that JSON.stringify writes as attributeNumber does. */
+function isOrdinary(value: unknown): boolean {
+  return typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER && !Object.is(value, -0);
 }
 
 /** Reports whether JSON.stringify writes an object correctly. It is several times as fast, and most records are flat. */
@@ -57,7 +83,7 @@ function isFlat(value: object): boolean {
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
   for (const name in value) {
     const part = (value as Record<string, unknown>)[name];
-    if (typeof part !== "string" && typeof part !== "boolean" && !Number.isFinite(part)) return false;
+    if (typeof part !== "string" && typeof part !== "boolean" && !isOrdinary(part)) return false;
   }
   return true;
 }
@@ -66,12 +92,13 @@ export function hasToJSON(value: object): value is { toJSON(): unknown } {
   return "toJSON" in value && typeof value.toJSON === "function";
 }
 
-function objectToJSON(entries: Iterable<[unknown, unknown]>, field: string, depth: number): string {
+function encodeObject(entries: Iterable<[unknown, unknown]>, field: string, depth: number, inAttrs: boolean): string {
   const members: string[] = [];
   for (const [key, value] of entries) {
     if (value === undefined) continue;
     const name = toText(key, field);
-    members.push(`${JSON.stringify(name)}:${toJSON(value, `${field}.${name}`, depth + 1)}`);
+    const isAttrs = depth === 0 && name === "attrs";
+    members.push(`${JSON.stringify(name)}:${encode(value, `${field}.${name}`, depth + 1, inAttrs || isAttrs)}`);
   }
   return `{${members.join(",")}}`;
 }
@@ -79,13 +106,13 @@ function objectToJSON(entries: Iterable<[unknown, unknown]>, field: string, dept
 // A string is matched as a whole, so that the digits in it are left alone.
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Parses JSON. Integers that would lose precision as numbers become bigints, so that they survive a round trip. */
+/** Parses JSON. In attributes, an integer of 2^53 or more that is written without an exponent becomes a bigint. */
 export function fromJSON(text: string): unknown {
   const plain: unknown = JSON.parse(text);
   if (!/[:,[]\s*-?\d{16}/.test(text)) return plain;
 
   const marker = `integer-${Math.random()}:`;
-  const marked = text.replace(stringOrNumber, (token) => (losesDigits(token) ? `"${marker}${token}"` : token));
+  const marked = text.replace(stringOrNumber, (token) => (isLargeInteger(token) ? `"${marker}${token}"` : token));
 
   const revive = (value: unknown, inAttrs: boolean): unknown => {
     if (typeof value === "string" && value.startsWith(marker)) {
@@ -104,13 +131,9 @@ export function fromJSON(text: string): unknown {
   return revive(JSON.parse(marked), false);
 }
 
-/** Reports whether a JSON token is an integer that a number would store or print differently. */
-function losesDigits(token: string): boolean {
-  if (!/^-?\d{16,}$/.test(token)) return false;
-
-  // Both tests are needed: 1234567890123456800 prints unchanged but is stored as …768, and the reverse holds for …768.
-  const rounded = Number(token);
-  return String(rounded) !== token || BigInt(rounded) !== BigInt(token);
+/** Reports whether a JSON token consists of the digits of an integer outside the safe range. */
+function isLargeInteger(token: string): boolean {
+  return /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token));
 }
 
 /** Formats a scalar for use as a request parameter. */

@@ -56,10 +56,10 @@ test("values become exact JSON", async () => {
   assert.deepEqual([quote('a"\\'), quote(true)], ['"a\\"\\\\"', '"true"']);
 });
 
-test("only integers that a number would change become a bigint", async () => {
-  const attrs = '{"a":9007199254740993,"b":1000000000000000000,"c":"\\":9007199254740993","d":[-9007199254740993,0.12345678901234568]}';
+test("large integers become a bigint, unless they have an exponent", async () => {
+  const attrs = '{"a":9007199254740993,"b":[1e+18,1000000000000000000,9007199254740991],"c":"\\":9007199254740993","d":[-9007199254740993,0.12345678901234568]}';
   const item = await scripted(ok(1, `{"attrs":${attrs}}`)).shop.getItem("x");
-  assert.deepEqual(item?.attrs, { a: 9007199254740993n, b: 1e18, c: '":9007199254740993', d: [-9007199254740993n, 0.12345678901234568] });
+  assert.deepEqual(item?.attrs, { a: 9007199254740993n, b: [1e18, 10n ** 18n, 2 ** 53 - 1], c: '":9007199254740993', d: [-9007199254740993n, 0.12345678901234568] });
 });
 
 test("invalid values are named, and not sent", async () => {

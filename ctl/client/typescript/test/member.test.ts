@@ -64,6 +64,48 @@ test("conditions and types", options, async (t) => {
   assert.equal((await shop.feed()).results[0]!.attrs.title, undefined);
 });
 
+/** Returns edge cases, and seeded random numbers and bigints of every magnitude. */
+function drawNumbers(): (number | bigint)[] {
+  let state = 1n;
+  const next = (): bigint => (state = BigInt.asUintN(64, state * 6364136223846793005n + 1442695040888963407n));
+
+  const values: (number | bigint)[] = [0, -0, 2 ** 53 - 1, 2 ** 53, -(2 ** 53), 1e18, 1e21, Number.MAX_VALUE, Number.MIN_VALUE];
+  values.push(2n ** 53n, -(2n ** 53n), 10n ** 18n, 10n ** 21n, 2n ** 60n);
+  for (let i = 0; i < 50; i++) {
+    const anyFloat = new Float64Array(new BigUint64Array([next()]).buffer)[0]!;
+    const nanoseconds = (1798765432123 + i) * 1e6;
+    values.push(Number.isFinite(anyFloat) ? anyFloat : 1, nanoseconds, BigInt(nanoseconds), -Number(next()), 2n ** 53n + next());
+  }
+  return values;
+}
+
+test("every number and every large bigint comes back as it was written", options, async (t) => {
+  const shop = await created(t);
+  const values = drawNumbers();
+  let after: string | undefined;
+  for await (const batch of tidal.follow()) {
+    after = batch.position;
+    break;
+  }
+
+  await shop.putItems(values.map((n, id) => ({ id, n })));
+  await shop.putItems([{ id: "nested", all: { values } }]);
+  await shop.patchItem("nested", { patched: values });
+
+  assert.deepEqual((await shop.getItem("nested"))?.attrs, { all: { values }, patched: values });
+  for (const [id, n] of values.entries()) {
+    const found = await shop.search("", { filter: `n:${quote(n)}`, require: "complete" });
+    assert.deepEqual(found.results.find((item) => item.id === String(id))?.attrs, { n }, `the filter for ${n}`);
+  }
+
+  const changed = new Map<string | undefined, unknown>();
+  for await (const batch of tidal.follow("default", { after, collection: shop.name })) {
+    for (const change of batch.changes) changed.set(change.item, change.attrs?.n);
+    if (changed.has("nested")) break;
+  }
+  assert.deepEqual(values.map((_, id) => changed.get(String(id))), values);
+});
+
 test("batches, pages and deletions", options, async (t) => {
   const shop = await created<{ n: number; pad: string }>(t);
   const items = Array.from({ length: 2200 }, (_, n) => ({ id: n, n, pad: n < 30 ? "é".repeat(20_000) : "" }));
