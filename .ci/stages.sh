@@ -314,7 +314,7 @@ restore_with_compose() {
 
 stage_compatibility() {
   release_programs
-  soak ./testenv/compat -previous="$(by_form false true)" -statements="$(by_form false true)"
+  soak ./testenv/compat -earlier="$(by_form false true)" -statements="$(by_form false true)"
   # The short form upgrades clusters of the first and the latest release, and opens the stored data of all.
   if deep; then
     soak -run Soak_Upgrade ./testenv/cluster -middle-releases=true

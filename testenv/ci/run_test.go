@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func read(t *testing.T, name string) string {
@@ -37,7 +39,7 @@ func newRunner(t *testing.T, stages string) runner {
 	}
 	r := runner(t.TempDir())
 	script := row.ReplaceAllStringFunc(read(t, "run"), func(row string) string {
-		if slices.Contains([]string{"format", "lint", "containers", "mysql", "race", "mutants", "fuzz"}, strings.Fields(row)[0]) {
+		if slices.Contains([]string{"format", "lint", "containers", "mysql", "race", "sweeps", "mutants", "fuzz"}, strings.Fields(row)[0]) {
 			return row
 		}
 		return ""
@@ -87,14 +89,16 @@ func TestRun_SummaryHasTheSkips(t *testing.T) {
 }
 
 func TestRun_FailsWithAStageOfAnyLane(t *testing.T) {
+	testenv.Slow(t)
 	r := newRunner(t, `"$(< failing)") echo "output of $1"; skip 'a part'; false; echo 'passed 1' >> "$CI_RECORD" ;;`)
 	for stage, last := range map[string]string{"format": "NOT RUN", "lint": "passed .*", "race": "passed .*"} {
 		r.run(t, "echo "+stage+" > failing; .ci/run", 1, "output of "+stage,
-			stage+` +FAILED +0m\d\ds`, ` +to repeat the stage: .ci/run `+stage, `mutants +`+last)
+			stage+` +FAILED +0m\d\ds`, ` +to repeat the stage: .ci/run `+stage, `sweeps +`+last)
 	}
 }
 
 func TestRun_OnlyTheDeepRunHasFreshSeeds(t *testing.T) {
+	testenv.Slow(t)
 	r := newRunner(t, `mutants) echo "played $CI_FORM $CI_SEED"; ! deep ;;`)
 	r.run(t, "CI_SEED=7 .ci/run mutants", 0, "played short 1001")
 	r.run(t, "CI_SEED=7 .ci/run deep mutants 2/6", 1, "played deep 7", " +to repeat the stage: CI_SEED=7 .ci/run deep mutants 2/6")
@@ -105,10 +109,11 @@ func TestRun_OnlyTheDeepRunHasFreshSeeds(t *testing.T) {
 }
 
 func TestRun_OnlyTheDeepRunHasTheDeepLane(t *testing.T) {
+	testenv.Slow(t)
 	r := newRunner(t, `fuzz) echo fuzzed ;;`)
 	for _, line := range []string{".ci/run", ".ci/run list"} {
-		if out := r.run(t, line, 0, "race .*"); strings.Contains(out, "fuzz") {
-			t.Errorf("%s has the stage fuzz:\n%s", line, out)
+		if out := r.run(t, line, 0, "race .*"); strings.Contains(out, "fuzz") || strings.Contains(out, "mutants") {
+			t.Errorf("%s has a stage of the deep lane:\n%s", line, out)
 		}
 	}
 	r.run(t, ".ci/run fuzz", 64, "the stage fuzz has no short form; use: .ci/run deep fuzz")
@@ -117,6 +122,7 @@ func TestRun_OnlyTheDeepRunHasTheDeepLane(t *testing.T) {
 }
 
 func TestRun_SlicesCoverAStageOnce(t *testing.T) {
+	testenv.Slow(t)
 	r := newRunner(t, `*) printf 'item-%s\n' {z..a} | slice ;;`)
 	items := func(args string) []string {
 		return slices.Sorted(slices.Values(regexp.MustCompile(`item-\w`).FindAllString(r.run(t, ".ci/run deep "+args, 0), -1)))
