@@ -108,7 +108,7 @@ const CapSecrets Capabilities = 1 << 26
 const CapRanking Capabilities = 1 << 27
 
 // Supported is what this binary understands.
-const Supported = release060 | CapRanking
+const Supported = release070
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -124,6 +124,7 @@ const (
 	release040 = release030 | CapApplied | CapChanges | CapLasting
 	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
 	release060 = release050 | CapAnalyses | CapProse | CapSecrets
+	release070 = release060 | CapRanking
 )
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
@@ -141,8 +142,10 @@ func Withheld(active Capabilities) Capabilities {
 		return Supported &^ release040
 	case release050.Has(active) && active.Has(release050&Eager):
 		return Supported &^ release050
-	case active == 0 || release060.Has(active) && active.Has(release060&Eager):
+	case release060.Has(active) && active.Has(release060&Eager):
 		return Supported &^ release060
+	case active == 0 || release070.Has(active) && active.Has(release070&Eager):
+		return Supported &^ release070
 	}
 	return Eager &^ active
 }

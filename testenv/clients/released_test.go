@@ -17,7 +17,7 @@ import (
 )
 
 // releasesWithPackages are the releases that include the Python and TypeScript packages.
-var releasesWithPackages = []string{compat.Release060}
+var releasesWithPackages = []string{compat.Release060, compat.Release070}
 
 // The public APIs of the packages only grow. The generators in consumers turn a release's source into a program that uses every
 // exported name, member and parameter. That program must pass the type checker, and run, with the packages of this tree. So a wider

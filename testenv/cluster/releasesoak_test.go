@@ -24,7 +24,9 @@ var middleReleases = flag.Bool("middle-releases", true, "also upgrade clusters o
 
 // forEachRelease runs a test for each release from which a cluster can be upgraded member by member.
 func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	releases := []string{compat.Release010, compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060}
+	releases := []string{
+		compat.Release010, compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060, compat.Release070,
+	}
 	if !*middleReleases {
 		releases = []string{compat.Release010, compat.Latest}
 	}

@@ -44,7 +44,10 @@ func TestSoak_UpgradeOpensStoredDataAndBackups(t *testing.T) {
 	if *recordStored != "" {
 		writeStoredFixture(t, *recordStored)
 	}
-	for _, release := range []string{compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060} {
+
+	// Release 0.1.0 has no fixture. TestSoak_UpgradeFromTheRelease builds it, and opens the data and the backup that it writes.
+	releases := []string{compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060, compat.Release070}
+	for _, release := range releases {
 		dir := t.TempDir()
 		runTar(t, "-xzf", storedArchive(release), "-C", dir)
 		var fixture storedFixture

@@ -26,7 +26,7 @@ func TestSoak_ProgramsOfTheReleasesKeepWorking(t *testing.T) {
 	seen := &coverage{worked: map[string]bool{}, needed: map[*permitted]bool{}}
 	t.Cleanup(func() { seen.check(t) })
 
-	for _, commit := range []string{Previous, Latest} {
+	for _, commit := range runningReleases() {
 		released := releasedBuild(t, commit)
 		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 			t.Run(fmt.Sprintf("%s/%d", commit, seed), func(t *testing.T) {
@@ -122,7 +122,7 @@ func (c *coverage) notePlayed() {
 
 // check fails the test if all fixed seeds were played, and a kind of step or a permitted difference had no part in them.
 func (c *coverage) check(t *testing.T) {
-	playedFixedSeeds := *firstSeed == 1 && *onlyKinds == "" && c.played >= 2*fixedSeeds
+	playedFixedSeeds := *firstSeed == 1 && *onlyKinds == "" && c.played >= len(runningReleases())*fixedSeeds
 	if !playedFixedSeeds {
 		return
 	}
@@ -138,7 +138,7 @@ func (c *coverage) check(t *testing.T) {
 			continue
 		}
 
-		isCompared := row.until == Previous || row.until == Latest
+		isCompared := slices.Contains(runningReleases(), row.until)
 		if isCompared && row.trait != "" && !isWorkload(row.trait) && !c.needed[row] {
 			t.Errorf("no program has met this difference; draw it, or remove its row: %s", row.what)
 		}

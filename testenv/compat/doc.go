@@ -7,6 +7,8 @@
 //
 //	go test -tags soak -run Soak ./testenv/compat
 //
+// With -earlier=false, the tests build only the latest release. They still compare the recorded surfaces of all.
+//
 // Package replay has the log from which every version must compute the same state, and testdata/COMMIT.tar.gz a data directory
 // and backups that the release wrote.
 //
@@ -32,14 +34,14 @@
 //
 // # Unchanged requests
 //
-// unchanged_test.go sends the searches and feeds of workloads_test.go before and after an upgrade from the latest release, and with
-// -previous also from the one before. It fails on lost matches, on added results, and on more than 1.5 times the work,
+// unchanged_test.go sends the searches and feeds of workloads_test.go before and after an upgrade from each of the last two
+// releases. It fails on lost matches, on added results, and on more than 1.5 times the work,
 // unless bed_permitted_test.go lists the difference.
 //
 // Work is counted, never timed. By default the test counts allocated bytes. With -statements it also counts the executed statements of the
 // read path, for which it builds each version with coverage counters. With -fail-on-known it fails on the known regressions too:
 //
-//	go test -tags soak -v -run UnchangedRequests ./testenv/compat -previous -statements -fail-on-known
+//	go test -tags soak -v -run UnchangedRequests ./testenv/compat -statements -fail-on-known
 //
 // # After a release
 //

@@ -17,7 +17,7 @@ const root = "../.."
 
 func TestSoak_OfferedPackagesOnlyGrow(t *testing.T) {
 	t.Parallel()
-	for _, r := range releases {
+	for _, r := range builtReleases() {
 		for _, change := range incompatible(t, Source(t, r.commit), root, r.offered) {
 			if !r.accepts(change) {
 				t.Errorf("incompatible with %s: %s", r.commit, change)

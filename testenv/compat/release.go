@@ -19,9 +19,10 @@ const (
 	Release040 = "67a8da56"
 	Release050 = "fa140e58"
 	Release060 = "857b7a54"
+	Release070 = "867df6b7"
 
-	Previous = Release050
-	Latest   = Release060
+	Previous = Release060
+	Latest   = Release070
 )
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's

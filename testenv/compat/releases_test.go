@@ -3,10 +3,29 @@
 package compat
 
 import (
+	"flag"
 	"regexp"
 	"slices"
 	"strings"
 )
+
+var earlierReleases = flag.Bool("earlier", true, "also build the releases before the latest, and compare this tree with them")
+
+// builtReleases returns the releases whose source the tests may compile. Each one takes about a minute.
+func builtReleases() []release {
+	if *earlierReleases {
+		return releases
+	}
+	return releases[len(releases)-1:]
+}
+
+// runningReleases returns the commits of the releases whose programs run side by side with those of this tree.
+func runningReleases() []string {
+	if *earlierReleases {
+		return []string{Previous, Latest}
+	}
+	return []string{Latest}
+}
 
 // release is a released commit with the Go packages that it offers.
 type release struct {
@@ -64,4 +83,5 @@ var releases = []release{
 	{commit: Release040, phase: "lasting", offered: offered},
 	{commit: Release050, phase: "titles", offered: offered},
 	{commit: Release060, phase: "secrets", offered: offered},
+	{commit: Release070, phase: "ranking", offered: offered},
 }

@@ -22,7 +22,7 @@ func TestSoak_ReleasesComputeTheRecordedStates(t *testing.T) {
 		about, value := splitFact(line)
 		recorded[about] = value
 	}
-	for _, r := range releases {
+	for _, r := range builtReleases() {
 		t.Run(r.commit, func(t *testing.T) {
 			end := len(log)
 			for end > 0 && !strings.HasPrefix(log[end-1], r.phase+" ") {

@@ -3,7 +3,6 @@
 package compat
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,8 +10,6 @@ import (
 	"slices"
 	"testing"
 )
-
-var previousWorkloads = flag.Bool("previous", false, "also compare the workloads with the release before the latest")
 
 // maxWorkRatio is how many times a release's work an unchanged request may cost.
 const maxWorkRatio = 1.5
@@ -28,12 +25,7 @@ func TestSoak_UnchangedRequestsKeepResultsAndWork(t *testing.T) {
 		tree.daemon = instrumentedDaemon(t, root)
 	}
 
-	commits := []string{Latest}
-	if *previousWorkloads {
-		commits = append(commits, Previous)
-	}
-
-	for _, commit := range commits {
+	for _, commit := range runningReleases() {
 		t.Run(commit, func(t *testing.T) {
 			released := releasedBuild(t, commit)
 			if *countStatements {

@@ -131,14 +131,19 @@ function* readChecks(owner: Export): Generator<Check> {
   }
 }
 
+/** Returns the type of a field or method as it was declared. The checker would add undefined to that of an optional field. */
+function declaredType(member: ts.Symbol): string {
+  const declaration = declarationOf(member);
+  return ts.isPropertySignature(declaration) ? oneLine(declaration.type!) : render(checker.getTypeOfSymbol(member));
+}
+
 /** Constructs a request with each of its fields, so they may become wider or optional. */
 function* requestChecks({ name, symbol, declaration }: Export): Generator<Check> {
   const fields = publicMembers(checker.getDeclaredTypeOfSymbol(symbol));
   for (const field of fields) {
     const present = fields.filter((other) => other === field || !(other.flags & ts.SymbolFlags.Optional));
 
-    // The declared type is needed, because the checker adds undefined to the type of every optional field.
-    const parameters = present.map((each) => `_${each.name}: ${oneLine((declarationOf(each) as ts.PropertySignature).type!)}`);
+    const parameters = present.map((each) => `_${each.name}: ${declaredType(each)}`);
     const entries = present.map((each) => `${each.name}: _${each.name}`).join(", ");
     yield [`${name}.${field.name}`, lambda(typeParametersOf(declaration), parameters, instantiate(name, declaration), `({ ${entries} })`)];
   }
