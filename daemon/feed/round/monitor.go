@@ -44,9 +44,15 @@ type Monitor struct {
 
 	published atomic.Pointer[Round]
 
-	mu     sync.Mutex // held while gathering, so that callers in one period share the result
-	period time.Time  // the period in which own was collected
-	own    Round
+	mu     sync.Mutex
+	latest *gathering // nil before the first
+}
+
+// gathering is the query of the members in one period. All callers in that period share its result.
+type gathering struct {
+	period time.Time
+	done   chan struct{} // closed once round is set
+	round  Round
 }
 
 // Published returns the latest round, or nil if there is none. m may be nil.
@@ -67,19 +73,36 @@ func (m *Monitor) Summary() *api.FeedSummary {
 
 // Gather returns the current period's round, querying the members at most once per period.
 func (m *Monitor) Gather(ctx context.Context) Round {
+	now := time.Now()
+	g, isNew := m.gatheringAt(now)
+	if !isNew {
+		<-g.done
+		return g.round
+	}
+	defer close(g.done)
+
+	var previous Round
+	if r := m.Published(); r != nil {
+		previous = *r
+	}
+
+	// A caller that gives up must not spoil the round for the others.
+	members, reports := m.Cluster.Reports(context.WithoutCancel(ctx))
+	g.round = Merge(previous, members, reports, now)
+	return g.round
+}
+
+// gatheringAt returns the gathering for the period that contains now. If isNew is set, the caller must complete it.
+func (m *Monitor) gatheringAt(now time.Time) (g *gathering, isNew bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := time.Now()
-	if period := now.Truncate(Period); !period.Equal(m.period) {
-		var previous Round
-		if r := m.Published(); r != nil {
-			previous = *r
-		}
-		// A caller that gives up must not spoil the round for the others.
-		members, reports := m.Cluster.Reports(context.WithoutCancel(ctx))
-		m.period, m.own = period, Merge(previous, members, reports, now)
+
+	period := now.Truncate(Period)
+	isNew = m.latest == nil || !m.latest.period.Equal(period)
+	if isNew {
+		m.latest = &gathering{period: period, done: make(chan struct{})}
 	}
-	return m.own
+	return m.latest, isNew
 }
 
 // Run publishes a round every Period until ctx is cancelled. While there are no named feeds, it sends no
