@@ -54,16 +54,16 @@ func Forms(s string) [][]byte {
 		if string(number) != s {
 			all = append(all, number)
 		}
-		if other := otherSpelling(string(number)); other != "" {
+		if other := OtherSpelling(string(number)); other != "" {
 			all = append(all, []byte(other))
 		}
 	}
 	return all
 }
 
-// otherSpelling returns the second result that entity.AppendNumber has for an equal number; empty: there is none. From 2^53 on it
+// OtherSpelling returns the second result that entity.AppendNumber has for an equal number; empty: there is none. From 2^53 on it
 // keeps the digits of an integer, and writes a float with an exponent.
-func otherSpelling(number string) string {
+func OtherSpelling(number string) string {
 	f, err := strconv.ParseFloat(number, 64)
 	if err != nil || math.Abs(f) < 1<<53 {
 		return ""

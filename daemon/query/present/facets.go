@@ -3,9 +3,11 @@ package present
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -40,7 +42,32 @@ func (f *Facet) Sum() {
 		f.Values[n] = v
 		n++
 	}
-	f.Values = f.Values[:n]
+	f.Values = mergeSpellings(f.Values[:n], func(v FacetValue) string { return v.Value },
+		func(sum *FacetValue, v FacetValue) { sum.Count += v.Count })
+}
+
+// mergeSpellings adds the count of each large number with an exponent to that of the equal integer, if values has both.
+// text returns a value's text, and add adds to its count.
+func mergeSpellings[V any](values []V, text func(V) string, add func(sum *V, v V)) []V {
+	withExponent := map[string]V{} // by the equal integer
+	for _, v := range values {
+		if strings.Contains(text(v), "e+") {
+			withExponent[filter.OtherSpelling(text(v))] = v
+		}
+	}
+	delete(withExponent, "")
+	if len(withExponent) == 0 {
+		return values
+	}
+
+	merged := map[string]bool{}
+	for i := range values {
+		if other, ok := withExponent[text(values[i])]; ok {
+			add(&values[i], other)
+			merged[text(other)] = true
+		}
+	}
+	return slices.DeleteFunc(values, func(v V) bool { return merged[text(v)] })
 }
 
 // Cut sorts the values by descending count, then by value, and keeps at most limit. It reports whether any
@@ -65,6 +92,9 @@ func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_
 	if !ok {
 		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, MaxFacetValues)
 	}
+
+	counts.Values = mergeSpellings(counts.Values, func(v columns.ValueCount) string { return v.Value },
+		func(sum *columns.ValueCount, v columns.ValueCount) { sum.Items += v.Items })
 
 	least := leastCount(counts.Values, most)
 	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, min(len(counts.Values), most))}
