@@ -184,8 +184,10 @@ func TestShards_ALaggingMemberDoesNotMixACollectionWithItsSuccessor(t *testing.T
 			t.Errorf("%s has %d results, degraded: %t; want those of the member's own shards", path, len(answer.Results), answer.Degraded)
 		}
 
-		if status, _ := s.read(s.lagging, appSecret, path+"collection=shop&require=complete"); status != http.StatusServiceUnavailable {
-			t.Errorf("%s with require=complete got %d", path, status)
+		// The other follower has responded, so the error must not send the operator there.
+		status, body, err := s.ask(s.job, s.lagging, "GET", path+"collection=shop&require=complete", "", "Authorization", "Bearer "+appSecret)
+		if status != http.StatusServiceUnavailable || !strings.Contains(body, "a recent change to the collection") {
+			t.Errorf("%s with require=complete got %d, %v: %s", path, status, err, body)
 		}
 	}
 }

@@ -179,7 +179,7 @@ func Codes() []CodeSpec {
 		{CodeNotYourCluster, http.StatusForbidden, 4, "The key cannot publish events for this cluster", false, EffectNone},
 		{CodeTooManyClusters, http.StatusTooManyRequests, 6, "The event hub has the maximum number of clusters", false, EffectNone},
 		{CodeHubReadOnly, http.StatusConflict, 6, "The event hub copies its clusters from MySQL, and accepts no others", false, EffectNone},
-		{CodeShardUnavailable, http.StatusServiceUnavailable, 1, "No replica of a shard responded in time", true, EffectNone},
+		{CodeShardUnavailable, http.StatusServiceUnavailable, 1, "No replica of a shard could serve the request", true, EffectNone},
 		{CodeShardBehind, http.StatusTooManyRequests, 1, "A shard's replicas are too far behind to accept more writes", true, EffectNone},
 		{CodeSharded, http.StatusConflict, 6, "This does not work with sharded collections yet", false, EffectNone},
 		{CodeShardsMoving, http.StatusConflict, 6, "Shard replicas are still moving to other members; retry the request to continue", true, EffectNone},

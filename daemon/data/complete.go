@@ -89,10 +89,14 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 		}
 
 		if changed, ok := errors.AsType[*settingsChangedError](err); ok {
-			if !patience.lasts(changed) || !sleepBefore(ctx, began, pause) {
+			switch {
+			case patience.lasts(changed) && sleepBefore(ctx, began, pause):
+				pause = min(2*pause, lastIndexPoll)
+			case how.partial && !how.onlyChecked:
+				how.onlyChecked = true
+			default:
 				return ref, missing, changed.error
 			}
-			pause = min(2*pause, lastIndexPoll)
 			continue
 		}
 

@@ -14,9 +14,10 @@ import (
 
 // gathering holds the state for one call to Shards.gather. It is confined to the calling goroutine.
 type gathering struct {
-	q       ShardQuery
-	unasked map[int][]candidate // each shard's untried holders, best first
-	got     map[int]ShardPart   // best response for each shard so far
+	q        ShardQuery
+	unasked  map[int][]candidate // each shard's untried holders, best first
+	got      map[int]ShardPart   // best response for each shard so far
+	declined map[int]bool
 }
 
 // request is a query to one member for some of its shards.
@@ -31,8 +32,9 @@ type request struct {
 // not respond within three quarters of the time are omitted, which leaves time for further rounds with the
 // others.
 //
-// preferred optionally maps shards to the member to try first.
-func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, preferred map[int]ident.MemberID) map[int]ShardPart {
+// preferred optionally maps shards to the member to try first. declined has the shards of which a replica was unusable
+// because of the collection's settings.
+func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, preferred map[int]ident.MemberID) (got map[int]ShardPart, declined map[int]bool) {
 	g := gathering{q: q, unasked: map[int][]candidate{}, got: map[int]ShardPart{}}
 	for _, top := range q.Tops {
 		g.unasked[top.Shard] = s.holders(p, top.Shard, preferred[top.Shard])
@@ -79,10 +81,10 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, pr
 			retry(g.unsettled())
 			late.Reset(left / 4)
 		case <-ctx.Done():
-			return g.got
+			return g.got, g.declined
 		}
 	}
-	return g.got
+	return g.got, g.declined
 }
 
 // settled reports whether the given shard has returned a part that has reached q.Hope.
@@ -105,6 +107,9 @@ func (g *gathering) receive(parts []ShardPart) []ShardTop {
 		better := !ok || !g.settled(part.Shard) && part.Applied > best.Applied
 		if usable && better {
 			g.got[part.Shard] = part
+		}
+		if !usable && (part.OtherSettings || part.Failed == "" && part.predates(&g.q)) {
+			g.declined = withShard(g.declined, part.Shard)
 		}
 	}
 

@@ -99,7 +99,7 @@ func TestGather_AsksAnotherCopy(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				start := time.Now()
-				got := s.gather(ctx, shard.New(1, []ident.MemberID{1, 2}, 2), ShardQuery{Feed: &query.FeedRequest{}, Tops: []ShardTop{{Shard: 1}}}, nil)
+				got, _ := s.gather(ctx, shard.New(1, []ident.MemberID{1, 2}, 2), ShardQuery{Feed: &query.FeedRequest{}, Tops: []ShardTop{{Shard: 1}}}, nil)
 				part, ok := got[1]
 				if took := time.Since(start); ok != (tc.from != 0) || part.Applied != uint64(tc.from) || took != tc.after {
 					t.Errorf("after %s there is a response: %t, of %c; want %c after %s", took, ok, part.Applied, tc.from, tc.after)
@@ -123,7 +123,7 @@ func TestGather_DiscardsALateResponse(t *testing.T) {
 		defer cancel()
 		p := shard.New(2, []ident.MemberID{1, 2}, 2)
 		p.Shards[1].Members = []ident.MemberID{1}
-		got := s.gather(ctx, p, ShardQuery{Feed: &query.FeedRequest{}, Tops: []ShardTop{{Shard: 1}, {Shard: 2}}}, nil)
+		got, _ := s.gather(ctx, p, ShardQuery{Feed: &query.FeedRequest{}, Tops: []ShardTop{{Shard: 1}, {Shard: 2}}}, nil)
 		if got[1].Applied != 'b' || got[2].Applied != 'a' {
 			t.Errorf("the shards are those of %c and %c, want b and a", got[1].Applied, got[2].Applied)
 		}

@@ -31,6 +31,9 @@ type plan struct {
 	current    bool               // a shard without an up-to-date replica counts as missing
 	awaited    uint64             // with current: the index that a replica must reach; 0 means this member's applied index
 	queued     bool               // charge the read to its request's budget; see Data.inTurn
+
+	// onlyChecked leaves out the shards whose settings could not be confirmed; see ShardQuery.onlyChecked.
+	onlyChecked bool
 }
 
 // partSet represents the stores that hold a collection's items during one read. A replicated collection has a
@@ -132,13 +135,14 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	p.shards = d.Shards.over(ctx, placement, common)
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
 	p.shards.common.Shows = p.scope.Attributes
+	p.shards.common.onlyChecked = how.onlyChecked
 
 	err = run(p)
 	if err == nil {
 		err = p.shards.confirmSettings(ctx, &p.c, ref.AppliedIndex, how.current)
 	}
 	if absent, ok := errors.AsType[*query.NoItemError](err); ok && p.shards.stale() { // The replica may not have the item yet.
-		err = &ShardUnavailableError{d.Shards.unavailable(placement, []int{p.shards.shardOf(absent.ID)})}
+		err = &ShardUnavailableError{Shards: d.Shards.unavailable(placement, []int{p.shards.shardOf(absent.ID)})}
 	}
 	if err != nil {
 		return ref, nil, err

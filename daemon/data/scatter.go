@@ -51,12 +51,16 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 		defer cancel()
 		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
 		q.CollectionID, q.Version, q.created = common.CollectionID, common.Version, common.created
-		q.Scope, q.Shows = x.common.Scope, x.common.Shows
+		q.Scope, q.Shows, q.onlyChecked = x.common.Scope, x.common.Shows, x.common.onlyChecked
 		if x.stale() {
 			q.Hope = x.applied // The result is behind already, and a wait in each round would exceed the deadline.
 		}
 
-		got := s.gather(round, p, q, servedBy)
+		got, declined := s.gather(round, p, q, servedBy)
+		for number := range declined {
+			x.agreement.declined = withShard(x.agreement.declined, number)
+		}
+
 		size := 0
 		for number, part := range got {
 			servedBy[number] = part.holder
@@ -264,7 +268,7 @@ func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
 	}
 	missing := s.owner.unavailable(s.placement, s.unavailable())
 	if !s.partial && len(missing) > 0 {
-		return missing, &ShardUnavailableError{missing}
+		return missing, &ShardUnavailableError{Shards: missing, reasons: sameReason(s.agreement.declined, reasonOtherSettings)}
 	}
 	return missing, s.checkIndexed()
 }

@@ -27,6 +27,20 @@ var (
 	errHiddenWords     = errors.New("this member's settings or index may search attributes that the token may not see")
 )
 
+// The reasons of a ShardUnavailableError. A list of shards follows each.
+const (
+	reasonOtherSettings = "a recent change to the collection has not reached both this member and"
+	reasonUnconfirmed   = "this member cannot confirm the collection's settings with the leader, which it must do to read an earlier release's"
+)
+
+func sameReason(shards map[int]bool, reason string) map[int]string {
+	reasons := map[int]string{}
+	for number := range shards {
+		reasons[number] = reason
+	}
+	return reasons
+}
+
 // readsWords reports whether the response to q depends on which words the items have in the index.
 func (q *ShardQuery) readsWords() bool {
 	hasText := q.Words != nil && strings.TrimSpace(*q.Words) != ""
@@ -94,12 +108,13 @@ func (p *ShardPart) predates(q *ShardQuery) bool {
 	if p.Checked {
 		return false
 	}
-	return p.Applied < q.created || q.mayLeakWords() && p.Applied < q.Version
+	return p.Applied < q.created || q.mayLeakWords() && (q.onlyChecked || p.Applied < q.Version)
 }
 
 // agreement records, over all rounds of a read, how far the shards' settings are known to be the coordinator's.
 type agreement struct {
 	differing map[int]bool // shards that have used other settings
+	declined  map[int]bool // shards of which a replica was unusable because of its settings
 
 	// The remaining fields describe the parts of holders that run 0.7.0 or earlier, and so check nothing.
 	unchecked    map[int]bool
@@ -131,6 +146,8 @@ func withShard(shards map[int]bool, number int) map[int]bool {
 type settingsChangedError struct {
 	error
 	version uint64
+	// isCutOff is set if the leader did not respond, so that repeating the read is unlikely to help.
+	isCutOff bool
 }
 
 func (e *settingsChangedError) Unwrap() error { return e.error }
@@ -138,14 +155,15 @@ func (e *settingsChangedError) Unwrap() error { return e.error }
 // confirmSettings returns a *settingsChangedError if the result of s must not be used. applied is the index at which
 // the coordinator has read c. complete is set if the result must reflect a single version of the collection.
 func (s *scatter) confirmSettings(ctx context.Context, c *entity.Collection, applied uint64, complete bool) error {
-	unavailable := func(shards map[int]bool) error {
+	unavailable := func(shards map[int]bool, reason string) error {
 		described := s.owner.unavailable(s.placement, slices.Sorted(maps.Keys(shards)))
-		return &settingsChangedError{&ShardUnavailableError{described}, c.Version}
+		cause := &ShardUnavailableError{Shards: described, reasons: sameReason(shards, reason)}
+		return &settingsChangedError{error: cause, version: c.Version, isCutOff: reason == reasonUnconfirmed}
 	}
 
 	a := &s.agreement
 	if complete && len(a.differing) > 0 {
-		return unavailable(a.differing)
+		return unavailable(a.differing, reasonOtherSettings)
 	}
 
 	mayHaveSuccessor := complete && a.newest > applied
@@ -157,8 +175,12 @@ func (s *scatter) confirmSettings(ctx context.Context, c *entity.Collection, app
 	ctx, cancel := context.WithTimeout(ctx, s.owner.deadline(s.placement))
 	defer cancel()
 	latest, err := s.owner.data.latestCollection(ctx, c.Name)
-	if err != nil || latest.ID != c.ID || a.mayLeakWords && latest.Version != c.Version {
-		return unavailable(a.unchecked)
+	_, isDeleted := errors.AsType[*query.NoCollectionError](err)
+	switch {
+	case err != nil && !isDeleted:
+		return unavailable(a.unchecked, reasonUnconfirmed)
+	case latest.ID != c.ID || a.mayLeakWords && latest.Version != c.Version:
+		return unavailable(a.unchecked, reasonOtherSettings)
 	}
 	return nil
 }
@@ -185,5 +207,5 @@ func (p *settingsPatience) lasts(e *settingsChangedError) bool {
 		p.version = e.version
 		p.since = time.Now()
 	}
-	return time.Since(p.since) < settingsWait
+	return !e.isCutOff && time.Since(p.since) < settingsWait
 }

@@ -94,6 +94,8 @@ func TestShardPart_OfAnEarlierReleaseMustReflectTheSettings(t *testing.T) {
 	plain := ShardQuery{CollectionID: 2, created: 10, Version: 20, Words: new("lamp")}
 	scoped := plain
 	scoped.Scope.SomeAttributes = true
+	unconfirmed := scoped
+	unconfirmed.onlyChecked = true
 
 	for name, tc := range map[string]struct {
 		q    ShardQuery
@@ -104,6 +106,7 @@ func TestShardPart_OfAnEarlierReleaseMustReflectTheSettings(t *testing.T) {
 		"before the change":                {plain, ShardPart{Applied: 19}, false},
 		"before the change, with a token":  {scoped, ShardPart{Applied: 19}, true},
 		"after the change, with a token":   {scoped, ShardPart{Applied: 20}, false},
+		"the leader has not confirmed it":  {unconfirmed, ShardPart{Applied: 20}, true},
 		"a holder that has checked itself": {scoped, ShardPart{Applied: 9, Checked: true}, false},
 	} {
 		if got := tc.part.predates(&tc.q); got != tc.want {

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,19 +77,33 @@ type Shards struct {
 	}
 }
 
-// ShardUnavailableError reports that no copy of some shards responded in time.
-type ShardUnavailableError struct{ Shards []api.UnavailableShard }
+// ShardUnavailableError reports that no replica of some shards could serve a read.
+type ShardUnavailableError struct {
+	Shards []api.UnavailableShard
+	// reasons explains the shards that did respond, by number. The others did not respond in time.
+	reasons map[int]string
+}
 
 func (e *ShardUnavailableError) Error() string {
-	all := make([]string, len(e.Shards))
-	for i, s := range e.Shards {
+	var reasons []string
+	shardsBy := map[string][]string{}
+	for _, s := range e.Shards {
 		where := "no member has a replica"
 		if len(s.Members) > 0 {
 			where = "on " + strings.Join(s.Members, " and ")
 		}
-		all[i] = fmt.Sprintf("shard %d (%s)", s.Shard, where)
+
+		reason := cmp.Or(e.reasons[s.Shard], "no response from")
+		if shardsBy[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		shardsBy[reason] = append(shardsBy[reason], fmt.Sprintf("shard %d (%s)", s.Shard, where))
 	}
-	return "no response from " + strings.Join(all, ", ")
+
+	for i, reason := range reasons {
+		reasons[i] = reason + " " + strings.Join(shardsBy[reason], ", ")
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // Problem implements api.ClientError.
@@ -114,7 +129,9 @@ type ShardQuery struct {
 	// Shows lists the attributes that the token may see, if Scope.SomeAttributes is set.
 	Shows []string `json:"shows,omitempty"`
 
-	created uint64 // entity.Collection.Created; only the coordinator needs it
+	// Only the coordinator needs these.
+	created     uint64 // entity.Collection.Created
+	onlyChecked bool   // a holder that does not check settings must not serve a read that may leak words
 
 	Item   string               `json:"item,omitempty"`
 	Feed   *query.FeedRequest   `json:"feed,omitempty"`
@@ -167,7 +184,8 @@ type ShardPart struct {
 	Applied uint64       `json:"applied"`           // index that it reflects
 	Scoped  bool         `json:"scoped,omitempty"`  // the query had a Scope, which an older member ignores
 
-	// Checked confirms that the holder has applied checkSettings, which 0.7.0 and earlier do not. OtherSettings is its result.
+	// Checked confirms that the holder has applied checkSettings, which 0.7.0 and earlier do not. OtherSettings
+	// reports a difference, which is also why the part has failed if it has.
 	Checked       bool `json:"checked,omitempty"`
 	OtherSettings bool `json:"other_settings,omitempty"`
 
@@ -354,6 +372,7 @@ func (s *Shards) Read(ctx context.Context, q ShardQuery) []ShardPart {
 		}
 		if err != nil {
 			parts[i] = ShardPart{Failed: err.Error(), Applied: parts[i].Applied} // A member that is behind may refuse by an old schema.
+			parts[i].OtherSettings = errors.Is(err, errOtherCollection) || errors.Is(err, errHiddenWords)
 			if e, ok := errors.AsType[api.ClientError](err); ok && e.Problem().Status == http.StatusBadRequest {
 				parts[i].Refused = e.Problem()
 			}
