@@ -37,8 +37,12 @@ func (d *Daemon) advanceCheckpoints(ctx context.Context) error {
 
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // Consumers cannot save checkpoints while the lock is held.
 	defer cancel()
-	d.feeds.Writing.Lock()
-	defer d.feeds.Writing.Unlock()
+	release, err := d.feeds.Writing.Exclusive(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+
 	write, err := d.feeds.AdvanceIdle(before)
 	if write != nil {
 		_, err = r.Write(ctx, write)

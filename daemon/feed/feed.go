@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,7 +63,7 @@ type Source struct {
 
 	Snapshots Snapshots
 	// Writing is held from the computing of a write about feeds until it is applied: shared for one feed, exclusively for AdvanceIdle.
-	Writing sync.RWMutex
+	Writing Lock
 
 	streams    streams
 	recent     recent // for readers at the end of the log

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -19,21 +18,29 @@ import (
 )
 
 // feedLocks serializes the writes to each feed, using locks striped by feed name.
-type feedLocks [64]sync.Mutex
+type feedLocks [64]feed.Lock
 
 // lock lets the leader do a read-modify-write on the named feed. It ensures that the feed's state is current,
 // even just after an election, and stays so until unlock is called.
 func (s *changeFeeds) lock(ctx context.Context, name string) (unlock func(), err error) {
-	mu := &s.locks[int(crc32.ChecksumIEEE([]byte(name))%uint32(len(s.locks)))]
-	mu.Lock()
-	if err := s.data.CatchUp(ctx); err != nil {
-		mu.Unlock()
+	stripe := &s.locks[int(crc32.ChecksumIEEE([]byte(name))%uint32(len(s.locks)))]
+	releaseStripe, err := stripe.Exclusive(ctx)
+	if err != nil {
 		return nil, err
 	}
-	s.source.Writing.RLock()
+	if err := s.data.CatchUp(ctx); err != nil {
+		releaseStripe()
+		return nil, err
+	}
+
+	releaseFeeds, err := s.source.Writing.Shared(ctx)
+	if err != nil {
+		releaseStripe()
+		return nil, err
+	}
 	return func() {
-		s.source.Writing.RUnlock()
-		mu.Unlock()
+		releaseFeeds()
+		releaseStripe()
 	}, nil
 }
 
