@@ -356,12 +356,12 @@ first_seeds_of_blocks() { seq "$CI_SEED" 100 $((CI_SEED + 400)) | slice; }
 stage_operator() {
   local blocks first failed=0
   if ! deep; then
-    soak -skip Soak ./testenv/operator -seeds 3
+    soak -skip "Soak|Crossing" ./testenv/operator -seeds 3
     return
   fi
   blocks=$(first_seeds_of_blocks)
   for first in $blocks; do
-    soak -skip Soak ./testenv/operator -seed "$first" -seeds 100 || failed=1
+    soak -skip "Soak|Crossing" ./testenv/operator -seed "$first" -seeds 100 || failed=1
   done
   return $failed
 }
@@ -394,6 +394,19 @@ stage_shapes() { # A run mostly waits for the merges of its member, and the work
   else
     soak -parallel 7 -skip NoSizeIsACliff ./testenv/shapes
   fi
+}
+
+stage_crossing() {
+  local blocks first failed=0
+  if ! deep; then
+    soak -run Crossing ./testenv/operator -seeds 8
+    return
+  fi
+  blocks=$(first_seeds_of_blocks)
+  for first in $blocks; do
+    soak -run Crossing ./testenv/operator -seed "$first" -seeds 20 || failed=1
+  done
+  return $failed
 }
 
 stage_files() {

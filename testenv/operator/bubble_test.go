@@ -3,6 +3,7 @@
 package operator
 
 import (
+	"flag"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -15,8 +16,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// standstillLimit is how much real time one second of fake time may take on a busy machine, at the lowest priority.
-const standstillLimit = 5 * time.Minute
+// The default allows for a busy machine and the lowest priority.
+var standstillLimit = flag.Duration("standstill", 5*time.Minute, "how much real time one second of fake time may take")
 
 // inBubble runs a test in fake time.
 func inBubble(t *testing.T, test func(*testing.T)) {
@@ -50,7 +51,7 @@ func watchForStandstill(t *testing.T, seconds *atomic.Int64) (stop func()) {
 			select {
 			case <-ended:
 				return
-			case <-time.After(standstillLimit):
+			case <-time.After(*standstillLimit):
 			}
 			if seconds.Load() == before {
 				debug.SetTraceback("all")

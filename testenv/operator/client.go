@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -22,6 +23,9 @@ type response struct {
 }
 
 func (r response) succeeded() bool { return r.status/100 == 2 }
+
+// decode reports whether the request succeeded and its body was decoded into v.
+func (r response) decode(v any) bool { return r.succeeded() && json.Unmarshal(r.body, v) == nil }
 
 // url returns the address of a member's API.
 func (c *cluster) url(m *machine) string {
@@ -48,6 +52,15 @@ func (c *cluster) get(m *machine, path string) response {
 
 // exchange sends one request. It is safe for concurrent use.
 func (c *cluster) exchange(ctx context.Context, transport http.RoundTripper, method, url string, body any) response {
+	key := ""
+	if c.Keys || c.Secure && strings.HasPrefix(url, "https:") {
+		key = apiKey
+	}
+	return c.exchangeAs(ctx, transport, key, method, url, body)
+}
+
+// exchangeAs is exchange with the given API key or token, which may be empty.
+func (c *cluster) exchangeAs(ctx context.Context, transport http.RoundTripper, key, method, url string, body any) response {
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 
@@ -63,8 +76,8 @@ func (c *cluster) exchange(ctx context.Context, transport http.RoundTripper, met
 		c.t.Error(err)
 		return response{}
 	}
-	if c.Secure && req.URL.Scheme == "https" {
-		req.Header.Set("Authorization", "Bearer "+apiKey)
+	if key != "" {
+		req.Header.Set("Authorization", "Bearer "+key)
 	}
 
 	resp, err := transport.RoundTrip(req)

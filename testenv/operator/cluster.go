@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -22,6 +23,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/config"
 )
+
+const shardCount = 4
 
 // machine is the ground truth about a machine, against which the verdict is checked.
 type machine struct {
@@ -48,13 +51,21 @@ type machine struct {
 	skew            time.Duration
 	unseen          bool // the operator's own network does not reach it
 	rejoin          bool
+	awaitsJoin      bool   // it starts without seeds, and waits for tidalctl join
 	clusterID       string // its cluster_id setting
+}
+
+// reporter receives a cluster's notes and its failure. Fatalf must not return.
+type reporter interface {
+	Logf(format string, args ...any)
+	Fatalf(format string, args ...any)
 }
 
 // cluster is the cluster of one incident.
 type cluster struct {
 	Incident
 	t           *testing.T
+	out         reporter
 	site        Site
 	dir         string // for configurations, keys and plans
 	random      *rand.Rand
@@ -74,23 +85,41 @@ type cluster struct {
 
 // newCluster starts the cluster, and returns when it is healthy and has data.
 func newCluster(t *testing.T, site Site, in Incident) *cluster {
+	c := startCluster(t, t, site, in)
+	c.ledger.begin()
+	if !site.RealTime() {
+		pass(in.Age)
+	}
+
+	s := c.awaitHealthy("a healthy cluster with data")
+	leader := slices.Index(c.machines, c.named(*s.Leader))
+	c.machines[0], c.machines[leader] = c.machines[leader], c.machines[0]
+	return c
+}
+
+// startCluster starts the cluster, and returns when it is healthy. It writes no data.
+func startCluster(t *testing.T, out reporter, site Site, in Incident) *cluster {
 	c := &cluster{
-		Incident: in, t: t, site: site, dir: t.TempDir(), random: rand.New(rand.NewPCG(in.Seed, 2)), began: time.Now(),
+		Incident: in, t: t, out: out, site: site, dir: t.TempDir(), random: rand.New(rand.NewPCG(in.Seed, 2)), began: time.Now(),
 		file: "members:\n", cuts: map[[2]*machine]bool{},
 	}
 	c.traffic.c = c
+	c.ledger = ledger{c: c, safeUpTo: math.MaxUint64}
 	for i := range in.Voters + in.NonVoters {
-		m := &machine{name: fmt.Sprintf("m%d", i+1), number: i, declared: i < in.Voters}
-		m.Addresses = site.Add(m.name)
+		m := c.addMachine()
+		m.declared = i < in.Voters
 		if m.declared {
 			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.GRPC, m.HTTP)
 		}
-		c.machines = append(c.machines, m)
 	}
 	c.buildWorld()
 	t.Cleanup(c.traffic.stop)
-	if in.Secure {
+
+	switch {
+	case in.Secure:
 		c.credentials = c.createCredentials()
+	case in.Keys:
+		c.credentials = c.createKeys()
 	}
 	c.web = c.transport(c.dial)
 	c.web.DisableKeepAlives = true
@@ -98,21 +127,26 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 	for _, m := range c.machines {
 		c.mustStart(m)
 	}
-	var s kit.Judged
-	healthy := func() bool {
+	c.id = c.awaitHealthy("a healthy cluster").ClusterID
+	c.Restore = "" // A member that loses its disk must not start from the backup again.
+	return c
+}
+
+// addMachine adds a machine with an empty disk, and does not start it.
+func (c *cluster) addMachine() *machine {
+	m := &machine{name: fmt.Sprint(cmp.Or(c.Names, "m"), len(c.machines)+1), number: len(c.machines)}
+	m.Addresses = c.site.Add(m.name)
+	c.machines = append(c.machines, m)
+	return m
+}
+
+// awaitHealthy returns the first status in which all machines are members of a healthy cluster.
+func (c *cluster) awaitHealthy(what string) (s kit.Judged) {
+	c.until(what, func() bool {
 		s = c.status()
 		return s.Verdict.Healthy && len(s.Regions) == len(c.machines)
-	}
-	c.until("a healthy cluster", healthy)
-	c.ledger.begin(c)
-	if !site.RealTime() {
-		pass(in.Age)
-	}
-	c.until("a healthy cluster with data", healthy)
-	c.id = s.ClusterID
-	leader := slices.Index(c.machines, c.named(*s.Leader))
-	c.machines[0], c.machines[leader] = c.machines[leader], c.machines[0]
-	return c
+	})
+	return s
 }
 
 func (c *cluster) dial(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -131,7 +165,7 @@ func (c *cluster) named(name string) *machine {
 }
 
 func (c *cluster) note(format string, args ...any) {
-	c.t.Logf("%6.1fs  %s", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
+	c.out.Logf("%6.1fs  %s", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
 // fail ends the test, with the status and the logs.
@@ -139,9 +173,9 @@ func (c *cluster) fail(format string, args ...any) {
 	_, status := c.tidalctl("status", "-o", "wide")
 	c.note("the status:\n%s", status)
 	for _, m := range c.machines {
-		c.t.Logf("the log of %s:\n%s", m.name, c.site.Log(m.name))
+		c.out.Logf("the log of %s:\n%s", m.name, c.site.Log(m.name))
 	}
-	c.t.Fatalf("%s: %s", c.Incident, fmt.Sprintf(format, args...))
+	c.out.Fatalf("%s: %s", c.Incident, fmt.Sprintf(format, args...))
 }
 
 // until waits for a condition that should become true without operator action.
@@ -178,20 +212,22 @@ func (c *cluster) write(name, text string) string {
 
 // start starts m's member, and returns an error if it refuses to start.
 func (c *cluster) start(m *machine) error {
-	settings := c.file + "shards: {count: 4}\ndrills: {enabled: true}\n"
+	settings := c.file + fmt.Sprintf("shards: {count: %d, copies: %d}\ndrills: {enabled: true}\n", shardCount, c.Copies)
 	settings += fmt.Sprintf("replication: {log_keep: %s, log_segment: 1MiB}\n", cmp.Or(c.LogKeep, "1MiB"))
 	settings += fmt.Sprintf("auth:\n  peer_key_file: %q\n", c.writeKey(m)) + c.credentials.settings
 	if m.clusterID != "" {
 		settings += fmt.Sprintf("cluster_id: %q\n", m.clusterID)
 	}
 	flags := config.Flags{Config: c.write(m.name+".yaml", settings), Name: m.name, Metrics: m.Metrics, Rejoin: m.rejoin}
+	flags.Restore = c.Restore
+	flags.AwaitJoin = m.awaitsJoin
 	if !m.declared {
 		flags.NonVoter = !m.votes
 		flags.AdvertiseHTTP = m.HTTP
 		flags.AdvertiseGRPC = m.GRPC
 	}
 	for _, other := range c.machines {
-		if other != m && (!m.declared || m.rejoin) {
+		if other != m && (!m.declared || m.rejoin) && !m.awaitsJoin {
 			flags.Seeds = append(flags.Seeds, c.url(other))
 		}
 	}

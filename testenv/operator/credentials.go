@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
@@ -22,6 +23,12 @@ const (
 // apiKey is the key of all clients of a secure cluster.
 const apiKey = "5f0c1d9a7b3e48c2a6d1e9f04b7c83a25f0c1d9a7b3e48c2a6d1e9f04b7c83a2"
 
+// The key of an application that is limited to limitedCollections.
+const (
+	limitedKeyName = "blog"
+	limitedKey     = "8d2e6b1f40a97c35e1b08f6d2a4c97538d2e6b1f40a97c35e1b08f6d2a4c9753"
+)
+
 // certificateLifetime is long enough that doctor does not recommend renewal.
 const certificateLifetime = 365 * 24 * time.Hour
 
@@ -30,7 +37,9 @@ const certificateLifetime = 365 * 24 * time.Hour
 type credentials struct {
 	settings  string // the member settings that follow the peer key in the auth section
 	tokenFile string
-	tls       *tls.Config
+	// limitedTokenFile contains limitedKey. Only a cluster with Incident.Keys has it.
+	limitedTokenFile string
+	tls              *tls.Config
 }
 
 // createCredentials makes an API key, and a certificate for all machines.
@@ -62,6 +71,21 @@ func (c *cluster) createCredentials() credentials {
 		tokenFile: c.write("on-call.key", apiKey),
 		// The operator opens a connection for each request, and resumed sessions make that cheaper.
 		tls: &tls.Config{RootCAs: roots, ClientSessionCache: tls.NewLRUClientSessionCache(0), CurvePreferences: []tls.CurveID{tls.X25519}},
+	}
+}
+
+// createKeys makes an API key with all roles, and one that is limited to limitedCollections.
+func (c *cluster) createKeys() credentials {
+	var roles []string
+	for _, collection := range limitedCollections() {
+		roles = append(roles, "read:"+collection, "write:"+collection)
+	}
+
+	keys := fmt.Sprintf("on-call read,write,operate,backup %s\n%s %s %s\n", apiKey, limitedKeyName, strings.Join(roles, ","), limitedKey)
+	return credentials{
+		settings:         fmt.Sprintf("  key_file: %q\n", c.write("api.keys", keys)),
+		tokenFile:        c.write("on-call.key", apiKey),
+		limitedTokenFile: c.write("blog.key", limitedKey),
 	}
 }
 

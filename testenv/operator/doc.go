@@ -43,4 +43,27 @@
 //
 // When a new kind of failure is reported, add it to the table in faults.go or links.go so that it is tested
 // in combination with the others.
+//
+// # The crossing test
+//
+// PlayHistory looks for bugs where features meet. A History has 10 to 30 steps: commands that change something,
+// faults, and restores. Commands are sometimes interrupted or repeated, and two operators sometimes overlap. All the
+// while, these are running:
+//
+//   - clients that write with quorum and with ack=local, to replicated and sharded collections, one with a limited key;
+//   - a browser that searches with a scoped token;
+//   - a consumer that builds a replica from a change feed, a forwarder, a continuous backup, and a copy to a second cluster.
+//
+// After each command, the test compares its exit code and effect with the state of the cluster, and its forecast with
+// what happens if the leader is isolated. At a checkpoint, it repairs the cluster and compares the data with a ledger of
+// what clients and operators were told (see package expect). It then compares the consumer, the forwarder and the copy
+// with the cluster, and looks for deleted users in all of them. violation.go lists the invariants.
+//
+// A failing seed prints its commands, after dropping the steps that do not matter:
+//
+//	go test -tags soak ./testenv/operator -run Crossing_Drawn -seed 1 -seeds 20
+//
+// -shrink limits the number of replays for that, and -log prints every note. Bugs that are not fixed yet are listed in
+// crossingknown_test.go, and -fail-on-known shows their histories. Every command that changes something needs an entry in
+// actions.go, or a reason in actions_test.go.
 package operator

@@ -18,6 +18,11 @@ type Incident struct {
 	World     World
 	LogKeep   string // the setting replication.log_keep; 1MiB if empty
 	Faults    []Fault
+
+	Keys    bool   // the cluster has API keys, including a limited one, but no TLS
+	Copies  int    // the setting shards.copies
+	Names   string // the prefix of the machines' names, which must differ between the clusters on a site; "m" if empty
+	Restore string // the backup from which the cluster starts, as STORE@TARGET
 }
 
 // Fault is one thing that happens to a machine.

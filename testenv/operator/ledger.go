@@ -42,13 +42,15 @@ type ledger struct {
 	loadedBytes int // the total sent by load
 	items       []item
 
-	safeUpTo    uint64 // the log index after which a recovery discarded entries
+	safeUpTo    uint64   // the log index after which a recovery discarded entries
+	recoveries  []uint64 // the last index that each recovery has kept
 	shardsReset bool
 	strayFrom   int // position in items; a second cluster may have acknowledged those from here on
 }
 
-func (l *ledger) begin(c *cluster) {
-	l.c, l.safeUpTo = c, math.MaxUint64
+// begin creates the collections, and writes their first items.
+func (l *ledger) begin() {
+	c := l.c
 	declare := func(name string, settings any) {
 		c.until("the collection "+name, func() bool { return l.send(http.MethodPut, "/collections/"+name, settings) != nil })
 	}
@@ -224,6 +226,7 @@ func (l *ledger) recovered(last uint64) {
 		}
 	}
 	l.safeUpTo = math.MaxUint64 - 1
+	l.recoveries = append(l.recoveries, last)
 }
 
 // audit fails if an acknowledged write was lost without warning.

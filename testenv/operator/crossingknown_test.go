@@ -1,0 +1,117 @@
+//go:build full || soak
+
+package operator
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// knownFailure is a bug that has not been fixed yet. It matches a violation that has its invariant, one of its
+// subjects (if it lists any) and all of its tags.
+type knownFailure struct {
+	name      string
+	invariant Invariant
+	subjects  []string
+	tags      []string
+	// example shows the bug in a cluster with three voters.
+	example []Step
+	copies  int // the example's History.Copies
+}
+
+// When you fix one of these, remove its entry and keep its example as a regression test.
+var knownFailures = []knownFailure{
+	{
+		name:      "removing a member loses its queued writes",
+		invariant: NoSilentLoss, subjects: []string{"a client"}, tags: []string{tagQueued, tagRemoved},
+		example: []Step{{Action: "members demote"}, {Action: "partition"}, {Action: "members remove"}},
+	},
+	{
+		name:      "two operators stop two members at once",
+		invariant: Harmless, tags: []string{tagOverlap},
+		subjects: []string{"members drain and members drain", "members drain and rolling restart", "rolling restart and rolling restart"},
+		example:  []Step{{Action: "members drain", Overlaps: true}, {Action: "members drain", Pick: 15}},
+	},
+	{
+		name:      "a join lowers the fault tolerance",
+		invariant: Harmless, subjects: []string{"join"}, tags: []string{tagFirewall},
+		example: []Step{{Action: "join", Pick: 10}},
+	},
+	{
+		name:      "heal MEMBER heals nothing",
+		invariant: TrueReports, subjects: []string{"heal"}, tags: []string{tagMemberName},
+		example: []Step{{Action: "partition"}, {Action: "heal"}},
+	},
+	{
+		name:      "consumers miss a shard reset",
+		invariant: NoMissedChange, tags: []string{tagShardReset, tagSurplus},
+		example: []Step{{Action: "shards reset"}}, copies: 1,
+	},
+	{
+		name:      "the backup follower does not follow the membership",
+		invariant: NoMissedChange, subjects: []string{"the backup follower"}, tags: []string{tagEndpointsGone},
+		example: []Step{{Action: "new machines"}},
+	},
+	{
+		name:      "a merged copy keeps erased users",
+		invariant: StaysErased, subjects: []string{"the copy"}, tags: []string{tagMerged},
+		example: []Step{{Action: "copy"}, {Action: "users delete"}},
+	},
+	{
+		name:      "a limited key leaves no tombstone for a missing collection",
+		invariant: StaysErased, subjects: []string{"the cluster"}, tags: []string{tagLimitedKey, tagMissing, tagRefilled},
+		example: []Step{{Action: "collections delete"}, {Action: "users delete", Pick: 15}, {Action: "backup restore"}},
+	},
+	{
+		name:      "a cluster restore brings back erased users",
+		invariant: StaysErased, subjects: []string{"the cluster"}, tags: []string{tagRestored},
+		example: []Step{{Action: "users delete"}, {Action: "cluster restore"}},
+	},
+	{
+		name:      "users delete ignores a repeated --collection",
+		invariant: StaysErased, subjects: []string{"the cluster"}, tags: []string{tagRepeatedFlag},
+		example: []Step{{Action: "users delete", Pick: 2}},
+	},
+	{
+		name:      "items delete ignores a repeated --filter",
+		invariant: TrueReports, subjects: []string{"items delete"}, tags: []string{tagRepeatedFlag},
+		example: []Step{{Action: "items delete", Pick: 1}},
+	},
+	{
+		name:      "a command denies its change if its output fails",
+		invariant: TrueReports, tags: []string{string(OutputFails)},
+		example: []Step{{Action: "collections delete", Manner: OutputFails}},
+	},
+	{
+		name:      "collections delete denies its change after Ctrl-C",
+		invariant: TrueReports, subjects: []string{"collections delete"}, tags: []string{string(Interrupted)},
+		example: []Step{{Action: "collections delete", Pick: 2, Manner: Interrupted}},
+	},
+}
+
+// knownAs returns the name of the known failure that matches v, or "" if there is none.
+func knownAs(v Violation) string {
+	for _, known := range knownFailures {
+		hasSubject := known.subjects == nil || slices.Contains(known.subjects, v.Subject)
+		if v.Invariant == known.invariant && hasSubject && v.Has(known.tags...) {
+			return known.name
+		}
+	}
+	return ""
+}
+
+// This proves that the checks work, and keeps the list free of entries that hide nothing but new bugs.
+func TestCrossing_FindsEachKnownFailure(t *testing.T) {
+	testenv.Long(t)
+	for _, known := range knownFailures {
+		t.Run(known.name, func(t *testing.T) {
+			transcript := playHistory(t, History{Seed: 1, Voters: 3, Copies: known.copies, Steps: known.example})
+			if !slices.ContainsFunc(transcript.Violations, func(v Violation) bool { return knownAs(v) == known.name }) {
+				t.Errorf("the example no longer shows the failure:\n%s", strings.Join(transcript.Story, "\n"))
+			}
+		})
+	}
+}

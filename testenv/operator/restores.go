@@ -1,0 +1,194 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/testenv/operator/expect"
+)
+
+// backups runs "backup follow".
+type backups struct {
+	service
+	store string
+	// startedWith is the view from which the running follower got its endpoints.
+	startedWith atomic.Pointer[view]
+	past        []string // the tags of the recoveries and resets that the store's log contains
+}
+
+// begin starts following the current cluster into a new store.
+func (b *backups) begin(x *crossing) {
+	b.name = "the backup follower"
+	b.store = filepath.Join(x.dir, "store")
+	b.past = nil
+	follow := newCommand("backup follow", b.store)
+	b.run = func(ctx context.Context) {
+		b.startedWith.Store(x.view.Load())
+		if r := x.invoke(ctx, follow, ""); ctx.Err() == nil {
+			x.record.Logf("the backup follower exits: %s", r)
+		}
+	}
+	b.start(x)
+}
+
+// checkBackedUp checks that the running follower's store reaches the checkpoint. If not, it restarts the follower.
+func (x *crossing) checkBackedUp(to checkpoint) {
+	var r result
+	isCovered := within(catchUpLimit, 5*time.Second, func() bool {
+		r = x.invoke(x.t.Context(), x.restoreCommand(to), "", "--no-read")
+		return r.exit == ctl.ExitOK
+	})
+	if isCovered {
+		return
+	}
+
+	tags := slices.Clone(x.recent)
+	isCurrent := func(name string) bool { return slices.Contains(x.view.Load().names, name) }
+	if !slices.ContainsFunc(x.backups.startedWith.Load().names, isCurrent) {
+		tags = append(tags, tagEndpointsGone)
+	}
+	x.violate(NoMissedChange, x.backups.name, tags, "%s", r)
+
+	x.backups.stop()
+	x.backups.start(x)
+}
+
+func (x *crossing) restoreCommand(to checkpoint) *command {
+	return newCommand("backup restore", fmt.Sprintf("%s@index=%d", x.backups.store, to.index))
+}
+
+func (x *crossing) saveBackup(*rand.Rand) *command {
+	return newCommand("backup save", x.backups.store, "--timeout", "40s")
+}
+
+func (x *crossing) pruneBackups(*rand.Rand) *command {
+	return newCommand("backup prune", x.backups.store, "--keep", "1", "--yes")
+}
+
+// restorePlan is the part of the output of "backup restore" that the test uses.
+type restorePlan struct {
+	Store     string   `json:"store"`
+	Target    string   `json:"target"`
+	ClusterID string   `json:"cluster_id"`
+	Warnings  []string `json:"warnings"`
+}
+
+func (p restorePlan) source() string { return p.Store + "@" + p.Target }
+
+func (p restorePlan) warnsOf(word string) bool {
+	return slices.ContainsFunc(p.Warnings, func(warning string) bool { return strings.Contains(warning, word) })
+}
+
+// planRestore asks for the steps that restore a checkpoint. ok is false if the store does not cover it, as after a prune.
+func (x *crossing) planRestore(to checkpoint) (plan restorePlan, ok bool) {
+	c := x.restoreCommand(to)
+	r := x.invoke(x.t.Context(), c, "")
+	x.tell("$ tidalctl %s  # %s", shorten(c.line()), r)
+	if r.exit == ctl.ExitDiffers {
+		x.violate(NoSilentLoss, c.name, nil, "the store is damaged: %s", r.output)
+	}
+	return plan, r.exit == ctl.ExitOK && json.NewDecoder(strings.NewReader(r.output)).Decode(&plan) == nil
+}
+
+// startRestored starts a cluster from plan, and checks that it has the checkpoint's rows.
+func (x *crossing) startRestored(plan restorePlan, to checkpoint, in Incident) (*cluster, expect.Rows) {
+	in.Restore = plan.source()
+	restored := x.startOther(x.t, x.site, in)
+
+	got := x.snapshot(restored)
+	if differing := to.rows.Differences(got); len(differing) > 0 {
+		x.violate(TrueReports, "the restore", x.backups.past, "%s", describeDifferences(differing, got, to.rows))
+	}
+	x.record.Succeeded["backup restore"]++
+	return restored, got
+}
+
+// checkRestore restores the checkpoint with the given number beside the cluster.
+func (x *crossing) checkRestore(number int) {
+	to := x.checkpoints[number]
+	plan, ok := x.planRestore(to)
+	if !ok {
+		return
+	}
+
+	restored, _ := x.startRestored(plan, to, Incident{Voters: 1})
+	if number == len(x.checkpoints)-1 && !slices.ContainsFunc(x.erasures, func(e *erasure) bool { return !e.isSettled }) {
+		x.checkErasures(restored, "the restore", nil)
+	}
+	discard(restored)
+}
+
+// restoreCluster replaces the cluster with one that starts from an earlier checkpoint.
+func (x *crossing) restoreCluster(r *rand.Rand) {
+	x.checkpoint()
+	to := x.checkpoints[r.IntN(len(x.checkpoints)-1)]
+	plan, ok := x.planRestore(to)
+	if !ok {
+		return
+	}
+
+	x.tell("the cluster is restored on new machines")
+	for _, s := range x.services() {
+		s.stop()
+	}
+	discard(x.cluster)
+	restored, rows := x.startRestored(plan, to, Incident{Voters: x.history.Voters, Keys: true, Copies: x.history.Copies})
+	x.cluster = restored
+	x.trackMembers()
+	x.rows.Settle(rows)
+	x.recent = append(x.recent, tagRestored)
+
+	if plan.warnsOf("deleted") || plan.warnsOf("erased") {
+		for _, e := range x.erasures {
+			e.isPromised = false
+		}
+	}
+
+	// A store and a forwarder's directory belong to one cluster. The consumer and the copy get the new endpoints, and
+	// have to notice the restore on their own.
+	x.checkpoints = nil
+	x.backups.begin(x)
+	x.forwarder.begin(x)
+	x.checkpoint()
+}
+
+// restoreCollection restores a deleted collection from a checkpoint. "backup restore --collection" would start a real
+// tidald, so this starts a simulated one and then calls the package that the command uses.
+func (x *crossing) restoreCollection(r *rand.Rand) {
+	collection := x.pickMissing(r)
+	to := oneOf(r, x.checkpoints...)
+	plan, ok := x.planRestore(to)
+	if !ok {
+		return
+	}
+	if x.exists(collection) != isFalse && x.runAndCheck(x.deleteCommand(collection))[0].exit != ctl.ExitOK {
+		return
+	}
+
+	temporary, rows := x.startRestored(plan, to, Incident{Voters: 1})
+	defer discard(temporary)
+
+	ctx, cancel := context.WithTimeout(x.t.Context(), commandLimit)
+	defer cancel()
+
+	source := &transfer.Cluster{Client: x.client(temporary.endpoints()), Patience: settleTime}
+	target := &transfer.Cluster{Client: x.currentClient(), Patience: settleTime}
+	origin := transfer.Origin{Collection: collection, Cluster: plan.ClusterID, Target: plan.Target, Asked: plan.Target}
+	job, err := transfer.NewRestore(ctx, source, origin, target, collection, false)
+	if err == nil {
+		x.recent = append(x.recent, tagRefilled)
+		end := x.refilling(rows.Only(expect.OfCollection(collection)))(expect.Source{Name: "backup restore --collection"})
+		_, err = job.Run(ctx, transfer.Observer{Progress: func(uint64) {}, Warn: func(string) {}, Refused: func(string) {}})
+		end(map[bool]expect.Outcome{true: expect.Done, false: expect.Unknown}[err == nil])
+	}
+	x.tell("$ tidalctl backup restore store@%s --collection %s  # error: %v", plan.Target, collection, err)
+}
