@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -76,6 +77,9 @@ func (x *crossing) followAdvice() {
 
 		next := x.adviceOf(s)
 		x.tell("advice: %s", next.Text)
+
+		// A machine that is gone cannot hand over its shards. A reset announces their loss later.
+		next.IfGone = strings.Replace(next.IfGone, "members remove", "members remove --override=last_copy", 1)
 		x.obey(next, s)
 		x.giveUpAnnouncedLosses()
 	}
