@@ -11,3 +11,6 @@ linters:
   default: standard
   exclusions:
     rules:
+      # age has deprecated X25519 keys, but existing backup stores are encrypted with them and must keep working.
+      - linters: [staticcheck]
+        text: 'SA1019: \w+\.(GenerateX25519Identity|ParseRecipients) is deprecated'

@@ -59,7 +59,7 @@ stage_format() {
 }
 
 stage_test() {
-  debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd qemu-user # the last one for "platforms"
+  debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd
   go mod download
   if deep; then with_go_defaults go test ./... -json | CI_RECORD=/dev/null results; fi
 
@@ -163,7 +163,7 @@ stage_platforms() { # the targets of goreleaser.yaml
 arm64_kernel() {
   local tests=.
   [ "$(go env GOHOSTARCH)" != arm64 ] || return 0
-  debian qemu-user # In a whole run the stage "test" has installed it, so this does not compete for the lock of apt.
+  debian qemu-user
   if ! command -v qemu-aarch64 > /dev/null; then
     skip "the kernel for arm64 is not tested: qemu-aarch64 is not installed"
     return

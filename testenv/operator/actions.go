@@ -69,7 +69,7 @@ func actions() []action {
 		{name: "new machines", weight: 1, play: (*crossing).replaceAllMachines},
 		{name: "repair", weight: 3, play: func(x *crossing, _ *rand.Rand) { x.checkpoint() }},
 
-		// These are listed separately so that a history usually has some of them.
+		// Grey failures are left out, because they need traffic that the ledger does not cover.
 		{name: "process fault", weight: 2, play: faultOf(Killed, Killed, Paused, Moved, WrongClock, LongAbsence)},
 		{name: "network fault", weight: 3, play: faultOf(Isolated, Isolated, Deaf, Mute, LinkCut, WrongKey)},
 		{name: "disk fault", weight: 2, play: faultOf(DiskLost, Gone, DiskFull)},

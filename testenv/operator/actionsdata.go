@@ -27,8 +27,6 @@ func (x *crossing) exists(collection string) fact {
 	return factOf(err == nil)
 }
 
-func (f fact) not() fact { return map[fact]fact{isTrue: isFalse, isFalse: isTrue}[f] }
-
 // writing returns a command's begin function that records a write of each row.
 func (x *crossing) writing(rows ...expect.Row) func(expect.Source) func(expect.Outcome) {
 	return func(by expect.Source) func(expect.Outcome) {
@@ -112,7 +110,7 @@ func (x *crossing) setItem(r *rand.Rand) *command {
 func (x *crossing) deleteItems(r *rand.Rand) *command {
 	collection := oneOf(r, allCollections()...)
 	var serials []int
-	for _, row := range x.checkpoints[len(x.checkpoints)-1].rows.Differences(nil) {
+	for row := range x.checkpoints[len(x.checkpoints)-1].rows {
 		if serial, _ := serialOf(row.Item); row.Collection == collection && row.Kind == api.KindItem && !x.bare[row.Item] {
 			serials = append(serials, serial)
 		}

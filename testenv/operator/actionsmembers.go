@@ -61,7 +61,7 @@ func (x *crossing) joinCommand(isNonVoter, hasFirewall bool) *command {
 		c.reached = x.hasRole(m, string(api.RoleNonVoter))
 	}
 
-	// The firewall is set after the dry run, because that also tests the fault tolerance and so moves the leadership.
+	// The firewall is set last, because measuring the fault tolerance before the join moves the leadership.
 	if hasFirewall {
 		c.tags = append(c.tags, tagFirewall)
 		c.ready = func() { x.admitOnlyTheLeader(m) }

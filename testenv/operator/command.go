@@ -68,6 +68,13 @@ func factOf(holds bool) fact {
 	return isFalse
 }
 
+func (f fact) not() fact {
+	if f == unsure {
+		return unsure
+	}
+	return factOf(f == isFalse)
+}
+
 func newCommand(name string, args ...string) *command { return &command{name: name, args: args} }
 
 func (c *command) line() []string { return slices.Concat(strings.Fields(c.name), c.args) }

@@ -188,7 +188,9 @@ func (x *crossing) restoreCollection(r *rand.Rand) {
 		x.recent = append(x.recent, tagRefilled)
 		end := x.refilling(rows.Only(expect.OfCollection(collection)))(expect.Source{Name: "backup restore --collection"})
 		_, err = job.Run(ctx, transfer.Observer{Progress: func(uint64) {}, Warn: func(string) {}, Refused: func(string) {}})
-		end(map[bool]expect.Outcome{true: expect.Done, false: expect.Unknown}[err == nil])
+		if err == nil { // Otherwise the outcome remains unknown.
+			end(expect.Done)
+		}
 	}
 	x.tell("$ tidalctl backup restore store@%s --collection %s  # error: %v", plan.Target, collection, err)
 }

@@ -216,10 +216,11 @@ func (c *copier) begin(x *crossing) {
 
 // toggleCopy stops or starts the copy. Sometimes the operator then starts it over instead of resuming it.
 func (x *crossing) toggleCopy(r *rand.Rand) {
-	if x.copier.interrupt != nil && r.IntN(2) == 0 {
-		defer x.copier.mustMerge.Store(true)
-	}
 	x.copier.toggle(x)
+	isStopped := x.copier.interrupt == nil
+	if isStopped && r.IntN(2) == 0 {
+		x.copier.mustMerge.Store(true)
+	}
 }
 
 func pickFeed(r *rand.Rand) string { return oneOf(r, consumerFeed, forwarderFeed) }
