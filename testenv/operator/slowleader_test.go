@@ -90,7 +90,9 @@ func TestCatchUp_ALargeWriteCommitsIfEveryLinkIsSlow(t *testing.T) {
 		link     simnet.Link
 		attempts int
 	}{
-		{simnet.Link{BytesPerSecond: 40_000, Delay: time.Millisecond}, 1},
+		// A leader that commits nothing for six seconds steps down. Such transfers back off, and the second pause is
+		// long enough for this batch.
+		{simnet.Link{BytesPerSecond: 40_000, Delay: time.Millisecond}, 3},
 		{simnet.Link{BytesPerSecond: 150_000, Delay: 10 * time.Millisecond}, 1},
 		// At this distance, the voters finish measuring their bandwidth only after the first election.
 		{simnet.Link{BytesPerSecond: 150_000, Delay: 150 * time.Millisecond}, 2},
