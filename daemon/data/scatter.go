@@ -50,8 +50,15 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 		round, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
-		q.CollectionID, q.Version, q.created = common.CollectionID, common.Version, common.created
-		q.Scope, q.Shows, q.onlyChecked = x.common.Scope, x.common.Shows, x.common.onlyChecked
+		q.CollectionID = common.CollectionID
+		q.Version = common.Version
+		q.created = common.created
+
+		// The caller sets these on x after over has returned.
+		q.Scope = x.common.Scope
+		q.Shows = x.common.Shows
+		q.onlyChecked = x.common.onlyChecked
+
 		if x.stale() {
 			q.Hope = x.applied // The result is behind already, and a wait in each round would exceed the deadline.
 		}

@@ -260,7 +260,10 @@ func (s *Shards) Acknowledged(ack string, index uint64) {
 // what this member has applied or acknowledged.
 func (s *Shards) query(c entity.Collection, read Read, ref Reflected) ShardQuery {
 	q := ShardQuery{Collection: c.Name, Least: max(read.MinIndex, ref.fresh), Hope: ref.AppliedIndex, Now: s.data.opts.LogTime().UnixMilli()}
-	q.CollectionID, q.Version, q.created = c.ID, c.Version, c.Created
+	q.CollectionID = c.ID
+	q.Version = c.Version
+	q.created = c.Created
+
 	if read.Linearizable {
 		q.Least = ref.AppliedIndex
 	}
