@@ -13,8 +13,8 @@ import (
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
 
-// mostMembers limits a history's cluster, because each member costs processor time.
-const mostMembers = 6
+// maxMembers caps the cluster size, because each member adds CPU time to the test.
+const maxMembers = 6
 
 // memberCommand returns a command that takes m's name as its argument and can affect the quorum.
 func memberCommand(name string, m *machine, flags ...string) *command {
@@ -36,7 +36,7 @@ func (x *crossing) hasRole(m *machine, role string) func() fact {
 
 func (x *crossing) join(r *rand.Rand) *command {
 	variant := r.IntN(4)
-	if len(x.view.Load().names) >= mostMembers {
+	if len(x.view.Load().names) >= maxMembers {
 		return nil
 	}
 	return x.joinCommand(variant == 0, variant == 1)

@@ -83,7 +83,7 @@ func (c *command) line() []string { return slices.Concat(strings.Fields(c.name),
 type result struct {
 	exit   int
 	output string
-	// The remaining fields are those of its error, if it has printed one.
+	// The remaining fields are decoded from the command's JSON error, if it printed one.
 	Code    string     `json:"code"`
 	Effect  api.Effect `json:"effect"`
 	Message string     `json:"message"`

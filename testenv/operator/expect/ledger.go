@@ -170,7 +170,7 @@ type Difference struct {
 	Problem Problem
 	// By made the write that is lost or duplicated, or the change whose reported outcome is false.
 	By Source
-	// QueuedOn is that of the lost write.
+	// QueuedOn is the member that queued the lost write, or empty for a quorum write.
 	QueuedOn string
 }
 
