@@ -18,6 +18,7 @@ const (
 	OutageReplication = "replication" // the leader's entries did not reach a majority
 	OutageFrozen      = "frozen"      // the members' processes were suspended
 	OutageRestart     = "restart"     // the members were down
+	OutageTimeouts    = "timeouts"    // the cluster committed too slowly, so most writes timed out
 )
 
 // Outage is a period of more than ShortestOutage in which the cluster could not commit writes.
@@ -55,6 +56,8 @@ func (o Outage) Why() string {
 		return "members were frozen"
 	case OutageRestart:
 		return "members were down"
+	case OutageTimeouts:
+		return "most writes timed out"
 	}
 	return o.Cause
 }

@@ -378,6 +378,8 @@ type LocalStatus struct {
 	ShardCopies int `json:"shard_copies,omitempty"`
 	// Samples are the newest measurements of this member, from which the status takes its vitals.
 	Samples *Samples `json:"samples,omitempty"`
+	// Timeouts is set while this member is the leader and most of the writes that reach it time out.
+	Timeouts *Outage `json:"timeouts,omitempty"`
 	// Measurements are absent while the replica is closed, and on members of earlier versions.
 	Measurements *Measurements `json:"measurements,omitempty"`
 	// Progress is how the member judges itself, by the last reports of the others; absent likewise.

@@ -30,6 +30,10 @@ type Trouble struct {
 	Over       bool  `json:"over,omitempty"`
 	DurationMS int64 `json:"duration_ms,omitempty"`
 	Times      int   `json:"times,omitempty"`
+	// Several is set if the incident included other problems than Condition.
+	Several bool `json:"several,omitempty"`
+	// CalmMS is how long the member had been healthy when the incident was declared over.
+	CalmMS int64 `json:"calm_ms,omitempty"`
 }
 
 // StageText describes a member that is slow or stuck at stage with a latency of ms, as in "slow: syncing its

@@ -409,7 +409,7 @@ func (st *stream) settle(p *part) {
 	if err == nil && p.wait != nil {
 		res, err = p.wait()
 	}
-	p.recordVitals(st.s.self.Vitals(), err)
+	p.recordVitals(st.s.self, err)
 	switch {
 	case st.end.Problem != nil:
 		taken := err == nil && p.wait != nil || err != nil && api.ProblemOf(err).Effect != api.EffectNone

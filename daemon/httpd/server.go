@@ -433,7 +433,7 @@ func (s *Server) endpoint(rt route) http.Handler {
 			}
 			took := time.Since(start)
 			m.observe(rec.status, took)
-			recordVitals(s.opts.Self.Vitals(), &rt, rec, took)
+			recordVitals(s.opts.Self, &rt, rec, took)
 			s.count(&rt, rec, start, took)
 		}()
 		p := s.opts.Self.Position()

@@ -4,22 +4,34 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/status/failures"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
 
-// recordVitals counts a client request that reads or writes data. It skips forwarded requests, which the
-// forwarding member has counted.
-func recordVitals(to *vitals.Recorder, rt *route, response *recorder, took time.Duration) {
+// recordVitals counts a request that reads or writes data. A forwarded request only counts towards the leader's
+// timeouts, because the forwarding member counts it for its client.
+func recordVitals(self *status.Self, rt *route, response *recorder, took time.Duration) {
 	o := outcomeOf(response.status)
+	forwarded := response.request.marked
 	switch {
-	case response.request.marked:
 	case rt.path == pathIngest && o == vitals.Succeeded: // A stream records each of its parts.
 	case rt.class == writeOnLeader, rt.class == declareOnLeader:
-		to.Write(o, took)
-	case rt.class == inRegion:
-		to.Read(o, took)
+		recordWrite(self, o, failures.Write{Code: response.request.seen.Code, Took: took, Forwarded: forwarded})
+	case rt.class == inRegion && !forwarded:
+		self.Vitals().Read(o, took)
 	}
+}
+
+func recordWrite(self *status.Self, o vitals.Outcome, w failures.Write) {
+	if !w.Forwarded {
+		self.Vitals().Write(o, w.Took)
+	}
+
+	w.Failed = o == vitals.Failed
+	self.Failures().Add(w)
 }
 
 func outcomeOf(status int) vitals.Outcome {
@@ -33,12 +45,17 @@ func outcomeOf(status int) vitals.Outcome {
 }
 
 // recordVitals counts a part of a stream as one write that ended with err.
-func (p *part) recordVitals(to *vitals.Recorder, err error) {
+func (p *part) recordVitals(self *status.Self, err error) {
 	switch {
 	case err != nil:
-		to.Write(outcomeOf(api.ProblemOf(err).Status), 0)
+		problem := api.ProblemOf(err)
+		w := failures.Write{Code: problem.Code}
+		if p.wait != nil {
+			w.Took = time.Since(p.begun)
+		}
+		recordWrite(self, outcomeOf(problem.Status), w)
 	case p.wait != nil:
-		to.Write(vitals.Succeeded, time.Since(p.begun))
+		recordWrite(self, vitals.Succeeded, failures.Write{Took: time.Since(p.begun)})
 	}
 }
 

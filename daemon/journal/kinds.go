@@ -95,31 +95,34 @@ func Kinds() []Spec {
 		{Initialized{}, LevelInfo, "This member bootstrapped its cluster, or is one of its initial members"},
 		{Joined{}, LevelInfo, "This member has joined an existing cluster and installed its data"},
 		{RosterApplied{}, LevelInfo, "Lists the members, at startup and after each membership change"},
-		{LeaderElected{}, LevelInfo, "This member is in contact with the current term's leader"},
+		{LeaderElected{}, LevelInfo, "This member is in contact with the current term's leader. The reason is `election`, `command`, `drain`, `removal`, `demotion`, `shutdown`, `reseed`, `unhealthy` (with a `cause`), `transfer` if the former leader gave none, or empty if unknown"},
+		{LeaderIgnored{}, LevelWarn, "This member ignores its leader to force an election, because most voters cannot forward writes to it"},
 		{LeaderLost{}, LevelWarn, "This member no longer has a leader: it lost contact, a new term began, or it stepped down"},
 		{TermRaised{}, LevelInfo, "A new term has begun, and its leader is not known yet"},
 		{StateChanged{}, LevelInfo, "This member has become leader, candidate or follower"},
 		{PeerConnected{}, LevelInfo, "The connection to another member is open"},
-		{PeerLost{}, LevelWarn, "The connection to another member was lost. After 30 disconnects from the same member within an hour, only those that last a minute are recorded"},
+		{PeerLost{}, LevelWarn, "The connection to another member was lost. It is `expected` after an announced shutdown or a removal. After 30 disconnects from the same member within an hour, only those that last a minute are recorded"},
 		{PeerStopping{}, LevelInfo, "Another member announced that it is shutting down, so the disconnect that follows is not a crash"},
 		{ClusterOutage{}, LevelWarn, "The cluster could not commit for more than 3 s, and now can again. The cause is `no_majority`, `no_leader`, `disk_full`, `storage`, `replication`, `frozen`, `restart`, or empty if unknown. With `upper_bound`, the outage may have begun later"},
+		{WritesTimedOut{}, LevelWarn, "While this member was the leader, most of the writes that reached it timed out for more than 3 s, even if the cluster kept committing them too late. The cause is always `timeouts`"},
+		{WritesFailed{}, LevelWarn, "Of the `writes` that clients sent to this member in a period, `failed` ended with status 429 or 5xx, most often with `code`. An `ongoing` period is recorded again later, with the same `started_at` and cumulative counts"},
 		{OutageBegun{}, LevelWarn, "This member has been unable to accept writes for 3 s. The cause is `no_majority`, `no_leader` or, on the leader, `disk_full`. If the member is cut off, the others may still accept writes"},
 		{OutageEnded{}, LevelInfo, "This member accepts writes again. The cause `restart` means that it had had no leader since it started; `at_most_ms` is then the age of its last entry from before the restart. With `unmeasured`, some voters ran an earlier version, so a `cluster_outage` may be missing"},
 		{TroubleBegun{}, LevelWarn, "A member is running but unhealthy: it is slow, stuck, unresponsive, lagging or full, keeps failing, or is the cause of bad links"},
-		{TroubleEnded{}, LevelInfo, "An unhealthy member has recovered"},
+		{TroubleEnded{}, LevelInfo, "An unhealthy member has recovered, `calm_ms` before this event. With `several`, it had other problems besides `condition`"},
 		{HandedOver{}, LevelInfo, "This member is automatically giving up leadership because it is unhealthy"},
 		{Quarantined{}, LevelError, "A replica was quarantined, because its data cannot be trusted"},
 		{QuarantineEnded{}, LevelInfo, "A quarantine has ended"},
 		{ReseedRequired{}, LevelWarn, "A reseed is pending: the replica will get new data from another member. Until then it serves its own data, unless that is corrupt"},
 		{Installed{}, LevelInfo, "A replica's data was replaced with a snapshot from another member"},
 		{OperationStarted{}, LevelInfo, "This member started an operation that a client requested"},
-		{OperationEnded{}, LevelInfo, "An operation finished. Its state is `done`, `failed` or `unknown`"},
+		{OperationEnded{}, LevelInfo, "An operation finished. Its state is `done`, `failed` or `unknown`. With `unchanged`, it succeeded but had nothing to do"},
 		{FaultBegun{}, LevelWarn, "This member is injecting a fault for a drill: it drops or delays messages for a limited time"},
 		{FaultEnded{}, LevelInfo, "An injected fault has ended"},
 		{MemberAdded{}, LevelInfo, "A new member has joined as a learner or a non-voter, possibly to replace a lost one"},
 		{MemberPromoted{}, LevelInfo, "A learner or a non-voter has become a voter"},
 		{MemberDemoted{}, LevelInfo, "A member has become a non-voter"},
-		{MemberRemoved{}, LevelInfo, "A member was removed"},
+		{MemberRemoved{}, LevelInfo, "A member was removed. With `replaced`, a new member has its name"},
 		{MemberDrained{}, LevelInfo, "An operator or a rolling restart is about to stop a member"},
 		{DrainEnded{}, LevelInfo, "A drain has ended: the member has restarted, the drain has expired, or an operator has ended it"},
 		{LearnerExpired{}, LevelWarn, "A learner was removed because it never connected"},
@@ -218,75 +221,6 @@ func (f RosterApplied) Text() string {
 }
 func (f RosterApplied) Same() string { return fmt.Sprintf("%s/%d", KindRosterApplied, f.Version) }
 
-// LeaderElected is the leader of a term.
-type LeaderElected struct {
-	Group ident.GroupID  `json:"group,string"`
-	Term  uint64         `json:"term"`
-	ID    ident.MemberID `json:"id,string"`
-	Name  string         `json:"name"` // empty: this member's roster does not know the id
-	// Earlier is set if this member finds a leader that was elected before, as it does after a start or a lost contact.
-	Earlier bool `json:"earlier"`
-}
-
-func (LeaderElected) Kind() Kind { return KindLeaderElected }
-func (f LeaderElected) Text() string {
-	if f.Earlier {
-		return fmt.Sprintf("follows %s, which already leads term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
-	}
-	return fmt.Sprintf("%s is the leader of term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
-}
-func (f LeaderElected) Same() string {
-	// With the id: two leaders of one term must never hide each other.
-	return fmt.Sprintf("%s/%s/%d/%s", KindLeaderElected, f.Group, f.Term, f.ID)
-}
-
-// LeaderLost names the leader with which contact was lost.
-type LeaderLost struct {
-	Group ident.GroupID  `json:"group,string"`
-	Term  uint64         `json:"term"` // that it led
-	ID    ident.MemberID `json:"id,string"`
-	Name  string         `json:"name"`
-	// Own is set if this member was that leader, and Superseded if a later term has begun, as it does in a transfer.
-	Own        bool `json:"own"`
-	Superseded bool `json:"superseded"`
-}
-
-func (LeaderLost) Kind() Kind { return KindLeaderLost }
-func (f LeaderLost) Text() string {
-	switch {
-	case f.Own:
-		return fmt.Sprintf("no longer leads term %d%s", f.Term, ofGroup(f.Group))
-	case f.Superseded:
-		return fmt.Sprintf("no longer follows %s, because an election has ended term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
-	}
-	return fmt.Sprintf("lost contact with %s, the leader of term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
-}
-
-// TermRaised is a term without a leader.
-type TermRaised struct {
-	Group ident.GroupID `json:"group,string"`
-	Term  uint64        `json:"term"`
-	Was   uint64        `json:"was"`
-}
-
-func (TermRaised) Kind() Kind { return KindTermRaised }
-func (f TermRaised) Text() string {
-	return fmt.Sprintf("is in term %d, was in %d%s", f.Term, f.Was, ofGroup(f.Group))
-}
-
-// StateChanged is this member's own part: leader, candidate, follower.
-type StateChanged struct {
-	Group ident.GroupID `json:"group,string"`
-	Term  uint64        `json:"term"`
-	State string        `json:"state"`
-	Was   string        `json:"was"`
-}
-
-func (StateChanged) Kind() Kind { return KindStateChanged }
-func (f StateChanged) Text() string {
-	return fmt.Sprintf("is %s in term %d, was %s%s", f.State, f.Term, f.Was, ofGroup(f.Group))
-}
-
 // PeerConnected is a member that can be spoken to.
 type PeerConnected struct {
 	ID   ident.MemberID `json:"id,string"`
@@ -311,6 +245,8 @@ type PeerLost struct {
 	Addr    string         `json:"addr"`
 	Failure string         `json:"failure"` // its class: refused, timeout, …
 	Detail  string         `json:"detail"`
+	// Expected is set if the peer had announced its shutdown, or if either member had been removed.
+	Expected bool `json:"expected"`
 }
 
 func (PeerLost) Kind() Kind { return KindPeerLost }

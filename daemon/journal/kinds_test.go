@@ -71,3 +71,11 @@ func TestDetail(t *testing.T) {
 		t.Errorf("Detail of 1200 bytes has %d, ends in %q", len(got), got[len(got)-5:])
 	}
 }
+
+func TestDecode_ReversesEncode(t *testing.T) {
+	for _, s := range Kinds() {
+		if got := Decode(Event{Fact: s.Fact}.Encode("a")); !reflect.DeepEqual(got, s.Fact) {
+			t.Errorf("%s is decoded as %#v", s.Fact.Kind(), got)
+		}
+	}
+}

@@ -61,6 +61,8 @@ type MemberRemoved struct {
 	ID      ident.MemberID `json:"id,string"`
 	Name    string         `json:"name"`
 	Version uint64         `json:"version"`
+	// Replaced is set if a new member has the same name.
+	Replaced bool `json:"replaced"`
 }
 
 func (MemberRemoved) Kind() Kind { return KindMemberRemoved }

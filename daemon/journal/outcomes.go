@@ -18,6 +18,8 @@ type OperationEnded struct {
 	Code       string `json:"code"`  // the error code; empty on success
 	Detail     string `json:"detail"`
 	DurationMS int64  `json:"duration_ms"`
+	// Unchanged is set if the operation succeeded without having anything to do.
+	Unchanged bool `json:"unchanged"`
 }
 
 // Kind implements Fact.
@@ -29,6 +31,9 @@ func (f OperationEnded) Text() string {
 	switch f.State {
 	case api.OperationDone:
 		text += " is done"
+		if f.Unchanged {
+			text += ", and changed nothing"
+		}
 	case api.OperationFailed:
 		text += " has failed (" + f.Code + ")"
 	default:

@@ -70,6 +70,8 @@ type TroubleEnded struct {
 	DurationMS int64          `json:"duration_ms"` // from the first symptom to the last
 	Times      int            `json:"times"`       // number of occurrences during the incident
 	ByPeer     bool           `json:"by_peer"`
+	Several    bool           `json:"several"` // whether the incident included other problems than Condition
+	CalmMS     int64          `json:"calm_ms"` // time since the last symptom
 }
 
 // Kind implements Fact.
@@ -77,6 +79,10 @@ func (TroubleEnded) Kind() Kind { return KindTroubleEnded }
 
 // Text implements Fact.
 func (f TroubleEnded) Text() string {
+	if f.Several { // The duration covers all of them.
+		return who(f.ID, f.Name) + " has recovered; it had several problems within " + seconds(f.DurationMS)
+	}
+
 	if f.Condition == api.TroubleSilent && f.Times <= 1 { // It may still have other problems.
 		return who(f.ID, f.Name) + " responds again, after " + seconds(f.DurationMS)
 	}

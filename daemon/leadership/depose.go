@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
@@ -65,6 +66,7 @@ func (l *Leadership) watchLeader(leader ident.MemberID) {
 	}
 
 	l.opts.Logger.Warn("leader is ignored, because a majority cannot forward to it", slog.Any("leader", leader))
+	l.opts.Journal.Add(journal.LeaderIgnored{ID: leader, Name: l.opts.Roster().NameOf(leader)})
 	d.since, d.deposed = time.Time{}, append(d.deposed, time.Now())
 	d.ignored.Store(uint64(leader))
 }

@@ -197,7 +197,7 @@ func (l *Leadership) Check(ctx context.Context) bool {
 	case to != 0:
 		l.record(d, s.Term, to)
 		l.noteTransfer(reason, s.Term)
-		o.Replica.Transfer(to)
+		o.Replica.Transfer(to, api.Succession{Reason: api.SuccessionUnhealthy, Cause: reason})
 	}
 	return true
 }
@@ -323,7 +323,7 @@ func (l *Leadership) transferWhileConnected(ctx context.Context, r *replica.Repl
 		}
 		cancel(errDisconnected)
 	})
-	return r.TransferLeader(ctx, to)
+	return r.TransferLeader(ctx, to, api.Succession{Reason: api.SuccessionShutdown})
 }
 
 // PeerGone reports that the process of a peer is gone: its stream broke, and then its port refused the connection. If

@@ -480,7 +480,7 @@ func (r *reseeder) yield(ctx context.Context, o *Opening) error {
 	}
 	if to := r.m.opts.Cluster.Successor(ctx, s); to != 0 && s.Transferee == 0 {
 		r.m.log.Info("leader transfers leadership to be reseeded", slog.Any("to", to))
-		o.Replica.Transfer(to)
+		o.Replica.Transfer(to, api.Succession{Reason: api.SuccessionReseed})
 	}
 	return errLeads
 }

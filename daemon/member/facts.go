@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -16,10 +17,10 @@ import (
 
 // recordRoles returns an observer for the roles of the replica, which records what changes from each role to the next.
 // It stores in sawElection whether the member has seen the election of its latest leader.
-func recordRoles(to *journal.Journal, book *AddressBook, sawElection *atomic.Bool) func(consensus.Role) {
+func recordRoles(to *journal.Journal, book *AddressBook, sawElection *atomic.Bool) func(consensus.Role, api.Succession) {
 	var seen roles
-	return func(now consensus.Role) {
-		for _, f := range seen.next(now, book.Roster().NameOf) {
+	return func(now consensus.Role, why api.Succession) {
+		for _, f := range seen.next(now, why, book.Roster().NameOf) {
 			if elected, ok := f.(journal.LeaderElected); ok {
 				sawElection.Store(!elected.Earlier)
 			}
@@ -35,8 +36,9 @@ type roles struct {
 	electing uint64 // the last term that it saw begin without one
 }
 
-// next returns the events for a change to the role now. During a pre-vote a replica still counts as a follower.
-func (r *roles) next(now consensus.Role, name func(ident.MemberID) string) []journal.Fact {
+// next returns the events for a change to the role now, whose leader leads for the reason why. During a pre-vote a replica
+// still counts as a follower.
+func (r *roles) next(now consensus.Role, why api.Succession, name func(ident.MemberID) string) []journal.Fact {
 	was := r.last
 	r.last = now
 
@@ -61,7 +63,15 @@ func (r *roles) next(now consensus.Role, name func(ident.MemberID) string) []jou
 	witnessed := now.State == raft.StateLeader || r.electing == now.Term || r.led != 0
 	earlier := now.Term == r.led || !witnessed
 	r.led = now.Term
-	return append(facts, journal.LeaderElected{Term: now.Term, ID: now.Leader, Name: name(now.Leader), Earlier: earlier})
+
+	elected := journal.LeaderElected{
+		Term: now.Term, ID: now.Leader, Name: name(now.Leader), Earlier: earlier,
+		Reason: why.Reason, Op: why.Op, Cause: why.Cause,
+	}
+	if why.Former != 0 {
+		elected.Former = name(ident.MemberID(why.Former))
+	}
+	return append(facts, elected)
 }
 
 // part is a replica's part in a term.
@@ -150,7 +160,8 @@ func rosterFacts(was, now membership.Roster) []journal.Fact {
 		if t, _ := now.Tombstone(x.ID); t.Expired {
 			facts = append(facts, journal.LearnerExpired{ID: x.ID, Name: x.Name, Version: now.Version})
 		} else {
-			facts = append(facts, journal.MemberRemoved{ID: x.ID, Name: x.Name, Version: now.Version})
+			_, isReplaced := now.Named(x.Name)
+			facts = append(facts, journal.MemberRemoved{ID: x.ID, Name: x.Name, Version: now.Version, Replaced: isReplaced})
 		}
 	}
 	return append(facts, drainFacts(was, now)...)
@@ -181,7 +192,7 @@ func troubleFact(r membership.Roster, c progress.Change) journal.Fact {
 	if c.Over {
 		return journal.TroubleEnded{
 			ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByPeer: c.ByPeer,
-			Condition: c.Condition, Stage: c.Stage, DurationMS: c.DurationMS, Times: c.Times,
+			Condition: c.Condition, Stage: c.Stage, DurationMS: c.DurationMS, Times: c.Times, Several: c.Several, CalmMS: c.CalmMS,
 		}
 	}
 

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -42,8 +43,8 @@ func TestRoleFacts(t *testing.T) {
 			[]journal.Fact{journal.LeaderElected{Term: 8, ID: 2, Name: "b"}}},
 	} {
 		var seen roles
-		seen.next(c.was, name)
-		if got := seen.next(c.now, name); !reflect.DeepEqual(got, c.want) {
+		seen.next(c.was, api.Succession{}, name)
+		if got := seen.next(c.now, api.Succession{}, name); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s:\n%v\nwant\n%v", c.name, got, c.want)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 	"github.com/tidaldb/tidal/daemon/rollback"
 )
 
@@ -28,6 +29,7 @@ type Handler struct {
 	contacts   *reconfig.Contacts
 	copies     *copies.Manager
 	leadership *leadership.Leadership
+	monitor    *progress.Monitor
 	now        func() time.Time
 
 	// gate holds back messages of peers that have not accepted the handshake of this process.
@@ -92,7 +94,9 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 	case news && p.Connected:
 		s.journal.Add(journal.PeerConnected{ID: p.ID, Name: name, Addr: p.Addr, DurationMS: away.Milliseconds()})
 	case news:
-		s.journal.Add(journal.PeerLost{ID: p.ID, Name: name, Addr: p.Addr, Failure: string(p.Failure), Detail: journal.Detail(p.Detail)})
+		s.journal.Add(journal.PeerLost{
+			ID: p.ID, Name: name, Addr: p.Addr, Failure: string(p.Failure), Detail: journal.Detail(p.Detail), Expected: s.expectsLoss(p.ID),
+		})
 	}
 	if k := s.local.maintainer(); k != nil && p.Failure == peer.FailureRefusal && p.Refusal != nil {
 		k.Refused(p.ID, p.Refusal)
@@ -100,6 +104,12 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 	if p.Connected {
 		s.leadership.CampaignFirst()
 	}
+}
+
+// expectsLoss reports whether the connection to peer id was due to close, because the peer has announced its shutdown or
+// one of the two members has been removed.
+func (s *Handler) expectsLoss(id ident.MemberID) bool {
+	return s.monitor.IsStopping(id) || s.book.Roster().Removed(id) || s.removal.gone() != nil
 }
 
 // Deliver hands raft messages to the replica. They are dropped if it is not open: raft sends again. Those of a peer

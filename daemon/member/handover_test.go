@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
 )
@@ -134,7 +135,7 @@ func TestChanges_ANewLeaderWaitsForItsMembers(t *testing.T) {
 			}
 			next := l.other(old)
 			l.isolate(far, true)
-			old.replica.Transfer(next.id())
+			old.replica.Transfer(next.id(), api.Succession{})
 			l.until("the new leader", func() bool { return l.leading() == next })
 			x, err := begin(next.m, old.name)
 			if err != nil {

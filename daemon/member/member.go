@@ -283,7 +283,7 @@ func New(o Options) *Member {
 			dir: o.Dir, book: m.AddressBook, local: m.Local, removal: m.removal, changes: m.changes,
 			rollback: rollback.New(rollback.Options{File: o.Dir, EntryTerm: m.entryTerm, Logger: m.log}), space: m.space, journal: o.Journal,
 		},
-		contacts: m.contacts, copies: m.copies, leadership: m.leadership, now: o.Now,
+		contacts: m.contacts, copies: m.copies, leadership: m.leadership, monitor: m.monitor, now: o.Now,
 	}
 	m.net = o.Connect(m)
 	m.prober.net = m.net
@@ -362,8 +362,8 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 		ManualReseed: o.ManualReseed, ReseedWindow: o.ReseedWindow,
 		OnOpen: m.opened, Copies: m.copies, ShardCopies: o.Policy.ShardCopies,
 		Observe: replica.Observer{
-			OnRole: func(r consensus.Role) {
-				roles(r)
+			OnRole: func(r consensus.Role, why api.Succession) {
+				roles(r, why)
 				m.changes.Poke() // a new leader may have capabilities to activate
 				m.copies.Poke()  // a replica was opened
 			},

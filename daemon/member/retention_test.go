@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -39,7 +40,7 @@ func newShardLab(t *testing.T, pinBytes int64) *shardLab {
 func (l *shardLab) lead(n *node) {
 	l.t.Helper()
 	if leader := l.leader(); leader != n {
-		leader.replica.Transfer(n.id())
+		leader.replica.Transfer(n.id(), api.Succession{})
 	}
 	l.until(n.name+" to be the leader", func() bool { return l.leading() == n })
 }

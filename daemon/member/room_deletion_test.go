@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
@@ -89,7 +90,7 @@ func TestRoom_DeletionsMakeASnapshotFit(t *testing.T) {
 		"with another leader": func(l *lab, x *node) {
 			old := l.leader()
 			next := l.nodes[slices.IndexFunc(l.nodes, func(n *node) bool { return n != x && n != old })]
-			old.replica.Transfer(next.id())
+			old.replica.Transfer(next.id(), api.Succession{})
 			l.until("another leader", func() bool { return l.leading() == next })
 			deleteItems(l, x)
 		},

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -141,7 +142,7 @@ func TestRoom_MembersDoNotCountOnEachOther(t *testing.T) {
 	l.bulk("", bulkItems)
 	for slices.Contains(holders, l.leader()) {
 		to := l.nodes[slices.IndexFunc(l.nodes, func(n *node) bool { return !slices.Contains(holders, n) })]
-		l.leader().replica.Transfer(to.id())
+		l.leader().replica.Transfer(to.id(), api.Succession{})
 		l.run(3 * time.Second)
 	}
 	for _, x := range holders {

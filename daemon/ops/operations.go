@@ -347,7 +347,7 @@ func (o *shared) begin(ctx context.Context, in purpose, run func(ctx context.Con
 
 		ended := o.record(ctx, journal.OperationStarted{Op: op.id, Verb: op.verb, Name: op.about})
 		result, err := run(ctx, op)
-		ended(err)
+		ended(result, err)
 		return result, err
 	})
 	if err != nil {

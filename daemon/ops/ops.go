@@ -58,7 +58,7 @@ type Replica interface {
 	View() *state.View
 	Status() replica.Status // never blocks
 	// TransferLeader transfers the leadership and returns the outcome.
-	TransferLeader(ctx context.Context, to ident.MemberID) (replica.Transferred, error)
+	TransferLeader(ctx context.Context, to ident.MemberID, why api.Succession) (replica.Transferred, error)
 	Campaign() // never blocks
 }
 

@@ -89,7 +89,12 @@ func (o Leadership) transfer(ctx context.Context, r Replica, target membership.M
 	case isRefused:
 		return nil, refusal(target.Name, out.Checks, failed, o.alternative(s, picture(), target.ID))
 	}
-	h, err := r.TransferLeader(ctx, target.ID)
+
+	why := api.Succession{Reason: api.SuccessionCommand, Op: out.Op}
+	if _, isDrained := o.opts.Member.Roster().DrainOf(s.Leader); isDrained {
+		why.Reason = api.SuccessionDrain
+	}
+	h, err := r.TransferLeader(ctx, target.ID, why)
 	if err != nil {
 		return nil, o.transferProblem(target, out.Checks, err)
 	}

@@ -34,7 +34,7 @@ func TestOperations_RecordTheirOutcomes(t *testing.T) {
 	if f := ended[0]; f.Op != "refused" || f.Name != "b" || f.State != api.OperationFailed || f.Code == "" || f.Detail == "" {
 		t.Errorf("the refusal is recorded as %+v", f)
 	}
-	if f := ended[1]; f.Op != "done" || f.State != api.OperationDone || f.Code != "" {
-		t.Errorf("the success is recorded as %+v", f)
+	if f := ended[1]; f.Op != "done" || f.State != api.OperationDone || f.Code != "" || !f.Unchanged {
+		t.Errorf("the promotion of the leader is recorded as %+v", f)
 	}
 }

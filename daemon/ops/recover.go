@@ -44,13 +44,16 @@ func (o Repair) Recover(ctx context.Context, p api.RecoverPlan) (api.RecoverAnsw
 	}
 	ended := o.record(ctx, journal.OperationStarted{Verb: "recover", Name: o.name})
 	r, err := o.opts.Member.Recover(ctx, plan)
-	ended(err)
 	if err != nil {
+		ended(nil, err)
 		return api.RecoverAnswer{}, err
 	}
-	return api.RecoverAnswer{
+
+	answer := api.RecoverAnswer{
 		Member: o.name, History: r.History.String(), Last: api.EntryRef{Term: r.Last.Term, Index: r.Last.Index}, Index: r.Index, Already: r.Already,
-	}, nil
+	}
+	ended(answer, nil)
+	return answer, nil
 }
 
 // planOf reads a plan.

@@ -70,7 +70,7 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 		return nil, reseedRefusal(req.Region, out.Checks, failed)
 	}
 
-	o.handOver(ctx, result.Successor)
+	o.handOver(ctx, result.Successor, op.id)
 	if err := o.opts.Member.Reseed(from); err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 
 // handOver transfers the leadership, if this member has it, to the successor that the forecast has named. If that fails, the reseed
 // looks for a successor by itself, as it does when no operator has asked for it.
-func (o Repair) handOver(ctx context.Context, successor string) {
+func (o Repair) handOver(ctx context.Context, successor, op string) {
 	to, known := o.opts.Member.Roster().Named(successor)
 	r, err := o.opts.Replica()
 	if !known || err != nil {
@@ -88,7 +88,7 @@ func (o Repair) handOver(ctx context.Context, successor string) {
 
 	ctx, cancel := context.WithTimeout(ctx, api.DefaultPromoteTimeoutMS*time.Millisecond)
 	defer cancel()
-	if _, err := r.TransferLeader(ctx, to.ID); err != nil {
+	if _, err := r.TransferLeader(ctx, to.ID, api.Succession{Reason: api.SuccessionReseed, Op: op}); err != nil {
 		o.opts.Logger.Warn("leadership not transferred", slog.Any("to", to.ID), slog.Any("err", err))
 	}
 }
@@ -249,7 +249,7 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 	out := api.Verified{Trust: req.Trust, Members: []api.VerifiedRow{}}
 	roster := o.opts.Member.Roster()
 	var trusted ident.MemberID
-	ended := func(error) {} // Without --trust, a check changes nothing.
+	ended := func(any, error) {} // Without --trust, a check changes nothing.
 	if req.Trust != "" {
 		m, ok := roster.Named(req.Trust)
 		if !ok {
@@ -261,7 +261,7 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(req.TimeoutMS)*time.Millisecond, ErrTimeout)
 	defer cancel()
 	index, err := o.opts.Member.Check(ctx, trusted)
-	ended(err)
+	ended(nil, err)
 	if err != nil {
 		return out, err
 	}

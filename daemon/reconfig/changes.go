@@ -234,7 +234,7 @@ func (c *Coordinator) BeginPromote(name string, p Plan) (*Request, error) {
 
 // BeginDemote begins a Demote.
 func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error) {
-	return c.ask(&Request{unseats: name, decide: func(v membership.View, out *Change) (membership.Record, error) {
+	return c.ask(&Request{unseats: name, succession: api.SuccessionDemotion, decide: func(v membership.View, out *Change) (membership.Record, error) {
 		who, ok := v.Roster.Named(name)
 		if !ok {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}

@@ -1,6 +1,7 @@
 package reconfig
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -68,6 +69,6 @@ func (l *leader) handOver(o *lifecycle.Opening, x *Request, v membership.View) b
 		return !slices.ContainsFunc(waiting, func(x *Request) bool { return x.unseats == m.Name })
 	})
 	x.handedOver, l.handing = true, v.Now
-	o.Replica.Transfer(successors[max(stays, 0)])
+	o.Replica.Transfer(successors[max(stays, 0)], api.Succession{Reason: cmp.Or(x.succession, api.SuccessionRemoval)})
 	return true
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -246,7 +247,7 @@ func (l *leader) handOverToPromote(o *lifecycle.Opening, v membership.View) {
 			continue
 		}
 		if successors := l.opts.Successors(o.Replica.Status()); len(successors) > 0 {
-			o.Replica.Transfer(successors[0])
+			o.Replica.Transfer(successors[0], api.Succession{Reason: api.SuccessionRemoval})
 			return
 		}
 	}

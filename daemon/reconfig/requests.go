@@ -22,6 +22,8 @@ type Request struct {
 	asked   time.Time
 	until   time.Time // how long it waits for copies of shards to move
 	unseats string    // the name of the member that loses its vote by it; empty: none does
+	// succession is the reason that a leader gives when it hands over for this request. The default is a removal.
+	succession string
 	// decide builds the record when it is the request's turn, and again if the record was refused. It fills in the
 	// Change. An empty record: nothing has to be appended.
 	decide func(v membership.View, c *Change) (membership.Record, error)

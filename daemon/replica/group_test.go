@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -188,7 +189,7 @@ func TestGroup_TransfersLeadership(t *testing.T) {
 		if old.Status().Leader == to {
 			to = 2
 		}
-		old.Transfer(to)
+		old.Transfer(to, api.Succession{})
 		next := g.replicas[to-1]
 		eventually(t, "transfer", func() bool { return next.Status().State == raft.StateLeader })
 	})

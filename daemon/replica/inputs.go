@@ -3,6 +3,7 @@ package replica
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -13,8 +14,10 @@ import (
 // the result is in Status.
 type Inputs struct{ *shared }
 
-// Transfer asks for leadership to move to a member. Whether it did is seen in Status.
-func (r Inputs) Transfer(to ident.MemberID) { r.inbox.put(consensus.Input{Transfer: to}) }
+// Transfer asks for leadership to move to a member, for the reason why. Status shows whether it did.
+func (r Inputs) Transfer(to ident.MemberID, why api.Succession) {
+	r.inbox.put(transferRequest{to: to, why: why})
+}
 
 // Campaign asks for leadership without waiting for a timeout, where no leader is known.
 func (r Inputs) Campaign() { r.inbox.put(consensus.Input{Campaign: true}) }

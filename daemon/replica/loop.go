@@ -50,6 +50,8 @@ type loop struct {
 	// commitAtTick is the commit index at the previous tick.
 	commitAtTick uint64
 
+	succession succession
+
 	// transfer is the call of TransferLeader under way; nil: none.
 	transfer *transfer
 	// moving says that leadership may be moving; the machine knows.
@@ -140,7 +142,7 @@ func (l *loop) handle(e any) {
 			l.noteRoom(m)
 			// Raft sends dropped entries again. Heartbeats are always accepted, so there is no election.
 			if l.accepts(m) {
-				l.step(consensus.Input{Receive: m})
+				l.receive(m)
 			} else {
 				l.metrics.noRoom.Inc()
 			}
@@ -154,6 +156,9 @@ func (l *loop) handle(e any) {
 		l.leaderLost(e)
 	case *transfer:
 		l.beginTransfer(e)
+	case transferRequest:
+		l.succession.offer(e.why)
+		l.step(consensus.Input{Transfer: e.to})
 	case stateFailed:
 		l.endState()
 	case checkNow:
@@ -163,6 +168,19 @@ func (l *loop) handle(e any) {
 		e <- l.machine.Status()
 	case endTransfer:
 		l.endTransfer(e.t, e.cause)
+	}
+}
+
+// receive passes a peer's message to Raft.
+func (l *loop) receive(m *pb.Message) {
+	termBefore := l.role.Load().Term
+	l.succession.receive(m)
+	l.step(consensus.Input{Receive: m})
+
+	role := l.role.Load()
+	campaigns := role.State == raft.StateCandidate && role.Term > termBefore
+	if campaigns && m.GetType() == pb.MsgTimeoutNow {
+		l.succession.accept(m, role.Term)
 	}
 }
 
@@ -228,6 +246,9 @@ func (l *loop) step(in consensus.Input) {
 		l.fail(stage, fx.Fatal)
 		return
 	}
+	if fx.Role != nil {
+		l.succession.observe(*fx.Role) // A new leader needs its reason for the messages below.
+	}
 	if len(fx.Append) > 0 {
 		l.clock.follow(fx.Append)
 		l.unsynced.add(len(fx.Append), l.opts.Now())
@@ -239,6 +260,7 @@ func (l *loop) step(in consensus.Input) {
 		}
 		for _, m := range fx.Send {
 			l.dropResentEntries(m)
+			l.succession.attach(m)
 			reportRoom(m, l.roomForEntries())
 		}
 		l.send(fx.Send)
@@ -282,7 +304,7 @@ func (l *loop) newRole(role consensus.Role) {
 	}
 	l.role.Store(&role)
 	if l.opts.Observe.OnRole != nil {
-		l.opts.Observe.OnRole(role)
+		l.opts.Observe.OnRole(role, l.succession.of(role))
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
@@ -77,7 +78,8 @@ type Network interface {
 // Observer has functions that the replica calls when something happens. Any of them may be nil. They are called in
 // order, from goroutines of the replica; they must return soon and must not call Close.
 type Observer struct {
-	OnRole func(consensus.Role)
+	// OnRole gets each new role and, if it is known, the reason why that role's leader leads.
+	OnRole func(consensus.Role, api.Succession)
 	// OnRoster is called in log order, before messages go out under it, with an index that the roster is
 	// that of the state at.
 	OnRoster func(index uint64, r membership.Roster)

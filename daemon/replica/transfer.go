@@ -50,9 +50,15 @@ func (e *TransferError) Error() string {
 
 func (e *TransferError) Unwrap() error { return e.Cause }
 
+// transferRequest is one call of Inputs.Transfer.
+type transferRequest struct {
+	to  ident.MemberID
+	why api.Succession
+}
+
 // transfer is one call of TransferLeader. The loop owns it from the inbox on until done is closed.
 type transfer struct {
-	to    ident.MemberID
+	transferRequest
 	term  uint64    // that this replica led when it began
 	began time.Time // writes are held since
 	held  time.Duration
@@ -71,12 +77,12 @@ type endTransfer struct {
 
 // TransferLeader transfers leadership to a voter and returns when that voter leads. Writes that arrive meanwhile are
 // held, not refused, for at most an election timeout; then this replica continues to lead. If ctx ends, the transfer
-// is cancelled.
+// is cancelled. Every member records why as the reason for the change of leader.
 //
 // Errors after which nothing changed: *NotLeaderError, ErrTransferInProgress, ErrNoTarget, a *TransferError without
 // Asked, ErrClosed, *FailedError. Otherwise a *TransferError has the current leader, if there is one.
-func (r *Replica) TransferLeader(ctx context.Context, to ident.MemberID) (Transferred, error) {
-	t := &transfer{to: to, done: make(chan struct{})}
+func (r *Replica) TransferLeader(ctx context.Context, to ident.MemberID, why api.Succession) (Transferred, error) {
+	t := &transfer{transferRequest: transferRequest{to: to, why: why}, done: make(chan struct{})}
 	if !r.inbox.put(t) {
 		return Transferred{}, r.cause()
 	}
@@ -112,6 +118,7 @@ func (l *loop) beginTransfer(t *transfer) {
 	}
 	t.term, t.began = role.Term, time.Now()
 	l.transfer = t
+	l.succession.offer(t.why)
 	l.step(consensus.Input{Transfer: t.to})
 	if l.machine.Transferee() == 0 && l.transfer == t && l.leads() == nil {
 		l.endTransfer(t, ErrNoTarget)

@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
 )
@@ -26,7 +27,7 @@ func TestTransferLeader_ReturnsWhenTheTargetLeads(t *testing.T) {
 	withGroup(t, func(t *testing.T, g *group) {
 		old := leads(t, g.replicas...)
 		to := another(g, old)
-		h, err := old.TransferLeader(deadline(t), to)
+		h, err := old.TransferLeader(deadline(t), to, api.Succession{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,13 +39,13 @@ func TestTransferLeader_ReturnsWhenTheTargetLeads(t *testing.T) {
 		if _, err := next.Write(deadline(t), signal("a")); err != nil {
 			t.Errorf("a write on the new leader: %v", err)
 		}
-		if _, err := old.TransferLeader(t.Context(), to); !errors.As(err, new(*replica.NotLeaderError)) {
+		if _, err := old.TransferLeader(t.Context(), to, api.Succession{}); !errors.As(err, new(*replica.NotLeaderError)) {
 			t.Errorf("a transfer by the former leader: %v, want a *NotLeaderError", err)
 		}
-		if h, err := next.TransferLeader(t.Context(), to); err != nil || h.Pause != 0 {
+		if h, err := next.TransferLeader(t.Context(), to, api.Succession{}); err != nil || h.Pause != 0 {
 			t.Errorf("a transfer to the leader itself: %+v, %v", h, err)
 		}
-		if _, err := next.TransferLeader(t.Context(), 9); !errors.Is(err, replica.ErrNoTarget) {
+		if _, err := next.TransferLeader(t.Context(), 9, api.Succession{}); !errors.Is(err, replica.ErrNoTarget) {
 			t.Errorf("a transfer to an unknown member: %v, want ErrNoTarget", err)
 		}
 	})
@@ -70,11 +71,11 @@ func TestTransferLeader_HoldsWrites(t *testing.T) {
 		}
 		moved := make(chan error, 1)
 		go func() {
-			_, err := old.TransferLeader(context.WithoutCancel(t.Context()), to)
+			_, err := old.TransferLeader(context.WithoutCancel(t.Context()), to, api.Succession{})
 			moved <- err
 		}()
 		eventually(t, "transfer", func() bool { return old.Status().Transferee == to })
-		if _, err := old.TransferLeader(t.Context(), to); !errors.Is(err, replica.ErrTransferInProgress) {
+		if _, err := old.TransferLeader(t.Context(), to, api.Succession{}); !errors.Is(err, replica.ErrTransferInProgress) {
 			t.Errorf("a second transfer: %v, want in progress", err)
 		}
 		held := write(t.Context(), old, "held")
@@ -87,7 +88,7 @@ func TestTransferLeader_HoldsWrites(t *testing.T) {
 			t.Errorf("the write that was held: %v", got.err)
 		}
 		resume()
-		if _, err := old.TransferLeader(deadline(t), to); err != nil {
+		if _, err := old.TransferLeader(deadline(t), to, api.Succession{}); err != nil {
 			t.Errorf("once it caught up: %v", err)
 		}
 	})
@@ -105,7 +106,7 @@ func TestTransferLeader_CutShortLeavesNothingBehind(t *testing.T) {
 		}
 		moved := make(chan error, 1)
 		go func() {
-			_, err := old.TransferLeader(context.WithoutCancel(t.Context()), to)
+			_, err := old.TransferLeader(context.WithoutCancel(t.Context()), to, api.Succession{})
 			moved <- err
 		}()
 		eventually(t, "transfer", func() bool { return old.Status().Transferee == to })
@@ -122,7 +123,7 @@ func TestTransferLeader_CutShortLeavesNothingBehind(t *testing.T) {
 			if now == old {
 				return true
 			}
-			_, _ = now.TransferLeader(deadline(t), self)
+			_, _ = now.TransferLeader(deadline(t), self, api.Succession{})
 			return old.Status().State == raft.StateLeader
 		})
 		eventually(t, "write", func() bool {
@@ -143,7 +144,7 @@ func TestTransferLeader_EndsWithItsCaller(t *testing.T) {
 		why := errors.New("enough")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(why)
-		if _, err := old.TransferLeader(ctx, to); !errors.Is(err, why) {
+		if _, err := old.TransferLeader(ctx, to, api.Succession{}); !errors.Is(err, why) {
 			t.Errorf("TransferLeader = %v, want %v", err, why)
 		}
 		if s := old.Status(); s.State != raft.StateLeader || s.Transferee != 0 {
@@ -167,7 +168,7 @@ func TestTransferLeader_ReturnsAfterTheStatusShowsItsEnd(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		after := make(chan ident.MemberID)
 		go func() {
-			_, _ = old.TransferLeader(ctx, to)
+			_, _ = old.TransferLeader(ctx, to, api.Succession{})
 			after <- old.Status().Transferee
 		}()
 		synctest.Wait()

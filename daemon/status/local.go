@@ -34,6 +34,7 @@ func (s *Self) Local() api.LocalStatus {
 			out.Measurements, out.Progress = &measured, new(judged.Own())
 		}
 	}
+	out.Timeouts = s.failures.Ongoing()
 	out.JoinsAs = joinsAs(m)
 	out.JoinsWithShards = out.JoinsAs != "" && m.AsksShards
 	if s.opts.UnnamedKeys != nil {

@@ -20,5 +20,13 @@ func (v *view) outage() *api.Outage {
 			marks = append(marks, *a.Mark)
 		}
 	}
-	return outage.Ongoing(marks, v.now)
+	if stopped := outage.Ongoing(marks, v.now); stopped != nil {
+		return stopped
+	}
+
+	// A leader that commits too late for its clients is no better than one that does not commit.
+	if leader := v.leading(); leader != nil && leader.Local != nil {
+		return leader.Local.Timeouts
+	}
+	return nil
 }

@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/status/failures"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"go.etcd.io/raft/v3"
 
@@ -90,10 +92,11 @@ type Self struct {
 	opts Options
 	name string // constant
 
-	vitals  *vitals.Recorder
-	changes changes
-	pursuit pursuit
-	oneWay  oneWayPeers
+	vitals   *vitals.Recorder
+	failures *failures.Counter
+	changes  changes
+	pursuit  pursuit
+	oneWay   oneWayPeers
 
 	upgrade   lastKnown[*api.Upgrade]
 	placement lastKnown[shard.Placement]
@@ -111,6 +114,7 @@ func NewSelf(o Options) *Self {
 		o.Now = time.Now
 	}
 	s := &Self{opts: o, name: o.Member.Status().Name, vitals: vitals.NewRecorder(o.Now())}
+	s.failures = failures.NewCounter(o.Journal, o.Now)
 	s.export()
 	return s
 }

@@ -5,6 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/status/failures"
+	"go.etcd.io/raft/v3"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/daemon/status/vitals"
@@ -20,8 +23,17 @@ const lagKnownFor = time.Second
 // Vitals returns the recorder of this member's requests.
 func (s *Self) Vitals() *vitals.Recorder { return s.vitals }
 
-// SampleVitals samples the vitals of this member until ctx ends.
-func (s *Self) SampleVitals(ctx context.Context) { s.vitals.Run(ctx, s.reading) }
+// Failures returns the counter of this member's failed writes.
+func (s *Self) Failures() *failures.Counter { return s.failures }
+
+// SampleVitals samples the vitals of this member, and records its failed writes, until ctx ends.
+func (s *Self) SampleVitals(ctx context.Context) {
+	s.vitals.Run(ctx, func() vitals.Reading {
+		r, err := s.opts.Replica()
+		s.failures.Tick(err == nil && r.Status().State == raft.StateLeader)
+		return s.reading()
+	})
+}
 
 func (s *Self) reading() (out vitals.Reading) {
 	m := s.opts.Member.Status()

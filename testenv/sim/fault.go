@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/wal"
 	"github.com/tidaldb/tidal/testenv/simfs"
@@ -505,7 +506,7 @@ func (c *cluster) transfer(*member, time.Duration) bool {
 		return false
 	}
 	c.note(leader.id, "transfer", to.id)
-	leader.replica.Transfer(to.as)
+	leader.replica.Transfer(to.as, api.Succession{})
 	leader.look()
 	return true
 }

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
@@ -362,7 +363,7 @@ func (m *Member) OnTransfer(f func(context.Context, ident.MemberID) (replica.Tra
 }
 
 // TransferLeader implements ops.Replica: without OnTransfer it arrives at once.
-func (r Replica) TransferLeader(ctx context.Context, to ident.MemberID) (replica.Transferred, error) {
+func (r Replica) TransferLeader(ctx context.Context, to ident.MemberID, _ api.Succession) (replica.Transferred, error) {
 	r.m.mu.Lock()
 	move, term := r.m.mu.move, r.m.mu.role.Term
 	r.m.mu.Unlock()

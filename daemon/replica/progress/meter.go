@@ -111,6 +111,9 @@ func (m *Meter) Timing(now time.Duration) api.Timing {
 	slices.Sort(times[:])
 
 	t := api.Timing{UsualMS: rounded(times[window-3]), HighMS: rounded(times[window-2]), LeastMS: rounded(least)}
+	if least > 0 { // Zero is reserved for a stage that has done no work.
+		t.LeastMS = max(t.LeastMS, 0.01)
+	}
 	if m.oldest.target != 0 {
 		// A queue that is permanently behind must not look fresh whenever the meter begins to time newer work.
 		t.WaitingMS = rounded(milliseconds(max(now-m.oldest.queued, m.before)))

@@ -394,6 +394,15 @@ func (m *Monitor) OmitsAvailability(id ident.MemberID) bool {
 	return hasReported && (p.measured == nil || p.measured.Availability == nil)
 }
 
+// IsStopping reports whether the last report from peer id announced its shutdown.
+func (m *Monitor) IsStopping(id ident.MemberID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	p := m.peers[id]
+	return p != nil && p.measured != nil && p.measured.Stopping
+}
+
 // take stores a peer's measurements, and returns its previous ones.
 func (m *Monitor) take(from ident.MemberID, measured *api.Measurements, roundTrip time.Duration) (before *api.Measurements) {
 	var breaks uint64

@@ -142,9 +142,12 @@ func TestMonitor_MemberIsApartFromThoseThatItsRosterLacks(t *testing.T) {
 
 func TestMonitor_IdleMemberFindsOutWhetherItCouldForward(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		probed := Well()
+		probed.Forward.LeastMS = 0.01 // On the fake clock, a probe takes no time.
+
 		w := watch(t)
 		pass(time.Minute)
-		if got := w.Judged().Own(); got != Well() {
+		if got := w.Judged().Own(); got != probed {
 			t.Errorf("an idle member is %+v", got)
 		}
 
@@ -156,7 +159,7 @@ func TestMonitor_IdleMemberFindsOutWhetherItCouldForward(t *testing.T) {
 
 		w.leader.Store(3)
 		pass(2 * time.Second)
-		if got := w.Judged().Own(); got != Well() {
+		if got := w.Judged().Own(); got != probed {
 			t.Errorf("under another leader it is %+v", got)
 		}
 	})

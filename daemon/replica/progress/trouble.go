@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -53,7 +54,8 @@ func (j *Judgement) symptom(diskFull bool) api.Trouble {
 
 	// Lag only counts for voters: every joining member lags while it catches up, and writes never wait for a
 	// non-voter.
-	behind := slices.ContainsFunc(j.order, func(id ident.MemberID) bool { return slices.Contains(j.Measured(id).Behind, self.ID) })
+	leaders := j.leadersReport()
+	behind := leaders != nil && slices.Contains(leaders.Behind, self.ID)
 	switch {
 	case diskFull:
 		return api.Trouble{Condition: api.TroubleDiskFull}
@@ -88,6 +90,8 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 	switch {
 	case follower.Silent && !drilled && (connected || wasSilent && p.unnoticed.present):
 		return api.Trouble{Condition: api.TroubleSilent, TookMS: milliseconds(time.Since(p.reportedAt))}, true
+	case wasSilent && !connected: // A link that heals may deliver the last reports of a process that has since died.
+		return api.Trouble{}, false
 	case follower.Silent || told && !wasSilent:
 		return api.Trouble{}, false
 	case late && reportsLag && follower.fillsLinks():
@@ -96,6 +100,8 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 		// On a congested link, the reports that would show the follower its own lag are queued behind the
 		// entries.
 		return api.Trouble{Condition: progress.Condition, Stage: progress.Stage, TookMS: progress.Replicate.LongestMS()}, true
+	case late && !wasSilent: // A former leader leaves the report to its successor, but the lag is not over.
+		return api.Trouble{}, false
 	}
 	return api.Trouble{}, true
 }
@@ -122,22 +128,38 @@ type troubles struct {
 	// The leader in the last round (0 for none), and when that last changed.
 	leader      ident.MemberID
 	leaderSince time.Time
+	// blindAt is the last round in which the reports could not have shown the current incident.
+	blindAt time.Time
+	// cleared is set once the reports have shown that the current incident is over. Flap damping may still delay its end.
+	cleared bool
 }
 
-// follow records the current round's leader.
-func (t *troubles) follow(now time.Time, leader ident.MemberID) {
+// follow records the current round's leader, and what the round's reports can show.
+func (t *troubles) follow(now time.Time, leader ident.MemberID, e evidence) {
+	isHidden := func(r api.Trouble) bool { return !e.covers(r) }
+	if slices.ContainsFunc(t.recorded, isHidden) {
+		t.missReports(now)
+	}
+
 	if leader != t.leader {
 		t.leader = leader
 		t.leaderSince = now
 	}
 }
 
-// awaitsMeasures reports whether it is too early to declare an incident over. Network latencies are measured
-// against the leader, so a member that has just transferred leadership looks healthy until its links have
-// been measured again.
-func (t *troubles) awaitsMeasures(now time.Time, trouble api.Trouble) bool {
-	overNetwork := trouble.Condition == api.TroubleLinks || trouble.Stage == api.StageReplicate || trouble.Stage == api.StageForward
-	return overNetwork && now.Sub(t.leaderSince) < window*time.Second
+// missReports records that the current round shows nothing about the incident.
+func (t *troubles) missReports(now time.Time) {
+	if !t.cleared {
+		t.blindAt = now
+	}
+}
+
+// awaitsMeasures reports whether it is too early to declare an incident over, because the member may only look
+// healthy for lack of measurements. Network latencies are measured against the leader, so they start afresh when
+// the leader changes.
+func (t *troubles) awaitsMeasures(now time.Time) bool {
+	hasNewLeader := now.Sub(t.leaderSince) < window*time.Second
+	return now.Sub(t.blindAt) < firstCalm || hasNewLeader && slices.ContainsFunc(t.recorded, isOverNetwork)
 }
 
 // observe records the current round's symptom s, and reports whether t.latest changed.
@@ -177,6 +199,7 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 		t.times++
 	}
 	t.present, t.last = true, now
+	t.cleared = false
 
 	known := func(r api.Trouble) bool { return r.Condition == s.Condition && r.Stage == s.Stage }
 	if slices.ContainsFunc(t.recorded, known) {
@@ -191,27 +214,47 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 // end closes the current incident if the member has been healthy for long enough, and reports whether it did.
 func (t *troubles) end(now time.Time) bool {
 	t.ended = slices.DeleteFunc(t.ended, func(at time.Time) bool { return now.Sub(at) > dampingWindow })
-	if t.began.IsZero() || now.Sub(t.last) < min(firstCalm<<len(t.ended), mostCalm) {
+	calm := now.Sub(t.last)
+	if t.began.IsZero() || calm < firstCalm {
 		return false
 	}
 
-	worst := slices.MinFunc(t.recorded, func(a, b api.Trouble) int { return gravity(a) - gravity(b) })
-	if t.awaitsMeasures(now, worst) {
+	t.cleared = t.cleared || !t.awaitsMeasures(now)
+	if !t.cleared || calm < min(firstCalm<<len(t.ended), mostCalm) {
 		return false
+	}
+	t.close(now)
+	return true
+}
+
+// close ends the current incident.
+func (t *troubles) close(now time.Time) {
+	// Being slow and then stuck at the same stage counts as one problem.
+	worst := slices.MinFunc(t.recorded, func(a, b api.Trouble) int { return gravity(a) - gravity(b) })
+	isOther := func(r api.Trouble) bool { return cmp.Or(r.Stage, r.Condition) != cmp.Or(worst.Stage, worst.Condition) }
+
+	// Nothing shows that the member was healthy while its reports were missing.
+	healthySince := t.last
+	if t.blindAt.After(t.last) {
+		healthySince = t.blindAt
 	}
 
 	t.latest = api.Trouble{
 		Number: t.latest.Number + 1, Condition: worst.Condition, Stage: worst.Stage,
 		Over: true, DurationMS: t.last.Sub(t.began).Milliseconds(), Times: t.times,
+		Several: slices.ContainsFunc(t.recorded, isOther), CalmMS: now.Sub(healthySince).Milliseconds(),
 	}
 	t.ended = append(t.ended, now)
 	t.began, t.recorded, t.times = time.Time{}, nil, 0
-	return true
 }
 
 // flush closes the current incident without waiting, if its symptoms are gone. It reports whether it did.
 func (t *troubles) flush(now time.Time) bool {
-	return t.symptom == "" && t.end(now.Add(mostCalm))
+	isOver := !t.began.IsZero() && t.symptom == "" && (t.cleared || !t.awaitsMeasures(now))
+	if isOver {
+		t.close(now)
+	}
+	return isOver
 }
 
 // gravity returns the severity rank of t's condition, where 0 is the worst.
@@ -256,13 +299,9 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	var leader ident.MemberID
-	if i := slices.IndexFunc(j.order, func(id ident.MemberID) bool { return j.members[id].Leader }); i >= 0 {
-		leader = j.order[i]
-	}
-
+	leader := j.leader()
 	now := time.Now()
-	m.troubles.follow(now, leader)
+	m.troubles.follow(now, leader, j.evidenceOn(j.self))
 	if m.troubles.observe(now, j.symptom(diskFull)) {
 		changes = append(changes, Change{Trouble: m.troubles.latest, Member: j.self, Boot: m.opts.Boot})
 	}
@@ -285,9 +324,11 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 		}
 
 		p.unnoticed.ofFollower = true
+		p.unnoticed.follow(now, leader, j.evidenceOn(id))
 		symptom, known := m.symptomOf(j, id, p)
 		if !known {
 			p.unnoticed.since = now
+			p.unnoticed.missReports(now)
 		} else if p.unnoticed.observe(now, symptom) {
 			changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByPeer: true})
 		}

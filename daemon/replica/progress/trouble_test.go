@@ -114,7 +114,7 @@ func TestTroubles_AHandoverCuresNoLink(t *testing.T) {
 	}{
 		"links that stay bad":     {api.Trouble{Condition: api.TroubleLinks}, true, nil},
 		"links that are repaired": {api.Trouble{Condition: api.TroubleLinks}, false, []time.Duration{handover + window*time.Second}},
-		"a disk that is well":     {api.Trouble{Condition: api.ConditionSlow, Stage: api.StageSync}, false, []time.Duration{handover + firstCalm}},
+		"a disk that is well":     {api.Trouble{Condition: api.ConditionSlow, Stage: api.StageSync, TookMS: 800}, false, []time.Duration{handover + firstCalm}},
 	} {
 		var all troubles
 		var ends []time.Duration
@@ -130,7 +130,7 @@ func TestTroubles_AHandoverCuresNoLink(t *testing.T) {
 				symptom = c.trouble
 			}
 
-			all.follow(start.Add(at), leader)
+			all.follow(start.Add(at), leader, evidence{own: &api.Measurements{Sync: api.Timing{LeastMS: 1}}, network: true})
 			if all.observe(start.Add(at), symptom) && all.latest.Over {
 				ends = append(ends, at)
 			}
@@ -168,5 +168,67 @@ func TestTroubles_FlushEndsOnlyAnIncidentThatIsOver(t *testing.T) {
 	observeFor(&all, "", 11, 11)
 	if !all.flush(time.Unix(11, 0)) || all.latest.DurationMS != 10_000 {
 		t.Errorf("got %+v, want the end of the incident after 10 s", all.latest)
+	}
+}
+
+func TestTroubles_EndOnlyOnEvidence(t *testing.T) {
+	behind := api.Trouble{Condition: api.TroubleBehind}
+	slowDisk := api.Trouble{Condition: api.ConditionSlow, Stage: api.StageSync, TookMS: 800}
+	measuresFollower := &api.Measurements{Acks: map[string]api.Timing{"2": {}}}
+
+	for name, c := range map[string]struct {
+		trouble        api.Trouble
+		leader, member Member
+		ends           bool
+	}{
+		"the leader measures it":        {behind, Member{Leader: true, Measured: measuresFollower}, Member{Measured: &api.Measurements{}}, true},
+		"the leader gets no response":   {behind, Member{Leader: true, Measured: &api.Measurements{}}, Member{Measured: &api.Measurements{}}, false},
+		"the leader has stopped":        {behind, Member{Leader: true, Measured: measuresFollower, Silent: true}, Member{Measured: &api.Measurements{}}, false},
+		"there is no leader":            {behind, Member{Measured: measuresFollower}, Member{Measured: &api.Measurements{}}, false},
+		"its disk needs no leader":      {slowDisk, Member{}, Member{Measured: &api.Measurements{Sync: api.Timing{LeastMS: 2}}}, true},
+		"its disk is idle":              {slowDisk, Member{}, Member{Measured: &api.Measurements{}}, false},
+		"its disk is as slow as before": {slowDisk, Member{}, Member{Measured: &api.Measurements{Sync: api.Timing{LeastMS: 700}}}, false},
+		"its replica is closed":         {slowDisk, Member{Leader: true, Measured: measuresFollower}, Member{Measured: &api.Measurements{Closed: true}}, false},
+		"it is waiting for a reseed":    {behind, Member{Leader: true, Measured: measuresFollower}, Member{Measured: &api.Measurements{Reseeds: true}}, false},
+		"its own reports have stopped":  {behind, Member{Leader: true, Measured: measuresFollower}, Member{Measured: &api.Measurements{}, Silent: true}, false},
+	} {
+		c.member.ID = "2"
+		c.member.Voter = true
+		j := &Judgement{self: 2, order: []ident.MemberID{1, 2}, members: map[ident.MemberID]Member{1: c.leader, 2: c.member}}
+
+		var all troubles
+		for second := range int64(60) {
+			var symptom api.Trouble
+			if second < 10 {
+				symptom = c.trouble
+			}
+			all.follow(time.Unix(second, 0), j.leader(), j.evidenceOn(2))
+			all.observe(time.Unix(second, 0), symptom)
+		}
+
+		if all.latest.Number == 0 || all.latest.Over != c.ends {
+			t.Errorf("%s: the last change is %+v", name, all.latest)
+		}
+	}
+}
+
+func TestSymptom_IgnoresAFormerLeadersLastReport(t *testing.T) {
+	j := &Judgement{self: 2, order: []ident.MemberID{1, 2, 3}, members: map[ident.MemberID]Member{
+		1: {ID: "1", Voter: true, Silent: true, Measured: &api.Measurements{Behind: []string{"2"}}},
+		2: {ID: "2", Voter: true, Measured: &api.Measurements{}},
+		3: {ID: "3", Voter: true, Leader: true, Measured: &api.Measurements{}},
+	}}
+	if got := j.symptom(false); got.Condition != "" {
+		t.Errorf("the symptom is %+v", got)
+	}
+}
+
+func TestTroubles_RecordThatAnIncidentHadSeveralProblems(t *testing.T) {
+	var all troubles
+	observeFor(&all, api.TroubleNoClients, 0, 10)
+	observeFor(&all, api.TroubleDiskFull, 11, 20)
+	observeFor(&all, "", 21, 30)
+	if got := all.latest; !got.Over || !got.Several || got.CalmMS != firstCalm.Milliseconds() {
+		t.Errorf("got %+v, want the end of several problems", got)
 	}
 }
