@@ -423,7 +423,7 @@ func TestEvents_FollowTheStory(t *testing.T) {
 
 	for _, m := range c.members[1:] {
 		m.record(time.Now(), "peer_stopping", "", "peer_stopping/1/3", `{"name":"us-east","boot":3}`)
-		m.record(time.Now(), "peer_lost", "", "", `{"name":"us-east"}`)
+		m.record(time.Now(), "peer_lost", "", "", `{"name":"us-east","expected":true}`)
 	}
 	out.await(t, "was shut down")
 	cancel(errors.New("enough"))

@@ -25,8 +25,8 @@ var layers = map[string]int{
 	"cmd/tidald": 13,
 
 	"ctl/iostreams": 1, "ctl/waits": 1, "ctl/output": 2, "ctl/client": 2, "ctl/bench": 2, "ctl/doctor": 1, "ctl/recovery": 2, "ctl/forward": 3,
-	"ctl/doctor/reading": 2, "ctl/setup": 4, "ctl/load": 3, "ctl/backuplog": 4,
-	"tui/words": 0, "tui/silence": 0, "tui/theme": 1, "tui/viewmodel": 2, "tui/viewmodel/scenes": 3, "tui/view": 3, "tui": 4,
+	"ctl/doctor/reading": 2, "ctl/doctor/timeline": 2, "ctl/setup": 4, "ctl/load": 3, "ctl/backuplog": 4,
+	"tui/words": 0, "tui/silence": 0, "tui/theme": 1, "tui/viewmodel": 3, "tui/viewmodel/scenes": 4, "tui/view": 4, "tui": 5,
 	"ctl": 5, "runbooks": 6, "ctl/verbs": 8, "ctl/reference": 9, "completions": 9, "completions/gen": 10,
 	"runbooks/harm": 5, "runbooks/history": 0, "runbooks/past": 7, "runbooks/random": 7, "runbooks/report": 7,
 	"cmd/tidalctl": 10, "cmd/internal/buildinfo": 1, "ctl/manual": 0,

@@ -87,3 +87,13 @@ func TestSoak_TimelineMatchesTheClientsPauses(t *testing.T) {
 		})
 	}
 }
+
+func TestSoak_TimelineIsTrueOfTheInjectedFaults(t *testing.T) {
+	programs := Programs{Tidald: testenv.Tidald(t)}
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			playTruth(t, NewProcesses(t, programs), seed, Paused, Paused, Killed, Isolated)
+		})
+	}
+}

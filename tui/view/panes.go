@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -43,8 +44,8 @@ func (f *frame) eventLines(events []viewmodel.Event, width, height int) []string
 	}
 	var lines []string
 	name, spare := f.names(max(9, width/6)), height-len(events)
-	if slices.ContainsFunc(events, func(e viewmodel.Event) bool { return e.Member == viewmodel.WholeCluster }) {
-		name = max(name, len(viewmodel.WholeCluster))
+	if slices.ContainsFunc(events, func(e viewmodel.Event) bool { return e.Member == timeline.WholeCluster }) {
+		name = max(name, len(timeline.WholeCluster))
 	}
 	for _, e := range events[:min(len(events), max(0, height))] {
 		member := [...]string{" ", "!", f.Down}[e.Severity] + " " + f.cell(e.Member, name)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -78,7 +79,7 @@ func copiesText(shards []api.Shard, member string) string {
 		if len(numbers[state]) == 1 {
 			noun = "shard "
 		}
-		parts = append(parts, noun+list(numbers[state], 8)+" "+state)
+		parts = append(parts, noun+timeline.List(numbers[state], 8)+" "+state)
 	}
 	if size > 0 {
 		parts = append(parts, words.Bytes(size))

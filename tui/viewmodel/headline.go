@@ -112,10 +112,7 @@ func (b *builder) successor() string {
 	if len(st.Health.Reasons) == 0 || slices.ContainsFunc(st.Health.Reasons, other) {
 		return ""
 	}
-	if request := b.journal.transferRequest(st.At); request != nil {
-		return request.fields.Name
-	}
-	return ""
+	return b.journal.PendingTransfer(st.At)
 }
 
 // worstOf returns the worst condition of the non-voters, or of all other members, and the names of those that are in it.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -38,7 +39,7 @@ type State struct {
 	// tracks remember each member, in the order of the good sample's rows.
 	tracks []track
 
-	journal journal
+	journal timeline.Log
 	events  []Event // the lines of the journal, newest first
 }
 
@@ -92,8 +93,9 @@ func (s *State) noteCritical(x Sample) {
 func (s State) Add(x Sample) State {
 	// An ongoing outage comes from the status, because it is only recorded when it ends.
 	hasOutage := func(st *api.Status) bool { return st != nil && st.Outage != nil }
-	if j, changed := s.journal.add(x.Events); changed || hasOutage(x.Status) || hasOutage(s.good.Status) {
-		s.journal, s.events = j, j.lines(cmp.Or(x.Status, s.good.Status))
+	if log := s.journal.With(x.Events); log.Len() > s.journal.Len() || hasOutage(x.Status) || hasOutage(s.good.Status) {
+		s.journal = log.Newest(maxReports)
+		s.events = latestEvents(s.journal, cmp.Or(x.Status, s.good.Status))
 	}
 	s.noteCritical(x)
 	s.tried, s.vitals = x, s.vitals.add(x.Vitals, x.At)

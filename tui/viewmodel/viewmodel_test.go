@@ -325,11 +325,11 @@ func TestState_Events(t *testing.T) {
 	}
 	sample := viewmodel.Sample{At: scenes.Start(), Events: []api.Event{
 		event(0, "a", "peer_connected", "", `{"name":"b"}`),
-		event(9, "a", "leader_elected", "t2", `{"name":"c","term":2}`),
+		event(9, "a", "leader_elected", "t2", `{"name":"c","term":2,"reason":"election"}`),
 		event(9, "b", "leader_elected", "t2", `{"name":"c","term":2}`),
+		event(8, "a", "peer_lost", "", `{"name":"d"}`),
 		event(8, "a", "leader_lost", "", `{"name":"d","term":1}`),
 		event(8, "b", "peer_lost", "", `{"name":"d"}`),
-		event(8, "d", "leader_lost", "", `{"name":"d","term":1}`),
 		event(9, "d", "peer_lost", "", `{"name":"a"}`), // the same link from the other end
 		event(60, "a", "peer_lost", "", `{"name":"d"}`),
 		event(3, "b", "started", "", `{}`),

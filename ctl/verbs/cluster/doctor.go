@@ -12,12 +12,12 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -175,7 +175,7 @@ func foldedChecks(checks []doctor.Finding) output.Section {
 
 	s := output.Section{Title: fmt.Sprintf("%d of %d checks pass; -o wide lists all", passed, len(checks))}
 	if len(unknown) > 0 {
-		s.Lines = []string{"not known: " + viewmodel.List(unknown, mostUnknown)}
+		s.Lines = []string{"not known: " + timeline.List(unknown, mostUnknown)}
 	}
 	return s
 }

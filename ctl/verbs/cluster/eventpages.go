@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -13,10 +12,11 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/journal"
 )
 
 const (
-	// leadTime is how far before --since events are read, because they may explain later ones.
+	// leadTime is how far before --since events are read, because later events may be duplicates of them.
 	leadTime = 15 * time.Minute
 
 	// mostPages bounds the requests to one member. It is more than a full history needs.
@@ -134,14 +134,12 @@ func (p page) beginsWithRestart() bool {
 
 // isFounder reports whether the member's events include the creation of the cluster.
 func (p page) isFounder() bool {
-	return slices.ContainsFunc(p.events, func(e api.Event) bool { return e.Kind == "born" })
+	return slices.ContainsFunc(p.events, func(e api.Event) bool { return e.Kind == string(journal.KindInitialized) })
 }
 
 func isUnreadable(gap api.Event) bool {
-	var fields struct {
-		Reason string `json:"reason"`
-	}
-	return json.Unmarshal(gap.Fields, &fields) != nil || fields.Reason != api.HistoryEarlier
+	missing, _ := journal.Decode(gap).(journal.HistoryMissing)
+	return missing.Reason != api.HistoryEarlier
 }
 
 // laterID returns id if it follows last within the same boot, and otherwise last.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // period is the time range that --since and --until select. A zero time leaves that end open.
@@ -25,7 +25,7 @@ func (p period) endsBefore(at time.Time) bool {
 }
 
 // shows reports whether line belongs in p's timeline. An outage that overlaps p is shown in full.
-func (p period) shows(line viewmodel.Event) bool {
+func (p period) shows(line timeline.Line) bool {
 	switch {
 	case line.Lasts:
 		return !p.endsBefore(line.At)

@@ -14,10 +14,10 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -172,7 +172,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	began := time.Now()
 	var events []api.Event
 	var missing []seenEvent
-	var missingLines []viewmodel.Event
+	var missingLines []timeline.Line
 	failed := 0
 	for i, p := range pages {
 		events = append(events, p.events...)
@@ -193,7 +193,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 
 	var consume func(context.Context, streams) error
 	if o.tellsStory() {
-		story := viewmodel.Story(events, status, began)
+		story := timeline.Log{}.With(events).Lines(status)
 		err = o.printStory(story, missingLines, known, places, began)
 		consume = func(ctx context.Context, s streams) error {
 			return o.tell(ctx, c, places, newNarrator(events, status, story, began), s)

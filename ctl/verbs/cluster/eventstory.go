@@ -10,21 +10,21 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (
-	// tellEvery is how long a new line is held back, in case other members' events explain it.
+	// tellEvery is how long a new line is held back, in case other members' events belong on it too.
 	tellEvery = time.Second
 
 	// settleTime is how long after the last event the timeline can still gain lines without new events.
 	settleTime = 10 * time.Second
 
-	// contextTime is how far back to look for events that explain a line.
+	// contextTime is how far back to look for duplicates of an event.
 	contextTime = time.Minute
 
 	// sameOutage is how far an outage's timestamp may shift before the outage is recorded.
@@ -41,9 +41,9 @@ func (o *eventsOptions) tellsStory() bool {
 }
 
 // printStory prints the part of story that --since, --until and --limit select, then missing, and then a summary.
-func (o *eventsOptions) printStory(story, missing []viewmodel.Event, known coverage, places []client.Place, now time.Time) error {
-	inPeriod := slices.DeleteFunc(slices.Clone(story), func(e viewmodel.Event) bool { return !o.Period.shows(e) })
-	lines := viewmodel.Condense(inPeriod)
+func (o *eventsOptions) printStory(story, missing []timeline.Line, known coverage, places []client.Place, now time.Time) error {
+	inPeriod := slices.DeleteFunc(slices.Clone(story), func(e timeline.Line) bool { return !o.Period.shows(e) })
+	lines := timeline.Condense(inPeriod)
 	defer o.warnOfLimit(len(lines))
 	lines = lines[max(0, len(lines)-o.Limit):]
 
@@ -57,13 +57,13 @@ func (o *eventsOptions) printStory(story, missing []viewmodel.Event, known cover
 }
 
 // lineOf converts a gap marker event to a timeline line.
-func lineOf(e api.Event) viewmodel.Event {
-	return viewmodel.Event{At: e.At, Member: e.Member, Kind: e.Kind, Text: e.Text}
+func lineOf(e api.Event) timeline.Line {
+	return timeline.Line{At: e.At, Member: e.Member, Kind: e.Kind, Text: e.Text}
 }
 
 // missingLine returns the line for a member whose events could not be read. It shows only the first address's
 // error, since the warning on stderr lists them all.
-func missingLine(e api.Event, err error) viewmodel.Event {
+func missingLine(e api.Event, err error) timeline.Line {
 	line := lineOf(e)
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && len(silent.Tried) > 0 {
 		line.Text = "its events could not be read: " + silent.Tried[0].Detail
@@ -76,12 +76,12 @@ func missingLine(e api.Event, err error) viewmodel.Event {
 func isRestart(lost api.Event) bool { return strings.HasSuffix(lost.ID, "-0") }
 
 // printLines prints a table with fixed columns, so that rows can be added later.
-func (o *eventsOptions) printLines(lines []viewmodel.Event, places []client.Place, now time.Time, heads bool) error {
+func (o *eventsOptions) printLines(lines []timeline.Line, places []client.Place, now time.Time, heads bool) error {
 	if len(lines) == 0 && !heads {
 		return nil
 	}
 
-	member := len(viewmodel.WholeCluster)
+	member := len(timeline.WholeCluster)
 	for _, p := range places {
 		member = max(member, len(p.Member))
 	}
@@ -107,15 +107,15 @@ type narrator struct {
 
 	newsAt  time.Time // when the last event arrived
 	hasNews bool      // an event has arrived since the last round
-	horizon time.Time // earlier lines may lack their explanation, because old events were dropped
+	horizon time.Time // earlier lines may be duplicates, because old events were dropped
 
-	told    map[string]viewmodel.Event // printed lines, by key
-	waiting map[string]bool            // the keys of the lines that were new in the last round
+	told    map[string]timeline.Line // printed lines, by key
+	waiting map[string]bool          // the keys of the lines that were new in the last round
 }
 
 // newNarrator returns a narrator that starts from events and treats lines as already printed.
-func newNarrator(events []api.Event, status *api.Status, lines []viewmodel.Event, now time.Time) *narrator {
-	n := &narrator{events: events, status: status, newsAt: now, told: map[string]viewmodel.Event{}}
+func newNarrator(events []api.Event, status *api.Status, lines []timeline.Line, now time.Time) *narrator {
+	n := &narrator{events: events, status: status, newsAt: now, told: map[string]timeline.Line{}}
 	for _, e := range lines {
 		n.told[e.Key] = e
 	}
@@ -129,7 +129,7 @@ func (n *narrator) add(e api.Event, now time.Time) {
 }
 
 // round returns the lines that are ready to print. If last is set, it also flushes those being held back.
-func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
+func (n *narrator) round(now time.Time, last bool) (due []timeline.Line) {
 	idle := !n.hasNews && len(n.waiting) == 0 && now.Sub(n.newsAt) > settleTime
 	if idle {
 		return nil
@@ -139,7 +139,7 @@ func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
 
 	waited := n.waiting
 	n.waiting = map[string]bool{}
-	for _, e := range viewmodel.Story(n.events, n.status, now) {
+	for _, e := range (timeline.Log{}).With(n.events).Lines(n.status) {
 		switch {
 		case e.At.Before(n.horizon) || n.hasTold(e):
 		case waited[waitKey(e)] || last:
@@ -153,7 +153,7 @@ func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
 }
 
 // waitKey identifies e from one round to the next.
-func waitKey(e viewmodel.Event) string {
+func waitKey(e timeline.Line) string {
 	if e.Outage != nil {
 		return e.Kind
 	}
@@ -161,14 +161,16 @@ func waitKey(e viewmodel.Event) string {
 }
 
 // hasTold reports whether e was already printed. Outages are also matched by time, because the start of an
-// ongoing one differs slightly from one status to the next.
-func (n *narrator) hasTold(e viewmodel.Event) bool {
-	if _, told := n.told[e.Key]; told || e.Member != viewmodel.WholeCluster {
+// ongoing one differs slightly from one status to the next. An outage's end is repeated once its damage is known.
+func (n *narrator) hasTold(e timeline.Line) bool {
+	if _, told := n.told[e.Key]; told || e.Member != timeline.WholeCluster {
 		return told
 	}
 
 	for _, old := range n.told {
-		if old.Member == e.Member && old.Kind == e.Kind && old.At.Sub(e.At).Abs() < sameOutage {
+		isSameLine := old.Member == e.Member && old.Kind == e.Kind && old.At.Sub(e.At).Abs() < sameOutage
+		hasNews := !e.Damage.Partial && e.Damage.Failed > 0 && (old.Damage.Partial || e.Damage.Failed > old.Damage.Failed)
+		if isSameLine && !hasNews {
 			return true
 		}
 	}
@@ -208,7 +210,7 @@ func (o *eventsOptions) tell(ctx context.Context, c *client.Client, places []cli
 	defer rounds.Stop()
 
 	for {
-		var lines []viewmodel.Event
+		var lines []timeline.Line
 		select {
 		case <-ctx.Done():
 			return o.printLines(n.round(time.Now(), true), places, time.Now(), false)

@@ -38,15 +38,15 @@ func (l *listener) listen(rounds int) (texts []string) {
 	return texts
 }
 
-func TestNarrator_WaitsForTheExplanation(t *testing.T) {
+func TestNarrator_WaitsForOtherMembersEvents(t *testing.T) {
 	t.Parallel()
 	l := newListener()
 	l.receive("b", "peer_lost", `{"name":"a"}`)
 	got := l.listen(1)
-	l.receive("a", "stopping", `{}`)
+	l.receive("c", "peer_lost", `{"name":"a"}`)
 	got = append(got, l.listen(20)...)
 
-	if want := []string{"a: was shut down"}; !slices.Equal(got, want) {
+	if want := []string{"a: lost contact with b and c"}; !slices.Equal(got, want) {
 		t.Errorf("told %q, want %q", got, want)
 	}
 }
@@ -68,7 +68,16 @@ func TestNarrator_TellsAnOutageOnce(t *testing.T) {
 
 	l.receive("b", api.EventClusterOutage, `{"started_at":"2026-03-01T03:00:00.2Z","duration_ms":5000}`)
 	got = append(got, l.listen(20)...)
-	if want := []string{"cluster: writes stopped: out of disk space", "cluster: writes resumed after 5s"}; !slices.Equal(got, want) {
+
+	// The counts arrive some seconds after the end.
+	l.receive("b", "writes_failed", `{"started_at":"2026-03-01T03:00:00.3Z","duration_ms":4000,"writes":9,"failed":8}`)
+	got = append(got, l.listen(20)...)
+
+	want := []string{
+		"cluster: writes stopped: out of disk space", "cluster: writes resumed after 5s",
+		"cluster: writes resumed after 5s; 8 of 9 writes to b failed",
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("told %q, want %q", got, want)
 	}
 }

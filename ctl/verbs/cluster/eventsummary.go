@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // coverage describes how much of the cluster's history the members have returned.
@@ -123,15 +125,16 @@ func (c coverage) missingOutages(p period, now time.Time) string {
 	return ""
 }
 
-// summarize returns the timeline's last line: the number of outages in lines, and their total duration.
-func summarize(lines []viewmodel.Event, p period, known coverage, now time.Time) string {
+// summarize returns the timeline's last line: the number of outages in lines, their total duration, and the number
+// of failed writes.
+func summarize(lines []timeline.Line, p period, known coverage, now time.Time) string {
 	if p.endsBefore(known.from) {
 		return "Nothing is known about this period; the history begins at " + eventTime(known.from, now) + "."
 	}
 
-	var outages []viewmodel.Outage
+	var outages []timeline.Outage
 	for _, line := range lines {
-		if line.Outage != nil && line.Kind == "outage_begun" {
+		if line.Outage != nil && line.Kind == string(journal.KindOutageBegun) {
 			outages = append(outages, *line.Outage)
 		}
 	}
@@ -147,18 +150,18 @@ func summarize(lines []viewmodel.Event, p period, known coverage, now time.Time)
 	var caveat string
 	switch missing := known.missingOutages(p, now); {
 	case len(known.unstored) > 0:
-		caveat = "; upgrade " + viewmodel.List(known.unstored, 3) + " to measure all outages"
+		caveat = "; upgrade " + timeline.List(known.unstored, 3) + " to measure all outages"
 	case missing != "":
 		caveat = "; " + missing
 	case known.minority:
 		caveat = "; the members that were not read may have recorded others"
-	case slices.ContainsFunc(lines, func(line viewmodel.Event) bool { return line.MayBeOutage }):
+	case slices.ContainsFunc(lines, func(line timeline.Line) bool { return line.MayBeOutage }):
 		caveat = "; members also rejected writes during an upgrade, when outages could not be measured"
 	}
 	if caveat != "" {
 		text += " recorded"
 	}
-	return text + describeSpan(p, known, now) + describeTotal(outages) + caveat + "."
+	return text + describeSpan(p, known, now) + describeTotal(outages) + describeDamage(lines) + caveat + "."
 }
 
 // describeSpan describes the part of p that is known.
@@ -178,7 +181,7 @@ func describeSpan(p period, known coverage, now time.Time) (text string) {
 	return text
 }
 
-func describeTotal(outages []viewmodel.Outage) string {
+func describeTotal(outages []timeline.Outage) string {
 	if len(outages) == 0 {
 		return ""
 	}
@@ -196,4 +199,20 @@ func describeTotal(outages []viewmodel.Outage) string {
 		return fmt.Sprintf(": %s%s so far, and writes have not resumed", bound, total)
 	}
 	return fmt.Sprintf(": %s%s in total", bound, total)
+}
+
+func describeDamage(lines []timeline.Line) string {
+	var failed uint64
+	bound := ""
+	for _, line := range lines {
+		failed += line.Damage.Failed
+		if line.Damage.Failed > 0 && line.Damage.Partial {
+			bound = "at least "
+		}
+	}
+
+	if failed == 0 {
+		return ""
+	}
+	return "; " + bound + words.Plural(failed, "write") + " failed"
 }

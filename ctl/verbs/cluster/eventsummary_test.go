@@ -6,32 +6,32 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 func TestSummary_ClaimsOnlyWhatIsKnown(t *testing.T) {
 	hour := func(h int) time.Time { return time.Date(2026, 3, 1, h, 0, 0, 0, time.UTC) }
-	outage := func(ms int64, upperBound bool) viewmodel.Event {
-		return viewmodel.Event{Kind: "outage_begun", Outage: &viewmodel.Outage{Outage: api.Outage{DurationMS: ms, UpperBound: upperBound}}}
+	outage := func(ms int64, upperBound bool) timeline.Line {
+		return timeline.Line{Kind: "outage_begun", Outage: &timeline.Outage{Outage: api.Outage{DurationMS: ms, UpperBound: upperBound}}}
 	}
 	founder := func(h int) page { return page{from: hour(h), events: []api.Event{{Kind: "born"}}} }
 
 	for _, tc := range []struct {
 		pages         []page
 		unasked       int
-		lines         []viewmodel.Event
+		lines         []timeline.Line
 		want, warning string
 	}{
 		{
-			pages: []page{{from: hour(5)}, {}}, lines: []viewmodel.Event{outage(12_400, false), outage(60_100, true)},
+			pages: []page{{from: hour(5)}, {}}, lines: []timeline.Line{outage(12_400, false), outage(60_100, true)},
 			want: "2 outages since 03:00:00Z, up to 06:00:00Z: at most 1m13s in total.",
 		},
 		{pages: []page{{from: hour(5)}, {from: hour(4)}}, want: "No outages since 04:00:00Z", warning: "history begins at 2026-03-01 04:00:00Z"},
 		{pages: []page{{from: hour(7)}}, want: "Nothing is known", warning: "history begins"},
 		{pages: []page{{from: hour(4), events: []api.Event{{Kind: "born"}}}}, want: "since the cluster was created"},
 		{pages: []page{{gaps: []api.Event{{Member: "a", At: hour(4)}}}}, want: "No outages", warning: "some of a's events"},
-		{pages: []page{{}}, lines: []viewmodel.Event{{MayBeOutage: true}}, want: "could not be measured"},
+		{pages: []page{{}}, lines: []timeline.Line{{MayBeOutage: true}}, want: "could not be measured"},
 		{pages: []page{{}, {from: hour(7), events: []api.Event{{ID: "2-1"}}}}, want: "outages before 07:00:00Z may be missing", warning: "may be missing"},
 		{pages: []page{{}, {from: hour(7), events: []api.Event{{ID: "1-1"}}}}, want: "No outages since 03:00:00Z, up to 06:00:00Z."},
 		{pages: []page{{member: "a", unstored: true}}, want: "upgrade a to measure all outages"},

@@ -33,7 +33,7 @@ const (
 // All returns every scene.
 func All() []Scene {
 	calm := play(Members(5), looks, func(_ int, s *api.Status) { Measure(s) })
-	event(calm, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(calm, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42,"reason":"election"}`)
 	all := []Scene{
 		{"connecting", nil},
 		{"unreachable", []viewmodel.Sample{silence(0), silence(1)}},
@@ -211,7 +211,7 @@ func down() []viewmodel.Sample {
 			Lose(s, "eu-west", "refused", 33)
 		}
 	})
-	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42,"reason":"election"}`)
 	for _, member := range []string{"us-east", "ap-south", "us-west"} {
 		event(s, 33, member, "peer_lost", "warn", "lost the stream to eu-west", `{"name":"eu-west"}`)
 	}
@@ -240,7 +240,7 @@ func nonVoters() []viewmodel.Sample {
 			Lose(s, "sa-east", "refused", 33)
 		}
 	})
-	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42,"reason":"election"}`)
 	event(s, 33, "us-east", "peer_lost", "warn", "lost the stream to sa-east", `{"name":"sa-east"}`)
 	return s
 }
@@ -271,7 +271,7 @@ func reseed() []viewmodel.Sample {
 			Because(s, api.HealthDegraded, "member_behind", "ap-south", "")
 		}
 	})
-	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42,"reason":"election"}`)
 	event(s, 33, "us-east", "peer_lost", "warn", "lost the stream to eu-west", `{"name":"eu-west"}`)
 	event(s, 33, "us-west", "peer_lost", "warn", "lost the stream to eu-west", `{"name":"eu-west"}`)
 	event(s, 38, "eu-north", "reseed_required", "warn", "needs new data from another member (operator)", `{"reason":"operator"}`)
@@ -300,11 +300,11 @@ func partition() []viewmodel.Sample {
 		Because(s, api.HealthDegraded, "member_partitioned", "us-east", "fault f-0ac8 on us-east keeps it from us-west")
 		Because(s, api.HealthDegraded, "fault_injected", "us-east", "f-0ac8")
 	})
-	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42,"reason":"election"}`)
 	event(s, 57, "us-east", "fault_begun", "warn", "fault f-0ac8 of a drill against all others began", `{"id":"f-0ac8","duration_ms":30000}`)
 	event(s, 57, "eu-west", "leader_lost", "warn", "lost contact with the leader", `{"name":"us-east","term":42}`)
 	event(s, 57, "ap-south", "leader_lost", "warn", "lost contact with the leader", `{"name":"us-east","term":42}`)
-	event(s, 57, "ap-south", "leader_elected", "info", "us-west leads term 43", `{"name":"us-west","term":43}`)
+	event(s, 57, "ap-south", "leader_elected", "info", "us-west leads term 43", `{"name":"us-west","term":43,"reason":"election"}`)
 	return s
 }
 
@@ -322,7 +322,7 @@ func leaderless() []viewmodel.Sample {
 		Lose(s, "us-east", "refused", 50)
 		Lose(s, "ap-south", "timeout", 50)
 	})
-	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42,"reason":"election"}`)
 	event(s, 50, "us-west", "leader_lost", "warn", "lost contact with the leader", `{"name":"us-east","term":42}`)
 	event(s, 50, "us-west", "peer_lost", "warn", "lost the stream to ap-south", `{"name":"ap-south"}`)
 	return s
