@@ -121,6 +121,7 @@ func (f File) plan(s api.Status, a Args) ([]Step, error) {
 		if err != nil {
 			return nil, fmt.Errorf("step %q: %w", step.Name, err)
 		}
+		filled.namesRoles = namesRoles(step.Command)
 		if step.uses(leaderNow) {
 			filled.Late = func(now api.Status) (Step, error) {
 				return values{began: s, now: now, duration: v.duration, tls: a.TLS}.step(step)

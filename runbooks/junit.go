@@ -60,6 +60,9 @@ func (r Report) JUnit() ([]byte, error) {
 		}
 		switch x.Verdict {
 		case Pass:
+			if x.Warning {
+				c.Out = "warning: " + c.Out
+			}
 		case Skipped:
 			c.Skipped, s.Skipped = &note{}, s.Skipped+1
 		case Fail:

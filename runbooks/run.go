@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/runbooks/faults"
+
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/waits"
@@ -132,6 +134,8 @@ type Report struct {
 	Changes []string `json:"changes,omitempty"`
 	// Evidence is the directory in which the caller has kept the logs of the run; absent: there is none.
 	Evidence string `json:"evidence,omitempty"`
+	// Faults are the periods in which the cluster's status showed the partitions and stopped members of the steps.
+	Faults []FaultPeriod `json:"faults,omitempty"`
 	// StalledMS is for how long the machine did not run the drill; absent: no delay reached 200 ms.
 	StalledMS int64 `json:"stalled_ms,omitempty"`
 }
@@ -198,6 +202,9 @@ type Run struct {
 	// Effects returns what a command line does to a cluster with these members, which tells how long its faults last. nil: each
 	// fault is assumed to last until the end of the steps.
 	Effects func(line string, members []string) []harm.Effect
+	// Owner tells the drill's partitions from those of others. Command must pass it on in faults.EnvOwner. If it is zero, or
+	// if Effects is nil, the drill does not verify its faults.
+	Owner faults.Owner
 	// Journal may be nil.
 	Journal Journal
 	// OriginalLeader returns the member that should lead after a run that begins with the given status. If it is
@@ -223,6 +230,8 @@ type Run struct {
 	members     []string // their names
 	stalls      stalls
 	exposure    exposure
+	verifier    verifier
+	hasActed    bool      // a step has run a command that may disturb the cluster
 	faultsEnded time.Time // with the last step
 
 	baseline    Baseline
@@ -299,6 +308,9 @@ func (r *Run) run(ctx context.Context) {
 		r.end(result)
 	}
 
+	if len(first) > 0 {
+		steps = r.replan(ctx, steps)
+	}
 	if r.Journal != nil {
 		r.Journal.Begin(r.baseline)
 	}
@@ -329,6 +341,9 @@ func (r *Run) announce(steps []Step) {
 	var names []string
 	for _, s := range steps {
 		names = append(names, s.Name)
+	}
+	if r.verifies() {
+		names = append(names, StepFaults)
 	}
 	for _, s := range slices.Backward(steps) {
 		if s.Undo != "" {
@@ -421,6 +436,9 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 
 	s, err := r.late(limited, s)
 	if err == nil {
+		err = r.checkRoles(limited, s)
+	}
+	if err == nil {
 		err = context.Cause(ctx)
 	}
 	if err == nil {
@@ -442,6 +460,8 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	if r.Book.Drill {
 		result.Kind = s.kind()
 	}
+
+	var warning string
 	switch {
 	case err != nil:
 		result.Verdict, result.Detail = Inconclusive, err.Error()
@@ -451,10 +471,10 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 			result.Detail = err.Error() // it says what it waited for
 		}
 	case s.Command != "":
-		result.Verdict, result.Detail = r.judge(limited, r.runCommand(limited, s.Command))
-		for s.Retry && result.Verdict != Pass && client.Sleep(limited, pollInterval) == nil {
-			result.Verdict, result.Detail = r.judge(limited, r.runCommand(limited, s.Command))
-		}
+		warning = r.verified(s, func() Verdict {
+			result.Verdict, result.Detail = r.runWithRetries(limited, s)
+			return result.Verdict
+		})
 	}
 	if result.Verdict == Pass {
 		r.exposure.add(s, effects, start, time.Now(), added)
@@ -468,9 +488,21 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	if result.Verdict != Pass && ctx.Err() != nil {
 		result.Verdict = Aborted
 	}
+	result.Warning = warning != "" && result.Verdict == Pass
+	result.addDetail(warning)
 	result.TookMS, result.EndedAt = time.Since(start).Milliseconds(), time.Now().UTC()
 	r.excuseStep(&result)
 	return result
+}
+
+// runWithRetries runs the command of s, and repeats it until ctx ends if the step asks for that.
+func (r *Run) runWithRetries(ctx context.Context, s Step) (Verdict, string) {
+	for {
+		verdict, detail := r.judge(ctx, r.runCommand(ctx, s.Command))
+		if verdict == Pass || !s.Retry || client.Sleep(ctx, pollInterval) != nil {
+			return verdict, detail
+		}
+	}
 }
 
 // late returns the step as it is to be run now. A step that depends on the status waits for a leader first.
@@ -566,6 +598,7 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 
 // end adds what came of a step.
 func (r *Run) end(result Result) {
+	r.excuseInterference(&result)
 	r.report.Steps = append(r.report.Steps, result)
 	if result.Verdict.Compare(r.report.Verdict) > 0 {
 		r.report.Verdict = result.Verdict

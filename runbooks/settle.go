@@ -2,6 +2,7 @@ package runbooks
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,7 +71,7 @@ func (r *Run) recoverCluster(ctx context.Context) {
 	}
 }
 
-// heal ends all faults.
+// heal ends all of the drill's faults.
 func (r *Run) heal(ctx context.Context) Result {
 	step := Step{Name: StepHeal, Command: "tidalctl heal --all", Within: cleanWithin}
 	if r.Repair != nil { // No fault outlasts a cluster that ends with the drill.
@@ -111,7 +112,7 @@ func (r *Run) confirmHealed(ctx context.Context, healed Result, decisive bool) R
 	if decisive {
 		within = steadyWithin
 	}
-	faults, known := r.awaitNone(ctx, Step{Name: StepHeal, Within: within}, r.baseline.faults)
+	faults, known := r.awaitNone(ctx, Step{Name: StepHeal, Within: within}, r.remainingFaults)
 	healed.Detail = strings.Join(faults, "; ")
 	healed.LimitMS = max(healed.LimitMS, within.Milliseconds())
 	healed.finish()
@@ -125,6 +126,18 @@ func (r *Run) confirmHealed(ctx context.Context, healed Result, decisive bool) R
 	}
 	r.excuseStep(&healed)
 	return healed
+}
+
+// remainingFaults describes the drill's own faults in now.
+func (r *Run) remainingFaults(now api.Status) []string {
+	r.verifier.noteForeign(now)
+
+	now.Regions = slices.Clone(now.Regions)
+	for i := range now.Regions {
+		m := &now.Regions[i]
+		m.Faults = slices.DeleteFunc(slices.Clone(m.Faults), func(f api.Fault) bool { return !r.Owner.Owns(f.ID) })
+	}
+	return r.baseline.faults(now)
 }
 
 // compare reports how the cluster differs from its baseline. That never changes the verdict of the drill: earlier steps have judged

@@ -37,6 +37,8 @@ type Step struct {
 
 	// optional is set for a step that a drill has added for its probes, and that the cluster may refuse. The drill then goes on.
 	optional bool
+	// namesRoles is set if the command was planned for the leader or the followers at the start of the drill.
+	namesRoles bool
 	// spreads is set for a step after which the clients write through all members again.
 	spreads bool
 }

@@ -40,12 +40,15 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		w.later += r.limited(s).Within + s.Hold + r.mostProlongation()
 	}
 	r.began = r.report.Verdict == Pass
+	r.verifier.owner = r.Owner
+	r.verifier.before = r.exposure.cluster
 
 	// Relieve runs concurrently with the last command and the undo commands, so that none of them can prolong
 	// a partition.
 	var background sync.WaitGroup
 	relieve := sync.OnceFunc(func() { r.relieve(ctx) })
 	background.Go(func() { r.watchHealth(w.steps, steps) })
+	background.Go(func() { r.watchFaults(w.steps) })
 	background.Go(func() {
 		for client.Sleep(w.steps, pollInterval) == nil {
 			w.check()
@@ -64,6 +67,9 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		}
 		r.end(w.try(ctx, s, steps[i+1:]))
 	}
+	if r.verifies() && w.steps.Err() == nil {
+		r.look(w.steps)
+	}
 	w.witness()
 	w.stop(nil)
 	r.faultsEnded = time.Now()
@@ -74,6 +80,7 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		r.report.StoppedBy = r.breach.name
 		r.report.StoppedAt = r.breach.at.UTC()
 	}
+	r.endFaults()
 	if len(r.undos) > 0 {
 		background.Go(relieve)
 	}
@@ -224,7 +231,9 @@ func (r *Run) findBreach(left time.Duration) *breach {
 		}
 	}
 
-	switch {
+	switch missing := r.verifier.missing(); {
+	case missing != "" && !r.Owner.Scripted:
+		return &breach{name: StepFaults, detail: missing}
 	case r.beside != nil && r.beside.loadHasEnded():
 		return &breach{name: StepLoad, detail: "the load has exited"}
 	case r.violated():

@@ -23,6 +23,8 @@ type Effect struct {
 	Stops bool
 	// Guarded means that the members reject the fault if it would cause the loss of quorum or a shard.
 	Guarded bool
+	// DryRun means that the command would have had an effect without its --dry-run flag.
+	DryRun bool
 
 	// Ends is the Cure of the faults that the command ends.
 	Ends string

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/runbooks/faults"
+
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/runbooks"
 )
@@ -22,6 +24,8 @@ type Header struct {
 	// Endpoints are the target cluster's addresses. The list is empty if the drill started a local cluster.
 	Endpoints []string          `json:"endpoints"`
 	Baseline  runbooks.Baseline `json:"baseline"`
+	// Owner is zero in a journal that an earlier release wrote.
+	Owner faults.Owner `json:"owner,omitzero"`
 }
 
 // entry is a JSON value in a journal. One of its fields is set.

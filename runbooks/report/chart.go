@@ -54,7 +54,7 @@ func (p *page) chart(r runbooks.Report) {
 	bottom := panels[len(panels)-1].bottom
 
 	p.add(`<section><h2>What the clients saw</h2><div class="chart"><svg viewBox="0 0 %d %.0f" role="img" aria-label="Writes per second and their latency over time">`, chartWidth, bottom+axisHeight)
-	for _, b := range disturbed(r.Steps) {
+	for _, b := range faultPeriods(r) {
 		from, width := t.x(b[0]), t.x(b[1])-t.x(b[0])
 		p.add(`<rect class="lane" x="%.1f" y="%.0f" width="%.1f" height="20" rx="10"/>`, from-10, markY-10, width+10)
 		for _, panel := range panels {
@@ -94,6 +94,22 @@ func coarser(series []runbooks.Interval) (merged []runbooks.Interval) {
 }
 
 func isFault(s runbooks.Result) bool { return s.Kind == runbooks.KindFault && !s.StartedAt.IsZero() }
+
+// faultPeriods returns the periods in which the cluster's status showed faults, if it showed those of every step. Otherwise
+// it estimates them from the steps.
+func faultPeriods(r runbooks.Report) (periods [][2]time.Time) {
+	for _, s := range r.Steps {
+		wasSeen := slices.ContainsFunc(r.Faults, func(f runbooks.FaultPeriod) bool { return f.Step == s.Name })
+		if isFault(s) && !wasSeen {
+			return disturbed(r.Steps)
+		}
+	}
+
+	for _, f := range r.Faults {
+		periods = append(periods, [2]time.Time{f.From, f.To})
+	}
+	return periods
+}
 
 // disturbed returns the periods in which faults were in effect. A fault lasts until the repairs that follow it have ended, or, if
 // none follows, as long as its step.

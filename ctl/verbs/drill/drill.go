@@ -216,6 +216,7 @@ func (o *drillOptions) check() error {
 
 func runDrills(ctx context.Context, o *drillOptions) error {
 	const notDone = "no drill was run"
+	o.removeEarlierReports()
 	if err := o.check(); err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -224,6 +225,7 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 	}
 	ctx, release := outliveTerminal(ctx)
 	defer release()
+	defer o.outlastInterruptions()()
 
 	if o.Drills[0].Runs == runbooks.Restore().Runs {
 		report, err := o.restore(ctx, o.Drills[0])
@@ -284,8 +286,11 @@ func (o *drillOptions) firstStage(ctx context.Context) (*stage, error) {
 	return o.connect()
 }
 
-// begin writes the line above the steps of a drill.
-func (o *drillOptions) begin(d runbooks.Runbook) { o.f.Note(d.Name + ": " + d.Goal) }
+// begin writes the line above the steps of a drill, and the reports that remain if the process is killed.
+func (o *drillOptions) begin(d runbooks.Runbook) {
+	o.f.Note(d.Name + ": " + d.Goal)
+	o.writeUnfinished(d)
+}
 
 // finishOne saves and prints the report of a drill that runs on its own.
 func (o *drillOptions) finishOne(r runbooks.Report) error {
@@ -330,6 +335,11 @@ func drillDocument(a drillAnswer) output.Document {
 		for _, d := range a.Drills {
 			if len(d.Changes) > 0 {
 				notes = append(notes, "warning: the cluster is not as "+d.Name+" found it: "+strings.Join(d.Changes, "; "))
+			}
+			for _, s := range d.Steps {
+				if s.Name == runbooks.StepFaults && s.Warning {
+					notes = append(notes, "warning: "+d.Name+": "+s.Detail)
+				}
 			}
 			row := []string{d.Name, string(d.Verdict), kit.Age(d.TookMS), "-", "-", "-", "-", ""}
 			if w := d.Writes; w != nil {

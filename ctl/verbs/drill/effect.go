@@ -56,8 +56,11 @@ func effectsOfTidalctl(f *kit.Factory, args, members []string) []harm.Effect {
 	if err != nil || cmd.ParseFlags(rest) != nil {
 		return []harm.Effect{{Unknown: true}}
 	}
-	if impact, _ := ctl.ImpactOf(cmd); impact == ctl.ImpactRead || isOn(cmd, "dry-run") {
+	if impact, _ := ctl.ImpactOf(cmd); impact == ctl.ImpactRead {
 		return nil
+	}
+	if isOn(cmd, "dry-run") {
+		return []harm.Effect{{DryRun: true}}
 	}
 
 	named := namesIn(cmd.Flags().Args())

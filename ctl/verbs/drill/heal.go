@@ -35,7 +35,7 @@ member, or all faults. In a local drill, this includes faults that degrade a mem
 "faults slow-disk".
 
 The command contacts every member directly, so it works without a leader and during a
-partition. It never asks for confirmation.
+partition. It never asks for confirmation. In a step of a drill, --all ends only that drill's faults.
 
 Exit 0: none of these faults remains. 23: a member did not respond, so its faults may still be
 active; the message shows when they expire.`,

@@ -67,7 +67,7 @@ may remain.`,
 				return err
 			}
 			return kit.Perform(cmd, o, "the members were not cut off", func(c *client.Client, id string) kit.Change[api.Partitioned] {
-				id = "f-" + id[:8] // people read it to each other
+				id = ownerOf(f).PartitionID(id)
 				return kit.Change[api.Partitioned]{
 					Doubt:     "it is unknown whether the members are cut off",
 					Operation: id,

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/runbooks/faults"
+
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
@@ -22,12 +24,14 @@ const undoGrace = time.Second
 // perform runs a drill with an undo journal, and collects its evidence while s's cluster still exists.
 func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run) runbooks.Report {
 	undoes := slices.ContainsFunc(o.files[run.Book.Name].Steps, func(step runbooks.Step) bool { return step.Undo != "" })
+	run.Owner = faults.NewOwner(o.runsScripts(run.Book))
+	s.Owner = run.Owner
+
 	sh := s.Shell
 	sh.Dir = run.Book.Dir
 	sh.LoadOutput = &runs.Tail{Limit: mostLogBytes}
 	if undoes {
 		sh.Grace = undoGrace
-		defer o.outlastInterruptions()()
 	}
 	run.Command, run.Beside = sh.Run, sh.Beside
 	run.Relieve = s.relieve
@@ -79,7 +83,8 @@ func (o *drillOptions) tellRest(rest []runbooks.Runbook) {
 	}
 }
 
-// outlastInterruptions keeps a second Ctrl-C or SIGTERM from ending the process before its undo commands. CI runners send both.
+// outlastInterruptions keeps a second Ctrl-C or SIGTERM from ending the process before it has cleaned up and written its
+// reports. CI runners send both.
 func (o *drillOptions) outlastInterruptions() (release func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

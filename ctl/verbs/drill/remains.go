@@ -38,7 +38,7 @@ func (o *drillOptions) newJournal(s *stage, book runbooks.Runbook) (journal, err
 		return journal{}, errors.New("there is no home directory; set XDG_STATE_HOME")
 	}
 
-	h := past.Header{Name: book.Name, StartedAt: time.Now().UTC(), Dir: book.Dir}
+	h := past.Header{Name: book.Name, StartedAt: time.Now().UTC(), Dir: book.Dir, Owner: s.Owner}
 	if !o.ownsCluster() {
 		h.Endpoints = s.Endpoints
 	}
@@ -101,10 +101,11 @@ func (r *remains) close() {
 	r.journals = nil
 }
 
-// partitioned reports whether a partition may be left.
-func (r *remains) partitioned() bool {
-	hasFaults := func(m api.Region) bool { return len(m.Faults) > 0 }
-	return len(r.journals) > 0 && r.status != nil && slices.ContainsFunc(r.status.Regions, hasFaults)
+// partitioned reports whether a partition of the drill with the journal j is left.
+func (r *remains) partitioned(j *past.Journal) bool {
+	isOwned := func(f api.Fault) bool { return j.Owner.Owns(f.ID) }
+	hasFaults := func(m api.Region) bool { return slices.ContainsFunc(m.Faults, isOwned) }
+	return r.status != nil && slices.ContainsFunc(r.status.Regions, hasFaults)
 }
 
 func healPartitions() runbooks.Undo {
@@ -113,7 +114,7 @@ func healPartitions() runbooks.Undo {
 
 // undos returns the commands that undo the remains, in the order in which they run.
 func (r *remains) undos() (all []runbooks.Undo) {
-	if r.partitioned() {
+	if slices.ContainsFunc(r.journals, r.partitioned) {
 		all = append(all, healPartitions())
 	}
 	for _, j := range r.journals {
@@ -214,14 +215,16 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) (s
 	leader := r.originalLeader(time.Now())
 
 	var failed []runbooks.Undo
-	if r.partitioned() {
-		failed = s.newRun(runbooks.Runbook{}).Undo(ctx, []runbooks.Undo{healPartitions()})
+	for _, j := range r.journals {
+		if r.partitioned(j) {
+			failed = append(failed, s.as(j.Owner).newRun(runbooks.Runbook{}).Undo(ctx, []runbooks.Undo{healPartitions()})...)
+		}
 	}
 	for _, j := range r.journals {
 		if _, err := os.Stat(filepath.Clean(j.Dir)); err != nil && len(j.Undos) > 0 {
 			o.f.Note("warning: the undo commands need their drill's directory: " + err.Error())
 		}
-		run := s.newRun(runbooks.Runbook{Dir: j.Dir})
+		run := s.as(j.Owner).newRun(runbooks.Runbook{Dir: j.Dir})
 		run.Journal = j
 		failed = append(failed, run.Undo(ctx, slices.Clone(j.Undos))...)
 		o.finishJournal(j)

@@ -32,6 +32,14 @@ func (o *drillOptions) keep(r *runbooks.Report) error {
 		o.f.RememberDrill(*r)
 	}
 	d := o.Drills[max(0, slices.IndexFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Name == r.Name }))]
+	if err := errors.Join(o.writeSummaries(d, *r), o.keepPage(d, r), o.keepDrawn(d, *r)); err != nil {
+		return kit.Halfway("a report for "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
+	}
+	return nil
+}
+
+// writeSummaries writes the JUnit and Markdown reports that the flags request.
+func (o *drillOptions) writeSummaries(d runbooks.Runbook, r runbooks.Report) error {
 	junit, err := r.JUnit()
 	write := func(dir, extension string, content []byte) {
 		if dir != "" {
@@ -40,11 +48,37 @@ func (o *drillOptions) keep(r *runbooks.Report) error {
 	}
 	write(o.JUnit, ".xml", junit)
 	write(o.Report, ".xml", junit)
-	write(o.Report, ".md", report.Markdown(*r, d.Goal))
-	if err := errors.Join(err, o.keepPage(d, r), o.keepDrawn(d, *r)); err != nil {
-		return kit.Halfway("a report for "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
+	write(o.Report, ".md", report.Markdown(r, d.Goal))
+	return err
+}
+
+// removeEarlierReports removes the reports of the chosen drills' last run, which could be mistaken for this run's if it ends
+// early. A report that cannot be removed cannot be replaced either, and that error is reported.
+func (o *drillOptions) removeEarlierReports() {
+	for _, d := range o.Drills {
+		if o.JUnit != "" {
+			_ = os.Remove(filepath.Join(o.JUnit, d.Name+".xml"))
+		}
+		if o.Report == "" {
+			continue
+		}
+
+		for _, extension := range []string{".xml", ".md", ".html"} {
+			_ = os.Remove(filepath.Join(o.Report, d.Name+extension))
+		}
+		removeEvidence(filepath.Join(o.Report, d.Name+".evidence"))
 	}
-	return nil
+}
+
+// writeUnfinished writes reports that say that d did not finish. Its real reports replace them, and their errors are reported.
+func (o *drillOptions) writeUnfinished(d runbooks.Runbook) {
+	r := runbooks.Planned(d, nil)
+	r.Verdict = runbooks.Aborted
+	r.Steps = []runbooks.Result{{
+		Name: "the drill finishes", Verdict: runbooks.Aborted,
+		Detail: "tidalctl is still running or was killed; to clean up after a kill, run: " + o.undoCommand(),
+	}}
+	_ = o.writeSummaries(d, r)
 }
 
 // keepPage writes a drill's HTML report and evidence. Users rarely expect a failure, so without --report

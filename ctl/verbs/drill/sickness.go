@@ -98,7 +98,7 @@ func healWithSicknesses(f *kit.Factory, c *client.Client) func(context.Context, 
 			cured = append(cured, ended...)
 		}
 
-		healed, source, err := c.Heal(ctx, req)
+		healed, source, err := healOwned(ctx, c, ownerOf(f), req)
 		healed.Healed = append(healed.Healed, cured...)
 		return healed, source, err
 	}

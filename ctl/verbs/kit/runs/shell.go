@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/runbooks/faults"
+
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -28,6 +30,8 @@ type Shell struct {
 	Endpoints []string
 	Control   string // a local cluster's control socket; defaults to the one in the environment, if any
 	Dir       string // the steps' working directory; defaults to this process's
+	// Owner is the drill that the commands belong to. If it is zero, they inherit the one in the environment, if any.
+	Owner faults.Owner
 	// Leftovers tracks the processes that a drill file's steps leave running. If it is nil, they outlive the
 	// drill, which is necessary when a step starts a member of the operator's cluster.
 	Leftovers *Leftovers
@@ -149,13 +153,25 @@ func (s Shell) command(ctx context.Context, line, dir string, out io.Writer) *ex
 	cmd := exec.CommandContext(ctx, "sh", flag, line)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
 	cmd.Env = append(cmd.Environ(), s.Factory.Connection(s.Endpoints)...)
-	if s.Control != "" {
-		cmd.Env = append(cmd.Env, local.EnvControl+"="+s.Control)
+	for name, value := range s.drillEnv() {
+		cmd.Env = append(cmd.Env, name+"="+value)
 	}
 	if exe, err := os.Executable(); err == nil { // let scripts fall back to this tidalctl
 		cmd.Env = append(cmd.Env, "PATH="+os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Dir(exe))
 	}
 	return cmd
+}
+
+// drillEnv returns the environment variables that tell tidalctl which drill it is part of.
+func (s Shell) drillEnv() map[string]string {
+	env := map[string]string{}
+	if s.Control != "" {
+		env[local.EnvControl] = s.Control
+	}
+	if s.Owner.Tag != "" {
+		env[faults.EnvOwner] = s.Owner.String()
+	}
+	return env
 }
 
 func commandError(err error, said *Tail) error {
@@ -179,14 +195,10 @@ func (s Shell) Output(ctx context.Context, args []string) (string, error) {
 	streams, out, errs := iostreams.Test()
 	ctx = kit.WithAsked(ctx, new(string)) // A step's confirmation is separate from the drill's.
 	f := s.Factory.On(s.Endpoints, streams)
-	if env := f.Env; s.Control != "" {
-		f.Env = func(name string) string {
-			if name == local.EnvControl {
-				return s.Control
-			}
-			return env(name)
-		}
-	}
+	inherited := f.Env
+	own := s.drillEnv()
+	f.Env = func(name string) string { return cmp.Or(own[name], inherited(name)) }
+
 	exit := ctl.Run(ctx, f, s.Factory.Tree, append(args, "-o", "json"))
 	if exit == ctl.ExitOK {
 		return out.String(), nil
