@@ -112,6 +112,7 @@ func (d *Daemon) Start() error {
 	})
 	d.onStop("journal", func(context.Context) error { // first: followers read the last event, and end
 		d.audit.Close()
+		d.member.Monitor().Flush()
 		d.self.Failures().Flush()
 		d.journal.Close(journal.Stopping{})
 		return nil

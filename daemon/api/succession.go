@@ -4,7 +4,7 @@ package api
 const (
 	SuccessionElection  = "election"  // there was no leader, and the new one won an election
 	SuccessionCommand   = "command"   // an operator asked for the transfer
-	SuccessionDrain     = "drain"     // likewise, and the previous leader was drained
+	SuccessionDrain     = "drain"     // likewise, in order to drain the previous leader
 	SuccessionRemoval   = "removal"   // the previous leader was being removed or replaced
 	SuccessionDemotion  = "demotion"  // the previous leader was becoming a non-voter
 	SuccessionShutdown  = "shutdown"  // the previous leader was shutting down
@@ -12,6 +12,10 @@ const (
 	SuccessionUnhealthy = "unhealthy" // the previous leader was unhealthy
 	SuccessionTransfer  = "transfer"  // the previous leader ran a version that gives no reason for a transfer
 )
+
+// DrainOperationPrefix begins the id of a promote operation whose purpose is to drain the leader. A field would be rejected
+// by members of earlier versions.
+const DrainOperationPrefix = "drain-"
 
 // Succession is the reason why a member became the leader, as recorded by the member that decided it. The zero value
 // means that the reason is unknown.

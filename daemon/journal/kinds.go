@@ -92,6 +92,7 @@ func Kinds() []Spec {
 	return []Spec{
 		{Started{}, LevelInfo, "The process opened its data directory. This is the first event of every boot"},
 		{Stopping{}, LevelInfo, "The process is shutting down. This is the last event of a boot, unless the process crashes"},
+		{Resumed{}, LevelWarn, "The process did not run for about 2 s or more, for example because it was frozen or its machine was overloaded"},
 		{Initialized{}, LevelInfo, "This member bootstrapped its cluster, or is one of its initial members"},
 		{Joined{}, LevelInfo, "This member has joined an existing cluster and installed its data"},
 		{RosterApplied{}, LevelInfo, "Lists the members, at startup and after each membership change"},
@@ -101,7 +102,7 @@ func Kinds() []Spec {
 		{TermRaised{}, LevelInfo, "A new term has begun, and its leader is not known yet"},
 		{StateChanged{}, LevelInfo, "This member has become leader, candidate or follower"},
 		{PeerConnected{}, LevelInfo, "The connection to another member is open"},
-		{PeerLost{}, LevelWarn, "The connection to another member was lost. It is `expected` after an announced shutdown or a removal. After 30 disconnects from the same member within an hour, only those that last a minute are recorded"},
+		{PeerLost{}, LevelWarn, "The connection to another member was lost. It is `expected` after an announced shutdown, a removal, or this member's own suspension. After 30 disconnects from the same member within an hour, only those that last a minute are recorded"},
 		{PeerStopping{}, LevelInfo, "Another member announced that it is shutting down, so the disconnect that follows is not a crash"},
 		{ClusterOutage{}, LevelWarn, "The cluster could not commit for more than 3 s, and now can again. The cause is `no_majority`, `no_leader`, `disk_full`, `storage`, `replication`, `frozen`, `restart`, or empty if unknown. With `upper_bound`, the outage may have begun later"},
 		{WritesTimedOut{}, LevelWarn, "While this member was the leader, most of the writes that reached it timed out for more than 3 s, even if the cluster kept committing them too late. The cause is always `timeouts`"},
@@ -144,7 +145,7 @@ func Kinds() []Spec {
 		{DataDownloaded{}, LevelInfo, "A client is downloading all data, either as a backup snapshot or through a change feed that starts with a snapshot"},
 		{HistoryMissing{}, LevelWarn, "Sent only with `since` or `until`. The stored history begins here (`earlier`), or has a gap here (`unreadable`)"},
 		{Heartbeat{}, LevelInfo, "Sent only in streams, when there are no new events. It repeats the previous event's id"},
-		{EventsLost{}, LevelWarn, "Sent only in streams, when the client read too slowly and missed events. The stream continues after this event's id"},
+		{EventsLost{}, LevelWarn, "Sent only in streams, when the client read too slowly and missed events. `tidalctl` also prints it for a member that has restarted or does not respond. The stream continues after this event's id"},
 	}
 }
 
@@ -245,8 +246,10 @@ type PeerLost struct {
 	Addr    string         `json:"addr"`
 	Failure string         `json:"failure"` // its class: refused, timeout, …
 	Detail  string         `json:"detail"`
-	// Expected is set if the peer had announced its shutdown, or if either member had been removed.
+	// Expected is set if the peer had announced its shutdown, either member had been removed, or this one had been suspended.
 	Expected bool `json:"expected"`
+	// SilenceMS is the time since the peer's last message.
+	SilenceMS int64 `json:"silence_ms"`
 }
 
 func (PeerLost) Kind() Kind { return KindPeerLost }

@@ -38,7 +38,7 @@ func (f LeaderElected) Text() string {
 	return fmt.Sprintf("%s is the leader of term %d%s%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group), f.Why())
 }
 
-// Why returns the reason as the end of a sentence about the leader, such as " in place of n1, which is drained". It returns
+// Why returns the reason as the end of a sentence about the leader, such as " in place of n1, which is being drained". It returns
 // "" if the reason is unknown.
 func (f LeaderElected) Why() string {
 	switch f.Reason {
@@ -50,7 +50,7 @@ func (f LeaderElected) Why() string {
 
 	why := map[string]string{
 		api.SuccessionCommand:   "as requested",
-		api.SuccessionDrain:     "which is drained",
+		api.SuccessionDrain:     "which is being drained",
 		api.SuccessionRemoval:   "which is being removed",
 		api.SuccessionDemotion:  "which is being demoted",
 		api.SuccessionShutdown:  "which is shutting down",

@@ -13,6 +13,7 @@ const (
 	KindClusterOutage Kind = api.EventClusterOutage
 	KindOutageBegun   Kind = "outage_begun"
 	KindOutageEnded   Kind = "outage_ended"
+	KindResumed       Kind = "resumed"
 	KindPeerStopping  Kind = "peer_stopping"
 )
 
@@ -110,3 +111,16 @@ func (f PeerStopping) Text() string { return who(f.ID, f.Name) + " is shutting d
 
 // Same returns a deduplication key that is equal on all members that receive the announcement.
 func (f PeerStopping) Same() string { return fmt.Sprintf("%s/%s/%d", KindPeerStopping, f.ID, f.Boot) }
+
+// Resumed records that this member's process is running again after it was suspended.
+type Resumed struct {
+	DurationMS int64 `json:"duration_ms"`
+}
+
+// Kind implements Fact.
+func (Resumed) Kind() Kind { return KindResumed }
+
+// Text implements Fact.
+func (f Resumed) Text() string {
+	return "is running again after being suspended for " + seconds(f.DurationMS)
+}

@@ -70,6 +70,10 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 	if !p.LastContact.IsZero() {
 		silence = time.Since(p.LastContact)
 	}
+
+	// A process that resumes first reads the messages that have piled up, which makes its last contact look recent.
+	suspended := s.monitor.JustSuspended()
+	silence = max(silence, suspended)
 	news, away := s.connected.set(p.ID, p.Connected, s.now(), silence)
 
 	if p.Connected {
@@ -95,7 +99,8 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 		s.journal.Add(journal.PeerConnected{ID: p.ID, Name: name, Addr: p.Addr, DurationMS: away.Milliseconds()})
 	case news:
 		s.journal.Add(journal.PeerLost{
-			ID: p.ID, Name: name, Addr: p.Addr, Failure: string(p.Failure), Detail: journal.Detail(p.Detail), Expected: s.expectsLoss(p.ID),
+			ID: p.ID, Name: name, Addr: p.Addr, Failure: string(p.Failure), Detail: journal.Detail(p.Detail),
+			Expected: suspended > 0 || s.expectsLoss(p.ID), SilenceMS: silence.Milliseconds(),
 		})
 	}
 	if k := s.local.maintainer(); k != nil && p.Failure == peer.FailureRefusal && p.Refusal != nil {

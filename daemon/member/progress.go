@@ -23,6 +23,9 @@ func (m *Member) newMonitor() *progress.Monitor {
 		Record:         func(c progress.Change) { m.opts.Journal.Add(troubleFact(m.Roster(), c)) },
 		Availability:   func() *api.Availability { return m.commits.Report(time.Now()) },
 		OnAvailability: func(id ident.MemberID, a api.Availability) { m.recordOutage(m.commits.Reported(time.Now(), id, a)) },
+		OnResume: func(suspended time.Duration) {
+			m.opts.Journal.Add(journal.Resumed{DurationMS: suspended.Milliseconds()})
+		},
 		OnStopping: func(id ident.MemberID, boot uint64) {
 			m.opts.Journal.Add(journal.PeerStopping{ID: id, Name: m.Roster().NameOf(id), Boot: boot})
 		},

@@ -109,9 +109,11 @@ func (tr *truth) rules() []rule {
 		{`^started, version`, func(c claim) bool {
 			return slices.ContainsFunc(tr.named(c.member).starts, func(at time.Time) bool { return at.Sub(c.at).Abs() <= tolerance })
 		}},
+		{`^is running again after being suspended`, ownFault(Paused)},
 		{`^lost contact with (.*)`, func(c claim) bool {
 			return everyPeer(c.groups[1], func(peer string) bool {
-				return tr.hadRecently(c, c.member, detection, separating...) || tr.hadRecently(c, peer, detection, separating...)
+				from, to := c.at.Add(-detection), c.at.Add(tolerance)
+				return tr.had(c.member, from, to, separating...) || tr.had(peer, from, to, separating...)
 			})
 		}},
 		{`^regained contact with (.*) after (\S+)$`, tr.regainedContact},
@@ -254,7 +256,7 @@ func (tr *truth) checkOmissions(text string) {
 		}
 	}
 
-	if total := regexp.MustCompile(`; (\d+) writes? failed\.`).FindStringSubmatch(text); total != nil {
+	if total := regexp.MustCompile(`; (?:at least )?(\d+) writes? failed\.`).FindStringSubmatch(text); total != nil {
 		shown, _ := strconv.Atoi(total[1])
 		if recorded := tr.recordedFailures(); shown != recorded {
 			tr.t.Errorf("the summary has %d failed writes, and the members recorded %d", shown, recorded)

@@ -57,17 +57,40 @@ func contactChangeOf(r record) *contactChange {
 	return nil
 }
 
+// contactChanges returns the result of contactChangeOf for each record.
+func (l Log) contactChanges() []*contactChange {
+	// Earlier versions do not mark a loss as expected, but they do record the peer's announcement before it.
+	type direction struct{ observer, peer string }
+	announced := map[direction]bool{}
+
+	changes := make([]*contactChange, len(l.records))
+	for i, r := range l.records {
+		if f, ok := r.fact.(journal.PeerStopping); ok {
+			announced[direction{r.Member, f.Name}] = true
+		}
+
+		if change := contactChangeOf(r); change != nil {
+			d := direction{r.Member, change.peer}
+			change.expected = change.expected || change.lost && announced[d]
+			delete(announced, d)
+			changes[i] = change
+		}
+	}
+	return changes
+}
+
 // interruption is the latest loss of contact on a link. Each end may record it, and its end, in more than one way.
 type interruption struct {
 	reports     []string // the members and event kinds that have recorded the loss
 	listedUnder string
+	isTold      bool
 	isOver      bool
 	endIsTold   bool
 }
 
 // contacts words the records about lost and regained contact, including contact with the leader.
 type contacts struct {
-	losses []contactChange // all of them, oldest first
+	losses []contactChange // the unexpected ones, oldest first
 	links  map[link]*interruption
 
 	lines    []Line
@@ -85,18 +108,19 @@ type openLine struct {
 // contactLines returns the lines about lost and regained contact. st may be nil.
 func (l Log) contactLines(st *api.Status) []Line {
 	c := contacts{links: map[link]*interruption{}, open: map[string]openLine{}, resigned: map[uint64]bool{}}
-	for _, r := range l.records {
-		if change := contactChangeOf(r); change != nil && change.lost {
+	changes := l.contactChanges()
+	for _, change := range changes {
+		if change != nil && change.lost && !change.expected {
 			c.losses = append(c.losses, *change)
 		}
 	}
 
-	for _, r := range l.records {
+	for i, r := range l.records {
 		if f, ok := r.fact.(journal.LeaderLost); ok {
 			c.loseLeader(r, f)
 		}
 
-		switch change := contactChangeOf(r); {
+		switch change := changes[i]; {
 		case change == nil:
 		case change.lost:
 			c.lose(*change)
@@ -153,7 +177,9 @@ func (c *contacts) lose(change contactChange) {
 	// If a member repeats its report, the record of the reconnection in between is missing.
 	if known := c.links[between]; known != nil && !known.isOver && !slices.Contains(known.reports, report) {
 		known.reports = append(known.reports, report)
-		return
+		if known.isTold || change.expected {
+			return
+		}
 	}
 
 	// Listing the link under the end that more members have lost puts all of an isolated member's links on one line.
@@ -162,7 +188,7 @@ func (c *contacts) lose(change contactChange) {
 		member = change.Member
 	}
 
-	c.links[between] = &interruption{reports: []string{report}, listedUnder: member}
+	c.links[between] = &interruption{reports: []string{report}, listedUnder: member, isTold: !change.expected}
 	if !change.expected {
 		c.add(member, change)
 	}

@@ -28,16 +28,20 @@ func (d *Damage) add(member string, f journal.WritesFailed) {
 	}
 }
 
-// clause returns the counts as the end of an outage's line, or "" if no write failed. It names the members, because
-// one without failures does not record its writes.
-func (d Damage) clause() string {
-	switch {
-	case d.Failed == 0:
-		return ""
-	case d.Partial:
-		return fmt.Sprintf("; at least %d of the writes to %s failed", d.Failed, List(d.members, 3))
+// String describes the counts. It names the members, because one without failures does not record its writes.
+func (d Damage) String() string {
+	if d.Partial {
+		return fmt.Sprintf("at least %d of the writes to %s failed", d.Failed, List(d.members, 3))
 	}
-	return fmt.Sprintf("; %d of %d writes to %s failed", d.Failed, d.Writes, List(d.members, 3))
+	return fmt.Sprintf("%d of %d writes to %s failed", d.Failed, d.Writes, List(d.members, 3))
+}
+
+// clause returns the counts as the end of an outage's line, or "" if no write failed.
+func (d Damage) clause() string {
+	if d.Failed == 0 {
+		return ""
+	}
+	return "; " + d.String()
 }
 
 // assignDamage adds each period of failed writes to the outage that contains it, and returns lines for the other periods.

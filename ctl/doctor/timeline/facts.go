@@ -20,6 +20,7 @@ type narration struct {
 	names      map[ident.MemberID]string
 	elections  map[string]journal.LeaderElected // the record with a reason, by its deduplication key
 	operations operations
+	outcomes   map[string]string // see lastOutcomes
 
 	told      map[string]bool      // the keys of the lines so far
 	shutdowns map[string]time.Time // when each member was last shut down, until it starts again
@@ -28,7 +29,7 @@ type narration struct {
 // factLines returns the lines for all records but those about contact, outages and failed writes.
 func (l Log) factLines(st *api.Status) (lines []Line) {
 	n := narration{
-		status: st, names: l.names(st), elections: l.elections(), operations: l.operations(),
+		status: st, names: l.names(st), elections: l.elections(), operations: l.operations(), outcomes: l.lastOutcomes(),
 		told: map[string]bool{}, shutdowns: map[string]time.Time{},
 	}
 
@@ -137,14 +138,15 @@ func (n *narration) line(r record) (line Line, isShown bool) {
 		return line, n.isNewShutdown(&line)
 
 	case journal.OperationStarted:
-		line.Member, line.Text = n.describeOperation(r, f.Verb, f.Name)
+		line.Member, line.Text = n.describeOperation(f.Verb, f.Name)
 		line.Text += " requested" + byKey(r)
 		return line, !n.operations.endsAtOnce(r)
 	case journal.OperationEnded:
-		line.Member, line.Text = n.describeOperation(r, f.Verb, f.Name)
+		line.Member, line.Text = n.describeOperation(f.Verb, f.Name)
 		line.Text += byKey(r) + " " + outcomeOf(f)
 		if f.State != api.OperationDone {
 			line.Level = journal.LevelWarn
+			return line, f.Op == "" || n.outcomes[f.Op] == line.Key
 		}
 
 	case journal.MemberAdded:
@@ -194,6 +196,8 @@ func (n *narration) line(r record) (line Line, isShown bool) {
 	case journal.FaultEnded:
 		line.Text = fmt.Sprintf("drill fault %s is over", f.ID)
 
+	case journal.Resumed:
+		line.topic = r.Kind + "/" + r.Member
 	case journal.ClockSkewed:
 		line.topic = r.Kind + "/" + linkBetween(r.Member, f.Name).String()
 	case journal.RequestRefused:

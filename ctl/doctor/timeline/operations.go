@@ -42,6 +42,18 @@ func (o operations) endsAtOnce(r record) bool {
 	return hasEnded && milliseconds(outcome.DurationMS) <= atOnce
 }
 
+// lastOutcomes returns the line key of the last outcome for each operation id. A leader that hands over in order to be
+// removed or demoted fails the operation, and its successor runs it again with the same id.
+func (l Log) lastOutcomes() map[string]string {
+	last := map[string]string{}
+	for _, r := range l.records {
+		if f, ok := r.fact.(journal.OperationEnded); ok && f.Op != "" {
+			last[f.Op] = r.line().Key
+		}
+	}
+	return last
+}
+
 // PendingTransfer returns the member to which an operator is transferring leadership at the given time, or "". A
 // transfer that has taken more than three seconds no longer counts.
 func (l Log) PendingTransfer(at time.Time) (successor string) {
@@ -65,15 +77,15 @@ func (l Log) PendingTransfer(at time.Time) (successor string) {
 	return successor
 }
 
-// describeOperation returns the member that an operation in r is listed under, and the operation's description. name
+// describeOperation returns the member that an operation is listed under, and the operation's description. name
 // is what the operation is about.
-func (n *narration) describeOperation(r record, verb, name string) (member, what string) {
+func (n *narration) describeOperation(verb, name string) (member, what string) {
 	// A removed member no longer appears in the status.
 	isAboutMember := verb == "promote" || strings.HasPrefix(verb, "members ") || n.isMember(name)
 	if isAboutMember {
 		return name, verb
 	}
-	return r.Member, strings.TrimSpace(verb + " " + name)
+	return WholeCluster, strings.TrimSpace(verb + " " + name)
 }
 
 // byKey returns " by KEY" if r was caused by an API key, and "" otherwise.

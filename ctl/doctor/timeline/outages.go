@@ -80,7 +80,8 @@ func (o *Outage) absorb(next Outage) {
 // containing returns the index of the outage that spans roughly the period from start to end, or -1.
 func containing(outages []Outage, start, end time.Time) int {
 	return slices.IndexFunc(outages, func(o Outage) bool {
-		overlaps := !end.Before(o.StartedAt) && (o.Ongoing || !start.After(o.EndedAt()))
+		// A frozen member only receives the writes of an outage as that ends.
+		overlaps := !end.Before(o.StartedAt) && (o.Ongoing || start.Sub(o.EndedAt()) < time.Second)
 		return overlaps && o.StartedAt.Sub(start) < noticeTime && (o.Ongoing || end.Sub(o.EndedAt()) < noticeTime)
 	})
 }
@@ -94,7 +95,7 @@ func (o Outage) lines() []Line {
 	}
 	resumed := Line{
 		At: o.EndedAt(), Level: journal.LevelInfo, Member: WholeCluster, Text: "writes resumed after " + o.Rounded().String(),
-		Kind: string(journal.KindOutageEnded), Key: fmt.Sprint(key, "/resumed", o.Damage.clause()), Outage: &o, Damage: o.Damage,
+		Kind: string(journal.KindOutageEnded), Key: key + "/resumed", Outage: &o, Damage: o.Damage,
 	}
 
 	if o.UpperBound {

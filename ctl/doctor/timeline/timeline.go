@@ -67,11 +67,7 @@ func (l Log) With(events []api.Event) Log {
 	all := slices.Clip(l.records)
 	for _, e := range events {
 		r := record{Event: e, fact: journal.Decode(e)}
-
-		// Flap damping delays the end of an incident by up to fifteen minutes.
-		if ended, ok := r.fact.(journal.TroubleEnded); ok {
-			r.At = r.At.Add(-milliseconds(ended.CalmMS))
-		}
+		r.At = r.At.Add(-delayOf(r.fact))
 		if !isRoutine(r.fact) {
 			all = append(all, r)
 		}
@@ -82,6 +78,24 @@ func (l Log) With(events []api.Event) Log {
 		slices.SortStableFunc(all, func(a, b record) int { return a.At.Compare(b.At) })
 	}
 	return Log{records: all}
+}
+
+// delayOf returns how long after the fact f was recorded, according to its own fields.
+func delayOf(f journal.Fact) time.Duration {
+	// A healthy peer may be silent for this long between two reports.
+	const usualSilence = time.Second
+
+	switch f := f.(type) {
+	case journal.TroubleEnded: // Flap damping delays it by up to fifteen minutes.
+		return milliseconds(f.CalmMS)
+	case journal.PeerLost: // The connection to a frozen peer takes ten seconds to time out.
+		return max(0, milliseconds(f.SilenceMS)-usualSilence)
+	case journal.TroubleBegun:
+		if f.Condition == api.TroubleSilent {
+			return max(0, milliseconds(f.TookMS)-usualSilence)
+		}
+	}
+	return 0
 }
 
 // isRoutine reports whether f follows from other events, or is of no use to an operator.

@@ -104,7 +104,7 @@ func TestLines_GiveOnlyTheRecordedReasonForANewLeader(t *testing.T) {
 			script: `
 				0 a leader_elected {"name":"b","term":2}
 				0.1 c leader_elected {"name":"b","term":2,"reason":"drain","former":"a"}`,
-			want: []string{"0 b: leads term 2 in place of a, which is drained"},
+			want: []string{"0 b: leads term 2 in place of a, which is being drained"},
 		},
 		"a reason from a later version": {
 			script: `0 b leader_elected {"name":"b","term":2,"reason":"rebalance","former":"a"}`,
@@ -150,11 +150,23 @@ func TestLines_ListEachLinkOnce(t *testing.T) {
 		},
 		"a frozen member, whose connections time out later": {
 			script: `
-				4 b trouble_begun {"name":"a","condition":"silent","by_peer":true}
-				11.5 b,c peer_lost {"name":"a"}
+				4 b trouble_begun {"name":"a","condition":"silent","by_peer":true,"took_ms":4900}
+				11.5 b,c peer_lost {"name":"a","silence_ms":12000}
 				20 b,c peer_connected {"name":"a","duration_ms":20000}
+				20.1 a peer_lost {"name":"b","expected":true,"silence_ms":20000}
+				20.2 a resumed {"duration_ms":20000}
+				20.3 a peer_connected {"name":"b","duration_ms":20200}
 				23 b trouble_ended {"name":"a","condition":"silent","by_peer":true,"duration_ms":20000,"calm_ms":3000}`,
-			want: []string{"4 a: lost contact with b", "11 a: lost contact with c", "20 a: regained contact with b and c after 20s"},
+			want: []string{
+				"0 a: lost contact with b and c", "20 a: regained contact with b and c after 20s",
+				"20 a: is running again after being suspended for 20s",
+			},
+		},
+		"a shutdown that a member of an earlier version sees": {
+			script: `
+				0 b peer_stopping {"name":"a","id":"1","boot":1}
+				0.1 b peer_lost {"name":"a"}`,
+			want: []string{"0 a: was shut down"},
 		},
 		"a link that fails twice within a line's window": {
 			script: `
@@ -276,8 +288,14 @@ func TestLines_OfOtherFacts(t *testing.T) {
 				99 b operation_ended {"op":"3","verb":"reseed","name":"b","state":"done","duration_ms":90000}`,
 			want: []string{
 				"0 d: members remove failed: no majority would be left", "5 a: promote changed nothing",
-				"9 b: reseed b requested", "99 b: reseed b finished after 1m30s",
+				"9 cluster: reseed b requested", "99 cluster: reseed b finished after 1m30s",
 			},
+		},
+		"an operation that its leader hands over": {
+			script: `
+				0 a operation_ended {"op":"1","verb":"members demote","name":"a","state":"failed","code":"not_leader"}
+				0.2 b operation_ended {"op":"1","verb":"members demote","name":"a","state":"done"}`,
+			want: []string{"0 a: members demote finished"},
 		},
 		"a replacement": {
 			script: `

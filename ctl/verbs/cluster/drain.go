@@ -210,7 +210,7 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	defer cancel()
 
 	to := look.result.Successor
-	req := api.PromoteRequest{Region: to, OperationID: client.NewOperationID(), TimeoutMS: api.DefaultPromoteTimeoutMS}
+	req := api.PromoteRequest{Region: to, OperationID: api.DrainOperationPrefix + client.NewOperationID(), TimeoutMS: api.DefaultPromoteTimeoutMS}
 
 	// The leader's link check assumes that it will keep running, and may reject a successor with worse
 	// connectivity. Override the check only when it would fail, since earlier versions do not have it.

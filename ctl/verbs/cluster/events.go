@@ -189,6 +189,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	}
 
 	known := coverageOf(pages, votersAmong(members, status))
+	known.undercounts = known.undercounts || mixesVersions(status)
 	o.f.Incomplete(known.warnings(o.Period)...)
 
 	var consume func(context.Context, streams) error

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -140,8 +141,12 @@ func (n *narrator) round(now time.Time, last bool) (due []timeline.Line) {
 	waited := n.waiting
 	n.waiting = map[string]bool{}
 	for _, e := range (timeline.Log{}).With(n.events).Lines(n.status) {
-		switch {
-		case e.At.Before(n.horizon) || n.hasTold(e):
+		switch old, isTold := n.toldBefore(e); {
+		case e.At.Before(n.horizon):
+		case isTold:
+			if line, isNew := n.lateDamage(old, e); isNew {
+				due = append(due, line)
+			}
 		case waited[waitKey(e)] || last:
 			n.told[e.Key] = e
 			due = append(due, e)
@@ -160,21 +165,34 @@ func waitKey(e timeline.Line) string {
 	return e.Key
 }
 
-// hasTold reports whether e was already printed. Outages are also matched by time, because the start of an
-// ongoing one differs slightly from one status to the next. An outage's end is repeated once its damage is known.
-func (n *narrator) hasTold(e timeline.Line) bool {
-	if _, told := n.told[e.Key]; told || e.Member != timeline.WholeCluster {
-		return told
+// toldBefore returns the line that was printed for e, if any. Outages are also matched by time, because the start of an
+// ongoing one differs slightly from one status to the next.
+func (n *narrator) toldBefore(e timeline.Line) (_ timeline.Line, found bool) {
+	if old, found := n.told[e.Key]; found || e.Outage == nil {
+		return old, found
 	}
 
 	for _, old := range n.told {
-		isSameLine := old.Member == e.Member && old.Kind == e.Kind && old.At.Sub(e.At).Abs() < sameOutage
-		hasNews := !e.Damage.Partial && e.Damage.Failed > 0 && (old.Damage.Partial || e.Damage.Failed > old.Damage.Failed)
-		if isSameLine && !hasNews {
-			return true
+		if old.Outage != nil && old.Kind == e.Kind && old.At.Sub(e.At).Abs() < sameOutage {
+			return old, true
 		}
 	}
-	return false
+	return timeline.Line{}, false
+}
+
+// lateDamage returns a line for the final counts of an outage whose end, old, was printed without them.
+func (n *narrator) lateDamage(old, e timeline.Line) (_ timeline.Line, isNew bool) {
+	isFinal := e.Damage.Failed > 0 && !e.Damage.Partial
+	if !isFinal || e.Damage.String() == old.Damage.String() {
+		return e, false
+	}
+
+	old.Damage = e.Damage
+	n.told[old.Key] = old
+
+	e.Kind = string(journal.KindWritesFailed)
+	e.Text = e.Damage.String() + " in the outage"
+	return e, true
 }
 
 // forget drops the oldest events if there are too many.

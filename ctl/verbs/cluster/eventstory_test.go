@@ -75,7 +75,7 @@ func TestNarrator_TellsAnOutageOnce(t *testing.T) {
 
 	want := []string{
 		"cluster: writes stopped: out of disk space", "cluster: writes resumed after 5s",
-		"cluster: writes resumed after 5s; 8 of 9 writes to b failed",
+		"cluster: 8 of 9 writes to b failed in the outage",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("told %q, want %q", got, want)

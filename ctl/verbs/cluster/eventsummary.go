@@ -26,6 +26,8 @@ type coverage struct {
 	quorate time.Time
 	// minority is set if the pages of fewer than half of the voters were read.
 	minority bool
+	// undercounts is set if a member was not read, or may run a version that does not count failed writes.
+	undercounts bool
 }
 
 // votersAmong returns the members that status does not list as non-voters. status may be nil.
@@ -46,6 +48,7 @@ func coverageOf(pages []page, voters []string) coverage {
 	var votersRead []page
 	for _, p := range pages {
 		if p.err != nil {
+			c.undercounts = true
 			continue
 		}
 
@@ -161,7 +164,7 @@ func summarize(lines []timeline.Line, p period, known coverage, now time.Time) s
 	if caveat != "" {
 		text += " recorded"
 	}
-	return text + describeSpan(p, known, now) + describeTotal(outages) + describeDamage(lines) + caveat + "."
+	return text + describeSpan(p, known, now) + describeTotal(outages) + describeDamage(lines, known) + caveat + "."
 }
 
 // describeSpan describes the part of p that is known.
@@ -201,12 +204,27 @@ func describeTotal(outages []timeline.Outage) string {
 	return fmt.Sprintf(": %s%s in total", bound, total)
 }
 
-func describeDamage(lines []timeline.Line) string {
+// mixesVersions reports whether the members in status, which may be nil, run different versions.
+func mixesVersions(status *api.Status) bool {
+	if status == nil {
+		return false
+	}
+
+	versions := map[string]bool{}
+	for _, r := range status.Regions {
+		if r.Version != nil {
+			versions[*r.Version] = true
+		}
+	}
+	return len(versions) > 1
+}
+
+func describeDamage(lines []timeline.Line, known coverage) string {
 	var failed uint64
 	bound := ""
 	for _, line := range lines {
 		failed += line.Damage.Failed
-		if line.Damage.Failed > 0 && line.Damage.Partial {
+		if known.undercounts || line.Damage.Failed > 0 && line.Damage.Partial {
 			bound = "at least "
 		}
 	}

@@ -61,7 +61,8 @@ func (e evidence) covers(trouble api.Trouble) bool {
 // hasImproved reports whether a stage has recently done work, and was much faster than during trouble. An idle stage is
 // never judged to be slow, and nor is one whose peers are no faster.
 func hasImproved(t api.Timing, trouble api.Trouble) bool {
-	isInTime := max(t.LeastMS, t.UsualMS, t.WaitingMS) < inTimeMS
+	// Some work is quick even on a slow disk, because it needs no sync. So the slow work must have left the window too.
+	isInTime := max(t.LeastMS, t.HighMS, t.WaitingMS) < inTimeMS
 	return t.LeastMS > 0 && t.LeastMS <= trouble.TookMS/2 && isInTime
 }
 

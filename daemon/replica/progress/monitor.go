@@ -46,6 +46,8 @@ type Options struct {
 	// OnStopping is called when a peer first announces that it is shutting down. It may be nil, and must not
 	// block.
 	OnStopping func(peer ident.MemberID, boot uint64)
+	// OnResume is called when this process runs again after it was suspended. It may be nil, and must not block.
+	OnResume func(suspended time.Duration)
 	// Availability supplies that part of this member's reports, and OnAvailability receives the peers'. They may
 	// be nil, and must not block.
 	Availability   func() *api.Availability
@@ -74,11 +76,12 @@ type Monitor struct {
 	// recovered.
 	unwellAt time.Time
 
-	watchedAt time.Time // when the last round of watch began
-	awakeAt   time.Time // start of the current run of on-time watch rounds
-	drilledAt time.Time // when this member last had an injected fault
-	full      uint8     // one bit per recent round, set if the client connection limit was reached
-	stalled   bool      // whether this member's disk or state is stalled
+	watchedAt time.Time     // when the last round of watch began
+	awakeAt   time.Time     // start of the current run of on-time watch rounds
+	suspended time.Duration // the gap before that run, if it was a suspension
+	drilledAt time.Time     // when this member last had an injected fault
+	full      uint8         // one bit per recent round, set if the client connection limit was reached
+	stalled   bool          // whether this member's disk or state is stalled
 	stalls    relapses
 	troubles  troubles
 }
@@ -137,7 +140,6 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 		m.noteTrouble(m.Judge())
 	})
-	m.flushTrouble()
 }
 
 func (m *Monitor) measuresLinks() bool { return m.opts.Probes.Streams != nil }
@@ -165,7 +167,11 @@ func (m *Monitor) watch() {
 	// attribute it to this member.
 	now := time.Now()
 	if now.Sub(m.watchedAt) > 2*judgeEvery {
+		m.suspended = m.gap(now)
 		m.awakeAt = now
+		if m.suspended > 0 && m.opts.OnResume != nil {
+			m.opts.OnResume(m.suspended)
+		}
 	}
 	m.watchedAt = now
 

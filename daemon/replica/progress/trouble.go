@@ -276,20 +276,29 @@ func (m *Monitor) noteTrouble(j *Judgement) {
 	}
 }
 
-// flushTrouble records the end of an incident that flap damping is still holding back. The member calls it as it
-// shuts down, because the next process knows nothing about the incident.
-func (m *Monitor) flushTrouble() {
+// Flush records the ends of the incidents that flap damping is still holding back. The member calls it as it shuts
+// down, because the next process knows nothing about them.
+func (m *Monitor) Flush() {
 	if m.opts.Record == nil {
 		return
 	}
 
+	var changes []Change
+	now := time.Now()
+
 	m.mu.Lock()
-	ended := m.troubles.flush(time.Now())
-	latest := m.troubles.latest
+	if m.troubles.flush(now) {
+		changes = append(changes, Change{Trouble: m.troubles.latest, Member: m.Judged().self, Boot: m.opts.Boot})
+	}
+	for id, p := range m.peers {
+		if p.unnoticed.flush(now) {
+			changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByPeer: true})
+		}
+	}
 	m.mu.Unlock()
 
-	if ended {
-		m.opts.Record(Change{Trouble: latest, Member: m.Judged().self, Boot: m.opts.Boot})
+	for _, c := range changes {
+		m.opts.Record(c)
 	}
 }
 
