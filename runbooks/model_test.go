@@ -83,8 +83,10 @@ func modelEffects(line string, members []string) (effects []harm.Effect) {
 			effects = append(effects, harm.Effect{Ends: "heal"})
 		case args[2] == "kill":
 			effects = append(effects, harm.Effect{Fault: harm.Fault{Members: args[3:]}, Cure: "start " + args[3]})
-		case args[2] == "start":
-			effects = append(effects, harm.Effect{Ends: "start " + args[3]})
+		case args[2] == "pause":
+			effects = append(effects, harm.Effect{Fault: harm.Fault{Members: args[3:]}, Cure: "resume " + args[3]})
+		case args[2] == "start", args[2] == "resume":
+			effects = append(effects, harm.Effect{Ends: args[2] + " " + args[3]})
 		case args[2] == "restart":
 			for _, name := range args[3:] {
 				if slices.Contains(members, name) {
@@ -134,6 +136,8 @@ func (m *model) command(ctx context.Context, line string) error {
 			if err != nil {
 				return err
 			}
+		case args[2] == "pause":
+			m.change(func() { m.stopped[args[3]] = true })
 		default:
 			m.change(func() { m.stopped[args[3]] = args[2] == "kill" })
 		}

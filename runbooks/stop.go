@@ -19,7 +19,12 @@ type breach struct {
 	criterion Criterion
 }
 
-func (b *breach) Error() string { return "stopped by " + b.name + ": " + b.detail }
+func (b *breach) Error() string {
+	if b.name == StepFaults {
+		return "stopped because " + b.detail
+	}
+	return "stopped by " + b.name + ": " + b.detail
+}
 
 // watchdog stops the steps of a drill at the first breach.
 type watchdog struct {

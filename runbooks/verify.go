@@ -48,6 +48,7 @@ type trackedFault struct {
 	cure    string    // as in harm.Effect
 	expires time.Time // zero if it does not
 
+	isPaused bool // the member's process is frozen
 	isSeen   bool
 	isOver   bool
 	released bool // a command of the drill may have ended it
@@ -81,6 +82,7 @@ type verifier struct {
 	mu       sync.Mutex
 	before   api.Status
 	step     string // the latest step with a command
+	mayHeal  bool   // whether the running command may end a partition that it has created
 	faults   []*trackedFault
 	affected bool     // whether a step has had any effect on the cluster
 	foreign  []string // the ids of other owners' partitions that were seen
@@ -92,12 +94,23 @@ func (v *verifier) begin(step string, effects []harm.Effect) {
 	defer v.mu.Unlock()
 
 	v.step = step
+	v.mayHeal = slices.ContainsFunc(effects, func(e harm.Effect) bool { return e.Unknown || e.Ends != "" })
 	for _, f := range v.faults {
 		ends := func(e harm.Effect) bool {
 			endsProcess := len(e.Fault.Members) > 0 && (f.member == "" || slices.Contains(e.Fault.Members, f.member))
 			return e.Unknown || e.Ends != "" && e.Ends == f.cure || endsProcess // A partition ends with the processes that apply it.
 		}
-		f.released = f.released || slices.ContainsFunc(effects, ends)
+		if f.released || !slices.ContainsFunc(effects, ends) {
+			continue
+		}
+		f.released = true
+
+		// A status takes seconds to give up on a paused member, so it lags behind. The member was stopped until now.
+		if f.member != "" && !f.isOver && f.isPaused {
+			f.To = time.Now()
+			f.isSeen = true
+			f.isOver = true
+		}
 	}
 }
 
@@ -105,6 +118,8 @@ func (v *verifier) begin(step string, effects []harm.Effect) {
 func (v *verifier) expect(effects []harm.Effect, began time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
+	v.mayHeal = false
 
 	// Partitions that appeared while the command ran are already tracked.
 	adopted := 0
@@ -137,6 +152,7 @@ func (v *verifier) expect(effects []harm.Effect, began time.Time) {
 		case stopsMember:
 			f.member = e.Fault.Members[0]
 			f.Fault = f.member + " down"
+			f.isPaused = e.Cure == "resume "+f.member
 		default:
 			continue
 		}
@@ -212,7 +228,7 @@ func (v *verifier) partition(id string) *trackedFault {
 	if i < 0 {
 		now := time.Now()
 		i = len(v.faults)
-		v.faults = append(v.faults, &trackedFault{FaultPeriod: FaultPeriod{Step: v.step, From: now, To: now}, cure: "heal"})
+		v.faults = append(v.faults, &trackedFault{FaultPeriod: FaultPeriod{Step: v.step, From: now, To: now}, cure: "heal", released: v.mayHeal})
 	}
 
 	f := v.faults[i]
@@ -352,6 +368,11 @@ func (r *Run) endFaults() {
 	case isCustom && !r.verifier.sawEffect() && r.report.Verdict == Pass:
 		result.Warning = true
 		result.Detail = "no step had an effect that the cluster's status shows, so the drill may have tested nothing"
+	case len(r.report.Faults) == 0 && r.report.Verdict != Pass && !r.verifier.sawEffect():
+		result.Verdict = Skipped
+		result.Detail = "the drill ended before its first fault"
+	case len(r.report.Faults) == 0:
+		result.Detail = "there was no partition or stopped member to verify"
 	}
 
 	if other := r.verifier.interference(); other != "" {

@@ -86,12 +86,16 @@ func TestRun_VerifiesItsFaults(t *testing.T) {
 		warning   bool
 		detail    string
 	}{
-		"a partition that holds":           {steps: []Step{held}, verdict: Pass, detail: "for 20s"},
-		"someone else heals it":            {steps: []Step{held}, meanwhile: healAll, verdict: Inconclusive, detail: "but not by a step"},
-		"a script may have healed it":      {steps: []Step{held}, scripted: true, meanwhile: healAll, verdict: Pass, warning: true, detail: "but not by a step"},
-		"a later step heals it":            {steps: []Step{held, {Command: "tidalctl heal --all", Hold: 5 * time.Second}}, verdict: Pass, detail: "f-bbbbbbbb"},
-		"it expires during the hold":       {steps: []Step{{Command: "tidalctl partition --isolate b --for 3s", Hold: 9 * time.Second}}, verdict: Pass, detail: "f-bbbbbbbb"},
-		"a member that stays down":         {steps: []Step{{Command: "tidalctl faults kill b", Hold: 9 * time.Second}}, verdict: Pass, detail: "b down from"},
+		"a partition that holds":      {steps: []Step{held}, verdict: Pass, detail: "for 20s"},
+		"someone else heals it":       {steps: []Step{held}, meanwhile: healAll, verdict: Inconclusive, detail: "but not by a step"},
+		"a script may have healed it": {steps: []Step{held}, scripted: true, meanwhile: healAll, verdict: Pass, warning: true, detail: "but not by a step"},
+		"a later step heals it":       {steps: []Step{held, {Command: "tidalctl heal --all", Hold: 5 * time.Second}}, verdict: Pass, detail: "f-bbbbbbbb"},
+		"it expires during the hold":  {steps: []Step{{Command: "tidalctl partition --isolate b --for 3s", Hold: 9 * time.Second}}, verdict: Pass, detail: "f-bbbbbbbb"},
+		"a member that stays down":    {steps: []Step{{Command: "tidalctl faults kill b", Hold: 9 * time.Second}}, verdict: Pass, detail: "b down from"},
+		"a member that is paused briefly": {
+			steps:   []Step{{Command: "tidalctl faults pause b", Hold: time.Second}, {Command: "tidalctl faults resume b"}},
+			verdict: Pass, detail: "for 1s",
+		},
 		"a command without an effect":      {steps: []Step{{Command: "true"}}, scripted: true, verdict: Pass, warning: true, detail: "tested nothing"},
 		"a forgotten --dry-run":            {steps: []Step{{Command: cut + " --dry-run"}}, verdict: Pass, warning: true, detail: "tested nothing"},
 		"only a hold":                      {steps: []Step{{Hold: time.Second}}, verdict: Pass, warning: true, detail: "tested nothing"},

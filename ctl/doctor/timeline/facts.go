@@ -138,11 +138,11 @@ func (n *narration) line(r record) (line Line, isShown bool) {
 		return line, n.isNewShutdown(&line)
 
 	case journal.OperationStarted:
-		line.Member, line.Text = n.describeOperation(f.Verb, f.Name)
+		line.Member, line.Text = n.describeOperation(f.Op, f.Verb, f.Name)
 		line.Text += " requested" + byKey(r)
 		return line, !n.operations.endsAtOnce(r)
 	case journal.OperationEnded:
-		line.Member, line.Text = n.describeOperation(f.Verb, f.Name)
+		line.Member, line.Text = n.describeOperation(f.Op, f.Verb, f.Name)
 		line.Text += byKey(r) + " " + outcomeOf(f)
 		if f.State != api.OperationDone {
 			line.Level = journal.LevelWarn

@@ -79,7 +79,11 @@ func (l Log) PendingTransfer(at time.Time) (successor string) {
 
 // describeOperation returns the member that an operation is listed under, and the operation's description. name
 // is what the operation is about.
-func (n *narration) describeOperation(verb, name string) (member, what string) {
+func (n *narration) describeOperation(id, verb, name string) (member, what string) {
+	if verb == "promote" && strings.HasPrefix(id, api.DrainOperationPrefix) { // Nobody ran promote.
+		return name, "leadership transfer for a drain"
+	}
+
 	// A removed member no longer appears in the status.
 	isAboutMember := verb == "promote" || strings.HasPrefix(verb, "members ") || n.isMember(name)
 	if isAboutMember {

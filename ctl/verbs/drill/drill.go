@@ -71,6 +71,7 @@ Exit 0: pass. 20: fail. 21: inconclusive. 22: stopped. 23: faults may remain.`,
 		ValidArgsFunction: cobra.FixedCompletions(names, cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.choose(args, cmd.ArgsLenAtDash()); err != nil {
+				o.removeReportsOf(args, cmd.ArgsLenAtDash())
 				return err
 			}
 			return runDrills(cmd.Context(), o)

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/runbooks/past"
 )
 
@@ -153,7 +154,7 @@ func (r *remains) checks() (checks []api.Check) {
 	for _, j := range r.journals {
 		var changes []string
 		if r.status != nil {
-			changes = j.Baseline.Changes(*r.status)
+			changes = j.Baseline.Changes(withOwnFaults(*r.status, j.Owner))
 		}
 		if len(changes) > 0 || len(j.Undos) > 0 {
 			drill := fmt.Sprintf("the drill %s, started at %s, did not clean up", j.Name, j.StartedAt.Format(time.RFC3339))
@@ -161,9 +162,22 @@ func (r *remains) checks() (checks []api.Check) {
 		}
 	}
 	for _, u := range r.undos() {
-		checks = append(checks, warning(code, fmt.Sprintf("to undo %q, this would run: %s", u.Step, strings.TrimSpace(u.Command))))
+		command := strings.TrimSpace(u.Command)
+		if u == healPartitions() {
+			command += " (for the drill's own partitions only)"
+		}
+		checks = append(checks, warning(code, fmt.Sprintf("to undo %q, this would run: %s", u.Step, command)))
 	}
 	return checks
+}
+
+// withOwnFaults returns a copy of s without the partitions that are not owner's.
+func withOwnFaults(s api.Status, owner faults.Owner) api.Status {
+	s.Regions = slices.Clone(s.Regions)
+	for i, m := range s.Regions {
+		s.Regions[i].Faults = slices.DeleteFunc(slices.Clone(m.Faults), func(f api.Fault) bool { return !owner.Owns(f.ID) })
+	}
+	return s
 }
 
 // offer describes r, and prompts with question if there is anything to undo.

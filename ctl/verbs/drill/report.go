@@ -4,7 +4,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/runbooks"
@@ -56,18 +58,55 @@ func (o *drillOptions) writeSummaries(d runbooks.Runbook, r runbooks.Report) err
 // early. A report that cannot be removed cannot be replaced either, and that error is reported.
 func (o *drillOptions) removeEarlierReports() {
 	for _, d := range o.Drills {
-		if o.JUnit != "" {
-			_ = os.Remove(filepath.Join(o.JUnit, d.Name+".xml"))
-		}
-		if o.Report == "" {
-			continue
-		}
-
-		for _, extension := range []string{".xml", ".md", ".html"} {
-			_ = os.Remove(filepath.Join(o.Report, d.Name+extension))
-		}
-		removeEvidence(filepath.Join(o.Report, d.Name+".evidence"))
+		o.removeReports(d.Name)
 	}
+}
+
+// removeReportsOf is like removeEarlierReports, for arguments that do not all name valid drills. dash is as in chooseDrills.
+func (o *drillOptions) removeReportsOf(args []string, dash int) {
+	if dash >= 0 {
+		args = args[:dash]
+	}
+
+	for _, arg := range args {
+		switch {
+		case arg == "all":
+			for _, d := range runbooks.Drills() {
+				o.removeReports(d.Name)
+			}
+		case isFile(arg):
+			o.removeReports(nameInFile(arg))
+		default:
+			o.removeReports(arg)
+		}
+	}
+}
+
+// topLevelName matches the line with the name in a drill file, which need not be valid YAML.
+var topLevelName = regexp.MustCompile(`(?m)^name:\s*["']?([\w.-]+)`)
+
+// nameInFile returns the name of the drill in a file that may be invalid or missing.
+func nameInFile(path string) string {
+	data, _ := os.ReadFile(path) // Without a file, the default name is all that is known.
+	if match := topLevelName.FindSubmatch(data); match != nil {
+		return string(match[1])
+	}
+	return strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+}
+
+// removeReports removes the reports of the named drill.
+func (o *drillOptions) removeReports(name string) {
+	if o.JUnit != "" {
+		_ = os.Remove(filepath.Join(o.JUnit, name+".xml"))
+	}
+	if o.Report == "" {
+		return
+	}
+
+	for _, extension := range []string{".xml", ".md", ".html"} {
+		_ = os.Remove(filepath.Join(o.Report, name+extension))
+	}
+	removeEvidence(filepath.Join(o.Report, name+".evidence"))
 }
 
 // writeUnfinished writes reports that say that d did not finish. Its real reports replace them, and their errors are reported.

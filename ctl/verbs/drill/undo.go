@@ -33,7 +33,7 @@ func newDrillUndoCmd(f *kit.Factory) *cobra.Command {
 		Use:   "undo",
 		Short: "Clean up after a drill that was killed",
 		Long: `Clean up after a drill that was killed, or whose undo command
-failed. This heals any partitions and runs the remaining undo commands in
+failed. This heals its partitions and runs the remaining undo commands in
 reverse order. If the drill began in the last 24 hours, leadership returns to the
 original leader. "tidalctl drill run" offers to do the same before it begins.
 
