@@ -25,7 +25,7 @@ type RankQuery struct {
 	IncludeSeen bool     // keeps the items that User has seen
 	Like        []string // ranks by the similarity to these items: at most 64 ids without commas
 	Filter      string   // conditions such as genre:Drama,year>=1990; see Quote
-	Order       string   // api.OrderScore, api.OrderTrending, api.OrderNew or api.OrderNear; if empty, personalized where possible
+	Order       string   // api.OrderScore, api.OrderTrending, api.OrderNew, api.OrderNear or api.OrderAgain; if empty, personalized where possible
 	Sort        string   // orders by attributes instead: price:asc,year:desc
 	Diversity   string   // ATTRIBUTE:N allows at most N results with the same value
 	Exclude     []string // items to omit: at most 1,000 ids, without commas or surrounding spaces

@@ -258,7 +258,7 @@ type Reflects struct {
 // FeedAnswer is the body of GET /feed.
 type FeedAnswer struct {
 	Results []FeedItem `json:"results"`
-	Order   string     `json:"order"` // score, personal, like, new, trending, near or sorted
+	Order   string     `json:"order"` // score, personal, again, like, new, trending, near or sorted
 	// DiversityExhausted says that results are few because too many items were passed over.
 	DiversityExhausted bool `json:"diversity_exhausted"`
 	Reflects
@@ -299,6 +299,9 @@ type FeedExplanation struct {
 	Neighbours int      `json:"neighbours"` // similar users who interacted with the item
 	Personal   float64  `json:"personal"`
 	Popularity float64  `json:"popularity"`
+	// Count is the number of days on which the user chose the item, if that affects its score. In a personalized feed it is
+	// a factor that Personal and Popularity already include.
+	Count int `json:"count,omitempty"`
 	// Rank is only there in a feed of items like others, whose lists are merged by 1 / (10 + rank).
 	Rank *FeedRanks `json:"rank,omitempty"`
 	// Trend is only there with order=trending. Then the score follows from it alone.
@@ -318,6 +321,7 @@ type FeedRanks struct {
 const (
 	OrderScore    = "score"    // by signals
 	OrderPersonal = "personal" // by what similar users have interacted with, and by signals
+	OrderAgain    = "again"    // the user's own items, by how often and how recently they were chosen
 )
 
 // Values of the parameter seen of a feed.

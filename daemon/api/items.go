@@ -81,6 +81,8 @@ type UserInteraction struct {
 	Item  string     `json:"item"`
 	TS    *time.Time `json:"ts"`    // the signal's timestamp, or nil if it was stored without one
 	Means string     `json:"means"` // interest, seen or dislike
+	// Count is the number of days, in UTC, on which the user showed interest in the item. It is omitted if there are none.
+	Count int `json:"count,omitempty"`
 }
 
 // HiddenItem is an item that a user has hidden.

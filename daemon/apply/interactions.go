@@ -89,10 +89,22 @@ func (w *writer) timed(c *entity.Collection) bool {
 	return w.m.features.Has(ident.CapFinding)
 }
 
-// beginTimes makes timed true in the copies of a sharded collection from the current entry on, if the log allows it.
+// counted reports whether the interactions of the current entry count repeats.
+func (w *writer) counted(c *entity.Collection) bool {
+	if c.Sharded {
+		return c.CountedFrom != 0 && w.id.Index >= c.CountedFrom
+	}
+	return w.m.features.Has(ident.CapRepeats)
+}
+
+// beginTimes makes timed and counted true in the copies of a sharded collection from the current entry on, if the log allows it.
 func (w *writer) beginTimes(c *entity.Collection) {
 	if c.TimedFrom == 0 && w.m.features.Has(ident.CapFinding) {
 		c.TimedFrom = w.id.Index
+		w.changed(c)
+	}
+	if c.CountedFrom == 0 && w.m.features.Has(ident.CapRepeats) {
+		c.CountedFrom = w.id.Index
 		w.changed(c)
 	}
 }
@@ -145,7 +157,12 @@ func (w *writer) arrive(c *entity.Collection, key userKey, x entity.Interaction)
 	}
 	// After deleteInteractions a generation is in use before its time.
 	began := c.GenerationBegin(min(key.generation, c.Generation(w.stamp.Millis())))
-	if u.now = entity.AppendArrival(u.now, x, began); merges {
+	if w.counted(c) {
+		u.now = entity.AppendCountedArrival(u.now, x, began)
+	} else {
+		u.now = entity.AppendArrival(u.now, x, began)
+	}
+	if merges {
 		if u.now, err = entity.MergeArrivals(u.now); err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -65,7 +64,7 @@ func (w *writer) clearHistory(c *entity.Collection, p command.PurgeHistory) erro
 			continue
 		}
 
-		later, err := interactionsAfter(u.now, deletedAt)
+		later, err := entity.InteractionsAfter(u.now, deletedAt)
 		if err != nil {
 			return fmt.Errorf("purge the interactions of a user: %w", err)
 		}
@@ -75,26 +74,4 @@ func (w *writer) clearHistory(c *entity.Collection, p command.PurgeHistory) erro
 		w.erase(stored, append(stored, 0))
 	}
 	return nil
-}
-
-// interactionsAfter returns a record with the interactions in record that are later than ms, or nil if there are
-// none. Interactions without a timestamp count as earlier.
-func interactionsAfter(record []byte, ms int64) ([]byte, error) {
-	all, err := entity.ReadInteractions(record)
-	if err != nil {
-		return nil, err
-	}
-
-	var later []entity.Interaction
-	for ; !all.Empty(); all = all.Rest() {
-		if x := all.First(); x.At > ms {
-			later = append(later, x)
-		}
-	}
-
-	var arrivals []byte
-	for _, x := range slices.Backward(later) { // Oldest first, so that ties keep their order.
-		arrivals = entity.AppendArrival(arrivals, x, x.At)
-	}
-	return entity.MergeArrivals(arrivals)
 }

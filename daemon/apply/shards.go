@@ -268,7 +268,7 @@ func (t *txn) adopt(now *entity.Collection) {
 	}
 	was := t.m.collections[now.Name]
 	if was != nil && was.ID == now.ID && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom &&
-		was.Analysis == now.Analysis && was.TimedFrom == now.TimedFrom {
+		was.Analysis == now.Analysis && was.TimedFrom == now.TimedFrom && was.CountedFrom == now.CountedFrom {
 		return // the first embedding sets the dimension, the first interaction its index
 	}
 	t.m.collections[now.Name] = now

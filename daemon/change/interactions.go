@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A user's history record is sent as one row per item, so that lines stay short and each belongs to a single
+// A user's history record is sent as one row per interaction or repeat, so that lines stay short and each belongs to a single
 // shard. A row's Position.Row is the record's key plus a counter, or plus afterUser for the last row. The
 // record may have been reordered by the time that a consumer resumes within it, so it is resent from the
 // start, which is harmless. The counter keeps increasing.
@@ -101,14 +101,15 @@ func (d Detail) describe(c *api.Change) {
 	}
 }
 
-// itemsIn returns the ids of the items in a user's history record, oldest first, skipping deleted items.
+// itemsIn returns the ids of the items in a user's history record, skipping deleted items. The repeats come
+// first and then the interactions, each oldest first. A receiver that stores them all ends up with the same counts.
 func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []string, details []Detail, err error) {
-	r, err := entity.ReadInteractions(record)
+	interactions, repeats, err := entity.ReadWithRepeats(record)
 	if err != nil {
 		return nil, nil, err
 	}
-	for ; !r.Empty(); r = r.Rest() {
-		x := r.First()
+
+	for _, x := range slices.AppendSeq(slices.Collect(interactions.All()), repeats.All()) {
 		key := entity.AppendNumberKey(nil, c, x.Item)
 		if x.Item >= entity.FirstAlias {
 			key = entity.AliasKey(c, x.Item)

@@ -328,6 +328,7 @@ type FeedRequest struct {
 	Diversity  query.Diversity
 	ByScore    bool // order by signals alone, also if User has interacted with items
 	Seen       bool // include the items that User has interacted with
+	Again      bool // list only the items that User has chosen; it needs Seen, and excludes Like and Sort
 	Like       []string
 	Filter     filter.Filter
 	Explain    bool
@@ -362,6 +363,9 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	if len(req.Boosts) > 0 || req.Near != nil {
 		how.shardsNeed = capSteering
+	}
+	if req.Again {
+		how.needs = ident.CapRepeats
 	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
@@ -483,7 +487,7 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs, Distance: r.Distance}
 		if e := r.Explanation; e != nil {
 			out.Results[i].Explanation = &api.FeedExplanation{
-				Because: append([]string{}, e.Because...), Neighbours: e.Neighbours, Personal: e.Personal, Popularity: e.Popularity,
+				Because: append([]string{}, e.Because...), Neighbours: e.Neighbours, Personal: e.Personal, Popularity: e.Popularity, Count: e.Count,
 			}
 			if e.Ranks != (query.Ranks{}) {
 				out.Results[i].Explanation.Rank = &api.FeedRanks{Users: e.Ranks.Users, Vector: e.Ranks.Vector, Text: e.Ranks.Text}

@@ -53,6 +53,10 @@ func historyPage(req HistoryRequest, all query.History, skip int, after string) 
 			continue
 		}
 		shown := api.UserInteraction{Item: x.Item, Means: cmp.Or(x.Meaning.Name(), api.MeansInterest)}
+		shown.Count = x.Count
+		if x.Meaning == entity.Interest { // A shard on an earlier release reports no count.
+			shown.Count = max(x.Count, 1)
+		}
 		if x.At != 0 {
 			shown.TS = new(time.UnixMilli(x.At).UTC())
 		}

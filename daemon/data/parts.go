@@ -188,7 +188,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 	if x == nil {
 		return query.FeedOf(p.view, p.c, query.FeedRequest{
 			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
-			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
+			Personal: !req.ByScore, Unseen: !req.Seen, Again: req.Again, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
 			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
 			Boosts: req.Boosts, Rules: req.rules, NoWords: req.noWords,

@@ -17,6 +17,9 @@ func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking
 	if len(req.Like) > 0 {
 		return likeShards(x, req, interactions)
 	}
+	if req.Again {
+		return againShards(x, req), nil
+	}
 	var out query.Ranking
 	if interactions && req.User != "" && !req.ByScore {
 		out = personalShards(x, req)
@@ -38,6 +41,14 @@ func rankShards(x *scatter, req FeedRequest) query.Ranking {
 	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
 }
 
+// againShards merges the user's own choices from all shards.
+func againShards(x *scatter, req FeedRequest) query.Ranking {
+	r := query.FeedRequest{User: req.User, Again: true, Now: x.common.Now, Filter: req.Filter, Explain: req.Explain}
+	out := feedList(x, r, req, byRating)
+	out.Order = query.ByRepeats
+	return out
+}
+
 // hasInteractions reports whether c's shards store user histories, which implies that all members support
 // ShardQuery.Overlap.
 func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0 && !c.NoInteractions }
@@ -48,6 +59,7 @@ func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0
 func findNeighbours(x *scatter, req FeedRequest) (_ *query.FeedRequest, building bool) {
 	common := &query.Common{}
 	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain, Exact: req.exact(), Shards: x.shards, Common: common}
+	r.CountsRepeats = req.rules.CountsRepeats && req.Seen && len(req.Like) == 0
 	for step := range recommend.Steps {
 		var parts []*query.Overlap
 		if step == 0 || common.Liked.Len()+common.Disliked.Len() > 0 {

@@ -490,6 +490,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Page, err = pointerTo(change.ReadPage(view, *q.Range, top.Limit, room/4)) // JSON is larger
 	case q.Overlap != nil:
 		r := *q.Overlap
+		r.Rules = r.DecodeRules()
 		r.Scope = q.Scope
 		out.Overlap, err = pointerTo(query.OverlapOf(view, c, r))
 	case q.Places != nil:

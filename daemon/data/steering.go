@@ -53,7 +53,8 @@ func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (bu
 		return false
 	}
 
-	found, building := findNeighbours(x, FeedRequest{User: r.User, Complete: r.ExactPanel, Read: Read{MinIndex: r.PanelIndex}})
+	asFeed := FeedRequest{User: r.User, Seen: true, Complete: r.ExactPanel, Read: Read{MinIndex: r.PanelIndex}, rules: r.Rules}
+	found, building := findNeighbours(x, asFeed)
 	if found == nil {
 		return building
 	}
@@ -93,6 +94,7 @@ func explainFactors(results []api.SearchItem, hits []query.Hit, boosts []query.B
 		}
 		results[i].Explanation.Boost = boostExplanation(h.Factors, boosts)
 		results[i].Explanation.PersonalFactor = h.Factors.Personal
+		results[i].Explanation.Count = h.Factors.Count
 	}
 }
 

@@ -101,13 +101,14 @@ type result struct {
 	because  []string
 	votes    float64 // the personal part in a feed
 	factor   float64 // by the explanation
+	count    int     // likewise
 }
 
 // listing is a search or, with isFeed, a feed.
 type listing struct {
 	SearchRequest
-	isFeed, byScore, seen bool
-	like                  []string
+	isFeed, byScore, seen, again bool
+	like                         []string
 }
 
 // read returns a page, and the cursor of the next one. The counts of a search are in description.
@@ -120,12 +121,12 @@ func (m *market) read(r listing) (page []result, next, description string, _ err
 	boostOf := func(e *api.BoostExplanation) float64 { return cmp.Or(e, &api.BoostExplanation{Factor: 1}).Factor }
 	if r.isFeed {
 		feed, _, err := m.entry.Feed(ctx, FeedRequest{
-			Collection: r.Collection, Limit: r.Limit, User: r.User, Diversity: r.Diversity, ByScore: r.byScore, Seen: r.seen, Like: r.like,
+			Collection: r.Collection, Limit: r.Limit, User: r.User, Diversity: r.Diversity, ByScore: r.byScore, Seen: r.seen, Again: r.again, Like: r.like,
 			Filter: r.Filter, Explain: true, Complete: true, Read: r.Read, Sort: r.Sort, Page: r.Page, Boosts: r.Boosts, Near: r.Near,
 		})
 		for _, x := range feed.Results {
 			e := cmp.Or(x.Explanation, &api.FeedExplanation{})
-			page = append(page, result{id: x.ID, score: x.Score, distance: x.Distance, because: e.Because, votes: e.Personal, factor: boostOf(e.Boost)})
+			page = append(page, result{id: x.ID, score: x.Score, distance: x.Distance, because: e.Because, votes: e.Personal, factor: boostOf(e.Boost), count: e.Count})
 		}
 		return page, feed.Next, feed.Order, err
 	}
@@ -133,7 +134,7 @@ func (m *market) read(r listing) (page []result, next, description string, _ err
 	found, _, err := m.entry.Search(ctx, r.SearchRequest)
 	for _, x := range found.Results {
 		e := cmp.Or(x.Explanation, &api.SearchExplanation{})
-		page = append(page, result{id: x.ID, score: x.Score, partial: x.Partial, distance: x.Distance, factor: boostOf(e.Boost) * cmp.Or(e.PersonalFactor, 1)})
+		page = append(page, result{id: x.ID, score: x.Score, partial: x.Partial, distance: x.Distance, factor: boostOf(e.Boost) * cmp.Or(e.PersonalFactor, 1), count: e.Count})
 	}
 	return page, found.Next, fmt.Sprint(*cmp.Or(found.Matches, new(int)), found.PartialMatches, found.Facets), err
 }
@@ -374,7 +375,7 @@ func TestPersonalSearch_MultipliesByThePersonalPartOfTheFeed(t *testing.T) {
 					}
 
 					// Votes and factors are both whole millionths.
-					millionths := math.Floor(5.5 * math.Round(votes[id]*1e6))
+					millionths := math.Floor(6 * math.Round(votes[id]*1e6))
 					return m.factorOf(id, r.Boosts) * (1 + millionths/1e6)
 				})
 				if _, personal := m.pages(r, 1); personal != counts {
@@ -414,12 +415,13 @@ func TestPersonalSearch_KeepsAnExactTitleFirst(t *testing.T) {
 	}
 }
 
-// Until all shards know the new factors, each must use those of 0.6.0.
+// Until all shards know the new factors, each must use those of the earlier release.
 func TestPersonalSearch_KeepsItsFactorsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for features, want := range map[ident.Capabilities]string{
-		ident.Eager:                     "map[exact:6.5 liked:6.5 own:3]",
-		ident.Eager &^ ident.CapRanking: "map[exact:5 liked:5 own:1]",
+		ident.Eager:                     "map[exact:7 liked:2.2 own:3]",
+		ident.Eager &^ ident.CapRepeats: "map[exact:6.5 liked:6.5 own:3]",
+		ident.Eager &^ ident.CapRepeats &^ ident.CapRanking: "map[exact:5 liked:5 own:1]",
 	} {
 		m := newMarket(t, features)
 		for id, title := range map[string]string{"exact": "Lamp", "liked": "Camping Lamp", "own": "Desk Lamp"} {
@@ -514,14 +516,19 @@ func TestPersonalSearch_WeighsVotesByTheShareOfFreshInterests(t *testing.T) {
 	t.Parallel()
 	const week = 7 * 24 * 60
 	for _, tc := range []struct {
+		features   ident.Capabilities
 		minutesAgo []int // of ada's interests
 		want       float64
 	}{
-		{[]int{1, 2}, 6.5},
-		{[]int{1, week}, 5.25},
-		{[]int{week, week + 1}, 4},
+		{ident.UpTo070 & ident.Eager, []int{1, 2}, 6.5},
+		{ident.UpTo070 & ident.Eager, []int{1, week}, 5.25},
+		{ident.UpTo070 & ident.Eager, []int{week, week + 1}, 4},
+		// One neighbour with two shared items keeps a third of the vote.
+		{ident.Eager, []int{1, 2}, 1 + 6.0/3},
+		{ident.Eager, []int{1, week}, 1 + 4.5/3},
+		{ident.Eager, []int{week, week + 1}, 1 + 3.0/3},
 	} {
-		m := newMarket(t, ident.Eager)
+		m := newMarket(t, tc.features)
 		m.write(itemOf("liked", map[string]any{"title": "Camping Lamp"}), viewOf("bob", "liked", 0))
 		for i, minutesAgo := range tc.minutesAgo {
 			id := fmt.Sprint("tent", i)
@@ -531,7 +538,7 @@ func TestPersonalSearch_WeighsVotesByTheShareOfFreshInterests(t *testing.T) {
 		for _, collection := range bothCollections {
 			r := listing{}
 			r.Collection, r.User, r.Text, r.Personal = collection, "ada", "lamp", true
-			if got, _ := m.whole(r); len(got) != 1 || got[0].factor != tc.want {
+			if got, _ := m.whole(r); len(got) != 1 || math.Abs(got[0].factor-tc.want) > 1e-5 {
 				t.Errorf("%s, interests from %v minutes ago: %+v, want the factor %g", collection, tc.minutesAgo, got, tc.want)
 			}
 		}

@@ -87,7 +87,7 @@ func TestFeed_OfAFirstVisitorResemblesTheirInterests(t *testing.T) {
 			t.Errorf("%s: without the nurse, a token gets %v", collection, resultIDs(got))
 		}
 		scoped.Read.Scope = m.scope("", "number")
-		if got, _ := m.pages(scoped, 1); countOf(got, "Electrician") != 19 {
+		if got, _ := m.pages(scoped, 1); countOf(got, "Electrician") != 20 {
 			t.Errorf("%s: without the texts, a token gets %v", collection, resultIDs(got))
 		}
 	}

@@ -9,18 +9,20 @@ import (
 )
 
 // An arrival is an interaction that was appended to a user's record as a blind write. The ordered part that
-// precedes the arrivals may be in either format version, or absent.
+// precedes the arrivals may be in any format version, or absent.
 //
 //	record  | ordered part | arrival … |
-//	arrival | 0 u32 | interaction | time u48 |
+//	arrival | 0 u32 | interaction | time u47 | counted u1 |
 //
 // Item numbers are never 0, so the first 0 marks the end of the ordered part. If the ordered part has no
-// timestamps, its interactions are assigned the first arrival's time field.
+// timestamps, its interactions are assigned the first arrival's time field. Only counted arrivals produce
+// repeats. They need the capability repeats, so they follow all others.
 const (
 	// ArrivalBytes is the size of an arrival.
 	ArrivalBytes = numberBytes + timedBytes + timeBytes
 
-	timeBytes = 6
+	timeBytes  = 6
+	countedBit = 0x80 // in the last byte of an arrival
 )
 
 // AppendArrival appends interaction x to the record b, which is nil if the user has no interactions yet. If b
@@ -30,6 +32,23 @@ func AppendArrival(b []byte, x Interaction, began int64) []byte {
 	x.At, began = min(max(x.At, 1), lastInteraction), min(max(began, 1), lastInteraction)
 	b = x.append(binary.LittleEndian.AppendUint32(slices.Grow(b, ArrivalBytes), 0))
 	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(b, uint32(began)), uint16(began>>32))
+}
+
+// AppendCountedArrival is like AppendArrival, but the record will count x if it repeats an earlier interest.
+func AppendCountedArrival(b []byte, x Interaction, began int64) []byte {
+	b = AppendArrival(b, x, began)
+	b[len(b)-1] |= countedBit
+	return b
+}
+
+// uncountedBytes returns the length of the arrivals that precede the first counted one.
+func uncountedBytes(arrivals []byte) int {
+	for at := 0; at+ArrivalBytes <= len(arrivals); at += ArrivalBytes {
+		if arrivals[at+ArrivalBytes-1]&countedBit != 0 {
+			return at
+		}
+	}
+	return len(arrivals)
 }
 
 // ReadArrival decodes the arrival at the start of b, or returns false if there is none.
@@ -46,11 +65,14 @@ func SplitArrivals(b []byte) (ordered, arrivals []byte) {
 	if len(b) == 0 || b[0] == 0 {
 		return nil, b
 	}
-	size := numberBytes
-	if b[0] == interactionsTimed {
+	header, size := 1, numberBytes
+	switch b[0] {
+	case interactionsTimed:
 		size = timedBytes
+	case interactionsRepeated:
+		header, size = repeatedHeaderBytes, timedBytes
 	}
-	for at := 1; at+ArrivalBytes <= len(b); at += size {
+	for at := header; at+ArrivalBytes <= len(b); at += size {
 		if binary.LittleEndian.Uint32(b[at:]) == 0 {
 			return b[:at], b[at:]
 		}
@@ -61,36 +83,66 @@ func SplitArrivals(b []byte) (ordered, arrivals []byte) {
 // MergeArrivals returns record b with its arrivals merged into the other interactions by time. On a tie, the
 // later arrival comes first. At most MaxInteractions items are kept. b is not modified, and is returned as is
 // if it has no arrivals. Errors are of type *FormatError.
-func MergeArrivals(b []byte) ([]byte, error) {
+func MergeArrivals(b []byte) ([]byte, error) { return mergeArrivals(b, true) }
+
+// mergeArrivals implements MergeArrivals. Unless counts is set, the result may lack repeats.
+func mergeArrivals(b []byte, counts bool) ([]byte, error) {
 	ordered, arrivals := SplitArrivals(b)
 	if len(arrivals) == 0 {
 		return b, nil
 	}
+
+	// Counting starts from the record as it was when the capability became active.
+	uncounted := uncountedBytes(arrivals)
+	if 0 < uncounted && uncounted < len(arrivals) {
+		var err error
+		ordered, err = mergeArrivals(b[:len(ordered)+uncounted], counts)
+		if err != nil {
+			return nil, err
+		}
+		arrivals = arrivals[uncounted:]
+		uncounted = 0
+	}
+
 	var news latest
 	began, err := news.read(arrivals)
 	if err != nil {
 		return nil, err
 	}
-	olds, err := withTimes(ordered, began)
+	olds, repeats, err := withTimes(ordered, began)
 	if err != nil {
 		return nil, err
 	}
+
+	merged := news.mergeInto(olds)
+	switch {
+	case !counts:
+		return merged, nil
+	case uncounted > 0:
+		return withRepeats(merged, repeats.all), nil
+	}
+	before, after := Interactions{olds, timedBytes}, Interactions{merged[1:], timedBytes}
+	return withRepeats(merged, repeatsAfter(repeats, before, after, arrivals, &news)), nil
+}
+
+// mergeInto returns a timestamped record with the interactions in olds and the winning arrivals.
+func (l *latest) mergeInto(olds []byte) []byte {
 	// Merge in place: copy the surviving interactions to the end of the buffer, then move them forward while
 	// interleaving the new ones.
-	gap := 1 + len(news.all)*timedBytes
-	merged := news.appendUnreplaced(make([]byte, gap, gap+len(olds)), olds)
+	gap := 1 + len(l.all)*timedBytes
+	merged := l.appendUnreplaced(make([]byte, gap, gap+len(olds)), olds)
 	rest := Interactions{merged[gap:], timedBytes}
 	merged = append(merged[:0], interactionsTimed)
-	slices.Reverse(news.all)
-	slices.SortStableFunc(news.all, func(a, b Interaction) int { return cmp.Compare(b.At, a.At) })
-	for _, x := range news.all {
+	slices.Reverse(l.all)
+	slices.SortStableFunc(l.all, func(a, b Interaction) int { return cmp.Compare(b.At, a.At) })
+	for _, x := range l.all {
 		for ; !rest.Empty() && rest.First().At > x.At; rest = rest.Rest() {
 			merged = append(merged, rest.all[:timedBytes]...)
 		}
 		merged = x.append(merged)
 	}
 	merged = append(merged, rest.all...)
-	return merged[:1+len(trim(merged[1:]))], nil
+	return merged[:1+len(trim(merged[1:]))]
 }
 
 // replaces reports whether x replaces was, an interaction with the same item that arrived earlier. Any other
@@ -108,9 +160,12 @@ type latest struct {
 	filter [64]uint64 // bit n%4096 is set for each item n, which avoids most searches
 }
 
+// mayHave reports true for the item of every arrival, even one that has lost, and for few others.
+func (l *latest) mayHave(item uint32) bool { return l.filter[item>>6&63]&(1<<(item&63)) != 0 }
+
 // index returns the position of an item in l.all, or -1.
 func (l *latest) index(item uint32) int {
-	if l.filter[item>>6&63]&(1<<(item&63)) == 0 {
+	if !l.mayHave(item) {
 		return -1
 	}
 	return slices.IndexFunc(l.all, func(x Interaction) bool { return x.Item == item })
@@ -135,7 +190,8 @@ func (l *latest) read(arrivals []byte) (began int64, err error) {
 		l.all = append(l.all, x)
 		l.filter[x.Item>>6&63] |= 1 << (x.Item & 63)
 	}
-	return int64(binary.LittleEndian.Uint64(arrivals[ArrivalBytes-8:]) >> (64 - 8*timeBytes)), nil
+	field := binary.LittleEndian.Uint64(arrivals[ArrivalBytes-8:]) >> (64 - 8*timeBytes)
+	return int64(field & lastInteraction), nil
 }
 
 // appendUnreplaced appends to b the interactions in olds that no arrival replaces, and removes the arrivals
@@ -154,19 +210,19 @@ func (l *latest) appendUnreplaced(b, olds []byte) []byte {
 	return append(b, olds[from:]...)
 }
 
-// withTimes converts an ordered part to the timestamped format.
-func withTimes(ordered []byte, began int64) (all []byte, err error) {
+// withTimes returns the interactions of an ordered part in the timestamped format, and its repeats.
+func withTimes(ordered []byte, began int64) (all []byte, repeats Interactions, err error) {
 	if len(ordered) == 0 {
-		return nil, nil
+		return nil, repeats, nil
 	}
-	r, err := readOrdered(ordered)
+	r, repeats, err := readOrdered(ordered)
 	if err != nil || r.size == timedBytes {
-		return r.all, err
+		return r.all, repeats, err
 	}
-	for ; !r.Empty(); r = r.Rest() {
-		all = Interaction{Item: r.First().Item, At: began}.append(all)
+	for x := range r.All() {
+		all = Interaction{Item: x.Item, At: began}.append(all)
 	}
-	return all, nil
+	return all, repeats, nil
 }
 
 // trim drops the oldest interactions in place until MaxInteractions remain. Seen interactions are dropped

@@ -49,6 +49,8 @@ type Collection struct {
 	// signals they add to Row.Recent; 0: there was none yet. Copies do not know the features of the log, and must all begin at
 	// the same entry.
 	TimedFrom uint64
+	// CountedFrom is the index of the first entry whose interactions the shards count repeats for, or 0 if there is none yet.
+	CountedFrom uint64
 	// Decay is set once the half-life or the retention has changed while the collection was in use.
 	Decay Decay
 	// Created is the index of the entry that created the collection; 0: that was before the capability applied.
@@ -271,6 +273,10 @@ func CheckID(id string) error {
 //
 //	| created uvarint | origin text |
 //
+// Versions 6 to 9, which need the capability repeats, are versions 2 to 5 with one more field right after the version.
+//
+//	| counted from uvarint |
+//
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
 //
@@ -280,6 +286,7 @@ const (
 	collectionVersion  = 2
 	collectionSearched = 3
 	collectionLineage  = 2 // is added to the version
+	collectionCounted  = 4 // likewise
 
 	collectionInUse          = 1
 	collectionNoInteractions = 2
@@ -298,6 +305,10 @@ func (c Collection) Encode() []byte {
 	b := []byte{collectionVersion}
 	if c.Search != nil {
 		b[0] = collectionSearched
+	}
+	if c.CountedFrom != 0 {
+		b[0] += collectionCounted
+		b = binary.AppendUvarint(b, c.CountedFrom)
 	}
 	if c.hasLineage() {
 		b[0] += collectionLineage
@@ -360,8 +371,15 @@ func (c Collection) Encode() []byte {
 // *FormatError.
 func DecodeCollection(name string, b []byte) (Collection, error) {
 	d := fields.MakeReader(b)
-	version := d.Version(collectionVersion1, collectionSearched+collectionLineage)
+	version := d.Version(collectionVersion1, collectionSearched+collectionLineage+collectionCounted)
 	c := Collection{Name: name}
+	if version > collectionSearched+collectionLineage {
+		version -= collectionCounted
+		c.CountedFrom = d.Uvarint()
+		if c.CountedFrom == 0 {
+			d.Failf("repeats counted from index 0")
+		}
+	}
 	if version > collectionSearched {
 		version -= collectionLineage
 		c.Created = d.Uvarint()

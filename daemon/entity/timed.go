@@ -2,6 +2,7 @@ package entity
 
 import (
 	"encoding/binary"
+	"iter"
 
 	"github.com/tidaldb/tidal/daemon/fields"
 )
@@ -12,7 +13,7 @@ import (
 //	interaction | number or alias u32 | 4 × time in Unix milliseconds + meaning u48 |
 //
 // Values are little-endian, and interactions are ordered newest first. Arrivals may follow (see
-// AppendArrival).
+// AppendArrival). See interactionsRepeated for records that also count repeats.
 const (
 	interactionsTimed = 2
 
@@ -36,28 +37,51 @@ type Interactions struct {
 // ReadInteractions validates record b and merges its arrivals. The result may alias b. Errors are of type
 // *FormatError.
 func ReadInteractions(b []byte) (Interactions, error) {
-	b, err := MergeArrivals(b)
+	b, err := mergeArrivals(b, false)
 	if err != nil {
 		return Interactions{}, err
 	}
-	return readOrdered(b)
+	interactions, _, err := readOrdered(b)
+	return interactions, err
 }
 
 // readOrdered validates a record that has no arrivals.
-func readOrdered(b []byte) (Interactions, error) {
+func readOrdered(b []byte) (interactions, repeats Interactions, _ error) {
 	d := fields.MakeReader(b)
-	size := numberBytes
-	if d.Version(interactionsVersion, interactionsTimed) == interactionsTimed {
-		size = timedBytes
+	version := d.Version(interactionsVersion, interactionsRepeated)
+	size := timedBytes
+	if version == interactionsVersion {
+		size = numberBytes
 	}
-	if n := d.Len(); n == 0 || n%size != 0 || n > MaxInteractions*size {
+
+	n := d.Len()
+	if version == interactionsRepeated {
+		low, high := d.U8(), d.U8()
+		n = size * (int(high)<<8 | int(low))
+		if rest := d.Len() - n; rest <= 0 || rest%size != 0 || rest > MaxRepeats*size {
+			d.Failf("%d bytes of repeats", rest)
+		}
+	}
+	if n == 0 || n%size != 0 || n > MaxInteractions*size {
 		d.Failf("%d bytes of numbers", n)
 	}
+
 	all := d.Rest()
 	if err := finish(&d, "interactions"); err != nil {
-		return Interactions{}, err
+		return Interactions{}, Interactions{}, err
 	}
-	return Interactions{all, size}, nil
+	return Interactions{all[:n:n], size}, Interactions{all[n:], size}, nil
+}
+
+// Len returns the number of interactions in r.
+func (r Interactions) Len() int { return len(r.all) / max(r.size, 1) }
+
+// All iterates over the interactions in r, newest first.
+func (r Interactions) All() iter.Seq[Interaction] {
+	return func(yield func(Interaction) bool) {
+		for rest := r; !rest.Empty() && yield(rest.First()); rest = rest.Rest() {
+		}
+	}
 }
 
 // Empty reports whether r has no interactions.

@@ -81,7 +81,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 1, api.MaxFeedLimit)
 	diversity, badDiversity := p.diversity()
-	order, badOrder := p.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear)
+	order, badOrder := p.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear, api.OrderAgain)
 	seen, badSeen := p.choice("seen", api.SeenExclude, api.SeenInclude)
 	like, badLike := p.like()
 	filter, badFilter := filter.Parse(p["filter"])
@@ -97,12 +97,16 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 		asked := query.SearchRequest{Collection: collection, User: user, Filter: filter, Diversity: diversity, Sort: l.sort, Boosts: boosts}
 		err = r.confine(&asked, &read, &l.page)
 	}
+	isAgain := order == api.OrderAgain
+	if err == nil && isAgain {
+		err = checkAgain(user, seen, like)
+	}
 	if err != nil {
 		return err
 	}
 	feed, ref, err := s.data.Feed(r.Context(), data.FeedRequest{
 		Collection: collection, Limit: int(limit), User: user, Diversity: diversity, Read: read,
-		ByScore: order == api.OrderScore, Seen: seen == api.SeenInclude, Like: like, Filter: filter, Explain: explain,
+		ByScore: order == api.OrderScore, Seen: seen == api.SeenInclude || isAgain, Again: isAgain, Like: like, Filter: filter, Explain: explain,
 		Complete: require != "",
 		Page:     l.page, Sort: l.sort, Without: l.without, Boosts: boosts, Near: near,
 	})
@@ -117,6 +121,19 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	}
 	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
 	return writeFeed(w, feed)
+}
+
+// checkAgain returns an error if the other parameters of a feed contradict order=again.
+func checkAgain(user, seen string, like []string) error {
+	switch {
+	case user == "":
+		return api.BadField("order", "order=again needs a user")
+	case seen == api.SeenExclude:
+		return api.BadField("seen", "seen=exclude cannot be combined with order=again, which lists only items that the user has seen")
+	case len(like) > 0:
+		return api.BadField("like", "cannot be combined with order=again")
+	}
+	return nil
 }
 
 // readShards has another member read the copies of shards that this one holds.

@@ -113,13 +113,16 @@ const CapDrains Capabilities = 1 << 28
 // CapPurge covers the records that delete a user from a missing collection or by hash, and snapshots that include unhidden items.
 const CapPurge Capabilities = 1 << 29
 
+// CapRepeats covers the counts of repeated interests in users' histories, and the ranking rules added after 0.7.0.
+const CapRepeats Capabilities = 1 << 30
+
 // Supported is what this binary understands.
 const Supported = release080
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -131,7 +134,7 @@ const (
 	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
 	release060 = release050 | CapAnalyses | CapProse | CapSecrets
 	release070 = release060 | CapRanking
-	release080 = release070 | CapDrains | CapPurge
+	release080 = release070 | CapDrains | CapPurge | CapRepeats
 )
 
 // UpTo070 is what 0.7.0 supports, and includes what every earlier release does.
@@ -167,7 +170,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
-	"secrets", "ranking", "drains", "purge",
+	"secrets", "ranking", "drains", "purge", "repeats",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

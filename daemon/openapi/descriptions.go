@@ -136,7 +136,7 @@ func parameters() map[string]object {
 		"user":        anyText("the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"),
 		"like":        anyText("recommend items related to these (more like this): item ids, separated by commas"),
 		"like_ids":    anyText("a JSON array of item ids; use it instead of like if an id contains a comma"),
-		"order":       choice("the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity) or near (closest first); default: personal if the user has shown interest in an item or disliked one", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear),
+		"order":       choice("the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity), near (closest first) or again (the user's own items, by how often and how recently they were chosen); default: personal if the user has shown interest in an item or disliked one", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear, api.OrderAgain),
 		"boost":       repeatable("FILTER^FACTOR, such as in_stock:true^2: multiplies the score of each item that matches the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts"),
 		"near":        anyText("the centre of a geo search, as LAT,LON in degrees; each result includes its distance from this point in metres"),
 		"within":      anyText("a radius filter around near, such as 500m, 25km or 10mi"),

@@ -23,6 +23,7 @@ type Requester struct {
 	view    *state.View
 	c       entity.CollectionID
 	history history
+	records [][]byte          // that history was read from
 	aliases map[uint32][]byte // cached alias blocks
 }
 
@@ -48,8 +49,9 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 	}
 	hash := salt.User(user)
 	p.User = shortened(hash)
-	h, err := p.historyOf(hash)
+	h, records, err := p.historyOf(hash)
 	p.history = h
+	p.records = records
 	if err == nil {
 		p.Items, err = p.all(h)
 	}
@@ -62,21 +64,47 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 	return p, err
 }
 
-// AllInterests returns all items in the user's retained history that they showed interest in, and have not
-// disliked since. Unlike Interests, it is not limited to the latest ones.
-func (p *Requester) AllInterests() ([]Given, error) {
+// Choice is an item in a user's retained history that they showed interest in, and have not disliked since.
+type Choice struct {
+	Given
+	// Days holds the days of their interest. It is nil if repeats are not counted.
+	Days entity.Interests
+}
+
+// Count returns the number of days on which the user showed interest in the item.
+func (c Choice) Count() int { return max(len(c.Days), 1) }
+
+// HighestCount returns the highest count of any of choices, or 0 if there are none.
+func HighestCount(choices []Choice) (highest int) {
+	for _, c := range choices {
+		highest = max(highest, c.Count())
+	}
+	return highest
+}
+
+// Choices returns all the user's choices, latest first. Unlike Interests, it is not limited to the latest ones.
+func (p *Requester) Choices(countsRepeats bool) (choices []Choice, err error) {
+	var interests entity.Interests
+	if countsRepeats {
+		interests, err = entity.ReadInterests(p.records...)
+		if err != nil {
+			return nil, fmt.Errorf("read the repeats of a user: %w", err)
+		}
+	}
+
 	interactions, _ := p.history.appendLatest(nil, entity.Interest, len(p.history)*entity.MaxInteractions)
-	items := make([]Given, 0, len(interactions))
+	choices = make([]Choice, 0, len(interactions))
 	for _, x := range interactions {
 		n, err := p.number(x.Item)
 		if err != nil {
 			return nil, err
 		}
 		if n != 0 {
-			items = append(items, Given{recommend.Given{Item: x.Item, At: x.At}, n})
+			given := Given{recommend.Given{Item: x.Item, At: x.At}, n}
+			choices = append(choices, Choice{Given: given, Days: interests.In(x.Item)})
 		}
 	}
-	return items, nil
+	return choices, nil
 }
 
 // generationsOf returns c's stored interaction generations, newest first.
@@ -92,22 +120,24 @@ func generationsOf(view *state.View, c entity.CollectionID) ([]uint32, error) {
 // history holds one user's interactions in the current and previous generations.
 type history [2]entity.Interactions
 
-// historyOf reads user's interactions.
-func (p *Requester) historyOf(user entity.User) (h history, err error) {
+// historyOf reads user's interactions. It also returns their stored records.
+func (p *Requester) historyOf(user entity.User) (h history, records [][]byte, err error) {
 	generations, err := generationsOf(p.view, p.c)
 	if err != nil {
-		return h, err
+		return h, nil, err
 	}
 	for i, generation := range generations {
 		record, ok, err := p.view.Get(entity.AppendInteractionsKey(nil, p.c, generation, user))
 		if err == nil && ok {
-			h[i], err = entity.ReadInteractions(bytes.Clone(record))
+			record = bytes.Clone(record)
+			records = append(records, record)
+			h[i], err = entity.ReadInteractions(record)
 		}
 		if err != nil {
-			return h, fmt.Errorf("read the interactions of a user: %w", err)
+			return h, nil, fmt.Errorf("read the interactions of a user: %w", err)
 		}
 	}
-	return h, nil
+	return h, records, nil
 }
 
 // all returns the distinct item numbers in h.

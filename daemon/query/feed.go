@@ -26,6 +26,8 @@ type FeedRequest struct {
 	Personal bool `json:"Personal"`
 	// Like orders items by how well they go with these, which must exist. It has Precedence over Personal.
 	Like []string `json:"Like"`
+	// Again lists only the items that User has chosen. It cannot be combined with Like or Unseen, and needs ident.CapRepeats.
+	Again bool `json:"Again,omitempty"`
 	// Unseen leaves out the items that User has interacted with.
 	Unseen  bool          `json:"Unseen"`
 	Filter  filter.Filter `json:"Filter"`
@@ -69,6 +71,7 @@ const (
 	ByScore    Order = "score"    // signals
 	ByUser     Order = "personal" // what similar users have interacted with, and signals
 	ByLikeness Order = "like"     // what users have interacted with besides the given items
+	ByRepeats  Order = "again"    // how often and how recently the user has chosen the items
 )
 
 // Ranking is the result of FeedOf.
@@ -131,7 +134,11 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	}
 
 	var explain func(*rank.Entry) *Explanation
-	if r.Explain && order.name != ByScore {
+	switch {
+	case !r.Explain || order.name == ByScore:
+	case order.name == ByRepeats:
+		explain = rank.ExplainAgain
+	default:
 		explain = order.affinity.Explain
 	}
 	page, err := fillPage(r.Limit, r.Diversity, order.first, func(ranking rank.Ranking, scan int) (present.Page[Ranked], error) {
@@ -186,6 +193,10 @@ type feedOrder struct {
 func orderFeed(
 	items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, steering *rank.Steering, r *FeedRequest,
 ) (order feedOrder, err error) {
+	if r.Again {
+		return orderAgain(items, selected, steering, r)
+	}
+
 	requester := &panel.Requester{}
 	if len(r.Like) > 0 || r.User != "" && (r.Personal || r.Unseen) {
 		requester, err = panel.Read(items.View, items.Schema.ID, r.User)
@@ -215,12 +226,50 @@ func orderFeed(
 	return order, err
 }
 
+// orderAgain returns the order of the user's own choices.
+func orderAgain(items *corpus.Corpus, selected *selection.Selection, steering *rank.Steering, r *FeedRequest) (feedOrder, error) {
+	requester, err := panel.Read(items.View, items.Schema.ID, r.User)
+	if err != nil {
+		return feedOrder{}, err
+	}
+	choices, err := requester.Choices(true)
+	if err != nil {
+		return feedOrder{}, err
+	}
+	if items.Schema.NoInteractions { // A shard may not have deleted them yet.
+		choices = nil
+	}
+
+	first := func(limit int) (rank.Ranking, error) {
+		return steering.Again(items.Columns, selected.ExceptShown(r.Shown), choices, r.Now, limit)
+	}
+	return feedOrder{name: ByRepeats, first: first}, nil
+}
+
+// favourRepeats makes a feed that includes the user's own items rank them by their counts. Not everyone comes back to
+// the same items, so this applies only once the user has repeated a choice.
+func favourRepeats(affinity *rank.Affinity, requester *panel.Requester, r *FeedRequest) error {
+	if r.Unseen || !r.Rules.CountsRepeats {
+		return nil
+	}
+
+	choices, err := requester.Choices(true)
+	if max(panel.HighestCount(choices), r.Common.highestCount()) > 1 {
+		affinity.Repeat(choices)
+	}
+	return err
+}
+
 // orderForUser returns the order of a personal feed. It has no first if the signals must decide, because the panel is being built.
 func orderForUser(
 	items *corpus.Corpus, selected *selection.Selection, steering *rank.Steering, requester *panel.Requester, r *FeedRequest,
 ) (feedOrder, error) {
-	order, err := askPanel(items, rank.AskFor(requester, r.Shards), r)
+	order, err := askPanel(items, rank.AskFor(requester, r.Shards, r.Rules), r)
 	if err != nil || order.building && r.Common == nil {
+		return order, err
+	}
+
+	if err := favourRepeats(order.affinity, requester, r); err != nil {
 		return order, err
 	}
 

@@ -28,6 +28,8 @@ type Interaction struct {
 	Item    string         `json:"item"`
 	At      int64          `json:"at"` // Unix milliseconds, or 0 if unknown
 	Meaning entity.Meaning `json:"meaning"`
+	// Count is the number of days on which the user showed interest in the item. Members of 0.7.0 and earlier omit it.
+	Count int `json:"count,omitempty"`
 }
 
 // Hidden is an item that a user hides.
@@ -69,13 +71,30 @@ func interactionsOf(view *state.View, c entity.CollectionID, user string) (all [
 	if err != nil {
 		return nil, err
 	}
-	places := map[string]int{}
+
+	var records [][]byte
 	for _, generation := range generations.Stored() {
 		record, ok, err := view.Get(entity.AppendInteractionsKey(nil, c, generation, salt.User(user)))
-		var stored entity.Interactions
-		if err == nil && ok {
-			stored, err = entity.ReadInteractions(bytes.Clone(record))
+		if err != nil {
+			return nil, err
 		}
+		if ok {
+			records = append(records, bytes.Clone(record))
+		}
+	}
+	return interactionsIn(view, c, records)
+}
+
+// interactionsIn returns the effective interactions in a user's records, which are ordered newest generation first.
+func interactionsIn(view *state.View, c entity.CollectionID, records [][]byte) (all []Interaction, err error) {
+	interests, err := entity.ReadInterests(records...)
+	if err != nil {
+		return nil, err
+	}
+
+	places := map[string]int{}
+	for _, record := range records {
+		stored, err := entity.ReadInteractions(record)
 		if err != nil {
 			return nil, err
 		}
@@ -92,7 +111,7 @@ func interactionsOf(view *state.View, c entity.CollectionID, user string) (all [
 			if !exists {
 				continue
 			}
-			next := Interaction{Item: string(id), At: x.At, Meaning: x.Meaning}
+			next := Interaction{Item: string(id), At: x.At, Meaning: x.Meaning, Count: len(interests.In(x.Item))}
 			if i, known := places[next.Item]; !known {
 				places[next.Item], all = len(all), append(all, next)
 			} else if next.outweighs(all[i]) {

@@ -50,7 +50,7 @@ type Lists[T any] = rank.Lists[T]
 // Fuse merges the top full-text and vector hits for the hybrid search r. boosted returns the lists in boosted
 // order, and is called only if that could change the page.
 func Fuse(r *SearchRequest, plain Lists[Hit], boosted func() Lists[Hit]) (hits []Hit) {
-	fusion := rank.Fusion{TextDivisor: 1, Depth: r.ListDepth(), Examined: r.Examined(), Highest: HighestFactor(r.Boosts, r.Personal)}
+	fusion := rank.Fusion{TextDivisor: 1, Depth: r.ListDepth(), Examined: r.Examined(), Highest: r.highestFactor()}
 	for _, x := range fuse(fusion, r.Boosts, plain, boosted, func(h *Hit) (string, Factors) { return h.ID, h.Factors }) {
 		h := *x.Item
 		h.Score, h.Factors = x.Score(), x.Factors
@@ -66,7 +66,7 @@ func Fuse(r *SearchRequest, plain Lists[Hit], boosted func() Lists[Hit]) (hits [
 // FuseLike is like Fuse, for a similar-items feed of which the caller uses the first examined items. Each
 // item's explanation contains its ranks.
 func FuseLike(boosts []Boost, examined int, plain Lists[Ranked], boosted func() Lists[Ranked]) (items []Ranked) {
-	fusion := rank.Fusion{TextDivisor: rank.LikeTextDivisor, Depth: FusedItems, Examined: examined, Highest: HighestFactor(boosts, false)}
+	fusion := rank.Fusion{TextDivisor: rank.LikeTextDivisor, Depth: FusedItems, Examined: examined, Highest: highestBoost(boosts)}
 	for _, x := range fuse(fusion, boosts, plain, boosted, func(r *Ranked) (string, Factors) { return r.ID, r.Factors }) {
 		r := *x.Item
 		r.Score, r.Factors, r.Explanation = x.Score(), x.Factors, cmp.Or(r.Explanation, &Explanation{})

@@ -21,6 +21,9 @@ func RulesOf(active ident.Capabilities, sharded bool) Rules {
 		OrdersPlaces:    active.Has(ident.CapRanking),
 		CountsAllVotes:  active.Has(ident.CapRanking),
 		PrunesColdStart: active.Has(ident.CapRanking),
+
+		CountsRepeats:      active.Has(ident.CapRepeats),
+		DiscountsWeakVotes: active.Has(ident.CapRepeats),
 	}
 }
 
@@ -35,6 +38,7 @@ type Switches struct {
 	Refined         bool `json:"Refined,omitempty"`
 	Precise         bool `json:"Precise,omitempty"`
 	BoostsInterests bool `json:"BoostsInterests,omitempty"`
+	CountsRepeats   bool `json:"CountsRepeats,omitempty"`
 }
 
 // SwitchesOf encodes rules for a search on a shard. Rules that share a switch also share a capability.
@@ -45,6 +49,7 @@ func SwitchesOf(rules Rules) Switches {
 		Refined:         rules.ScoresProximity,
 		Precise:         rules.ChecksSplits,
 		BoostsInterests: rules.BoostsInterests,
+		CountsRepeats:   rules.CountsRepeats,
 	}
 }
 
@@ -59,6 +64,9 @@ func (s Switches) DecodeRules() Rules {
 		ChecksSplits:     s.Precise,
 		MatchesPlurals:   s.Precise,
 		BoostsInterests:  s.BoostsInterests,
+
+		CountsRepeats:      s.CountsRepeats,
+		DiscountsWeakVotes: s.CountsRepeats,
 	}
 }
 
@@ -67,14 +75,15 @@ func (s Switches) DecodeRules() Rules {
 type FeedSwitches struct {
 	Refined        bool `json:"Refined,omitempty"`
 	CountsAllVotes bool `json:"CountsAllVotes,omitempty"`
+	CountsRepeats  bool `json:"CountsRepeats,omitempty"`
 }
 
 // FeedSwitchesOf encodes rules for a personalized feed on a shard.
 func FeedSwitchesOf(rules Rules) FeedSwitches {
-	return FeedSwitches{Refined: rules.FillsColdStart, CountsAllVotes: rules.CountsAllVotes}
+	return FeedSwitches{Refined: rules.FillsColdStart, CountsAllVotes: rules.CountsAllVotes, CountsRepeats: rules.CountsRepeats}
 }
 
 // DecodeRules returns the rules that s encodes.
 func (s FeedSwitches) DecodeRules() Rules {
-	return Rules{FillsColdStart: s.Refined, CountsAllVotes: s.CountsAllVotes}
+	return Rules{FillsColdStart: s.Refined, CountsAllVotes: s.CountsAllVotes, CountsRepeats: s.CountsRepeats, DiscountsWeakVotes: s.CountsRepeats}
 }

@@ -37,15 +37,20 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 
 	var ready bool
 	options := panel.Options{Shards: r.Shards, Exact: r.ExactPanel, MinIndex: r.PanelIndex}
-	out.affinity, ready, err = rank.Ask(index.Corpus, rank.AskFor(requester, r.Shards), options, common)
+	out.affinity, ready, err = rank.Ask(index.Corpus, rank.AskFor(requester, r.Shards, r.Rules), options, common)
 	out.building = !ready
 	if err != nil {
 		return out, err
 	}
 
-	history := rank.History{Items: requester.Items, BoostsInterests: r.Rules.BoostsInterests}
+	history := rank.History{
+		Items:              requester.Items,
+		BoostsInterests:    r.Rules.BoostsInterests,
+		DiscountsWeakVotes: r.Rules.DiscountsWeakVotes,
+		HighestCount:       r.Neighbours.highestCount(),
+	}
 	if r.Rules.BoostsInterests && ready && !index.Schema.NoInteractions {
-		history.Interests, err = requester.AllInterests()
+		history.Interests, err = requester.Choices(r.Rules.CountsRepeats)
 		if err != nil {
 			return out, err
 		}
@@ -72,13 +77,17 @@ func steered(steering *rank.Steering, defers bool, order func(*rank.Steering) (r
 	return steering.Defer(ranking), err
 }
 
-// HighestFactor returns an upper bound on any item's combined factor, given a request's boosts and whether it
-// is personalized.
-func HighestFactor(boosts []Boost, personal bool) float64 {
-	highest := 1.0
-	if personal {
-		highest = rank.MaxPersonalFactor
+// highestFactor returns an upper bound on the combined factor of any item in the sharded search r.
+func (r *SearchRequest) highestFactor() float64 {
+	if !r.Personal {
+		return highestBoost(r.Boosts)
 	}
+	return highestBoost(r.Boosts) * rank.MaxPersonalFactor(r.Neighbours.highestCount())
+}
+
+// highestBoost returns an upper bound on the product of any item's boosts.
+func highestBoost(boosts []Boost) float64 {
+	highest := 1.0
 	for _, b := range boosts {
 		highest *= max(b.Factor, 1)
 	}

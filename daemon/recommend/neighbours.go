@@ -30,6 +30,8 @@ type Request struct {
 	// Own lists the item numbers to ignore when finding the highest score, because the requester already has
 	// them.
 	Own []uint32
+	// DiscountsWeakVotes lowers the scores that rest on few neighbours with little in common with the request.
+	DiscountsWeakVotes bool
 }
 
 // Given is a seed item in a Request.

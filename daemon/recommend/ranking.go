@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"math"
+	"math/bits"
 	"slices"
 	"sync"
 )
@@ -31,9 +32,12 @@ type Ranking struct {
 type tally struct {
 	score uint64
 	item  uint32 // as in an Interest
-	users uint16
-	count uint8 // see index.countOf
-	isOwn bool  // see Request.Own
+	users uint8  // at most maxNeighbours
+	// evidence is the number of given items that the item's voters share with the request, summed over the voters. It
+	// saturates.
+	evidence uint8
+	count    uint8 // see index.countOf
+	isOwn    bool  // see Request.Own
 }
 
 // voter is a neighbour with their items.
@@ -54,7 +58,7 @@ func (v *voter) vote(x Interest) uint64 {
 // Scored is an item with its score.
 type Scored struct {
 	Number uint32
-	Score  uint64 // scaled so that the best item scores One
+	Score  uint64 // at most One
 	Users  int    // neighbours who are interested in it
 }
 
@@ -92,7 +96,7 @@ func (p *Panel) Rank(request Request, n *Neighbours) *Ranking {
 
 	r.score(p, request, n)
 	best := float64(max(n.Best, r.best, 1))
-	r.scale(p, best)
+	r.scale(p, best, request.DiscountsWeakVotes)
 	return r
 }
 
@@ -155,6 +159,7 @@ func (r *Ranking) sumVotes() {
 func (v *voter) addVotes(tallies []tally, places []uint32) {
 	var vote uint64
 	var time uint32
+	shared := bits.OnesCount32(v.shared)
 	for i, x := range v.items {
 		// Items from one purchase or one batch of signals share a timestamp, so the vote can be reused.
 		if x.Time != time || i == 0 {
@@ -165,6 +170,7 @@ func (v *voter) addVotes(tallies []tally, places []uint32) {
 		t.score += vote
 		t.item = x.Item
 		t.users++
+		t.evidence = uint8(min(int(t.evidence)+shared, math.MaxUint8))
 	}
 }
 
@@ -201,8 +207,17 @@ func (r *Ranking) weighByRarity(x *index) {
 	r.best = best
 }
 
-// scale normalizes the scores relative to best and fills r.order.
-func (r *Ranking) scale(p *Panel, best float64) {
+// confidence is a lookup table of the share of its score that an item keeps, by its evidence. Without this shrinkage,
+// one user who happens to share one item could outvote everything that is known about popularity.
+var confidence = func() (table [math.MaxUint8 + 1]float64) {
+	for evidence := range table {
+		table[evidence] = float64(evidence) / float64(evidence+evenEvidence)
+	}
+	return table
+}()
+
+// scale normalizes the scores relative to best, discounts weak ones if asked to, and fills r.order.
+func (r *Ranking) scale(p *Panel, best float64, discounts bool) {
 	tallies := r.tallies[1:]
 	order := resized(r.order, len(tallies))
 	for i := range tallies {
@@ -210,6 +225,9 @@ func (r *Ranking) scale(p *Panel, best float64) {
 		share := float64(int64(t.score)) / best
 		if share > 1 {
 			share = 1
+		}
+		if discounts {
+			share *= confidence[t.evidence]
 		}
 		t.score = uint64(int64(share * One))
 		order[i] = orderKey(t.score, p.number(t.item))

@@ -31,6 +31,8 @@ const (
 	maxNeighbours = 200
 	// fewUsers is added to the number of an item's users. Otherwise the items of a single user would come first.
 	fewUsers = 30
+	// evenEvidence is the evidence at which an item keeps half of its score. See tally.
+	evenEvidence = 4
 	// day is the unit of the weights for time, in seconds.
 	day = 24 * 60 * 60
 )

@@ -41,21 +41,22 @@ const (
 	rareWordFloor  = 1
 	splitWordFloor = 1
 	feedFloor      = 0.155
+	thinFeedFloor  = 0.053
 	vectorFloor    = 0.995
 
 	personalGenreFloor    = 0.095
 	personalLettersFloor  = 0.64
 	personalTitleFloor    = 0.995
 	personalRetailFloor   = 0.34
-	personalDeskDropFloor = 0.17
+	personalDeskDropFloor = 0.18
 	// These floors must stay above the figures for a plain search.
-	personalLaterVisitFloor = 0.36
-	personalBroadVisitFloor = 0.215
+	personalLaterVisitFloor = 0.39
+	personalBroadVisitFloor = 0.265
+)
 
-	retailFeedFloor   = 0.135
-	retailLikeFloor   = 0.10
-	deskDropFeedFloor = 0.07
-	deskDropLikeFloor = 0.06
+var (
+	retailFloors   = trafficFloors{feed: 0.135, like: 0.10, withSeen: 0.35, again: 0.355, thinned: 0.13}
+	deskDropFloors = trafficFloors{feed: 0.07, like: 0.06, withSeen: 0.115, again: 0.095, thinned: 0.07}
 )
 
 func main() {
@@ -92,10 +93,13 @@ func run(dir string, compare, onlyTexts bool) error {
 	if !onlyTexts {
 		err = errors.Join(
 			err,
-			t.feeds(feedFloor, data.people),
+			t.feeds("the last quarter of each user", feedFloor, data.people),
+			t.feeds(fmt.Sprintf("thinned to %d ratings per user", thinnedEvents), thinFeedFloor, thinnedPeople(data.people)),
 			t.personalSearches(data),
-			t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
-			t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
+			t.traffic(data.retail, retailFloors),
+			t.traffic(data.deskDrop, deskDropFloors),
+			t.thinned(data.retail, retailFloors.thinned),
+			t.thinned(data.deskDrop, deskDropFloors.thinned),
 			t.vectors(vectorFloor),
 		)
 	}
@@ -177,7 +181,7 @@ func (t *table) search(what string, floor float64, documents []document, questio
 }
 
 // feeds measures how well feeds predict the last quarter of what each person has rated.
-func (t *table) feeds(floor float64, people []person) error {
+func (t *table) feeds(what string, floor float64, people []person) error {
 	e, err := openTidal()
 	if err != nil {
 		return err
@@ -196,7 +200,7 @@ func (t *table) feeds(floor float64, people []person) error {
 			means[i] += gain(found, p.later) / float64(len(people))
 		}
 	}
-	t.quality("personal feed, MovieLens, the last quarter of each user, nDCG@10", floor, means[0], fmt.Sprintf("popularity %.3f", means[1]))
+	t.quality("personal feed, MovieLens, "+what+", nDCG@10", floor, means[0], fmt.Sprintf("popularity %.3f", means[1]))
 	return nil
 }
 

@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
@@ -80,27 +83,31 @@ func (t *table) personalSearchesIn(what string, items []document, earlier []even
 		return err
 	}
 
+	chosen := tallies(earlier, people)
 	byID := map[string]document{}
 	for _, item := range items {
 		byID[item.ID] = item
 	}
 	for _, w := range wordings {
 		random := rand.New(rand.NewPCG(1, 2))
-		var plain, personal, searches float64
+		var plain, personal, often, searches float64
 		for _, p := range people {
 			for _, id := range p.next[:min(len(p.next), wantedItems)] {
 				text, wanted := w.text(random, byID[id]), map[string]bool{id: true}
 				without, plainErr := e.searchFor(p.name, text, false)
 				with, personalErr := e.searchFor(p.name, text, true)
-				if err := errors.Join(plainErr, personalErr); err != nil {
+				own, ownErr := e.matchesAmong(chosen[p.name], text)
+				if err := errors.Join(plainErr, personalErr, ownErr); err != nil {
 					return fmt.Errorf("search for %q: %w", text, err)
 				}
 				plain += reciprocal(without, wanted)
 				personal += reciprocal(with, wanted)
+				often += reciprocal(chosen[p.name].mostOften(own, without, searchPage), wanted)
 				searches++
 			}
 		}
-		t.quality("personal search, "+what+" by "+w.name+", MRR@20", w.floor, personal/searches, fmt.Sprintf("plain search %.3f", plain/searches))
+		others := fmt.Sprintf("plain search %.3f, most often %.3f", plain/searches, often/searches)
+		t.quality("personal search, "+what+" by "+w.name+", MRR@20", w.floor, personal/searches, others)
 	}
 	return nil
 }
@@ -123,6 +130,19 @@ func (t *tidal) rate(films []document, people []person) error {
 		}
 	}
 	return errors.Join(t.writeAll(items), t.writeAll(views))
+}
+
+// matchesAmong returns those of a user's items that match text, in the order of a plain search.
+func (t *tidal) matchesAmong(own tally, text string) ([]string, error) {
+	if len(own) == 0 {
+		return nil, nil
+	}
+
+	among := filter.Filter{{Attribute: filter.ID, Values: slices.Sorted(maps.Keys(own))}}
+	r := query.SearchRequest{Filter: among, AllWords: true, Limit: len(own)}
+	r.SetInput(text)
+	ids, _, err := t.ask(r)
+	return ids, err
 }
 
 // searchFor searches for text as user, and returns the ids on the first page. It retries until the user panel

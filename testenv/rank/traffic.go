@@ -69,11 +69,17 @@ type trial struct {
 	wanted map[string]bool
 }
 
+// cutOf returns the number of events in the training part, which ends between two moments.
+func cutOf(events []event) int {
+	cut, _ := slices.BinarySearchFunc(events, events[len(events)*8/10].at, func(e event, at int64) int { return cmp.Compare(e.at, at) })
+	return cut
+}
+
 // split makes a chronological 80/20 train/test split, and adds visitors to the training part. Each user with
 // at least five earlier items gets a feed trial, in which all their later new items are relevant. Each user
 // also gets a similar-items trial for one later item, in which the next ten are relevant.
 func split(events []event) (earlier []event, feeds, likes []trial) {
-	cut, _ := slices.BinarySearchFunc(events, events[len(events)*8/10].at, func(e event, at int64) int { return cmp.Compare(e.at, at) })
+	cut := cutOf(events)
 	earlier, rng, known := slices.Clone(events[:cut]), rand.New(rand.NewPCG(1, 2)), map[string]bool{}
 	for _, e := range earlier {
 		known[e.item] = true
@@ -158,7 +164,7 @@ func (t *tidal) replay(events []event) error {
 }
 
 // traffic measures how well personalized feeds and similar-item lists predict the last 20% of site's events.
-func (t *table) traffic(site traffic, feedFloor, likeFloor float64) (err error) {
+func (t *table) traffic(site traffic, floors trafficFloors) (err error) {
 	e, err := openTidal()
 	if err != nil {
 		return err
@@ -173,7 +179,7 @@ func (t *table) traffic(site traffic, feedFloor, likeFloor float64) (err error) 
 		name   string
 		floor  float64
 		trials []trial
-	}{{"personal feed", feedFloor, feeds}, {"`like=`", likeFloor, likes}} {
+	}{{"personal feed", floors.feed, feeds}, {"`like=`", floors.like, likes}} {
 		own, err := judge(task.trials, func(x trial) ([]string, error) {
 			if x.user == "" {
 				return e.rank(query.FeedRequest{Like: x.given, Limit: listed})
@@ -188,5 +194,12 @@ func (t *table) traffic(site traffic, feedFloor, likeFloor float64) (err error) 
 		t.quality(fmt.Sprintf("%s, %s with 100,000 visitors, nDCG@10", task.name, site.name), task.floor, own.gain, fmt.Sprintf(
 			"ItemKNN %.3f, recent popularity %.3f; items covered: %d %%, and %d %% and %d %%", knn.gain, popular.gain, share(own), share(knn), share(popular)))
 	}
-	return nil
+	return t.repeats(e, site, others, floors)
+}
+
+// trafficFloors are the floors for one site's feeds.
+type trafficFloors struct {
+	feed, like      float64
+	withSeen, again float64
+	thinned         float64
 }

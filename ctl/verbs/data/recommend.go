@@ -35,10 +35,12 @@ user has seen or hidden are left out. Personalization starts once the user has s
 in an item or disliked one. Until then (a cold start), the feed shows the most popular items,
 and the command explains why.
 
-With --like, the feed shows the items most similar to the given ones. -o wide prints a table
-with a breakdown of each score.`,
+With --order again, the feed shows the user's own items, ranked by how often and how recently
+they chose them. With --like, the feed shows the items most similar to the given ones.
+-o wide prints a table with a breakdown of each score.`,
 		Example: `  tidalctl recommend --user u7
   tidalctl recommend --user 1 --collection movies --filter genres:Comedy --limit 5
+  tidalctl recommend --user u7 --order again
   tidalctl recommend --like m0369,m0841
   tidalctl recommend --user u7 --boost 'genre:Drama^2' --boost 'rating:..5^0.5'
   tidalctl recommend --user ann --collection cafes --near 52.52,13.40 --within 10km
@@ -51,12 +53,12 @@ with a breakdown of each score.`,
 	flags.StringArrayVar(&like, "like", nil, "rank by similarity to these item ids; repeatable, and split at commas unless the whole value is an item's id")
 	kit.FilterFlag(flags, &filter, "conditions on attributes, such as genre:Drama|Crime,rating:7..")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
-	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending, new or near")
+	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, again for the user's own, trending, new or near")
 	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc; with --order near, break ties in distance")
 	flags.BoolVar(&seen, "seen", false, "include items that the user has already seen")
 	flags.StringVar(&next, "next", "", "continue from this cursor, printed by -o json with the previous page")
 	steering.register(cmd)
-	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew, api.OrderNear)
+	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderAgain, api.OrderTrending, api.OrderNew, api.OrderNear)
 	ctl.ArgumentMeans(cmd, "user", "")
 	return showIn(f, cmd, "the feed could not be read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
 		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter, within: steering.within}
@@ -79,6 +81,9 @@ with a breakdown of each score.`,
 		}
 		if len(r.Results) == 0 {
 			r.Notes = s.elsewhere(ctx)
+		}
+		if r.Order == api.OrderAgain && !s.settings.PersonalFeeds {
+			r.Notes = append(r.Notes, "the collection has personal_feeds switched off, so it stores no interactions")
 		}
 		if r.Order == api.OrderScore && order != api.OrderScore && len(r.Notes) == 0 {
 			r.NotPersonal = s.whyNotPersonal(ctx, r)
@@ -209,6 +214,8 @@ func (r recommendation) describe() (headline, ranking string) {
 	switch {
 	case r.Order == api.OrderPersonal && slices.ContainsFunc(r.Results, resemblesInterest):
 		return "Personalized feed" + where, "Ranked by the interests of similar users, by similarity to this user's interests, and by popularity:"
+	case r.Order == api.OrderAgain:
+		return "Items to choose again" + where, "Ranked by how often and how recently this user chose them:"
 	case r.Order == api.OrderNear:
 		return "Nearby items" + where, "Closest first:"
 	case r.Order == api.OrderPersonal:
@@ -229,7 +236,7 @@ func (r recommendation) describe() (headline, ranking string) {
 // rather than by collaborative filtering.
 func resemblesInterest(item api.FeedItem) bool {
 	e := item.Explanation
-	return e != nil && e.Rank == nil && e.Neighbours == 0 && len(e.Because) > 0
+	return e != nil && e.Rank == nil && e.Neighbours == 0 && e.Count == 0 && len(e.Because) > 0
 }
 
 func (r recommendation) whyEmpty() string {
@@ -243,7 +250,10 @@ func (r recommendation) whyEmpty() string {
 	if r.within != "" {
 		conditions = append(conditions, "is within "+r.within)
 	}
-	if r.User != "" {
+	switch {
+	case r.Order == api.OrderAgain:
+		conditions = append(conditions, "was chosen by this user")
+	case r.User != "":
 		conditions = append(conditions, "is new to this user")
 	}
 	return "No item " + cmp.Or(strings.Join(conditions, " and "), "is left") + "."
@@ -296,6 +306,8 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 	case e == nil:
 	case e.Trend != nil:
 		reasons = append(reasons, fmt.Sprintf("recent signals total %s, compared with an expected %s", words.Score(e.Trend.Recent), words.Score(e.Trend.Expected)))
+	case e.Count > 0:
+		reasons = append(reasons, "chosen by this user on "+words.Plural(e.Count, "day"))
 	case e.Rank != nil:
 		if e.Rank.Users > 0 {
 			reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "user")+" who also liked "+cmp.Or(r.named(e.Because), "the given items"))

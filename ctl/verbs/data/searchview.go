@@ -249,5 +249,9 @@ func becauseOf(e *api.SearchExplanation) string {
 	if e.Trend != nil { // The trending order ignores the other parts.
 		parts = []string{fmt.Sprintf("recent %.1f, expected %.1f", e.Trend.Recent, e.Trend.Expected)}
 	}
-	return strings.Join(append(parts, factorTexts(e.Boost, e.PersonalFactor)...), ", ")
+	parts = append(parts, factorTexts(e.Boost, e.PersonalFactor)...)
+	if e.Count > 1 {
+		parts = append(parts, fmt.Sprintf("including ×%d for the days on which the user chose it", e.Count))
+	}
+	return strings.Join(parts, ", ")
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,7 +39,8 @@ func newUsersShowCmd(f *kit.Factory) *cobra.Command {
 		Aliases: []string{"list", "history"},
 		Short:   "List a user's interactions and hidden items",
 		Long: `List a user's interactions, newest first, and the items they have hidden. Each item appears
-once, with its current state: interest, seen or dislike.`,
+once, with its current state: interest, seen or dislike. DAYS counts the days on which the user
+showed interest in it.`,
 		Example:     "  tidalctl users show u7\n  tidalctl users show 1 --collection movies --limit 100",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -79,16 +81,20 @@ func userDocument(u userAnswer, ids []string) output.Document {
 		if u.Next != "" {
 			v.Notes = append(v.Notes, "next page: --next "+u.Next)
 		}
-		t := kit.Table("time (utc)", "means", "item", "title")
+		t := kit.Table("time (utc)", "means", "days>", "item", "title")
 		for _, x := range u.Interactions {
 			at := words.Unknown
 			if x.TS != nil {
 				at = x.TS.UTC().Format(time.DateTime)
 			}
-			kit.AddRow(&t, at, x.Means, x.Item, u.Titles[x.Item])
+			days := "-"
+			if x.Count > 0 {
+				days = strconv.Itoa(x.Count)
+			}
+			kit.AddRow(&t, at, x.Means, days, x.Item, u.Titles[x.Item])
 		}
 		for _, x := range u.Hidden {
-			kit.AddRow(&t, x.TS.UTC().Format(time.DateTime), "hidden", x.Item, u.Titles[x.Item])
+			kit.AddRow(&t, x.TS.UTC().Format(time.DateTime), "hidden", "-", x.Item, u.Titles[x.Item])
 		}
 		if len(t.Rows) > 0 {
 			v.Sections = []output.Section{t}

@@ -38,4 +38,9 @@ type Rules struct {
 	// PrunesColdStart skips the words, embeddings and boosts that have little effect on a cold-start feed's
 	// candidates.
 	PrunesColdStart bool
+
+	// CountsRepeats ranks a user's own items by the number of days on which they chose them.
+	CountsRepeats bool
+	// DiscountsWeakVotes lowers the votes that rest on little evidence, in personalized feeds and searches.
+	DiscountsWeakVotes bool
 }

@@ -13,6 +13,8 @@ type Explanation struct {
 	Neighbours int      `json:"Neighbours"` // similar users who interacted with the item
 	Personal   float64  `json:"Personal"`
 	Popularity float64  `json:"Popularity"`
+	// Count is the number of days on which the user chose the item, if that has affected Personal and Popularity.
+	Count int `json:"Count,omitempty"`
 	// Ranks holds the item's 1-based rank in each list that a similar-items feed is fused from, or 0 if it is
 	// not in that list.
 	Ranks Ranks `json:"Ranks"`
@@ -30,10 +32,10 @@ type Question struct {
 
 // AskFor returns the Question for requester's personalized feed. shards is the number of shards, or 0 for a
 // replicated collection.
-func AskFor(requester *panel.Requester, shards int) Question {
+func AskFor(requester *panel.Requester, shards int, rules corpus.Rules) Question {
 	most := recommend.Share(recommend.MaxGiven, shards)
 	q := Question{
-		Liked:    recommend.Request{Requester: &requester.User, Own: requester.Items},
+		Liked:    recommend.Request{Requester: &requester.User, Own: requester.Items, DiscountsWeakVotes: rules.DiscountsWeakVotes},
 		Disliked: recommend.Request{Requester: &requester.User, Own: requester.Items, Like: true},
 	}
 	q.give(requester.Interests, most)
@@ -88,6 +90,10 @@ type Affinity struct {
 	resembling      map[uint32]*Resemblance // for items without votes
 	resemblingOrder []uint32                // the keys of resembling, roughly best first
 	lead            uint64                  // bonus for items with votes
+
+	// These are empty unless the feed includes the choices of a user who repeats them. See Repeat.
+	choices []panel.Choice
+	counts  map[uint32]int // by item number
 }
 
 // Ask runs q against the user panel. On a shard, common holds the neighbours found across all shards.
@@ -120,9 +126,22 @@ func (a *Affinity) Release() {
 	}
 }
 
-// similarity returns what similar users, or its resemblance, add to an item's rating.
+// Repeat makes a feed favour the user's own choices. Each gets a full vote on top of the neighbours', and its rating is
+// multiplied by its count.
+func (a *Affinity) Repeat(choices []panel.Choice) {
+	a.choices = choices
+	a.counts = make(map[uint32]int, len(choices))
+	for _, choice := range choices {
+		a.counts[choice.Number] = choice.Count()
+	}
+}
+
+// similarity returns what similar users, its resemblance or the user's own choice add to an item's rating.
 func (a *Affinity) similarity(number uint32) uint64 {
 	score := a.liked.Find(number).Score
+	if count := a.counts[number]; count > 0 { // The user's own choice outweighs any similarity to their dislikes.
+		return (recommend.One + a.lead + score) * uint64(count)
+	}
 	if score > 0 {
 		score += a.lead
 	} else if x := a.resembling[number]; x != nil {
@@ -142,6 +161,7 @@ func (a *Affinity) Explain(x *Entry) *Explanation {
 		Neighbours: a.liked.Find(x.Number).Users,
 		Personal:   float64(similarity) / recommend.One,
 		Popularity: float64(x.rating-similarity) / recommend.One,
+		Count:      a.counts[x.Number],
 		Ranks:      x.Ranks,
 	}
 	if e.Neighbours > 0 {

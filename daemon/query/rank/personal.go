@@ -52,13 +52,15 @@ func (o personalOrder) popularity(m entity.Mass) uint64 {
 func (o personalOrder) walk(l *leaders, patience int) error {
 	similar := o.affinity.liked
 	if l.steered == nil { // A boosted feed takes many walks, and offers these items once beforehand.
-		if err := o.offerResembling(l); err != nil {
+		if err := o.offerExceptions(l); err != nil {
 			return err
 		}
 	}
 
 	examined := make(map[uint32]bool, 256)
-	isNew := func(number uint32) bool { return !examined[number] && o.affinity.resembling[number] == nil }
+	isNew := func(number uint32) bool {
+		return !examined[number] && o.affinity.resembling[number] == nil && o.affinity.counts[number] == 0
+	}
 	next := 0 // index into similar
 	for place := range o.table.Scores.Ranking {
 		threshold, ended := o.popularity(place.Rank), next == similar.Len()
@@ -97,9 +99,19 @@ func (o personalOrder) walk(l *leaders, patience int) error {
 	return nil
 }
 
-// offerResembling offers the content-based recommendations, which walk's threshold does not cover.
-func (o personalOrder) offerResembling(l *leaders) error {
+// offerExceptions offers the items that walk's threshold does not cover: the user's own choices, and the content-based
+// recommendations.
+func (o personalOrder) offerExceptions(l *leaders) error {
+	for _, choice := range o.affinity.choices {
+		if err := o.examine(l, choice.Number, nil); err != nil {
+			return err
+		}
+	}
+
 	for _, number := range o.affinity.resemblingOrder {
+		if o.affinity.counts[number] > 0 {
+			continue
+		}
 		if err := o.examine(l, number, nil); err != nil {
 			return err
 		}
@@ -130,7 +142,10 @@ func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) 
 		x.mass = o.table.Scores.Mass(number)
 	}
 	x.rating = o.affinity.similarity(number)
-	if o.affinity.resembling[number] == nil { // Otherwise a popular item with a faint resemblance would pass the closest ones.
+	switch count := o.affinity.counts[number]; {
+	case count > 0:
+		x.rating += o.popularity(x.mass) * uint64(count)
+	case o.affinity.resembling[number] == nil: // Otherwise a popular item with a faint resemblance would pass the closest ones.
 		x.rating += o.affinity.disliked.Lower(number, o.popularity(x.mass))
 	}
 	if l.dismisses(x) || !l.selected.Has(number) { // Most items end here, before their ids are read.

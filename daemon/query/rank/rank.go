@@ -68,6 +68,7 @@ type Entry struct {
 
 	Ranks Ranks         // in a fused order
 	Trend *entity.Trend // in the order Trending
+	Count int           // in the order Again: the days on which the user chose the item
 
 	rating uint64 // in a personalized feed: Score times recommend.One
 }

@@ -230,7 +230,7 @@ func (s *Steering) first(table *columns.Columns, selected *selection.Selection, 
 		}
 	}
 	if personal, ok := o.(personalOrder); ok {
-		if err := personal.offerResembling(l.among(selected, s.boosts.Highest(), math.MaxInt)); err != nil {
+		if err := personal.offerExceptions(l.among(selected, s.boosts.Highest(), math.MaxInt)); err != nil {
 			return nil, err
 		}
 	}

@@ -16,6 +16,8 @@ type Factors struct {
 	Boost     float64             `json:"Boost,omitempty"` // 0 if the request has no boosts
 	Satisfied selection.Satisfied `json:"Satisfied,omitempty"`
 	Personal  float64             `json:"Personal,omitempty"` // 0 if the search is not personalized
+	// Count is the number of days on which the user chose the item, if that is more than one. Personal includes it.
+	Count int `json:"Count,omitempty"`
 	// Deferred means that the factors have not been applied to the score or order. They are applied after
 	// this list is fused with others.
 	Deferred bool `json:"Deferred,omitempty"`
@@ -64,13 +66,13 @@ func (s *Steering) factorsOf(number uint32) (f Factors) {
 	if s.boosts != nil {
 		f.Boost, f.Satisfied = s.boosts.Of(number)
 	}
-	f.Personal = s.taste.factorOf(number)
+	f.Personal, f.Count = s.taste.factorOf(number)
 	return f
 }
 
 // highest returns the highest factors that any item can have.
 func (s *Steering) highest() Factors {
-	return Factors{Boost: s.boosts.Highest(), Personal: s.taste.ceiling(maxVotes)}
+	return Factors{Boost: s.boosts.Highest(), Personal: s.taste.highest()}
 }
 
 // Defer attaches factors to r's entries in place, without changing their scores or order, and returns r.

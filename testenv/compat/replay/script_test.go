@@ -108,6 +108,10 @@ func writeScript(t *testing.T) []Step {
 	s.activate("purge", ident.CapPurge)
 	s.purges()
 
+	s.write("interests that are not counted", s.interests(9, 8, 7)...)
+	s.activate("repeats", ident.CapRepeats)
+	s.repeats()
+
 	return s.steps
 }
 

@@ -143,6 +143,8 @@ export interface WordScore {
 export interface SearchExplanation {
   /** The effect of the boosts on the sum of the other parts. */
   boost?: BoostExplanation;
+  /** With order=personal, the number of days on which the user chose the item, if there are several. It is a factor that personal_factor already includes. */
+  count?: number;
   /** With order=personal, the factor by which personalization multiplied the score. */
   personal_factor?: number;
   /** The part that comes from the item's signals. */
@@ -251,6 +253,8 @@ export interface FeedExplanation {
   because: Array<string> | null;
   /** The effect of the boosts on the sum of the other parts. */
   boost?: BoostExplanation;
+  /** The number of days on which the user chose the item, if that affects its score. With seen=include, it is a factor that personal and popularity already include. */
+  count?: number;
   /** The number of similar users who interacted with the item. */
   neighbours: number;
   /** The part of the score that comes from similar users, or from similarity to the items listed in because. */
@@ -293,7 +297,7 @@ export interface FeedAnswer<T = Attrs> {
   lag_events: number | null;
   /** The cursor to send as the next parameter to get the following page; absent on the last page. */
   next?: string;
-  /** The order that was used: score, personal, like, new, trending, near or sorted. Scores of different orders are not comparable. */
+  /** The order that was used: score, personal, again, like, new, trending, near or sorted. Scores of different orders are not comparable. */
   order: string;
   /** The items, best first. */
   results: Array<FeedItem<T>>;
@@ -373,6 +377,8 @@ export interface HiddenItem {
 
 /** A user's effective interaction with an item. */
 export interface UserInteraction {
+  /** The number of days, in UTC, on which the user showed interest in the item; absent if there are none. */
+  count?: number;
   /** The id of the item. */
   item: string;
   /** One of interest, seen or dislike. */
@@ -761,8 +767,8 @@ export interface FeedParams {
   next?: string | null | undefined;
   /** the number of results to skip */
   offset?: number | null | undefined;
-  /** the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity) or near (closest first); default: personal if the user has shown interest in an item or disliked one */
-  order?: "personal" | "score" | "new" | "trending" | "near" | null | undefined;
+  /** the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity), near (closest first) or again (the user's own items, by how often and how recently they were chosen); default: personal if the user has shown interest in an item or disliked one */
+  order?: "personal" | "score" | "new" | "trending" | "near" | "again" | null | undefined;
   /** the attributes that hold an item's location, as PATH or LATPATH,LONPATH; default: common names such as latitude and longitude, or location */
   place?: string | null | undefined;
   /** the member that should serve the request; default: the member that receives it */

@@ -162,6 +162,8 @@ class SearchExplanation(TypedDict):
 
     boost: NotRequired[BoostExplanation]
     """The effect of the boosts on the sum of the other parts."""
+    count: NotRequired[int]
+    """With order=personal, the number of days on which the user chose the item, if there are several. It is a factor that personal_factor already includes."""
     personal_factor: NotRequired[float]
     """With order=personal, the factor by which personalization multiplied the score."""
     popularity: float
@@ -276,6 +278,8 @@ class FeedExplanation(TypedDict):
     """The items from the user's history, or from like, that led to this recommendation, most important first."""
     boost: NotRequired[BoostExplanation]
     """The effect of the boosts on the sum of the other parts."""
+    count: NotRequired[int]
+    """The number of days on which the user chose the item, if that affects its score. With seen=include, it is a factor that personal and popularity already include."""
     neighbours: int
     """The number of similar users who interacted with the item."""
     personal: float
@@ -321,7 +325,7 @@ class FeedAnswer(TypedDict):
     next: NotRequired[str]
     """The cursor to send as the next parameter to get the following page; absent on the last page."""
     order: str
-    """The order that was used: score, personal, like, new, trending, near or sorted. Scores of different orders are not comparable."""
+    """The order that was used: score, personal, again, like, new, trending, near or sorted. Scores of different orders are not comparable."""
     results: list[FeedItem]
     """The items, best first."""
     unavailable_shards: list[UnavailableShard] | None
@@ -406,6 +410,8 @@ class HiddenItem(TypedDict):
 class UserInteraction(TypedDict):
     """A user's effective interaction with an item."""
 
+    count: NotRequired[int]
+    """The number of days, in UTC, on which the user showed interest in the item; absent if there are none."""
     item: str
     """The id of the item."""
     means: str
@@ -783,8 +789,8 @@ class FeedParams(TypedDict):
     """the cursor returned with the previous page of the same query"""
     offset: NotRequired[int | None]
     """the number of results to skip"""
-    order: NotRequired[Literal["personal", "score", "new", "trending", "near"] | None]
-    """the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity) or near (closest first); default: personal if the user has shown interest in an item or disliked one"""
+    order: NotRequired[Literal["personal", "score", "new", "trending", "near", "again"] | None]
+    """the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity), near (closest first) or again (the user's own items, by how often and how recently they were chosen); default: personal if the user has shown interest in an item or disliked one"""
     place: NotRequired[str | None]
     """the attributes that hold an item's location, as PATH or LATPATH,LONPATH; default: common names such as latitude and longitude, or location"""
     region: NotRequired[str | None]

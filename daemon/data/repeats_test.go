@@ -1,0 +1,259 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+const minutesPerDay = 24 * 60
+
+// habits is a ledger of the times at which each user chose each item, in Unix milliseconds.
+type habits map[string]map[string][]int64
+
+// days returns the distinct days on which user chose id, in ascending order.
+func (h habits) days(user, id string) (days []entity.Day) {
+	for _, at := range h[user][id] {
+		days = append(days, entity.DayOf(at))
+	}
+	slices.Sort(days)
+	return slices.Compact(days)
+}
+
+// again returns the score of id in user's feed with order=again.
+func (h habits) again(user, id string) (score float64) {
+	const millisPerDay = minutesPerDay * 60_000
+	end := float64(entity.DayOf(noon) + 1)
+
+	days := h.days(user, id)
+	for i, day := range days {
+		age := end - float64(day)
+		if i == len(days)-1 {
+			age = end - float64(slices.Max(h[user][id]))/millisPerDay
+		}
+		score += 1 / math.Sqrt(1+age/30)
+	}
+	return score
+}
+
+// marketWithHabits returns a market in which users come back to a few items each.
+func marketWithHabits(t *testing.T, seed uint64) (*market, habits) {
+	m := newMarket(t, ident.Eager)
+	random := rand.New(rand.NewPCG(seed, 0))
+	for i := range 30 {
+		m.write(itemOf(fmt.Sprint("p", i), map[string]any{"title": fmt.Sprint("park ", drawn(random, "north", "south"), " ", i), "zone": i % 3}))
+	}
+
+	all := habits{}
+	var signals []command.Record
+	for u := range 10 {
+		user := fmt.Sprint("u", u)
+		all[user] = map[string][]int64{}
+		for range 40 {
+			id := fmt.Sprint("p", (3*u+random.IntN(1+random.IntN(14)))%30)
+			signal := viewOf(user, id, random.IntN(20*minutesPerDay))
+			signals = append(signals, signal)
+			all[user][id] = append(all[user][id], signal.At)
+		}
+	}
+	m.write(signals...)
+	m.write(signals[:100]...) // A retry counts once.
+	return m, all
+}
+
+func TestRepeats_AreCountedInTheHistory(t *testing.T) {
+	t.Parallel()
+	m, all := marketWithHabits(t, 1)
+	ctx, budget := m.entry.Open(context.Background())
+	defer budget.Close()
+
+	for _, c := range bothCollections {
+		for user := range all {
+			history, _, err := m.entry.History(ctx, HistoryRequest{Collection: c, User: user, Limit: 100})
+			if err != nil || len(history.Interactions) != len(all[user]) {
+				t.Fatalf("%s in %s has %d interactions, want %d: %v", user, c, len(history.Interactions), len(all[user]), err)
+			}
+			for _, x := range history.Interactions {
+				if want := len(all.days(user, x.Item)); x.Count != want {
+					t.Errorf("%s in %s chose %s on %d days, want %d", user, c, x.Item, x.Count, want)
+				}
+			}
+		}
+	}
+}
+
+func TestRepeats_StartAtOneWithTheCapability(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager&^ident.CapRepeats)
+	m.write(itemOf("p", map[string]any{}), viewOf("u", "p", 5*minutesPerDay), viewOf("u", "p", 4*minutesPerDay))
+
+	again := func(c string) listing {
+		return listing{isFeed: true, again: true, seen: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Collection: c, User: "u", Limit: 5}}}
+	}
+	for _, c := range bothCollections {
+		_, _, _, err := m.read(again(c))
+		if _, isRefused := errors.AsType[*membership.CapabilityMissingError](err); !isRefused {
+			t.Errorf("order=again in %s without the capability: %v", c, err)
+		}
+	}
+
+	m.x.entry(command.EncodeFeature(ident.CapRepeats))
+	m.write(viewOf("u", "p", minutesPerDay))
+	for _, c := range bothCollections {
+		if page, _ := m.whole(again(c)); len(page) != 1 || page[0].count != 2 {
+			t.Errorf("%s has %+v, want one item with the count 2", c, page)
+		}
+	}
+}
+
+func TestAgain_IsThatOfAScan(t *testing.T) {
+	t.Parallel()
+	m, all := marketWithHabits(t, 2)
+	m.write(command.Delete{ID: "p4"}, command.Signal{User: "u0", Item: "p0", Type: "no", Milli: 1000, At: noon})
+	delete(all["u0"], "p0")
+
+	random := rand.New(rand.NewPCG(2, 1))
+	for range 60 {
+		r := listing{isFeed: true, again: true, seen: true}
+		r.Collection = drawn(random, bothCollections...)
+		r.User = fmt.Sprint("u", random.IntN(11))
+		r.Limit = drawn(random, 1, 3, 50)
+		r.Filter = m.filter(drawn(random, "", "zone:0|1"))
+		visible := m.filter(drawn(random, "", "", "zone:1|2"))
+		if len(visible) > 0 {
+			r.Read.Scope = &Scope{Items: visible}
+		}
+		boost := query.Boost{Filter: m.filter("zone:1"), Factor: drawn(random, 1, 0.2, 4)}
+		if boost.Factor != 1 {
+			r.Boosts = []query.Boost{boost}
+		}
+
+		scores := map[string]float64{}
+		for id := range all[r.User] {
+			attrs, exists := m.attrs[id]
+			if !exists || !r.Filter.Matches(id, attrs) || !visible.Matches(id, attrs) {
+				continue
+			}
+			scores[id] = all.again(r.User, id)
+			if boost.Filter.Matches(id, attrs) {
+				scores[id] *= boost.Factor
+			}
+		}
+		want := slices.SortedFunc(maps.Keys(scores), func(a, b string) int { return cmp.Compare(scores[b], scores[a]) })
+
+		got, order := m.pages(r, 50)
+		if !slices.Equal(resultIDs(got), want) || order != "again" {
+			t.Fatalf("%+v has %v in the order %s, want %v", r, resultIDs(got), order, want)
+		}
+		for _, x := range got {
+			if !about(x.score, scores[x.id]) || !about(x.votes*x.factor, x.score) || x.count != len(all.days(r.User, x.id)) {
+				t.Fatalf("%+v has %+v, want the score %v", r, x, scores[x.id])
+			}
+		}
+	}
+}
+
+// A page is the beginning of the whole list, which no bound prunes, and is the same in shards.
+func TestRepeats_RankAlikeInShardsAndOnEveryPage(t *testing.T) {
+	t.Parallel()
+	m, all := marketWithHabits(t, 3)
+
+	random := rand.New(rand.NewPCG(3, 1))
+	for range 60 {
+		r := listing{isFeed: random.IntN(2) == 0, seen: true}
+		r.User = fmt.Sprint("u", random.IntN(10))
+		r.Filter = m.filter(drawn(random, "", "zone:0|1"))
+		if random.IntN(2) == 0 {
+			r.Boosts = []query.Boost{{Filter: m.filter("zone:1"), Factor: 3}}
+		}
+		if !r.isFeed {
+			r.Personal = true
+			r.SetInput(drawn(random, "", "park", "north", "p7"))
+		}
+
+		r.Collection = "whole"
+		want, _ := m.whole(r)
+		for _, x := range want {
+			days := len(all.days(r.User, x.id))
+			if days == 1 && !r.isFeed {
+				days = 0
+			}
+			if x.count != days {
+				t.Fatalf("%+v explains %s with the count %d, want %d", r, x.id, x.count, days)
+			}
+		}
+
+		r.Limit = 2
+		for _, r.Collection = range bothCollections {
+			got, _ := m.pages(r, 20)
+			same := func(a, b result) bool { return a.id == b.id && about(a.score, b.score) && a.count == b.count }
+			if !slices.EqualFunc(got, want, same) {
+				t.Fatalf("%+v has\n%+v, want\n%+v", r, got, want)
+			}
+		}
+	}
+}
+
+func TestRepeats_PutADailyChoiceFirst(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	var signals []command.Record
+	for _, id := range []string{"daily", "other", "reloaded"} {
+		m.write(itemOf(id, map[string]any{"title": id + " park"}))
+	}
+	for n := range 20 {
+		rider := fmt.Sprint("rider", n)
+		signals = append(signals, viewOf("ann", "daily", n*minutesPerDay), viewOf(rider, "reloaded", n), viewOf(rider, "other", n))
+		signals = append(signals, viewOf("ann", "reloaded", n), viewOf("ann", "reloaded", 20+n))
+	}
+	m.write(signals...)
+
+	for _, c := range bothCollections {
+		search := listing{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Collection: c, User: "ann", Personal: true, Text: "park"}}}
+		feed := listing{isFeed: true, seen: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Collection: c, User: "ann"}}}
+		for _, r := range []listing{search, feed} {
+			if page, _ := m.whole(r); page[0].id != "daily" || page[0].count != 20 {
+				t.Errorf("%+v begins with %+v", r, page[0])
+			}
+		}
+
+		// Typing a title still finds that item.
+		search.Text = "other park"
+		if page, _ := m.whole(search); page[0].id != "other" {
+			t.Errorf("%+v begins with %+v", search, page[0])
+		}
+	}
+}
+
+func TestVotes_OfOneStrangerDoNotOutweighPopularity(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	for _, id := range []string{"shared", "obscure", "popular"} {
+		m.write(itemOf(id, map[string]any{}))
+	}
+	signals := []command.Record{viewOf("ann", "shared", 1), viewOf("bob", "shared", 2), viewOf("bob", "obscure", 3)}
+	for n := range 30 {
+		signals = append(signals, viewOf(fmt.Sprint("u", n), "popular", n))
+	}
+	m.write(signals...)
+
+	for _, c := range bothCollections {
+		feed := listing{isFeed: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Collection: c, User: "ann"}}}
+		page, _ := m.whole(feed)
+		if got := resultIDs(page); !slices.Equal(got, []string{"popular", "obscure"}) {
+			t.Errorf("%s has %+v", c, page)
+		}
+	}
+}
