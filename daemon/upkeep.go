@@ -35,6 +35,7 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 // sampleUpkeep starts the tasks that track disk growth, the request error rate, the usage of fixed limits,
 // and read cache memory.
 func (d *Daemon) sampleUpkeep() {
+	d.upkeep.ExportRequests(d.registry)
 	d.runUntilStopped("upkeep", func(ctx context.Context) { d.upkeep.Run(ctx, d.self.Vitals().Samples) })
 	d.upkeep.ExportLimits(d.registry)
 	d.runUntilStopped("limits", func(ctx context.Context) { d.upkeep.RunLimits(ctx, d.measureLimits) })

@@ -2,10 +2,12 @@ package status
 
 import (
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/replica"
 )
 
 // export registers the metrics that describe this member and, on the leader, the cluster.
@@ -17,6 +19,11 @@ func (s *Self) export() {
 	set.GaugeFunc("tidal_peer_other_cluster_members",
 		"Members of other clusters that share this cluster's peer key and were found at a roster address.",
 		func() float64 { return float64(len(s.opts.Member.Status().Identity.Others)) })
+	set.GaugeFunc("tidal_member_has_leader", "1 while this member is the leader, or follows one and has had contact with it in the last five seconds.",
+		func() float64 {
+			r, err := s.opts.Replica()
+			return metric.Truth(err == nil && hasLeader(r.Status(), s.opts.Now()))
+		})
 	set.GaugeFunc("tidal_membership_spare_voters",
 		"Members that can fail before writes stop or a shard loses its last replica. Reported by the leader; 0 on other members.", func() float64 {
 			r, err := s.opts.Replica()
@@ -42,4 +49,11 @@ func (s *Self) export() {
 		_, own := copies.Status(s.opts.Copies)
 		return float64(len(slices.DeleteFunc(own, func(o copies.Own) bool { return !o.Differs })))
 	})
+}
+
+// hasLeader reports whether the replica is the leader or in contact with it. The leader's id alone is not enough: a
+// non-voter never campaigns, so it keeps the id of a leader that has failed.
+func hasLeader(s replica.Status, now time.Time) bool {
+	_, age := LastContact(s, now)
+	return s.Leader != 0 && age != nil && *age <= contactLost.Milliseconds()
 }
