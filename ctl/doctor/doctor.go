@@ -91,7 +91,7 @@ type Alert struct {
 	Note    string // a comment for the reader of the rule
 	Expr    string // {limit} stands for the limit of the symptom, in seconds if it is a time
 	For     string
-	Label   string // "name: value", which distinguishes the alerts of one symptom
+	Label   string // "name: value" pairs, separated by commas, that distinguish the alerts of one symptom
 	Summary string // {member} and {peer} stand for the names that belong to the labels instance and peer
 }
 

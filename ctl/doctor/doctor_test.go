@@ -142,7 +142,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		}, "disk_fills_in_a_day ticket 36000000 tidalctl members show b\n"},
 		{"one member is still scraped", func(s *doctor.Input) {
 			s.Regions[0].Upkeep.ScrapeAgeMS, s.Regions[1].Upkeep.ScrapeAgeMS = new(int64(900_000)), new(int64(300_000))
-		}, ""},
+		}, "not_scraped warning 900000 tidalctl explain not_scraped\n"},
 		{"scrapes have stopped", func(s *doctor.Input) { s.Regions[0].Upkeep.ScrapeAgeMS = new(int64(300_001)) }, "not_measured page 300001 tidalctl explain not_measured\n"},
 		{"scrapes stopped days ago", func(s *doctor.Input) { s.Regions[0].Upkeep.ScrapeAgeMS = new((48 * time.Hour).Milliseconds()) }, ""},
 		{"MySQL is not read", func(s *doctor.Input) {
@@ -209,7 +209,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reads_lack_memory erasure_overdue reload_failed snapshot_fails certificate_expires hub_not_copied backup_store backup_age recovery_point backups_stopped versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reads_lack_memory erasure_overdue reload_failed snapshot_fails certificate_expires hub_not_copied backup_store backup_age recovery_point backups_stopped versions_differ not_scraped "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

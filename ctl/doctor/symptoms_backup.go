@@ -43,12 +43,13 @@ var backupSymptoms = []Symptom{
 		Action:  "Restart the backup follower as a service",
 		Command: "tidalctl backup follow {store}",
 		Alerts: []Alert{{
-			Note: "for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log",
+			Note: "for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log; a member that is not scraped may be sending it",
 			Expr: `max by (namespace) (kube_deployment_spec_replicas{deployment="tidal-backup-follow"}) > 0
 				and on (namespace) (
 				  max by (namespace) (kube_deployment_status_replicas_available{deployment="tidal-backup-follow"}) == 0
 				  or count by (namespace) (tidal_member_info)
-				    unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0)`,
+				    unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0
+				    unless on (namespace) (` + peersNotScraped + `))`,
 			For:     "5m",
 			Summary: "The cluster's log in namespace {{ $labels.namespace }} is not being copied. See the output of the Deployment that runs backup follow for the reason.",
 		}, {

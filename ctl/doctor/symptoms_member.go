@@ -206,10 +206,14 @@ var memberSymptoms = []Symptom{
 		Command: "tidalctl explain clock_skew",
 		Steps:   []string{"check time synchronization (NTP) on that member"},
 		Alerts: []Alert{{
-			Note: "compares with all other clocks, because it takes a third clock to tell which of two is wrong. The measurement error is half the round-trip time.",
-			Expr: `min by (namespace, job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
-				> on (namespace, job) group_left ()
-				(max by (namespace, job) (tidal_member_clock_max_drift_seconds) or {limit} * group by (namespace, job) (tidal_peer_clock_skew_seconds))`,
+			Note: "compares with all other clocks, because it takes a third clock to tell which of two is wrong. A member's own measurements count too, since the third member may not be scraped. The measurement error is half the round-trip time.",
+			Expr: `min by (namespace, job, peer) (` + clockSkew + `)
+				  > on (namespace, job) group_left () ` + maxDrift + `
+				unless on (namespace, job, peer) label_replace(
+				  tidal_member_info and on (namespace, job, instance) (
+				    ` + clockSkew + `
+				    <= on (namespace, job) group_left () ` + maxDrift + `),
+				  "peer", "$1", "member_id", "(.+)")`,
 			For:     "10m",
 			Summary: "The clock on {peer} in {{ $labels.job }} is off by {{ $value | humanizeDuration }}.",
 		}},
@@ -264,12 +268,16 @@ var memberSymptoms = []Symptom{
 			Label:   "cause: disk_full",
 			Summary: "The disk on the non-voter {member} is full. This affects its clients, but not quorum.",
 		}, {
-			Note: "replaces TidalRequestsFail for non-voters",
-			Expr: `sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
-				  / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
-				  and on (namespace, job, instance) tidal_member_role{role="non_voter"}`,
-			For:     "5m",
+			Note:    "replaces TidalRequestsFail for non-voters",
+			Expr:    eachNonVoter.failingExpr(),
+			For:     "1m",
 			Label:   "cause: requests_fail",
+			Summary: "{{ $value | humanizePercentage }} of the requests to the non-voter {member} are failing.",
+		}, {
+			Note:    "for non-voters of earlier releases, which do not export the check's counts",
+			Expr:    eachNonVoter.estimatedFailingExpr(),
+			For:     "5m",
+			Label:   "cause: requests_fail, source: http_counters",
 			Summary: "{{ $value | humanizePercentage }} of the requests to the non-voter {member} are failing.",
 		}},
 	},

@@ -37,6 +37,27 @@ var minorSymptoms = []Symptom{
 		Steps:   []string{"tidalctl faults list", "tidalctl heal --all"},
 	},
 	{
+		Name: "not_scraped", Severity: Ticket, Unit: MS, Limit: scrapeLimit,
+		measure: missedScrapes, from: upkeepOfMembers,
+		Title:   "Prometheus does not scrape a member",
+		Means:   "The member is running and Prometheus scrapes other members, but not this one. The alerts about this member cannot fire. While it is the leader, neither can those about fault tolerance, shard availability, write latency and the event hub. The cluster itself is unaffected, so doctor only warns.",
+		holds:   "no scrape target is missing",
+		asks:    "a scrape target is missing",
+		fails:   "Prometheus does not scrape {members}",
+		Command: "tidalctl explain not_scraped",
+		Steps: []string{
+			"add the member's metrics.bind address to the cluster's job in Prometheus",
+			"if it is already a target, check that metrics.bind is set on the member and that Prometheus can reach it",
+			"tidalctl doctor",
+		},
+		Alerts: []Alert{{
+			Note:    "TidalUnreachable covers a member that is down",
+			Expr:    peersNotScraped,
+			For:     "5m",
+			Summary: "Prometheus does not scrape {peer} in {{ $labels.job }}, so some alerts cannot fire.",
+		}},
+	},
+	{
 		Name: "request_errors", Severity: Warning, Unit: Percent, Limit: 1, // Any client can cause it.
 		measure: requestErrors,
 		Title:   "Clients are getting errors",

@@ -14,7 +14,8 @@ var pagingSymptoms = []Symptom{
 		Command: "tidalctl status",
 		Steps:   []string{"tidalctl status", "tidalctl wait --for=leader --timeout 2m"},
 		Alerts: []Alert{{
-			Expr:    `sum by (namespace, job) (tidal_replica_is_leader) == 0`,
+			Note:    "earlier releases export only the second metric, so their leader has to be scraped",
+			Expr:    `max by (namespace, job) (tidal_member_has_leader or tidal_replica_is_leader) == 0`,
 			For:     "15s",
 			Summary: "{{ $labels.job }} has no leader and is not accepting writes.",
 		}},
@@ -29,11 +30,14 @@ var pagingSymptoms = []Symptom{
 		Lead:    "To see which ones and why:",
 		Command: "tidalctl requests",
 		Alerts: []Alert{{
-			Expr: `sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
-				    unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
-				  / sum by (namespace, job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
-				    unless on (namespace, job, instance) tidal_member_role{role="non_voter"}) > 0.05`,
+			Expr:    allVoters.failingExpr(),
+			For:     "1m",
+			Summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.",
+		}, {
+			Note:    "for members of earlier releases, which do not export the check's counts",
+			Expr:    allVoters.estimatedFailingExpr(),
 			For:     "5m",
+			Label:   "source: http_counters",
 			Summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.",
 		}},
 	},
@@ -46,8 +50,9 @@ var pagingSymptoms = []Symptom{
 		passes:  "{value} {member|members} can fail",
 		Command: "tidalctl status",
 		Alerts: []Alert{{
-			Note:    "always fires for a cluster with one or two voters, or with shards.copies 1, so silence it there",
-			Expr:    `max by (namespace, job) (tidal_membership_spare_voters) == 0`,
+			Note: "always fires for a cluster with one or two voters, or with shards.copies 1, so silence it there",
+			Expr: `max by (namespace, job) (tidal_membership_spare_voters) == 0
+				  unless ` + leaderNotScraped,
 			For:     "5m",
 			Summary: "One more failure would stop writes to {{ $labels.job }} or leave a shard without a replica.",
 		}},
@@ -127,7 +132,7 @@ var pagingSymptoms = []Symptom{
 		}},
 	},
 	{
-		Name: "not_measured", Severity: Page, Unit: MS, Limit: 5 * minute,
+		Name: "not_measured", Severity: Page, Unit: MS, Limit: scrapeLimit,
 		measure: scrapes, from: upkeepOfMembers,
 		Title:   "Prometheus no longer scrapes any member",
 		Means:   "Prometheus scraped the cluster within the last day but has since stopped, so none of the cluster's other alerts can fire.",

@@ -261,7 +261,8 @@ var upkeepSymptoms = []Symptom{
 		Alerts: []Alert{{
 			Note: "only members that copy from MySQL export this metric, and only the leader polls",
 			Expr: `time() - max by (namespace, job) (tidal_events_poll_timestamp_seconds) > {limit} +
-				(max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))`,
+				(max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))
+				unless ` + leaderNotScraped,
 			For:     "2m",
 			Summary: "The event hub in {{ $labels.job }} has not read from MySQL for {{ $value | humanizeDuration }}, so its data is stale. See the leader's log for the reason.",
 		}},

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -71,6 +72,20 @@ func scrapes(s Input) measured {
 	return measured{value: m.value, certain: true, command: "tidalctl explain not_measured"}
 }
 
+// scrapeLimit is how long Prometheus may go without scraping a member.
+const scrapeLimit = 5 * minute
+
+// missedScrapes measures the longest time for which a member has run without being scraped. It passes if no member is
+// scraped, which is the subject of not_measured.
+func missedScrapes(s Input) measured {
+	if newest := scrapes(s).value; newest == nil || *newest > scrapeLimit {
+		return measured{passes: true, detail: "Prometheus does not scrape this cluster"}
+	}
+	m := worst(s, func(r api.Region) *int64 { return cmp.Or(r.Upkeep.ScrapeAgeMS, r.UptimeMS) })
+	m.minor = true
+	return m
+}
+
 // hubSource measures how overdue an event hub's leader is in polling MySQL.
 func hubSource(s Input) measured {
 	if !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Upkeep.HubSource != nil }) {
@@ -91,8 +106,8 @@ func hubSource(s Input) measured {
 }
 
 // failingMinutes counts how many of the last five minutes had an error rate above failedPercent. A single
-// rate over all five minutes would flag a quiet cluster for one election or drill, which the alert does not
-// do.
+// rate over all five minutes would flag a quiet cluster for one election or drill. The alerts make the same
+// calculation in failingExpr.
 func failingMinutes(s Input) measured {
 	m := measured{value: new(int64(0))}
 	var minutes [api.VitalsSeconds / 60]api.RequestCount

@@ -76,7 +76,7 @@ tests:
         alertname: TidalBackupAge
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: never, cronjob: tidal-backup}
-            exp_annotations: {summary: "The last backup in namespace never was saved 1d 3h 0m 0s ago. See the backup job's log for the reason.", command: "tidalctl backup save {store}"}
+            exp_annotations: {summary: "The last backup in namespace never was saved 1d 3h 0m 0s ago. See the backup job's log for the reason.", command: "tidalctl backup save STORE"}
 
   - name: of four followers, one works, one has no pod, one fetches nothing, and one was turned off
     interval: 1m
@@ -105,11 +105,11 @@ tests:
           - exp_labels: {severity: ticket, namespace: down}
             exp_annotations:
               summary: The cluster's log in namespace down is not being copied. See the output of the Deployment that runs backup follow for the reason.
-              command: tidalctl backup follow {store}
+              command: tidalctl backup follow STORE
           - exp_labels: {severity: ticket, namespace: stuck}
             exp_annotations:
               summary: The cluster's log in namespace stuck is not being copied. See the output of the Deployment that runs backup follow for the reason.
-              command: tidalctl backup follow {store}
+              command: tidalctl backup follow STORE
 
   - name: backups go on, were never announced, stop, or are known to one member only
     interval: 1m
@@ -151,19 +151,19 @@ tests:
           - exp_labels: {severity: ticket, source: follower, job: dead}
             exp_annotations:
               summary: "The backup store for dead is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
-              command: tidalctl backup follow {store}
+              command: tidalctl backup follow STORE
           - exp_labels: {severity: ticket, source: follower, job: unwritten}
             exp_annotations:
               summary: "The backup store for unwritten is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
-              command: tidalctl backup follow {store}
+              command: tidalctl backup follow STORE
           - exp_labels: {severity: ticket, source: follower, job: emptied}
             exp_annotations:
               summary: "The backup store for emptied is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
-              command: tidalctl backup follow {store}
+              command: tidalctl backup follow STORE
           - exp_labels: {severity: ticket, source: follower, job: tidal-backup-follow}
             exp_annotations:
               summary: "The backup store for tidal-backup-follow is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason."
-              command: tidalctl backup follow {store}
+              command: tidalctl backup follow STORE
 
   - name: a is cut off, and b and c are connected to each other; then c fails too
     interval: 1m
@@ -221,7 +221,7 @@ tests:
       - eval_time: 25m
         alertname: TidalRequestsFail
         exp_alerts:
-          - exp_labels: {severity: page, job: tidal}
+          - exp_labels: {severity: page, job: tidal, source: http_counters}
             exp_annotations: {summary: "10% of the requests to tidal are failing.", command: tidalctl requests}
 
   - name: the clock of member 2 is wrong, so member 2 measures that all others are
@@ -457,7 +457,7 @@ tests:
           - exp_labels: {job: j, instance: slow, group: "0", severity: ticket}
             exp_annotations:
               summary: sa-east (version 0.2.0) is 7000 entries behind, so reads from it are stale.
-              command: tidalctl why {member}
+              command: tidalctl why sa-east
 
   - name: the trouble of a non-voter is a ticket, and that of a voter a page; old runs a version that exports no role
     interval: 1m
@@ -486,7 +486,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: edge, cause: disk_full}
             exp_annotations: {summary: "The disk on the non-voter sa-east (version 0.2.0) is full. This affects its clients, but not quorum.", command: tidalctl status}
-          - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail}
+          - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail, source: http_counters}
             exp_annotations: {summary: "50% of the requests to the non-voter sa-east (version 0.2.0) are failing.", command: tidalctl status}
 
   - name: a is stuck, b is slow, c is slow and stuck in turns, and d is stuck only for a moment
@@ -502,14 +502,14 @@ tests:
         alertname: TidalStuckMember
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: a, stage: apply}
-            exp_annotations: {summary: "a is stuck at the apply stage of the write path.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "a is stuck at the apply stage of the write path.", command: "tidalctl why NAME"}
       - eval_time: 6m
         alertname: TidalSlowMember
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: b, stage: sync}
-            exp_annotations: {summary: "b is much slower than the other members at the sync stage of the write path.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "b is much slower than the other members at the sync stage of the write path.", command: "tidalctl why NAME"}
           - exp_labels: {severity: ticket, job: j, instance: c, stage: replicate}
-            exp_annotations: {summary: "c is much slower than the other members at the replicate stage of the write path.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "c is much slower than the other members at the replicate stage of the write path.", command: "tidalctl why NAME"}
 
   - name: a member whose links flap, one that is blamed for links that are down, and one without free connections
     interval: 1m
@@ -523,7 +523,7 @@ tests:
         alertname: TidalKeepsFailing
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: a}
-            exp_annotations: {summary: "a or its links have failed 5 times within minutes.", command: "tidalctl why {member}"}
+            exp_annotations: {summary: "a or its links have failed 5 times within minutes.", command: "tidalctl why NAME"}
       - eval_time: 12m
         alertname: TidalUnreachable
         exp_alerts:
@@ -584,3 +584,175 @@ tests:
           - exp_labels: {severity: ticket, job: j, instance: a}
             exp_annotations: {summary: "a failed to create a snapshot within the last hour.", command: tidalctl explain snapshot_fails}
       - {eval_time: 90m, alertname: TidalSnapshotFails}
+
+  - name: the leader c is not scraped, and later fails with no successor; b runs an earlier release
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_info{job="j", instance="a", member="a", member_id="1"}', values: '1x30'}
+      - {series: 'tidal_member_info{job="j", instance="b", member="b", member_id="2"}', values: '1x30'}
+      - {series: 'tidal_peer_info{job="j", instance="a", peer="3", peer_name="c"}', values: '1x30'}
+      - {series: 'tidal_peer_connected{job="j", instance="a", peer="2"}', values: '1x30'}
+      - {series: 'tidal_peer_connected{job="j", instance="a", peer="3"}', values: '1x15 0x14'}
+      - {series: 'tidal_member_has_leader{job="j", instance="a"}', values: '1x15 0x14'}
+      - {series: 'tidal_replica_is_leader{job="j", instance="a", group="0"}', values: '0x30'}
+      - {series: 'tidal_replica_is_leader{job="j", instance="b", group="0"}', values: '0x30'}
+      - {series: 'tidal_membership_spare_voters{job="j", instance="a"}', values: '0x30'}
+      - {series: 'tidal_membership_spare_voters{job="j", instance="b"}', values: '0x30'}
+      - {series: 'tidal_events_poll_timestamp_seconds{job="j", instance="a"}', values: '0x30'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: TidalNoLeader}
+      - {eval_time: 10m, alertname: TidalNoneToSpare}
+      - {eval_time: 10m, alertname: TidalHubNotCopied}
+      - eval_time: 10m
+        alertname: TidalNotScraped
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, peer: "3"}
+            exp_annotations: {summary: "Prometheus does not scrape c in j, so some alerts cannot fire.", command: tidalctl explain not_scraped}
+      - eval_time: 17m
+        alertname: TidalNoLeader
+        exp_alerts:
+          - exp_labels: {severity: page, job: j}
+            exp_annotations: {summary: "j has no leader and is not accepting writes.", command: tidalctl status}
+      - {eval_time: 17m, alertname: TidalNotScraped}
+      - eval_time: 20m
+        alertname: TidalHubNotCopied
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j}
+            exp_annotations: {summary: "The event hub in j has not read from MySQL for 20m 0s, so its data is stale. See the leader's log for the reason.", command: tidalctl fleet status}
+
+  - name: during an upgrade, the leader runs an earlier release, and the upgraded member is cut off
+    interval: 1m
+    input_series:
+      - {series: 'tidal_replica_is_leader{job="j", instance="old", group="0"}', values: '1x10'}
+      - {series: 'tidal_membership_spare_voters{job="j", instance="old"}', values: '0x10'}
+      - {series: 'tidal_replica_is_leader{job="j", instance="new", group="0"}', values: '0x10'}
+      - {series: 'tidal_member_has_leader{job="j", instance="new"}', values: '0x10'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: TidalNoLeader}
+      - eval_time: 8m
+        alertname: TidalNoneToSpare
+        exp_alerts:
+          - exp_labels: {severity: page, job: j}
+            exp_annotations: {summary: "One more failure would stop writes to j or leave a shard without a replica.", command: tidalctl status}
+
+  - name: the clock of b is wrong, and only the unscraped member 3 agrees with a
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_info{job="j", instance="a", member="a", member_id="1"}', values: '1x20'}
+      - {series: 'tidal_member_info{job="j", instance="b", member="b", member_id="2"}', values: '1x20'}
+      - {series: 'tidal_peer_clock_skew_seconds{job="j", instance="a", peer="2"}', values: '3x20'}
+      - {series: 'tidal_peer_clock_skew_seconds{job="j", instance="a", peer="3"}', values: '0x20'}
+      - {series: 'tidal_peer_clock_skew_seconds{job="j", instance="b", peer="1"}', values: '-3x20'}
+      - {series: 'tidal_peer_clock_skew_seconds{job="j", instance="b", peer="3"}', values: '-3x20'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: TidalClockSkew
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, peer: "2"}
+            exp_annotations: {summary: "The clock on member 2 in j is off by 3s.", command: tidalctl explain clock_skew}
+
+  - name: the backup follower may be fetching the log from a member that is not scraped
+    interval: 1m
+    input_series:
+      - {series: 'kube_deployment_spec_replicas{namespace="shop", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'kube_deployment_status_replicas_available{namespace="shop", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'tidal_member_info{job="j", instance="a", namespace="shop", member_id="1"}', values: '1x20'}
+      - {series: 'tidal_peer_connected{job="j", instance="a", namespace="shop", peer="2"}', values: '1x20'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: TidalRecoveryPoint}
+
+  - name: requests fail in two of five minutes and then in three; the HTTP counters of these members are ignored
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_role{job="j", instance="edge", role="non_voter"}', values: '1x10'}
+      - {series: 'tidal_member_recent_requests{job="j", instance="a", minutes_ago="0"}', values: '100x10'}
+      - {series: 'tidal_member_recent_failed_requests{job="j", instance="a", minutes_ago="0"}', values: '30x10'}
+      - {series: 'tidal_member_recent_requests{job="j", instance="a", minutes_ago="3"}', values: '100x10'}
+      - {series: 'tidal_member_recent_failed_requests{job="j", instance="a", minutes_ago="3"}', values: '30x10'}
+      - {series: 'tidal_member_recent_requests{job="j", instance="a", minutes_ago="2"}', values: '100x10'}
+      - {series: 'tidal_member_recent_failed_requests{job="j", instance="a", minutes_ago="2"}', values: '0x4 30x5'}
+      - {series: 'tidal_member_recent_requests{job="j", instance="edge", minutes_ago="0"}', values: '100x10'}
+      - {series: 'tidal_member_recent_failed_requests{job="j", instance="edge", minutes_ago="0"}', values: '50x10'}
+      - {series: 'tidal_member_recent_requests{job="j", instance="edge", minutes_ago="1"}', values: '100x10'}
+      - {series: 'tidal_member_recent_failed_requests{job="j", instance="edge", minutes_ago="1"}', values: '50x10'}
+      - {series: 'tidal_member_recent_requests{job="j", instance="edge", minutes_ago="2"}', values: '100x10'}
+      - {series: 'tidal_member_recent_failed_requests{job="j", instance="edge", minutes_ago="2"}', values: '50x10'}
+      - {series: 'tidal_httpd_requests_total{job="j", instance="a", route="GET /feed", status="429"}', values: '0+60x10'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: TidalRequestsFail}
+      - eval_time: 10m
+        alertname: TidalRequestsFail
+        exp_alerts:
+          - exp_labels: {severity: page, job: j}
+            exp_annotations: {summary: "30% of the requests to j are failing.", command: tidalctl requests}
+      - eval_time: 4m
+        alertname: TidalNonVoterReads
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail}
+            exp_annotations: {summary: "50% of the requests to the non-voter edge are failing.", command: tidalctl status}
+
+  - name: on an earlier release, rate-limited requests count, and a member's attempts to join do not
+    interval: 1m
+    input_series:
+      - {series: 'tidal_httpd_requests_total{job="limited", instance="a", route="GET /feed", status="429"}', values: '0+60x20'}
+      - {series: 'tidal_httpd_requests_total{job="limited", instance="a", route="GET /feed", status="200"}', values: '0+20x20'}
+      - {series: 'tidal_httpd_requests_total{job="joining", instance="a", route="POST /cluster/join", status="503"}', values: '0+60x20'}
+      - {series: 'tidal_httpd_requests_total{job="joining", instance="a", route="GET /feed", status="200"}', values: '0+20x20'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: TidalRequestsFail
+        exp_alerts:
+          - exp_labels: {severity: page, job: limited, source: http_counters}
+            exp_annotations: {summary: "75% of the requests to limited are failing.", command: tidalctl requests}
+
+  - name: a command contains the member's name
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_info{job="j", instance="a", member="us-east", version="0.7.0"}', values: '1x5'}
+      - {series: 'tidal_member_progress_condition{job="j", instance="a", stage="sync"}', values: '2x5'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TidalStuckMember
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a, stage: sync}
+            exp_annotations: {summary: "us-east (version 0.7.0) is stuck at the sync stage of the write path.", command: tidalctl why us-east}
+
+  - name: replicas have diverged, and writes wait in an outbox
+    interval: 1m
+    input_series:
+      - {series: 'tidal_replica_divergence_unresolved{job="j", instance="a"}', values: '1x10'}
+      - {series: 'tidal_outbox_oldest_seconds{job="j", instance="a"}', values: '120x10'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: TidalUnresolved
+        exp_alerts:
+          - exp_labels: {severity: page, job: j}
+            exp_annotations: {summary: "The members of j have different data, and no majority agrees.", command: tidalctl verify}
+      - eval_time: 8m
+        alertname: TidalWritesQueued
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a}
+            exp_annotations: {summary: "a has acknowledged writes that have not reached the leader for 2m 0s.", command: tidalctl explain writes_queued}
+
+  - name: a lasting failure pages in its third minute, as doctor does, and one that spans two minutes does not
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_recent_requests{job="lasting", minutes_ago="0"}', values: '100x5'}
+      - {series: 'tidal_member_recent_failed_requests{job="lasting", minutes_ago="0"}', values: '50x5'}
+      - {series: 'tidal_member_recent_requests{job="lasting", minutes_ago="1"}', values: '100x5'}
+      - {series: 'tidal_member_recent_failed_requests{job="lasting", minutes_ago="1"}', values: '0 50x4'}
+      - {series: 'tidal_member_recent_requests{job="lasting", minutes_ago="2"}', values: '100x5'}
+      - {series: 'tidal_member_recent_failed_requests{job="lasting", minutes_ago="2"}', values: '0 0 50x3'}
+      - {series: 'tidal_member_recent_requests{job="brief", minutes_ago="0"}', values: '100x5'}
+      - {series: 'tidal_member_recent_failed_requests{job="brief", minutes_ago="0"}', values: '50 50 0x3'}
+      - {series: 'tidal_member_recent_requests{job="brief", minutes_ago="1"}', values: '100x5'}
+      - {series: 'tidal_member_recent_failed_requests{job="brief", minutes_ago="1"}', values: '0 50 50 0x2'}
+      - {series: 'tidal_member_recent_requests{job="brief", minutes_ago="2"}', values: '100x5'}
+      - {series: 'tidal_member_recent_failed_requests{job="brief", minutes_ago="2"}', values: '0 0 50 50 0 0'}
+    alert_rule_test:
+      - {eval_time: 105s, alertname: TidalRequestsFail}
+      - eval_time: 2m
+        alertname: TidalRequestsFail
+        exp_alerts:
+          - exp_labels: {severity: page, job: lasting}
+            exp_annotations: {summary: "50% of the requests to lasting are failing.", command: tidalctl requests}

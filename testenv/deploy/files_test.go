@@ -44,7 +44,7 @@ func decode(t *testing.T, name string, v any) {
 // rule is one alert.
 type rule struct {
 	Alert, Expr string
-	Labels      struct{ Severity string }
+	Labels      map[string]string
 	Annotations struct{ Summary, Command string }
 }
 
@@ -148,8 +148,8 @@ func TestAlerts_AreChecksOfTheDoctor(t *testing.T) {
 		c, ok := checks[r.Alert]
 		if !ok {
 			t.Errorf("%s has no check in ctl/doctor", r.Alert)
-		} else if c.Severity != r.Labels.Severity || c.Command != r.Annotations.Command {
-			t.Errorf("%s is %s, %q; the check %s is %s, %q", r.Alert, r.Labels.Severity, r.Annotations.Command, c.Name, c.Severity, c.Command)
+		} else if c.Severity != r.Labels["severity"] || c.Command != r.Annotations.Command {
+			t.Errorf("%s is %s, %q; the check %s is %s, %q", r.Alert, r.Labels["severity"], r.Annotations.Command, c.Name, c.Severity, c.Command)
 		}
 	}
 }

@@ -33,10 +33,12 @@ groups:
   - name: tidal
     rules:`
 
-// Prometheus templates that look up member names for alert summaries.
+// Prometheus templates that look up member names for alert annotations.
 const (
 	memberName = `{{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}`
+	memberArgument = `{{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }}{{ else }}NAME{{ end }}`
 	peerName = `{{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}`
 )
@@ -71,14 +73,6 @@ func render() (map[string]string, error) {
 	}, err
 }
 
-func alertName(s doctor.Symptom) string {
-	name := "Tidal"
-	for word := range strings.SplitSeq(s.Name, "_") {
-		name += strings.ToUpper(word[:1]) + word[1:]
-	}
-	return name
-}
-
 func rules() string {
 	lines := []string{rulesHeader}
 	for _, s := range doctor.Symptoms() {
@@ -90,7 +84,7 @@ func rules() string {
 			"\t", "", "\n", "\n          ")
 
 		for _, a := range s.Alerts {
-			first := "      - alert: " + alertName(s)
+			first := "      - alert: " + s.AlertName()
 			if a.Note != "" {
 				first += "   # " + a.Note
 			}
@@ -108,11 +102,20 @@ func rules() string {
 				"        annotations:",
 				"          summary: >-",
 				"            "+fill.Replace(a.Summary),
-				"          command: "+s.Command,
+				"          command: "+alertCommand(s.Command),
 				"")
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// alertCommand returns the YAML value of an alert's command annotation. Prometheus can look up a member's name, but no
+// metric names the backup store.
+func alertCommand(command string) string {
+	if strings.Contains(command, "{member}") {
+		command = ">-\n            " + strings.ReplaceAll(command, "{member}", memberArgument)
+	}
+	return generic(command, "")
 }
 
 // generic replaces the placeholders in text with generic values for use in documentation.
@@ -164,7 +167,7 @@ func checkRows() (rows string) {
 
 		severity := s.Severity
 		if len(s.Alerts) > 0 {
-			severity += ", `" + alertName(s) + "`"
+			severity += ", `" + s.AlertName() + "`"
 		}
 
 		steps := "`" + s.Command + "`"

@@ -7,9 +7,9 @@
 groups:
   - name: tidal
     rules:
-      - alert: TidalNoLeader
+      - alert: TidalNoLeader   # earlier releases export only the second metric, so their leader has to be scraped
         expr: |
-          sum by (namespace, job) (tidal_replica_is_leader) == 0
+          max by (namespace, job) (tidal_member_has_leader or tidal_replica_is_leader) == 0
         for: 15s
         labels: {severity: page}
         annotations:
@@ -19,12 +19,32 @@ groups:
 
       - alert: TidalRequestsFail
         expr: |
-          sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
-              unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
-            / sum by (namespace, job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
-              unless on (namespace, job, instance) tidal_member_role{role="non_voter"}) > 0.05
-        for: 5m
+          sum by (namespace, job) (tidal_member_recent_failed_requests unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+            / sum by (namespace, job) (tidal_member_recent_requests unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+          and (
+            count by (namespace, job) (
+              100 * sum by (namespace, job, minutes_ago) (tidal_member_recent_failed_requests unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+              > 5 * sum by (namespace, job, minutes_ago) (tidal_member_recent_requests unless on (namespace, job, instance) tidal_member_role{role="non_voter"})) > 2
+            or count by (namespace, job) (
+              100 * sum by (namespace, job, minutes_ago) (tidal_member_recent_failed_requests{minutes_ago=~"[0-1]"} unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+              > 5 * sum by (namespace, job, minutes_ago) (tidal_member_recent_requests unless on (namespace, job, instance) tidal_member_role{role="non_voter"})) == 2)
+        for: 1m
         labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.
+          command: tidalctl requests
+
+      - alert: TidalRequestsFail   # for members of earlier releases, which do not export the check's counts
+        expr: |
+          sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"429|5..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
+              unless on (namespace, job, instance) tidal_member_role{role="non_voter"}
+              unless on (namespace, job, instance) tidal_member_recent_requests)
+            / sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"429|[235]..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
+              unless on (namespace, job, instance) tidal_member_role{role="non_voter"}
+              unless on (namespace, job, instance) tidal_member_recent_requests) > 5 / 100
+        for: 5m
+        labels: {severity: page, source: http_counters}
         annotations:
           summary: >-
             {{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.
@@ -33,6 +53,7 @@ groups:
       - alert: TidalNoneToSpare   # always fires for a cluster with one or two voters, or with shards.copies 1, so silence it there
         expr: |
           max by (namespace, job) (tidal_membership_spare_voters) == 0
+            unless (max by (namespace, job) (tidal_member_has_leader) == 1 unless max by (namespace, job) (tidal_replica_is_leader) == 1)
         for: 5m
         labels: {severity: page}
         annotations:
@@ -134,7 +155,9 @@ groups:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is stuck at the {{ $labels.stage }} stage of the write path.
-          command: tidalctl why {member}
+          command: >-
+            tidalctl why {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }}{{ else }}NAME{{ end }}
 
       - alert: TidalSlowMember   # also covers a member that alternates between slow and stuck
         expr: |
@@ -145,7 +168,9 @@ groups:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is much slower than the other members at the {{ $labels.stage }} stage of the write path.
-          command: tidalctl why {member}
+          command: >-
+            tidalctl why {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }}{{ else }}NAME{{ end }}
 
       - alert: TidalRestartsOften   # counts only the restarts that a scrape has observed
         expr: |
@@ -166,7 +191,9 @@ groups:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} or its links have failed {{ $value }} times within minutes.
-          command: tidalctl why {member}
+          command: >-
+            tidalctl why {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }}{{ else }}NAME{{ end }}
 
       - alert: TidalConnectionsFull
         expr: |
@@ -210,11 +237,15 @@ groups:
             The replicas of a shard in {{ $labels.job }} differ.
           command: tidalctl verify
 
-      - alert: TidalClockSkew   # compares with all other clocks, because it takes a third clock to tell which of two is wrong. The measurement error is half the round-trip time.
+      - alert: TidalClockSkew   # compares with all other clocks, because it takes a third clock to tell which of two is wrong. A member's own measurements count too, since the third member may not be scraped. The measurement error is half the round-trip time.
         expr: |
           min by (namespace, job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
-          > on (namespace, job) group_left ()
-          (max by (namespace, job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (namespace, job) (tidal_peer_clock_skew_seconds))
+            > on (namespace, job) group_left () (max by (namespace, job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (namespace, job) (tidal_peer_clock_skew_seconds))
+          unless on (namespace, job, peer) label_replace(
+            tidal_member_info and on (namespace, job, instance) (
+              abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds)
+              <= on (namespace, job) group_left () (max by (namespace, job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (namespace, job) (tidal_peer_clock_skew_seconds))),
+            "peer", "$1", "member_id", "(.+)")
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -232,7 +263,9 @@ groups:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value }} entries behind, so reads from it are stale.
-          command: tidalctl why {member}
+          command: >-
+            tidalctl why {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }}{{ else }}NAME{{ end }}
 
       - alert: TidalNonVoterReads   # replaces TidalDiskFull for non-voters
         expr: |
@@ -247,11 +280,33 @@ groups:
 
       - alert: TidalNonVoterReads   # replaces TidalRequestsFail for non-voters
         expr: |
-          sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
-            / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
-            and on (namespace, job, instance) tidal_member_role{role="non_voter"}
-        for: 5m
+          sum by (namespace, job, instance) (tidal_member_recent_failed_requests and on (namespace, job, instance) tidal_member_role{role="non_voter"})
+            / sum by (namespace, job, instance) (tidal_member_recent_requests and on (namespace, job, instance) tidal_member_role{role="non_voter"})
+          and (
+            count by (namespace, job, instance) (
+              100 * sum by (namespace, job, instance, minutes_ago) (tidal_member_recent_failed_requests and on (namespace, job, instance) tidal_member_role{role="non_voter"})
+              > 5 * sum by (namespace, job, instance, minutes_ago) (tidal_member_recent_requests and on (namespace, job, instance) tidal_member_role{role="non_voter"})) > 2
+            or count by (namespace, job, instance) (
+              100 * sum by (namespace, job, instance, minutes_ago) (tidal_member_recent_failed_requests{minutes_ago=~"[0-1]"} and on (namespace, job, instance) tidal_member_role{role="non_voter"})
+              > 5 * sum by (namespace, job, instance, minutes_ago) (tidal_member_recent_requests and on (namespace, job, instance) tidal_member_role{role="non_voter"})) == 2)
+        for: 1m
         labels: {severity: ticket, cause: requests_fail}
+        annotations:
+          summary: >-
+            {{ $value | humanizePercentage }} of the requests to the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are failing.
+          command: tidalctl status
+
+      - alert: TidalNonVoterReads   # for non-voters of earlier releases, which do not export the check's counts
+        expr: |
+          sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"429|5..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
+              and on (namespace, job, instance) tidal_member_role{role="non_voter"}
+              unless on (namespace, job, instance) tidal_member_recent_requests)
+            / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"429|[235]..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
+              and on (namespace, job, instance) tidal_member_role{role="non_voter"}
+              unless on (namespace, job, instance) tidal_member_recent_requests) > 5 / 100
+        for: 5m
+        labels: {severity: ticket, cause: requests_fail, source: http_counters}
         annotations:
           summary: >-
             {{ $value | humanizePercentage }} of the requests to the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
@@ -398,6 +453,7 @@ groups:
         expr: |
           time() - max by (namespace, job) (tidal_events_poll_timestamp_seconds) > 60 +
           (max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))
+          unless (max by (namespace, job) (tidal_member_has_leader) == 1 unless max by (namespace, job) (tidal_replica_is_leader) == 1)
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -413,21 +469,23 @@ groups:
         annotations:
           summary: >-
             The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. See the backup job's log for the reason.
-          command: tidalctl backup save {store}
+          command: tidalctl backup save STORE
 
-      - alert: TidalRecoveryPoint   # for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log
+      - alert: TidalRecoveryPoint   # for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log; a member that is not scraped may be sending it
         expr: |
           max by (namespace) (kube_deployment_spec_replicas{deployment="tidal-backup-follow"}) > 0
           and on (namespace) (
             max by (namespace) (kube_deployment_status_replicas_available{deployment="tidal-backup-follow"}) == 0
             or count by (namespace) (tidal_member_info)
-              unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0)
+              unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0
+              unless on (namespace) (group by (namespace, job, peer) (tidal_peer_connected == 1)
+            unless on (namespace, job, peer) label_replace(tidal_member_info, "peer", "$1", "member_id", "(.+)")))
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: >-
             The cluster's log in namespace {{ $labels.namespace }} is not being copied. See the output of the Deployment that runs backup follow for the reason.
-          command: tidalctl backup follow {store}
+          command: tidalctl backup follow STORE
 
       - alert: TidalRecoveryPoint   # for any backup follower that runs with --metrics-addr; a sample may be a minute old. The value ages in the same way whether the follower is dead or cannot write. After a day, a missing follower can only be detected by its job name, which should therefore end with tidal-backup-follow.
         expr: |
@@ -438,7 +496,7 @@ groups:
         annotations:
           summary: >-
             The backup store for {{ $labels.job }} is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason.
-          command: tidalctl backup follow {store}
+          command: tidalctl backup follow STORE
 
       - alert: TidalBackupsStopped   # a member that has missed a report fetches it from the others within 5 minutes
         expr: |
@@ -459,3 +517,15 @@ groups:
           summary: >-
             The backup follower for {{ $labels.job }} has stopped or cannot copy the log.
           command: tidalctl explain backups_stopped
+
+      - alert: TidalNotScraped   # TidalUnreachable covers a member that is down
+        expr: |
+          group by (namespace, job, peer) (tidal_peer_connected == 1)
+            unless on (namespace, job, peer) label_replace(tidal_member_info, "peer", "$1", "member_id", "(.+)")
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            Prometheus does not scrape {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }} in {{ $labels.job }}, so some alerts cannot fire.
+          command: tidalctl explain not_scraped
