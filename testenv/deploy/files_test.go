@@ -48,6 +48,12 @@ type rule struct {
 	Annotations struct{ Summary, Command string }
 }
 
+// command returns the rule's command as its symptom has it, with placeholders for the member and the store.
+func (r rule) command() string {
+	command := regexp.MustCompile(`\{\{ with .*\{\{ end \}\}`).ReplaceAllString(r.Annotations.Command, "{member}")
+	return strings.ReplaceAll(command, "STORE", "{store}")
+}
+
 func alerts(t *testing.T) []rule {
 	t.Helper()
 	var doc struct{ Groups []struct{ Rules []rule } }
@@ -113,7 +119,7 @@ func TestAlerts_NameCommands(t *testing.T) {
 		commands[c.Name] = c.Command
 	}
 	for _, r := range alerts(t) {
-		commands[r.Alert] = r.Annotations.Command
+		commands[r.Alert] = r.command()
 	}
 	for where, command := range commands {
 		io, _, _ := iostreams.Test()
@@ -138,17 +144,13 @@ func TestAlerts_AreChecksOfTheDoctor(t *testing.T) {
 	t.Parallel()
 	checks := map[string]doctor.Symptom{}
 	for _, c := range doctor.Symptoms() {
-		name := "Tidal"
-		for word := range strings.SplitSeq(c.Name, "_") {
-			name += strings.ToUpper(word[:1]) + word[1:]
-		}
-		checks[name] = c
+		checks[c.AlertName()] = c
 	}
 	for _, r := range alerts(t) {
 		c, ok := checks[r.Alert]
 		if !ok {
 			t.Errorf("%s has no check in ctl/doctor", r.Alert)
-		} else if c.Severity != r.Labels["severity"] || c.Command != r.Annotations.Command {
+		} else if c.Severity != r.Labels["severity"] || c.Command != r.command() {
 			t.Errorf("%s is %s, %q; the check %s is %s, %q", r.Alert, r.Labels["severity"], r.Annotations.Command, c.Name, c.Severity, c.Command)
 		}
 	}
