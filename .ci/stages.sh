@@ -356,6 +356,7 @@ first_seeds_of_blocks() { seq "$CI_SEED" 100 $((CI_SEED + 400)) | slice; }
 
 stage_operator() {
   local blocks first failed=0
+  debian prometheus
   if ! deep; then
     soak -skip "Soak|Crossing" ./testenv/operator -seeds 3
     return

@@ -25,11 +25,12 @@ func (c *cluster) checkMetrics() {
 	var disagreement string
 	agrees := func() bool {
 		before := c.status()
-		highest := c.scrape()
+		pages := c.scrapePages()
 		after := c.status()
 		disagreement = ""
 		if sameVerdict(before, after) {
-			disagreement = compareMetrics(highest, after)
+			disagreement = compareMetrics(highestValues(pages), after)
+			c.observe(pages, before, after)
 		}
 		return disagreement == ""
 	}
@@ -59,17 +60,27 @@ func compareMetrics(highest map[string]int, s kit.Judged) string {
 	return ""
 }
 
-// scrape returns the highest value of each metric on the members that the operator can reach. It fails if one of them does not
+// scrape returns the highest value of each metric on the members that the operator can reach.
+func (c *cluster) scrape() map[string]int { return highestValues(c.scrapePages()) }
+
+// scrapePages returns the metrics of the members that the operator can reach, by member name. It fails if one of them does not
 // respond, because the metrics of a sick member matter most.
-func (c *cluster) scrape() map[string]int {
-	highest := map[string]int{}
+func (c *cluster) scrapePages() map[string]string {
+	pages := map[string]string{}
 	for _, m := range c.visible() {
 		r := c.request(http.MethodGet, "http://"+m.Metrics+"/metrics", nil)
 		if !r.succeeded() {
 			c.fail("%s runs, and a scrape of its metrics gives %d", m.name, r.status)
 		}
+		pages[m.name] = string(r.body)
+	}
+	return pages
+}
 
-		for line := range strings.Lines(string(r.body)) {
+func highestValues(pages map[string]string) map[string]int {
+	highest := map[string]int{}
+	for _, page := range pages {
+		for line := range strings.Lines(page) {
 			fields := strings.Fields(line)
 			if len(fields) < 2 {
 				continue

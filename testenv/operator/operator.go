@@ -62,6 +62,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 				continue
 			}
 			c.checkCured(s)
+			c.compareAlerts()
 			return codes
 		}
 		next := c.adviceOf(s)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"os/exec"
 	"slices"
 	"testing"
 
@@ -66,6 +67,17 @@ func TestOperator_CuresTheReportedIncidents(t *testing.T) {
 				t.Errorf("the advice was %v, want %q", codes, want)
 			}
 		})
+	}
+}
+
+// Every incident compares the alerts with their checks. These few also run in the short CI run, and report a missing promtool.
+func TestOperator_AlertsAgreeWithTheirChecks(t *testing.T) {
+	testenv.Slow(t)
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not installed")
+	}
+	for _, name := range []string{"CutOffEndpoint", "OperatorWithMinority", "FullFollower", "BrokenKeyFile"} {
+		t.Run(name, func(t *testing.T) { simulate(t, reported[name].Incident) })
 	}
 }
 

@@ -1,0 +1,210 @@
+package operator
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const rulesFile = "../../deploy/prometheus/rules.yaml"
+
+// broaderChecks are the checks that can fail while the expressions of their alerts have no result, with the reason. For all
+// other checks, the comparison works in both directions.
+var broaderChecks = map[string]string{
+	"restarts_often":      "the alert needs a history of scrapes",
+	"snapshot_fails":      "the alert needs a history of scrapes",
+	"disk_fills_in_a_day": "the alert needs a history of scrapes",
+	"non_voter_reads":     "the check includes non-voters that are down or behind, which have other alerts",
+	"behind":              "the check includes a lag in seconds, which the alerts report as a slow or stuck member",
+}
+
+// relatedChecks lists, by check, the other checks under which doctor and Prometheus may file the same problem. Doctor
+// combines the reports of all members, whereas a member's metrics have only its own view. The check's alert may fire if a
+// related check fails, and the alert of a related check may stand in for it.
+var relatedChecks = map[string][]string{
+	"unreachable":   {"non_voter_reads", "slow_link", "slow_member", "stuck_member", "keeps_failing"},
+	"keeps_failing": {"restarts_often", "non_voter_reads"},
+	"stuck_member":  {"slow_member", "unreachable"},
+	"slow_member":   {"stuck_member", "unreachable"},
+	"writes_slow":   {"stuck_member"},
+	"shard_short":   {"unreachable"},
+}
+
+// An observation is a scrape, and what the alerts have to conclude from it.
+type observation struct {
+	name  string            // becomes the job label
+	pages map[string]string // by member name
+	fires map[string]bool   // by check; a check is absent if either result is acceptable
+}
+
+// observe records a scrape that was taken between two statuses. It also records the scrape without the leader, where an alert
+// may miss a problem but must not invent one, and where the missing target has to be reported.
+func (c *cluster) observe(pages map[string]string, before, after kit.Judged) {
+	fires := map[string]bool{}
+	for _, s := range doctor.Symptoms() {
+		switch {
+		case fails(s, before) && fails(s, after) && broaderChecks[s.Name] == "":
+			fires[s.Name] = true
+		case forbidsAlert(s, before) && forbidsAlert(s, after):
+			fires[s.Name] = false
+		}
+	}
+	// The members do not take these requests for Prometheus scrapes, so the check has nothing to measure.
+	delete(fires, "not_scraped")
+
+	name := fmt.Sprintf("%.1fs", time.Since(c.began).Seconds())
+	c.observed = append(c.observed, observation{name, pages, fires})
+	if after.Leader == nil || pages[*after.Leader] == "" || !hasFollower(after, pages) {
+		return
+	}
+
+	partial := observation{name + " without the leader", maps.Clone(pages), maps.Clone(fires)}
+	delete(partial.pages, *after.Leader)
+	maps.DeleteFunc(partial.fires, func(_ string, fires bool) bool { return fires })
+	if after.Verdict.Healthy {
+		partial.fires["not_scraped"] = true
+	}
+	c.observed = append(c.observed, partial)
+}
+
+func fails(s doctor.Symptom, status kit.Judged) bool {
+	return s.Check(doctor.Input{Status: status.Status}).Bad()
+}
+
+// forbidsAlert reports whether a result of the symptom's alert expression would contradict the status.
+func forbidsAlert(s doctor.Symptom, status kit.Judged) bool {
+	f := s.Check(doctor.Input{Status: status.Status})
+	if f.OK == nil || f.Bad() {
+		return false
+	}
+	if (s.Name == "requests_fail" || s.Name == "non_voter_reads") && slices.ContainsFunc(status.Regions, failedLastMinute) {
+		return false // The request alerts become pending a minute before their checks fail.
+	}
+	return !slices.ContainsFunc(relatedChecks[s.Name], func(name string) bool { return fails(doctor.Named(name), status) })
+}
+
+// failedLastMinute reports whether requests to the member failed in the minute before the current one.
+func failedLastMinute(r api.Region) bool {
+	return r.Upkeep != nil && len(r.Upkeep.Minutes) > 1 && r.Upkeep.Minutes[1].Failed > 0
+}
+
+// hasFollower reports whether pages includes a member that follows the leader. Without one, Prometheus cannot tell an
+// unscraped leader from a missing one.
+func hasFollower(s kit.Judged, pages map[string]string) bool {
+	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
+		return pages[r.Name] != "" && r.Reachable && !r.IsLeader && !r.Partitioned && !r.IsUnready()
+	})
+}
+
+// compareAlerts evaluates the shipped rules on all observations in one run of promtool, and fails if an alert disagrees with its
+// check. It ignores the rules' "for" clauses, since the checks have none.
+func (c *cluster) compareAlerts() {
+	if _, err := exec.LookPath("promtool"); err != nil {
+		c.note("promtool is not installed, so the alerts are not compared with their checks")
+		return
+	}
+
+	type object = map[string]any
+	expressions := c.alertExpressions()
+	used := strings.Join(slices.Concat(slices.Collect(maps.Values(expressions))...), " ")
+	var input []object
+	for _, o := range c.observed {
+		for series, value := range o.series(used) {
+			input = append(input, object{"series": series, "values": value})
+		}
+	}
+
+	// Each query returns the disagreements, so promtool expects no samples and prints those that it gets.
+	var queries []object
+	for _, s := range doctor.Symptoms() {
+		if len(s.Alerts) == 0 {
+			continue
+		}
+		own := expressions[s.AlertName()]
+		covering := slices.Clone(own)
+		for _, name := range relatedChecks[s.Name] {
+			covering = append(covering, expressions[doctor.Named(name).AlertName()]...)
+		}
+		query := fmt.Sprintf(`(expected{check=%[1]q, alert="silent"} and on (job) ((%[2]s)))
+			or (expected{check=%[1]q, alert="firing"} unless on (job) ((%[3]s)))`,
+			s.Name, strings.Join(own, ") or ("), strings.Join(covering, ") or ("))
+		queries = append(queries, object{"expr": query})
+	}
+
+	text, err := json.Marshal(object{"tests": []object{{"interval": "1m", "input_series": input, "promql_expr_test": queries}}})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	output, err := exec.CommandContext(c.t.Context(), "promtool", "test", "rules", c.write("alerts_test.yaml", string(text))).CombinedOutput()
+	if err != nil {
+		c.fail("alerts disagree with their checks at the times in the job labels: %v\n%s", err, output)
+	}
+}
+
+// alertExpressions returns the expressions of the shipped rules by alert name.
+func (c *cluster) alertExpressions() map[string][]string {
+	text, err := os.ReadFile(rulesFile)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	var file struct {
+		Groups []struct {
+			Rules []struct{ Alert, Expr string }
+		}
+	}
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		c.t.Fatal(err)
+	}
+
+	// The clock of promtool starts in 1970, but the timestamps in the metrics do not.
+	now := strconv.FormatInt(time.Now().Unix(), 10)
+	all := map[string][]string{}
+	for _, r := range file.Groups[0].Rules {
+		all[r.Alert] = append(all[r.Alert], strings.ReplaceAll(r.Expr, "time()", now))
+	}
+	return all
+}
+
+// series returns the value of each series whose metric occurs in expressions, with the labels that Prometheus would add. It
+// includes one series named "expected" for each check.
+func (o observation) series(expressions string) map[string]string {
+	all := map[string]string{}
+	for check, fires := range o.fires {
+		alert := "silent"
+		if fires {
+			alert = "firing"
+		}
+		all[fmt.Sprintf("expected{job=%q, check=%q, alert=%q}", o.name, check, alert)] = "1"
+	}
+	for member, page := range o.pages {
+		for line := range strings.Lines(page) {
+			series, value, found := cutValue(line)
+			name, labels, _ := strings.Cut(strings.TrimSuffix(series, "}"), "{")
+			if found && strings.Contains(expressions, name) {
+				all[fmt.Sprintf("%s{job=%q, instance=%q, %s}", name, o.name, member, labels)] = value
+			}
+		}
+	}
+	return all
+}
+
+// cutValue splits a line of the Prometheus text format. It returns false for a comment.
+func cutValue(line string) (series, value string, found bool) {
+	i := strings.LastIndexByte(line, ' ')
+	if i < 0 || strings.HasPrefix(line, "#") {
+		return "", "", false
+	}
+	return line[:i], strings.TrimSpace(line[i:]), true
+}
