@@ -28,18 +28,20 @@ var broaderChecks = map[string]string{
 	"disk_fills_in_a_day": "the alert needs a history of scrapes",
 	"non_voter_reads":     "the check includes non-voters that are down or behind, which have other alerts",
 	"behind":              "the check includes a lag in seconds, which the alerts report as a slow or stuck member",
+	"clock_skew":          "the alert misses two clocks that are wrong by the same amount",
 }
 
 // relatedChecks lists, by check, the other checks under which doctor and Prometheus may file the same problem. Doctor
 // combines the reports of all members, whereas a member's metrics have only its own view. The check's alert may fire if a
 // related check fails, and the alert of a related check may stand in for it.
 var relatedChecks = map[string][]string{
-	"unreachable":   {"non_voter_reads", "slow_link", "slow_member", "stuck_member", "keeps_failing"},
-	"keeps_failing": {"restarts_often", "non_voter_reads"},
-	"stuck_member":  {"slow_member", "unreachable"},
-	"slow_member":   {"stuck_member", "unreachable"},
-	"writes_slow":   {"stuck_member"},
-	"shard_short":   {"unreachable"},
+	"unreachable":       {"non_voter_reads", "slow_link", "slow_member", "stuck_member", "keeps_failing"},
+	"keeps_failing":     {"restarts_often", "non_voter_reads"},
+	"stuck_member":      {"slow_member", "unreachable"},
+	"slow_member":       {"stuck_member", "unreachable"},
+	"writes_slow":       {"stuck_member"},
+	"shard_short":       {"unreachable"},
+	"shard_unavailable": {"no_leader", "not_scraped"}, // Only the leader counts shards.
 }
 
 // An observation is a scrape, and what the alerts have to conclude from it.
