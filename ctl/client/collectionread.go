@@ -41,6 +41,8 @@ type RankQuery struct {
 	Near   string   // gives each result its distance from a point, see Near
 	Within string   // keeps only items within this radius of Near, such as 500m, 25km or 10mi
 	Place  string   // the location attribute, as PATH or LATPATH,LONPATH; if empty, the usual attribute names are used
+
+	Distinct string // an attribute; only the best item with each value is returned, across all pages
 }
 
 // RankedPage is a page of a ranked feed.
@@ -138,7 +140,7 @@ func (q RankQuery) encode() (url.Values, error) {
 	}
 	query := values("user", q.User, "like", strings.Join(q.Like, ","), "filter", q.Filter, "order", q.Order, "sort", q.Sort,
 		"diversity", q.Diversity, "exclude", strings.Join(q.Exclude, ","), "next", q.Next, "limit", numberOr(q.Limit), "offset", numberOr(q.Offset),
-		"near", q.Near, "within", q.Within, "place", q.Place)
+		"near", q.Near, "within", q.Within, "place", q.Place, "distinct", q.Distinct)
 	for _, boost := range q.Boost {
 		query.Add("boost", boost)
 	}

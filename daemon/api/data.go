@@ -271,6 +271,8 @@ type FeedAnswer struct {
 	Next string `json:"next,omitempty"`
 	// Ignored is as in a SearchAnswer. It has order if like has decided the order, and seen without a user.
 	Ignored []string `json:"ignored,omitempty"`
+	// Truncated has "distinct" if the list ends early because too many items share their groups.
+	Truncated []string `json:"truncated,omitempty"`
 	// UnknownLike has the ids in the parameter like that no item has. The feed is that for the other ones.
 	UnknownLike []string `json:"unknown_like,omitempty"`
 }

@@ -18,3 +18,19 @@ type Highlight struct {
 	ByteStart int `json:"byte_start"`
 	ByteEnd   int `json:"byte_end"`
 }
+
+// Limits of snippets.
+const (
+	DefaultSnippetWords = 20
+	MaxSnippetWords     = 500
+)
+
+// Snippet is an excerpt of an attribute, as plain text without markup.
+type Snippet struct {
+	Text string `json:"text"`
+	// Highlights has the positions of the matching words in Text. Their Element is that of the string that Text comes from.
+	Highlights []Highlight `json:"highlights"`
+	// CutBefore and CutAfter say whether the string has more words before and after Text.
+	CutBefore bool `json:"cut_before"`
+	CutAfter  bool `json:"cut_after"`
+}

@@ -7,10 +7,13 @@ const MaxFacets = 16
 
 // Limits of a search.
 const (
-	DefaultFacetLimit = 100
-	MaxFacetLimit     = 10_000   // values of a facet
-	MaxDepth          = 10_000   // items of a list by vector
-	MaxQueryBytes     = 64 << 10 // of q, and of filter
+	DefaultFacetLimit  = 100
+	MaxFacetLimit      = 10_000   // values of a facet
+	MaxFacetQueryBytes = 256      // of the words in facet_query
+	MaxDistinctScan    = 100_000  // items that distinct examines in one store to fill a page
+	MaxGroups          = 100_000  // values that SearchAnswer.Groups counts
+	MaxDepth           = 10_000   // items of a list by vector
+	MaxQueryBytes      = 64 << 10 // of q, and of filter
 )
 
 // The values of the parameter match.
@@ -28,6 +31,8 @@ const (
 	TruncatedSynonyms    = "synonyms"    // more synonyms apply than are searched: search for fewer words
 	TruncatedWords       = "words"       // q has more words than are searched: type fewer
 	TruncatedHighlights  = "highlights"  // a result has more places: request it with limit=1
+	TruncatedDistinct    = "distinct"    // too many items share their groups to find further ones: narrow the filter
+	TruncatedGroups      = "groups"      // there are more groups than are counted: narrow the filter
 )
 
 // RequireComplete makes a search fail unless all items are indexed.
@@ -64,6 +69,10 @@ type SearchRequest struct {
 	Bounds     []string `json:"bounds,omitempty"`      // attributes whose lowest and highest numbers are returned
 	Selectable bool     `json:"selectable,omitempty"`  // facets and bounds ignore the filter's choices for their own attribute
 
+	FacetQuery string   `json:"facet_query,omitempty"` // ATTRIBUTE:WORDS: only the facet's values in which each word begins some word
+	Snippet    []string `json:"snippet,omitempty"`     // ATTRIBUTE:N: each result gets an excerpt of N words
+	Distinct   string   `json:"distinct,omitempty"`    // an attribute: only the best item with each value is returned
+
 	Boost  []string `json:"boost,omitempty"`  // FILTER^FACTOR multiplies the scores of the items that satisfy the filter: at most 8
 	Near   string   `json:"near,omitempty"`   // LAT,LON in degrees: each result gets its distance from there
 	Within string   `json:"within,omitempty"` // only items at most so far from Near: 500m, 25km or 10mi
@@ -76,17 +85,20 @@ type SearchAnswer struct {
 	// Matches is how many items contain every word but the small ones or, if there is none, those of the best item; null: not known,
 	// which happens only with a range on a sharded collection while a member lacks the capability finding. With a vector, it is the length of the list.
 	Matches *int `json:"matches"`
+	// Groups is the number of groups among the matches. It is only there with distinct.
+	Groups *int `json:"groups,omitempty"`
 	// PartialMatches is how many items with fewer words the list has besides the matches.
 	PartialMatches int `json:"partial_matches,omitempty"`
 	// Relaxed says that a result on this page, or an item that Matches counts, lacks a word. match=all prevents that.
 	Relaxed bool `json:"relaxed,omitempty"`
 	// DroppedWords are the words of q that a match lacks or, without matches, one of the first results.
 	DroppedWords []string `json:"dropped_words,omitempty"`
-	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute,
-	// highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
+	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute,
+	// highlight, snippet and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
 	// It also has boost without a score, a personal order without a user, and PARAMETER.ATTRIBUTE if no item has a suitable value there.
 	Ignored []string `json:"ignored,omitempty"`
-	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words.
+	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words,
+	// distinct, groups.
 	Truncated []string `json:"truncated,omitempty"`
 	// Exhausted says that results are few because diversity has passed over too many items.
 	Exhausted bool `json:"exhausted"`
@@ -128,6 +140,8 @@ type SearchItem struct {
 	Partial bool `json:"partial,omitempty"`
 	// Highlights has the places of matching words, in order, for those attributes of the parameter highlight that have some.
 	Highlights map[string][]Highlight `json:"highlights,omitempty"`
+	// Snippets has an excerpt for each attribute of the parameter snippet in which the item has text.
+	Snippets map[string]Snippet `json:"snippets,omitempty"`
 }
 
 // SearchExplanation has the parts of a score, which add up to it before Boost and PersonalFactor multiply it.

@@ -29,8 +29,8 @@ const (
 )
 
 // cursor is a position in a ranked or sorted list. In a sharded collection, the list normally has one part
-// per shard. It has a single part in a replicated collection, and for vector, similar-items and diversity
-// queries.
+// per shard. It has a single part in a replicated collection, and for vector, similar-items, diversity and
+// distinct queries. With distinct, its items are groups.
 type cursor struct {
 	shown query.Shown // Its seed is the hash of the request.
 	// skips holds, for each part, the number of items before the page, not counting those in shown.

@@ -326,6 +326,7 @@ type FeedRequest struct {
 	Limit      int // 1 to api.MaxFeedLimit
 	User       string
 	Diversity  query.Diversity
+	Distinct   query.Distinct
 	ByScore    bool // order by signals alone, also if User has interacted with items
 	Seen       bool // include the items that User has interacted with
 	Again      bool // list only the items that User has chosen; it needs Seen, and excludes Like and Sort
@@ -366,6 +367,9 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	}
 	if req.Again {
 		how.needs = ident.CapRepeats
+	}
+	if req.Distinct != "" {
+		how.needs |= ident.CapBrowsing
 	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
@@ -475,7 +479,7 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if feed.Building && req.exact() && p.mayBuild() {
 		return errBuilding
 	}
-	out.Next, out.Ignored = next, p.ignored
+	out.Next, out.Ignored, out.Truncated = next, p.ignored, feed.Truncated
 	isExplained := func(r query.Ranked) bool { return r.Explanation != nil || r.Factors != query.Factors{} }
 	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, isExplained) {
 		out.Ignored = append(out.Ignored, "explain")

@@ -30,14 +30,16 @@ type window struct {
 	// diverse is set for a diversity query, where the limit also determines how many items are examined. If
 	// drop is 0, no extra item is read, and a full page always gets a cursor.
 	diverse bool
+	// distinct, if set, makes the cursor track groups rather than items.
+	distinct query.Distinct
 }
 
 // openPage plans the read of a page of up to limit items. depth is the vector search depth, or 0. like is set
 // for a similar-items feed. Errors are of type *api.Problem.
-func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diversity) (w window, err error) {
-	w = window{Page: page, limit: limit, depth: depth, drop: page.Offset, diverse: d != query.Diversity{}}
+func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diversity, distinct query.Distinct) (w window, err error) {
+	w = window{Page: page, limit: limit, depth: depth, drop: page.Offset, diverse: d != query.Diversity{}, distinct: distinct}
 	parts := 1
-	if p.shards != nil && depth == 0 && !like && !w.diverse {
+	if p.shards != nil && depth == 0 && !like && !w.diverse && distinct == "" {
 		w.shards, parts = p.shards, p.shards.shards
 	}
 
@@ -107,7 +109,7 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 	if more && w.limit > 0 && !short {
 		ids := make([]string, end)
 		for i := range ids {
-			ids[i] = ranked(&items[i]).ID
+			ids[i] = w.distinct.GroupOf(ranked(&items[i]))
 		}
 		next = w.after(ids)
 	}
@@ -124,7 +126,7 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 }
 
 // after returns the next page's cursor, or "" if the list cannot continue. ids lists the dropped items
-// followed by the current page.
+// followed by the current page, or their groups.
 func (w window) after(ids []string) string {
 	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts)}
 	if w.shards == nil {
@@ -178,7 +180,7 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 			depth *= 2
 		}
 	}
-	w, err := p.openPage(page, r.Limit, depth, false, r.Diversity)
+	w, err := p.openPage(page, r.Limit, depth, false, r.Diversity, r.Distinct)
 	if err != nil {
 		return query.SearchResult{}, "", err
 	}
@@ -195,7 +197,7 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 	if err != nil {
 		return found, "", err
 	}
-	p.ignored = append(ignored(r.Sort, r.Diversity, itemsOf(found.Hits[min(w.drop, len(found.Hits)):])), unmet...)
+	p.ignored = append(ignored(r.Sort, r.Diversity, r.Distinct, itemsOf(found.Hits[min(w.drop, len(found.Hits)):])), unmet...)
 	for i := range found.Hits {
 		p.measure(&found.Hits[i].Ranked)
 	}
@@ -209,7 +211,7 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err := p.checkLike(req.Like); err != nil {
 		return query.Ranking{}, "", err
 	}
-	w, err := p.openPage(req.Page, req.Limit, 0, len(req.Like) > 0, req.Diversity)
+	w, err := p.openPage(req.Page, req.Limit, 0, len(req.Like) > 0, req.Diversity, req.Distinct)
 	if err != nil {
 		return query.Ranking{}, "", err
 	}
@@ -223,7 +225,7 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err != nil {
 		return ranking, "", err
 	}
-	p.ignored = append(ignored(nil, req.Diversity, ranking.Items[min(w.drop, len(ranking.Items)):]), unmet...)
+	p.ignored = append(ignored(nil, req.Diversity, req.Distinct, ranking.Items[min(w.drop, len(ranking.Items)):]), unmet...)
 	for i := range ranking.Items {
 		p.measure(&ranking.Items[i])
 	}
@@ -232,9 +234,9 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	return ranking, next, nil
 }
 
-// ignored returns the sort keys and the diversity parameter whose attribute none of items has, which usually
+// ignored returns the sort keys and the diversity and distinct parameters whose attribute none of items has, which usually
 // indicates a typo.
-func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (parameters []string) {
+func ignored(sort query.Sort, d query.Diversity, distinct query.Distinct, items []query.Ranked) (parameters []string) {
 	lacking := func(path string) bool {
 		for _, item := range items {
 			for range filter.Values(item.Attrs, path) {
@@ -251,6 +253,9 @@ func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (paramete
 	if d.Most > 0 && len(items) > 0 && !slices.ContainsFunc(items, func(item query.Ranked) bool { return d.Limits(item.Attrs) }) {
 		parameters = append(parameters, "diversity")
 	}
+	if distinct != "" && lacking(string(distinct)) {
+		parameters = append(parameters, "distinct")
+	}
 	return parameters
 }
 
@@ -258,11 +263,14 @@ func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (paramete
 func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
 	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, isFeed: true, Near: req.Near, SearchRequest: query.SearchRequest{
 		Collection: req.Collection, Filter: req.Filter, User: req.User, Unseen: req.User != "" && !req.Seen, Limit: req.Limit,
-		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain, Boosts: req.Boosts,
+		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain, Boosts: req.Boosts, Distinct: req.Distinct,
 	}})
 	out := api.FeedAnswer{
 		Results: make([]api.FeedItem, len(found.Results)), Order: api.OrderSorted, Next: found.Next, Ignored: found.Ignored,
 		Reflects: found.Reflects, Degraded: found.Degraded, UnavailableShards: found.UnavailableShards,
+	}
+	if slices.Contains(found.Truncated, api.TruncatedDistinct) {
+		out.Truncated = []string{api.TruncatedDistinct}
 	}
 	if req.Sort[0] == query.Newest {
 		out.Order = api.OrderNew

@@ -335,6 +335,8 @@ func recount(x *scatter, terms []*query.DictionaryTerm) {
 func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	front := func(part query.SearchRequest, order func(a, b hit) int) query.SearchResult {
 		part.Facets, part.Bounds, part.Diversity, part.Shown = nil, nil, query.Diversity{}, query.Shown{}
+		part.Distinct = ""
+		part.CountsGroups = false
 		out := searchList(x, part, order)
 		if out.Matches+out.Partial > r.Depth {
 			out.Truncated.Add(api.TruncatedResults)
@@ -342,16 +344,16 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 		out.Matches = min(out.Matches, r.Depth)
 		return out
 	}
-	shown := func(h query.Hit) bool { return r.Shown.Has(h.ID) }
 	words, vector, hybrid := r, r, len(r.Common.Words) > 0
-	if !hybrid && len(r.Facets)+len(r.Bounds) == 0 && r.Diversity == (query.Diversity{}) {
+	if !hybrid && !r.Describes() && r.Distinct == "" && r.Diversity == (query.Diversity{}) {
 		vector.Limit = min(r.Limit+r.Shown.Len(), r.Depth)
 		out := front(vector, byVector)
-		out.Hits = slices.DeleteFunc(out.Hits, shown)
+		out.Hits = query.DistinctHits(r.Distinct, r.Shown, out.Hits)
 		out.Exhausted = len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 		return out
 	}
-	words.Vector, words.Limit, vector.Limit, vector.ByVector = nil, r.Depth, r.Depth, hybrid && r.AllWords
+	words.Vector, words.Limit, vector.Limit = nil, r.Depth, r.Depth
+	vector.ByVector = hybrid && (r.AllWords || len(r.Snippets) > 0)
 	if !vector.ByVector {
 		vector.Text = ""
 	}
@@ -375,7 +377,7 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	if x.failed == nil {
 		x.failed = out.DescribeHits(x.turn, &r, out.Hits)
 	}
-	picked, _ := pick(slices.DeleteFunc(out.Hits, shown), true, r.Limit, r.Diversity)
+	picked, _ := pick(query.DistinctHits(r.Distinct, r.Shown, out.Hits), true, r.Limit, r.Diversity)
 	out.Hits, out.Exhausted, out.Passed = picked.Hits, picked.Exhausted, picked.Passed
 	out.Exhausted = out.Exhausted || !hybrid && len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 	return out
@@ -391,14 +393,24 @@ func searchList(x *scatter, r query.SearchRequest, order func(a, b hit) int) que
 		found[part.Shard-1] = *part.Found
 		return part.Found.Hits
 	}, func(items []query.Hit, ended bool) (need int) {
-		picked, need = pick(items, ended, r.Limit, diversity)
-		return need
+		best := query.DistinctHits(r.Distinct, query.Shown{}, items) // The shards have left out what was shown.
+		picked, need = pick(best, ended, r.Limit, diversity)
+		return withDuplicates(need, len(items), len(best))
 	})
 	out := total(found)
 	out.CutFacets(&r)
 	out.Hits, out.Passed = picked.Hits, picked.Passed
 	out.Exhausted = picked.Exhausted || out.Exhausted && len(out.Hits) < r.Limit
 	return out
+}
+
+// withDuplicates returns how many items of the shards' merged lists it takes to get need groups, given that the first
+// merged items had so many groups. Each shard lists a group once, but several shards may list it.
+func withDuplicates(need, merged, groups int) int {
+	if need == 0 || merged == groups {
+		return need
+	}
+	return max(need*merged/groups, merged) + need
 }
 
 // pick is query.Select for hits.
@@ -424,6 +436,9 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 		all.Full, all.Exhausted = all.Full || s.Full, all.Exhausted || s.Exhausted
 		all.Building = all.Building || s.Building
 		all.Relaxed.Add(s.Relaxed)
+		if s.Groups != nil && all.Groups == nil {
+			all.Groups = &query.Groups{}
+		}
 	}
 	for _, s := range shards {
 		hasMatches := s.Full == all.Full && s.Relaxed.Selected == all.Relaxed.Selected // otherwise other shards have better matches
@@ -452,6 +467,7 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 				all.Widen(attribute, b)
 			}
 			all.Truncated.Add(s.Truncated...)
+			all.Groups.Add(s.Groups)
 		} else {
 			all.Partial += max(s.Matches, 0) + s.Partial
 		}

@@ -119,20 +119,25 @@ func recommendShards(x *scatter, r query.FeedRequest, req FeedRequest, order fun
 // feedList runs r on all shards, merges the results by order, and applies req's limit and diversity.
 func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
 	r.Without, r.Shown, r.Boosts = req.Without, req.shown, req.Boosts
+	r.Distinct = req.Distinct
+	var truncated query.Truncated
 	voted := map[int]*int{} // by shard
 	exhausted, building := false, false
 	front(x, ShardQuery{Feed: &r}, req.Limit, order, func(part ShardPart) []query.Hit {
 		exhausted, building = exhausted || part.Feed.Exhausted, building || part.Feed.Building
 		voted[part.Shard] = part.Feed.Voted
+		truncated.Add(part.Feed.Truncated...)
 		hits := make([]query.Hit, len(part.Feed.Items))
 		for i, item := range part.Feed.Items {
 			hits[i].Ranked = item
 		}
 		return hits
 	}, func(items []query.Hit, ended bool) (need int) {
-		out, need = query.Select(itemsOf(items), ended, req.Limit, req.Diversity)
-		return need
+		best := query.DistinctItems(req.Distinct, query.Shown{}, itemsOf(items)) // The shards have left out what was shown.
+		out, need = query.Select(best, ended, req.Limit, req.Diversity)
+		return withDuplicates(need, len(items), len(best))
 	})
+	out.Truncated = truncated
 	out.Exhausted = out.Exhausted || exhausted && len(out.Items) < req.Limit
 	out.Building, out.Voted = building, sumOfVoted(voted)
 	return out
@@ -207,15 +212,16 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 		if byUsers != nil {
 			all := req
 			all.Limit, all.Diversity, all.shown = query.FusedItems, query.Diversity{}, query.Shown{}
+			all.Distinct = ""
 			byUsers.DefersFactors = defers
 			users := recommendShards(x, *byUsers, all, byText) // by score, then by age
 			lists.Users, building = users.Items, building || users.Building
 		}
 		return lists
 	}
-	examined := query.Examined(req.Limit, req.Diversity, req.shown)
+	examined := query.Examined(req.Limit, req.Diversity, req.Distinct, req.shown)
 	fused := query.FuseLike(req.Boosts, examined, lists(len(req.Boosts) > 0), func() query.Lists[query.Ranked] { return lists(false) })
-	fused = slices.DeleteFunc(fused, func(r query.Ranked) bool { return req.shown.Has(r.ID) })
+	fused = query.DistinctItems(req.Distinct, req.shown, fused)
 	out, _ = query.Select(fused, true, req.Limit, req.Diversity)
 	out.Order, out.Building = query.ByLikeness, building
 	if !req.Explain {

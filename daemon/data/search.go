@@ -43,6 +43,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.Sort.Trending() {
 		how.needs = ident.CapFinding // before that, rows keep no recent signals
 	}
+	if req.Distinct != "" || req.FacetQuery != (query.FacetQuery{}) || len(req.Snippets) > 0 {
+		how.needs |= ident.CapBrowsing
+	}
 	if req.AllWords || len(req.Bounds) > 0 {
 		how.shardsNeed = ident.CapCatalog // an older member would ignore them
 	}
@@ -65,6 +68,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 			return err
 		}
 		r.Rules = p.rules
+		r.CountsGroups = r.Distinct != "" && !req.isFeed
 		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err
@@ -116,6 +120,7 @@ func (r *SearchRequest) ignored(c *entity.Collection, hits []query.Hit) (paramet
 		"facet_limit": r.FacetLimit != 0 && r.FacetLimit != api.DefaultFacetLimit && len(r.Facets) == 0,
 		"selectable":  r.Selectable && len(r.Facets)+len(r.Bounds) == 0,
 		"highlight":   len(r.Highlight) > 0 && inNoHit(func(h query.Hit) bool { return h.Highlights != nil }),
+		"snippet":     len(r.Snippets) > 0 && inNoHit(func(h query.Hit) bool { return h.Snippets != nil }),
 		"explain":     r.Explain && inNoHit(func(h query.Hit) bool { return h.Explanation != nil || h.Trend != nil || h.Factors != query.Factors{} }),
 		"boost":       len(r.Boosts) > 0 && !hasScore(r.Sort),
 		"order":       r.Personal && r.User == "",
@@ -150,6 +155,7 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 	for i, h := range found.Hits {
 		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights, Partial: found.Words > 0 && !h.Full}
 		out.Results[i].Distance = h.Distance
+		out.Results[i].Snippets = h.Snippets
 		if e := h.Explanation; e != nil {
 			x := &api.SearchExplanation{Words: make([]api.WordScore, len(e.Words)), Popularity: e.Popularity}
 			for j, w := range e.Words {
@@ -167,6 +173,13 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 		}
 	}
 	out.Relaxed = out.Relaxed || found.Words > 0 && found.Matches > 0 && (!found.Full || len(found.Relaxed.Dropped) > 0)
+	if found.Groups != nil {
+		groups, isCut := found.Groups.Count()
+		out.Groups = &groups
+		if isCut {
+			found.Truncated.Add(api.TruncatedGroups)
+		}
+	}
 	out.PartialMatches, out.Bounds, out.Truncated = found.Partial, found.Bounds, found.Truncated
 	if out.Exhausted = found.Exhausted; found.Matches >= 0 {
 		out.Matches = &found.Matches

@@ -31,6 +31,8 @@ func selectable(search searcher) searcher {
 
 			open := r
 			open.Filter, open.Limit, open.Skip, open.Sort, open.Depth = rest, 0, 0, nil, r.ListDepth()
+			open.Distinct = ""
+			open.CountsGroups = false
 			other := func(name string) bool { return name != attribute }
 			open.Facets, open.Bounds = slices.DeleteFunc(slices.Clone(r.Facets), other), slices.DeleteFunc(slices.Clone(r.Bounds), other)
 			wide, err := search(open)

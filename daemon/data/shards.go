@@ -439,6 +439,9 @@ func foundBytes(h query.Hit) int {
 	for name, places := range h.Highlights {
 		n += len(name) + hitBytes*len(places)
 	}
+	for name, snippet := range h.Snippets {
+		n += len(name) + len(snippet.Text) + hitBytes*(1+len(snippet.Highlights))
+	}
 	if h.Explanation != nil {
 		n += hitBytes * len(h.Explanation.Words)
 	}
@@ -457,6 +460,12 @@ func (p *ShardPart) bytes() (n int) {
 			for _, places := range h.Highlights {
 				n += query.PlaceBytes * len(places)
 			}
+			for _, snippet := range h.Snippets {
+				n += len(snippet.Text) + query.PlaceBytes*len(snippet.Highlights)
+			}
+		}
+		if p.Found.Groups != nil {
+			n += len(p.Found.Groups.Values)
 		}
 		for _, f := range p.Found.Facets {
 			n += hitBytes / 4 * len(f.Values)

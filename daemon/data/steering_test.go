@@ -123,6 +123,7 @@ func (m *market) read(r listing) (page []result, next, description string, _ err
 		feed, _, err := m.entry.Feed(ctx, FeedRequest{
 			Collection: r.Collection, Limit: r.Limit, User: r.User, Diversity: r.Diversity, ByScore: r.byScore, Seen: r.seen, Again: r.again, Like: r.like,
 			Filter: r.Filter, Explain: true, Complete: true, Read: r.Read, Sort: r.Sort, Page: r.Page, Boosts: r.Boosts, Near: r.Near,
+			Distinct: r.Distinct,
 		})
 		for _, x := range feed.Results {
 			e := cmp.Or(x.Explanation, &api.FeedExplanation{})

@@ -122,6 +122,19 @@ func (c *Collection) Shown(path, stored string) (string, text.Origins) {
 	return c.withoutLinks(seen, from), seen.Origins
 }
 
+// Readable returns the string stored at path as a reader would see it: without tags, and with its entities decoded.
+// Unlike Shown, it keeps links, and strips markup whichever analyzer version c uses.
+func (c *Collection) Readable(path, stored string) string {
+	if c.Plain {
+		return stored
+	}
+
+	attribute, _, _ := strings.Cut(path, ".")
+	w := textWalk{collection: c, settings: c.Searched()}
+	how := text.Reading{Title: w.sourceOf([]byte(attribute)).Title}
+	return how.Readable(stored, c.Analysis)
+}
+
 type textWalk struct {
 	collection *Collection
 	settings   Search

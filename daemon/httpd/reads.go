@@ -81,6 +81,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 1, api.MaxFeedLimit)
 	diversity, badDiversity := p.diversity()
+	distinct, badDistinct := p.distinct()
 	order, badOrder := p.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear, api.OrderAgain)
 	seen, badSeen := p.choice("seen", api.SeenExclude, api.SeenInclude)
 	like, badLike := p.like()
@@ -92,9 +93,9 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	boosts, badBoosts := p.boosts()
 	near, badNear := p.near()
 	err := cmp.Or(badUser, badCollection, badLimit, badDiversity, badOrder, badSeen, badLike, badFilter, badExplain, badRequire, badRead, badListing,
-		badBoosts, badNear)
+		badBoosts, badNear, badDistinct)
 	if err == nil {
-		asked := query.SearchRequest{Collection: collection, User: user, Filter: filter, Diversity: diversity, Sort: l.sort, Boosts: boosts}
+		asked := query.SearchRequest{Collection: collection, User: user, Filter: filter, Diversity: diversity, Distinct: distinct, Sort: l.sort, Boosts: boosts}
 		err = r.confine(&asked, &read, &l.page)
 	}
 	isAgain := order == api.OrderAgain
@@ -105,7 +106,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	feed, ref, err := s.data.Feed(r.Context(), data.FeedRequest{
-		Collection: collection, Limit: int(limit), User: user, Diversity: diversity, Read: read,
+		Collection: collection, Limit: int(limit), User: user, Diversity: diversity, Distinct: distinct, Read: read,
 		ByScore: order == api.OrderScore, Seen: seen == api.SeenInclude || isAgain, Again: isAgain, Like: like, Filter: filter, Explain: explain,
 		Complete: require != "",
 		Page:     l.page, Sort: l.sort, Without: l.without, Boosts: boosts, Near: near,

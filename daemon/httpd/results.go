@@ -40,7 +40,7 @@ func writeFound(w http.ResponseWriter, found api.SearchAnswer) error {
 	results := found.Results
 	found.Results = nil
 	return writeResults(w, &found, results, func(a *answer, r *api.SearchItem) bool {
-		if r.Explanation != nil || len(r.Highlights) > 0 || !a.result(r.ID, r.Score, r.Attrs) {
+		if r.Explanation != nil || len(r.Highlights)+len(r.Snippets) > 0 || !a.result(r.ID, r.Score, r.Attrs) {
 			return false
 		}
 		a.addDistance(r.Distance)

@@ -116,7 +116,7 @@ const aStream = -1
 var readParams = []string{"consistency", "min_index", "max_lag", "region"}
 
 // rankedParams say what a feed is for.
-var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, steeringParams, readParams)
+var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "distinct", "require", "order", "seen", "explain"}, pageParams, steeringParams, readParams)
 
 // writeParams choose what a write waits for.
 var writeParams = []string{"ack"}

@@ -61,6 +61,12 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 	if d := asked.Diversity; d.Most > 0 {
 		paths = append(paths, d.Attribute)
 	}
+	if asked.Distinct != "" {
+		paths = append(paths, string(asked.Distinct))
+	}
+	for _, snippet := range asked.Snippets {
+		paths = append(paths, snippet.Attribute)
+	}
 	conditions := asked.Filter.Simple()
 	for _, boost := range asked.Boosts {
 		conditions = append(conditions, boost.Filter.Simple()...)

@@ -18,7 +18,7 @@ import (
 // searchParams say what a search is for.
 var searchParams = []string{
 	"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require",
-	"match", "depth", "facet_limit", "bounds", "selectable",
+	"match", "depth", "facet_limit", "bounds", "selectable", "facet_query", "snippet", "distinct",
 }
 
 func (s *reads) getSearch(w http.ResponseWriter, r *request) error {
@@ -35,7 +35,7 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 	p := params{
 		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
 		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
-		"max_lag": body.MaxLag, "match": body.Match,
+		"max_lag": body.MaxLag, "match": body.Match, "facet_query": body.FacetQuery, "distinct": body.Distinct,
 		"boost": joinBoosts(body.Boost), "near": body.Near, "within": body.Within, "place": body.Place,
 	}
 	for name, n := range map[string]uint64{"depth": body.Depth, "facet_limit": body.FacetLimit} {
@@ -92,6 +92,10 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 0, api.MaxFeedLimit)
 	facets := p.names("facets", body.Facets)
+	facetQuery, badFacetQuery := p.facetQuery(facets)
+	if facetQuery.Attribute != "" && !slices.Contains(facets, facetQuery.Attribute) {
+		facets = append(facets, facetQuery.Attribute)
+	}
 	badFacets := checkAttributes("facets", facets, api.MaxFacets, "whose values you want to count", "*", filter.ID)
 	facetLimit, badFacetLimit := p.uint("facet_limit", api.DefaultFacetLimit, 1, api.MaxFacetLimit)
 	bounds := p.names("bounds", body.Bounds)
@@ -103,6 +107,8 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	typos, badTypos := p.flag("typos") // true also for an empty value
 	highlight := p.names("highlight", body.Highlight)
 	badHighlight := checkAttributes("highlight", highlight, api.MaxHighlighted, "to highlight", "*")
+	snippets, badSnippet := parseSnippets(p.names("snippet", body.Snippet))
+	distinct, badDistinct := p.distinct()
 	explain, badExplain := p.flag("explain")
 	require, badRequire := p.choice("require", api.RequireComplete)
 	read, badRead := p.read()
@@ -128,13 +134,15 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	}
 	l, badListing := p.listing("search", body)
 
-	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacets, badDiversity, badTypos, badHighlight, badExplain,
-		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth, badBoosts, badNear)
+	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacetQuery, badFacets, badDiversity, badTypos, badHighlight, badExplain,
+		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth, badBoosts, badNear,
+		badSnippet, badDistinct)
 	return data.SearchRequest{Read: read, Page: l.page, Near: near, Selectable: selectable || body.Selectable, SearchRequest: query.SearchRequest{
 		Collection: collection, Text: strings.ToValidUTF8(p["q"], " "), Vector: vector, Filter: conditions, User: user, Limit: int(limit),
 		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
 		Complete: require != "", Sort: l.sort, Without: l.without, AllWords: match == api.MatchAll, Depth: int(depth),
 		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1, Boosts: boosts, Personal: order == api.OrderPersonal,
+		FacetQuery: facetQuery, Snippets: snippets, Distinct: distinct,
 	}}, err
 }
 

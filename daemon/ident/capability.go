@@ -116,13 +116,16 @@ const CapPurge Capabilities = 1 << 29
 // CapRepeats covers the counts of repeated interests in users' histories, and the ranking rules added after 0.7.0.
 const CapRepeats Capabilities = 1 << 30
 
+// CapBrowsing covers the parameters distinct, facet_query and snippet, which an older shard would ignore. It changes no stored data.
+const CapBrowsing Capabilities = 1 << 31
+
 // Supported is what this binary understands.
 const Supported = release080
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -134,7 +137,7 @@ const (
 	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
 	release060 = release050 | CapAnalyses | CapProse | CapSecrets
 	release070 = release060 | CapRanking
-	release080 = release070 | CapDrains | CapPurge | CapRepeats
+	release080 = release070 | CapDrains | CapPurge | CapRepeats | CapBrowsing
 )
 
 // UpTo070 is what 0.7.0 supports, and includes what every earlier release does.
@@ -170,7 +173,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
-	"secrets", "ranking", "drains", "purge", "repeats",
+	"secrets", "ranking", "drains", "purge", "repeats", "browsing",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

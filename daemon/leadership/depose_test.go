@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
@@ -28,7 +29,7 @@ func secondsOfIgnoring(t *testing.T, otherWaitsMS int) (seconds []int) {
 
 	o := Options{
 		Self: func() ident.MemberID { return 2 }, Roster: func() membership.Roster { return roster },
-		Tick: 100 * time.Millisecond, ElectionTicks: 10, Logger: slog.New(slog.DiscardHandler),
+		Tick: 100 * time.Millisecond, ElectionTicks: 10, Logger: slog.New(slog.DiscardHandler), Journal: journal.New(journal.Options{}),
 	}
 	o.Monitor = progress.NewMonitor(progress.Options{
 		Self: o.Self, Roster: o.Roster, Beat: beat.New(),

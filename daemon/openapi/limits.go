@@ -81,6 +81,7 @@ func rules() map[string]rule {
 		"SearchRequest.depth":       between(0, api.MaxDepth),
 		"SearchRequest.match":       words(api.MatchAny, api.MatchAll),
 		"SearchRequest.highlight":   elements(0, api.MaxHighlighted),
+		"SearchRequest.snippet":     elements(0, api.MaxHighlighted),
 		"SearchRequest.fields":      elements(0, api.MaxFields),
 		"SearchRequest.exclude":     elements(0, api.MaxExclude),
 		"SearchRequest.require":     words(api.RequireComplete),

@@ -11,14 +11,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// describe computes the facets and numeric bounds that r requests over items.
+// describe computes the facets, numeric bounds and group count that r requests over items.
 func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items text.Set) error {
 	most := r.facetLimit() + 1 // One extra value reveals whether the facet is truncated.
 	if index.Shards != nil {
 		most = present.MaxFacetValues
 	}
 	for _, attribute := range r.Facets {
-		facet, long, err := present.CountFacet(index.Corpus, attribute, items, most)
+		facet, long, err := present.CountFacet(index.Corpus, attribute, r.FacetQuery, items, most)
 		if err != nil {
 			return err
 		}
@@ -36,16 +36,24 @@ func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items t
 			out.Widen(attribute, bounds)
 		}
 	}
+	if r.CountsGroups {
+		out.Groups = present.CountGroups(index.Corpus, r.Distinct, items)
+	}
 	return nil
 }
 
-// DescribeHits computes the match count, and the facets and bounds that r requests, from hits, which must
+// DescribeHits computes the match count, and the groups, facets and bounds that r requests, from hits, which must
 // include their attributes.
 func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits []Hit) error {
 	out.Matches, out.Partial = len(hits), 0
+	if r.CountsGroups {
+		out.Groups = present.GroupsOfHits(r.Distinct, hits)
+	}
+
 	for _, attribute := range r.Facets {
 		f := Facet{Attribute: attribute, Values: []FacetValue{}}
 		key := filter.Key(attribute)
+		keeps := r.FacetQuery.Matcher(attribute)
 		for _, h := range hits {
 			if err := turn.Step(); err != nil {
 				return err
@@ -55,7 +63,7 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 				value, _, _ := entity.Value(raw)
 				if len(value) > entity.MaxValueBytes {
 					out.Truncated.Add(api.TruncatedFacet + attribute)
-				} else if !seen[string(value)] {
+				} else if !seen[string(value)] && keeps(string(value)) {
 					seen[string(value)] = true
 					f.Values = append(f.Values, FacetValue{Value: entity.Unescaped(value), Count: 1})
 				}

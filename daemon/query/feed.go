@@ -3,6 +3,7 @@ package query
 import (
 	"fmt"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/panel"
@@ -11,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/query/selection"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // FeedRequest asks for the items of a collection with the highest scores.
@@ -53,9 +55,10 @@ type FeedRequest struct {
 	// DefersFactors is as in a Round. It applies to Like in a shard.
 	DefersFactors bool `json:"DefersFactors,omitempty"`
 
-	Without []string `json:"Without,omitempty"` // ids of items to leave out
-	Shown   Shown    `json:"Shown,omitzero"`    // as in a SearchRequest
-	Scope   Scope    `json:"-"`                 // likewise
+	Without  []string `json:"Without,omitempty"`  // ids of items to leave out
+	Shown    Shown    `json:"Shown,omitzero"`     // as in a SearchRequest
+	Scope    Scope    `json:"-"`                  // likewise
+	Distinct Distinct `json:"Distinct,omitempty"` // likewise
 	// Skip is the number of first items that the caller discards. They count towards Limit, and may lack their documents.
 	Skip int `json:"-"`
 
@@ -81,6 +84,8 @@ type Ranking struct {
 	// Exhausted reports that there are fewer than Limit items because the scan for diverse items reached its
 	// bound, although there may be more.
 	Exhausted bool `json:"Exhausted"`
+	// Truncated is as in a SearchResult.
+	Truncated Truncated `json:"Truncated,omitempty"`
 	// Passed reports that Diversity has left out an item.
 	Passed bool `json:"-"`
 	// Unindexed is about how many items a Filter or Like may miss because they are not indexed yet.
@@ -127,6 +132,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 		return Ranking{}, fmt.Errorf("find the boosted items of collection %q: %w", c.Name, err)
 	}
 
+	grouping := groupingOf(items, r.Distinct, &r.Shown)
 	order, err := orderFeed(items, words, selected, rank.Steer(boosts, nil), &r)
 	defer order.affinity.Release()
 	if err != nil {
@@ -141,7 +147,8 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	default:
 		explain = order.affinity.Explain
 	}
-	page, err := fillPage(r.Limit, r.Diversity, order.first, func(ranking rank.Ranking, scan int) (present.Page[Ranked], error) {
+	first := grouping.over(order.first, func() text.Set { return selected.Decided().Set() })
+	page, err := fillPage(r.Limit, r.Diversity, first, func(ranking rank.Ranking, scan int) (present.Page[Ranked], error) {
 		return present.Feed(items, ranking, present.Request{Limit: r.Limit, Skip: r.Skip, Diversity: r.Diversity, Scan: scan}, explain)
 	})
 	if err != nil {
@@ -150,6 +157,9 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 
 	out.Items, out.Passed, out.Exhausted = page.Items, page.Passed, page.Exhausted
 	out.Order, out.Building, out.Voted = order.name, order.building, order.voted
+	if grouping.isCut() && len(out.Items) < r.Limit {
+		out.Truncated.Add(api.TruncatedDistinct)
+	}
 	return out, nil
 }
 

@@ -42,7 +42,7 @@ func orderLike(
 		})
 	} else {
 		given := rank.Given{IDs: r.Like, Numbers: q.Liked.Own, ByTitles: r.Rules.PrefersTitles}
-		ranking, err = steering.Like(words, selected, order.affinity, given, Examined(r.Limit, r.Diversity, r.Shown))
+		ranking, err = steering.Like(words, selected, order.affinity, given, Examined(r.Limit, r.Diversity, r.Distinct, r.Shown))
 	}
 	order.name = ByLikeness
 	order.first = func(limit int) (rank.Ranking, error) { return ranking.Unshown(items, r.Shown, limit), nil }

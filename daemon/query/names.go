@@ -38,10 +38,14 @@ type (
 	Standing    = rank.Standing
 
 	Correction      = present.Correction
+	Distinct        = present.Distinct
 	Diversity       = present.Diversity
 	Facet           = present.Facet
+	FacetQuery      = present.FacetQuery
 	FacetValue      = present.FacetValue
+	Groups          = present.Groups
 	Hit             = present.Hit
+	SnippetRequest  = present.SnippetRequest
 	TextExplanation = present.TextExplanation
 	WordScore       = present.WordScore
 )

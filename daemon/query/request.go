@@ -62,6 +62,12 @@ type SearchRequest struct {
 	Diversity  Diversity `json:"Diversity"`
 	Facets     []string  `json:"Facets"` // attributes
 	FacetLimit int       `json:"-"`      // values per facet; defaults to api.DefaultFacetLimit
+	// Distinct returns only the best item of each group, and Shown then holds groups. CountsGroups also asks for their
+	// number. In a shard, these two, FacetQuery and Snippets need ident.CapBrowsing.
+	Distinct     Distinct         `json:"Distinct,omitempty"`
+	CountsGroups bool             `json:"CountsGroups,omitempty"`
+	FacetQuery   FacetQuery       `json:"FacetQuery,omitzero"`
+	Snippets     []SnippetRequest `json:"Snippets,omitempty"`
 	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
 	Bounds    []string `json:"Bounds,omitempty"`
 	Highlight []string `json:"Highlight,omitempty"` // attributes to highlight
@@ -99,6 +105,9 @@ func (r *SearchRequest) SetInput(typed string) {
 func (r *SearchRequest) HasWords() bool {
 	return strings.TrimSpace(r.Text) != "" || len(r.Phrases) > 0 || len(r.Alike) > 0
 }
+
+// Describes reports whether r asks for facets, bounds or the number of groups, which depend on all matches.
+func (r *SearchRequest) Describes() bool { return len(r.Facets)+len(r.Bounds) > 0 || r.CountsGroups }
 
 // ListDepth returns Depth or its default.
 func (r *SearchRequest) ListDepth() int { return cmp.Or(r.Depth, max(FusedItems, r.Limit)) }
@@ -140,7 +149,8 @@ type SearchResult struct {
 	Exhausted   bool         `json:"Exhausted"`
 	Passed      bool         `json:"-"` // Diversity has left out an item
 	Corrections []Correction `json:"Corrections"`
-	Facets      []Facet      `json:"Facets"` // in the order of the request
+	Facets      []Facet      `json:"Facets"`           // in the order of the request
+	Groups      *Groups      `json:"Groups,omitempty"` // nil unless requested
 	// Bounds omits attributes for which no match has a numeric value.
 	Bounds    map[string]api.Bounds `json:"Bounds,omitempty"`
 	Truncated Truncated             `json:"Truncated,omitempty"`
@@ -163,6 +173,9 @@ func (out *SearchResult) Settle() {
 	out.Matches, out.Partial, out.Bounds = 0, out.Partial+out.Matches, nil
 	for i := range out.Facets {
 		out.Facets[i].Values = []FacetValue{}
+	}
+	if out.Groups != nil {
+		out.Groups = &Groups{}
 	}
 }
 

@@ -19,7 +19,7 @@ type Round struct {
 
 	// Alike requests a "more like this" search for these words instead of Text.
 	Alike []AlikeWord `json:"Alike"`
-	// ByVector requests only the vector results. Text is then used only for AllWords.
+	// ByVector requests only the vector results. Text is then used only for AllWords and snippets.
 	ByVector bool `json:"ByVector,omitempty"`
 	// DefersFactors asks for a list that the member fuses with others. See Factors.Deferred.
 	DefersFactors bool `json:"DefersFactors,omitempty"`

@@ -78,6 +78,7 @@ type search struct {
 	index    *corpus.Index
 	query    *interpret.Query
 	steering *rank.Steering // nil: nothing multiplies the scores
+	grouping *grouping      // nil without Distinct
 }
 
 func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err error) {
@@ -98,6 +99,7 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 	}
 
 	s := search{SearchRequest: r, mode: mode, index: index, query: q, steering: steering.Steering}
+	s.grouping = groupingOf(index.Corpus, r.Distinct, &r.Shown)
 	switch kindOf(r, len(q.Words) > 0) {
 	case kindByLikeWords:
 		out, err = s.byLikeWords()
@@ -112,6 +114,10 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 	}
 	out.Words, out.Building = len(q.Words), steering.building
 	out.Truncated.Add(q.Truncated...)
+	if s.grouping.isCut() && len(out.Hits) < r.Limit {
+		out.Truncated.Add(api.TruncatedDistinct)
+		out.Exhausted = true
+	}
 	return out, err
 }
 
@@ -121,7 +127,11 @@ func (s search) byText() (SearchResult, error) {
 	if err != nil {
 		return SearchResult{}, err
 	}
-	matches, err := s.choose(found, s.window())
+	scored := s.window()
+	if s.grouping != nil { // The number of items to score is not known yet.
+		scored = rank.Window{}
+	}
+	matches, err := s.choose(found, scored)
 	if err != nil {
 		return SearchResult{}, err
 	}
@@ -129,11 +139,15 @@ func (s search) byText() (SearchResult, error) {
 
 	var ranking rank.Ranking
 	if len(s.Sort) > 0 {
-		ranking, err = rank.SortedMatches(s.index, s.query, matches.Matches, s.Sort, s.window())
+		ranking, err = s.top(matches.Set, func(w rank.Window) (rank.Ranking, error) {
+			return rank.SortedMatches(s.index, s.query, matches.Matches, s.Sort, w)
+		})
 	} else {
 		out.Partial = matches.Items - matches.Count
-		ranking, err = steered(s.steering, s.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
-			return steering.ByRelevance(s.index, s.query, matches.Matches, matches.scores, s.window())
+		ranking, err = s.top(matches.Any, func(w rank.Window) (rank.Ranking, error) {
+			return steered(s.steering, s.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
+				return steering.ByRelevance(s.index, s.query, matches.Matches, matches.scores, w)
+			})
 		})
 	}
 	if err != nil {
@@ -164,13 +178,15 @@ func (s search) withoutText() (out SearchResult, _ error) {
 	// The plain list of all items needs no set of them.
 	var items text.Set
 	out.Matches = int(s.index.Columns.Index().Items)
-	if selected.Restricts() || s.describes() || len(s.Sort) > 0 || s.index.Unindexed() > 0 {
+	if selected.Restricts() || s.Describes() || len(s.Sort) > 0 || s.index.Unindexed() > 0 {
 		items = selected.Set()
 		out.Matches = items.Len()
 	}
 
 	if len(s.Sort) > 0 {
-		ranking, err := rank.Sorted(s.index.Corpus, items, s.Sort, s.window(), s.Now)
+		ranking, err := s.top(items, func(w rank.Window) (rank.Ranking, error) {
+			return rank.Sorted(s.index.Corpus, items, s.Sort, w, s.Now)
+		})
 		if err != nil {
 			return out, err
 		}
@@ -180,7 +196,7 @@ func (s search) withoutText() (out SearchResult, _ error) {
 	first := func(limit int) (rank.Ranking, error) {
 		return s.steering.BySignals(s.index.Corpus, selected.ExceptShown(s.Shown), s.Pending, limit, s.Now)
 	}
-	page, err := fillPage(s.Limit, s.Diversity, first, s.page)
+	page, err := fillPage(s.Limit, s.Diversity, s.grouping.over(first, selected.Set), s.page)
 	if err != nil {
 		return out, err
 	}
@@ -199,8 +215,8 @@ func (s search) byVector() (SearchResult, error) {
 		return SearchResult{}, err
 	}
 	few := max(s.window().Places, 1)
-	describesOtherItems := s.steering != nil && s.describes()
-	if s.Diversity != (Diversity{}) || s.inShard() || describesOtherItems { // The lists of shards are merged by their cosines.
+	describesOtherItems := s.steering != nil && s.Describes()
+	if s.Diversity != (Diversity{}) || s.grouping != nil || s.inShard() || describesOtherItems { // The lists of shards are merged by their cosines.
 		few = 0
 	}
 	ranking, err := steered(s.steering, s.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
@@ -218,9 +234,13 @@ func (s search) byVector() (SearchResult, error) {
 	if around.More {
 		out.Truncated.Add(api.TruncatedResults)
 	}
+	ranking, err = s.grouping.within(ranking)
+	if err != nil {
+		return out, err
+	}
 	out, err = s.present(out, s.describedSet(numbers), ranking, math.MaxInt)
 	for i := range out.Hits {
-		out.Hits[i].Full = s.ByVector
+		out.Hits[i].Full = s.ByVector && s.AllWords
 	}
 	return out, err
 }
@@ -234,6 +254,9 @@ func (s search) byTextAndVector() (SearchResult, error) {
 
 	depth := s.ListDepth()
 	window := rank.Window{Places: depth, Skip: s.Skip, Shown: s.Shown}
+	if s.grouping != nil {
+		window.Skip = 0
+	}
 	matches, err := s.choose(found, window)
 	if err != nil {
 		return SearchResult{}, err
@@ -261,7 +284,12 @@ func (s search) byTextAndVector() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
-	return s.present(out, s.describedSet(ranking.Numbers()), ranking, s.scan())
+	described := s.describedSet(ranking.Numbers())
+	ranking, err = s.grouping.within(ranking)
+	if err != nil {
+		return out, err
+	}
+	return s.present(out, described, ranking, s.scan())
 }
 
 // selectForVector returns the items among which a vector is compared, and those of them that have words of the text.
@@ -311,12 +339,24 @@ func (s search) window() rank.Window {
 	return rank.Window{Places: s.scan() + s.Shown.Len(), Skip: s.Skip, Shown: s.Shown, Cutoff: s.Cutoff, Steering: s.steering}
 }
 
-// describes reports whether the request asks for facets or bounds.
-func (s search) describes() bool { return len(s.Facets)+len(s.Bounds) > 0 }
+// top returns as much of an order as the page needs, with only the best item of each group. ranked holds the order's items.
+func (s search) top(ranked text.Set, order func(rank.Window) (rank.Ranking, error)) (rank.Ranking, error) {
+	w := s.window()
+	if s.grouping == nil || w.Places == 0 {
+		return order(w)
+	}
 
-// describedSet returns the items of a list as a set, if facets or bounds need that.
+	w.Skip = 0 // Any item may turn out to be on the page.
+	first := func(places int) (rank.Ranking, error) {
+		w.Places = places
+		return order(w)
+	}
+	return s.grouping.over(first, func() text.Set { return ranked })(s.scan())
+}
+
+// describedSet returns the items of a list as a set, if the request describes them.
 func (s search) describedSet(numbers []uint32) text.Set {
-	if !s.describes() {
+	if !s.Describes() {
 		return nil
 	}
 	items := s.index.NewSet()
@@ -337,7 +377,8 @@ func (s search) present(counts SearchResult, matches text.Set, ranking rank.Rank
 
 func (s search) page(ranking rank.Ranking, scan int) (present.Page[Hit], error) {
 	r := present.Request{Limit: s.Limit, Skip: s.Skip, Shown: s.Shown, Diversity: s.Diversity, Scan: scan}
-	return present.Hits(s.index, s.query, ranking, r, present.Details{Explain: s.Explain, Highlight: s.Highlight, AllPlaces: s.AllPlaces})
+	details := present.Details{Explain: s.Explain, Highlight: s.Highlight, AllPlaces: s.AllPlaces, Snippets: s.Snippets}
+	return present.Hits(s.index, s.query, ranking, r, details)
 }
 
 func (s search) withPage(out SearchResult, matches text.Set, page present.Page[Hit]) (SearchResult, error) {

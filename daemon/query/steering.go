@@ -1,6 +1,8 @@
 package query
 
 import (
+	"math"
+
 	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
@@ -105,11 +107,16 @@ func (r *FeedRequest) Steers() bool { return len(r.Boosts) > 0 || r.Filter.HasCi
 
 // Examined returns how many of a fused list's top items r's result can depend on.
 func (r *SearchRequest) Examined() int {
-	if len(r.Facets)+len(r.Bounds) > 0 {
+	if r.Describes() {
 		return 2 * r.ListDepth()
 	}
-	return Examined(r.Limit, r.Diversity, r.Shown)
+	return Examined(r.Limit, r.Diversity, r.Distinct, r.Shown)
 }
 
 // Examined returns how many of a fused list's top items a page can depend on.
-func Examined(limit int, d Diversity, shown Shown) int { return d.Scan(limit) + shown.Len() }
+func Examined(limit int, d Diversity, distinct Distinct, shown Shown) int {
+	if distinct != "" {
+		return math.MaxInt
+	}
+	return d.Scan(limit) + shown.Len()
+}

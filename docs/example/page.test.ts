@@ -93,6 +93,23 @@ test("the page works while the catalogue is imported", { timeout: 600_000 }, asy
     assert.match((await page.locator("#films small").first().textContent())!, /^Comedy/);
   });
 
+  await t.test("a director is suggested, and can stand for all their films", async () => {
+    await page.reload();
+    await page.getByLabel("Search titles").fill("godfather");
+    await heading(page, "3 for “godfather”");
+    await page.getByLabel("Director", { exact: true }).fill("copp");
+    await page.locator("#directors option", { hasText: "Francis Ford Coppola" }).waitFor({ state: "attached" });
+
+    await page.getByLabel("One per director").check();
+    await heading(page, "1 for “godfather”");
+    assert.equal(await page.locator("#films li").count(), 1);
+    await picture(page, "distinct");
+
+    await page.getByLabel("One per director").uncheck();
+    await page.getByLabel("Director", { exact: true }).clear();
+    await page.getByLabel("Search titles").clear();
+  });
+
   await t.test("scrolling with impressions shows each film of a genre once", async () => {
     await page.context().clearCookies();
     const received: string[] = [];

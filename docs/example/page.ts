@@ -1,17 +1,22 @@
 // A personalized feed and search, with facets and infinite scrolling.
 
-import { type Film, type Page, genreFilter, hide, read, report, session } from "./tidal.js";
+import { type Film, type Page, directorFilter, genreFilter, hide, read, report, session } from "./tidal.js";
 
 const pageSize = 12;
 const newPlace = 3; // the position of the new film on each feed page
 const mostCorrections = 3; // per word
+const titleWords = 8; // in a search result
+const mostDirectors = 10; // suggestions
 const mostSignals = 100; // per request
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const search = element("search") as HTMLInputElement;
 const personal = element("personal") as HTMLInputElement;
+const onePerDirector = element("distinct") as HTMLInputElement;
+const director = element("director") as HTMLInputElement;
 const end = element("end");
 const genres = new Set<string>();
+let chosenDirector = "";
 
 function make(tag: string, text: string, onClick?: (button: HTMLButtonElement) => unknown): HTMLElement {
   const made = document.createElement(tag);
@@ -37,16 +42,17 @@ const impressions = new IntersectionObserver(
   { threshold: 0.5 },
 );
 
-/** Returns a film's title with the matching words highlighted. */
+/** Returns a film's title. In a search, it is shortened to the matching words, which are highlighted. */
 function markedTitle(film: Film): HTMLElement {
-  const title = String(film.attrs.title ?? film.id);
-  const marked = make("strong", "");
+  const snippet = film.snippets?.title;
+  const title = snippet?.text ?? String(film.attrs.title ?? film.id);
+  const marked = make("strong", snippet?.cut_before ? "… " : "");
   let shown = 0;
-  for (const { start, end } of film.highlights?.title ?? []) {
+  for (const { start, end } of snippet?.highlights ?? []) {
     marked.append(title.slice(shown, start), make("mark", title.slice(start, end)));
     shown = end;
   }
-  marked.append(title.slice(shown));
+  marked.append(title.slice(shown), snippet?.cut_after ? " …" : "");
   return marked;
 }
 
@@ -86,11 +92,12 @@ function showGenres(page: Page): void {
   element("genres").replaceChildren(...buttons);
 }
 
-/** The feed or the results of one query, filtered by the selected genres. */
+/** The feed or the results of one query, filtered by the selected genres and director. */
 class List {
   readonly #text = search.value.trim();
   readonly #order = personal.checked ? "personal" : ""; // only affects search; the feed is always personalized
-  readonly #filter = genreFilter(genres);
+  readonly #filter = [genreFilter(genres), directorFilter(chosenDirector)].filter(Boolean).join(",");
+  readonly #distinct = onePerDirector.checked ? "director" : "";
   readonly #requests = new AbortController();
   readonly #listed = new Set<string>();
   // A cursor is empty before the first page, and undefined after the last one.
@@ -124,8 +131,8 @@ class List {
 
   #readPage(next: string): Promise<Page> {
     return this.#text
-      ? this.#read("/search", { q: this.#text, order: this.#order, limit: String(pageSize), highlight: "title", next })
-      : this.#read("/feed", { limit: String(pageSize - 1), next });
+      ? this.#read("/search", { q: this.#text, order: this.#order, limit: String(pageSize), snippet: `title:${titleWords}`, distinct: this.#distinct, next })
+      : this.#read("/feed", { limit: String(pageSize - 1), distinct: this.#distinct, next });
   }
 
   // New films have no signals, so no feed would ever show them (the cold-start problem). Reserving one slot per page fixes that.
@@ -139,9 +146,16 @@ class List {
     return this.#read("/search", { q: this.#text, limit: "0", facets: "genre", selectable: "true" });
   }
 
+  /** Returns the directors of the listed films whose names match what the visitor has typed. */
+  async directors(typed: string): Promise<string[]> {
+    const facet = { facet_query: `director:${typed}`, facet_limit: String(mostDirectors), selectable: "true" };
+    const page = await this.#read("/search", { q: this.#text, limit: "0", ...facet });
+    return Object.keys(page.facets?.director ?? {});
+  }
+
   #begin(page: Page, counted: Page): void {
     const feed = page.order === "personal" ? "For you" : "Popular";
-    element("heading").textContent = this.#text ? `${page.matches} for “${this.#text}”` : feed;
+    element("heading").textContent = this.#text ? `${page.groups ?? page.matches} for “${this.#text}”` : feed;
     const corrected = Object.entries(page.corrections ?? {}).map(([typed, found]) => `“${found.slice(0, mostCorrections).join("”, “")}” for “${typed}”`);
     element("corrections").textContent = corrected.length > 0 ? `Showing ${corrected.join("; ")}` : "";
     impressions.disconnect();
@@ -187,9 +201,24 @@ function restart(): void {
   list.more().catch(showError);
 }
 
+/** Suggests directors as the visitor types, and filters by one as soon as the box holds their name. */
+async function suggestDirectors(): Promise<void> {
+  const typed = director.value;
+  const names = await list.directors(typed);
+  if (typed !== director.value) return; // A later keystroke has its own request.
+  element("directors").replaceChildren(...names.map((name) => new Option(name)));
+
+  const chosen = names.includes(typed) ? typed : "";
+  if (chosen === chosenDirector) return;
+  chosenDirector = chosen;
+  restart();
+}
+
 element("login").hidden = session.name !== null;
 element("logout").hidden = session.name === null;
 element("name").textContent = session.name;
 search.oninput = restart;
 personal.onchange = restart;
+onePerDirector.onchange = restart;
+director.oninput = () => suggestDirectors().catch(showError);
 restart();

@@ -15,8 +15,15 @@ export interface Film {
   attrs: { title?: string; genre?: string; released?: string; rating?: number };
   /** Search only: the film does not match every word in the query. */
   partial?: boolean;
-  /** Search only: the positions of the matching words in the title. */
-  highlights?: { title?: { start: number; end: number }[] };
+  /** Search only: the part of the title that matches best. */
+  snippets?: { title?: Snippet };
+}
+
+export interface Snippet {
+  text: string;
+  highlights: { start: number; end: number }[];
+  cut_before: boolean;
+  cut_after: boolean;
 }
 
 /** A page of a feed or a search. */
@@ -25,6 +32,8 @@ export interface Page {
   next?: string;
   order?: string;
   matches?: number | null;
+  /** With distinct: the number of groups among the matches. */
+  groups?: number;
   /** Typo corrections: maps each query word that matched nothing to the words used instead. */
   corrections?: Record<string, string[]>;
   facets?: Record<string, Record<string, number>>;
@@ -66,4 +75,9 @@ export async function hide(item: string): Promise<void> {
 /** Returns a filter that matches any of the genres. Quoting keeps special characters from being parsed as operators. */
 export function genreFilter(genres: Set<string>): string {
   return genres.size === 0 ? "" : "genre:" + [...genres].map(quote).join("|");
+}
+
+/** Returns a filter that matches the films of a director, or all films if name is empty. */
+export function directorFilter(name: string): string {
+  return name === "" ? "" : "director:" + quote(name);
 }

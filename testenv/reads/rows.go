@@ -56,6 +56,25 @@ var rows = []row{
 		q := titleWords(r, c)[0]
 		return page("/search", "q", q, "facets", "genre,brand"), meiliPage(object{"q": q, "facets": []string{"genre", "brand"}})
 	}},
+	{name: "facet-search", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		q, typed := titleWords(r, c)[0], fmt.Sprint("b", 1+r.IntN(9))
+		ours := url.Values{"q": {q}, "facet_query": {"brand:" + typed}, "limit": {"0"}}
+		theirs := object{"q": q, "facetName": "brand", "facetQuery": typed}
+		return request{path: "/search?" + ours.Encode()}, request{path: "/indexes/items/facet-search", body: encode(theirs)}
+	}},
+	{name: "snippets", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		q := titleWords(r, c)[0]
+		return page("/search", "q", q, "fields", "title", "snippet", "about:10"), meiliPage(object{
+			"q": q, "attributesToRetrieve": []string{"id", "title"},
+			"attributesToCrop": []string{"about:10"}, "attributesToHighlight": []string{"about"},
+		})
+	}},
+	{name: "distinct", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		// Meilisearch counts the groups exactly only for a numbered page. It needs version 1.9 for this.
+		q := titleWords(r, c)[0]
+		theirs := object{"q": q, "distinct": "brand", "page": 1, "hitsPerPage": pageItems}
+		return page("/search", "q", q, "distinct", "brand"), request{path: "/indexes/items/search", body: encode(theirs)}
+	}},
 	{name: "narrow", peer: peerMeilisearch, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		brand := fmt.Sprint("b", brands/2+r.IntN(brands/2)) // each matches about 3 in 10,000 items
 		return page("/feed", "filter", "brand:"+brand), meiliPage(object{"filter": "brand = " + brand})

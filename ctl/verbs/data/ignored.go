@@ -24,6 +24,10 @@ func ignoredNotes(ignored []string) (notes []string) {
 			notes = append(notes, fmt.Sprintf(note, attribute)+"; for the distance from --near, use --order near")
 		case hasAttribute && isKnown:
 			notes = append(notes, fmt.Sprintf(note, attribute))
+		case entry == "distinct":
+			notes = append(notes, "--distinct has no effect, because none of these items has that attribute")
+		case entry == "snippet":
+			notes = append(notes, "none of these items has text in the attributes of --snippet")
 		case entry == "boost":
 			notes = append(notes, "--boost has no effect, because this order has no score")
 		}

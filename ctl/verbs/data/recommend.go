@@ -22,7 +22,7 @@ import (
 // NewRecommendCmd returns the "tidalctl recommend" command.
 func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recommendation", "A ranked feed with explanations: recommend.", recommendation{})
-	var user, filter, order, sort, next string
+	var user, filter, order, sort, next, distinct string
 	var like []string
 	var limit int
 	var seen bool
@@ -55,7 +55,8 @@ they chose them. With --like, the feed shows the items most similar to the given
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, again for the user's own, trending, new or near")
 	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc; with --order near, break ties in distance")
-	flags.BoolVar(&seen, "seen", false, "include items that the user has already seen")
+	flags.StringVar(&distinct, "distinct", "", distinctHelp)
+	flags.BoolVar(&seen, "seen", false, "include items that the user has already seen, and favour those that they choose repeatedly")
 	flags.StringVar(&next, "next", "", "continue from this cursor, printed by -o json with the previous page")
 	steering.register(cmd)
 	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderAgain, api.OrderTrending, api.OrderNew, api.OrderNear)
@@ -69,7 +70,7 @@ they chose them. With --like, the feed shows the items most similar to the given
 		likeName, likeValue := likeParam(r.Like)
 		query := kit.Query(map[string]string{
 			"collection": r.Collection, "limit": strconv.Itoa(limit), "explain": "true",
-			"user": user, likeName: likeValue, "filter": filter, "order": order, "sort": sort, "next": next,
+			"user": user, likeName: likeValue, "filter": filter, "order": order, "sort": sort, "next": next, "distinct": distinct,
 		})
 		if seen {
 			query.Set("seen", api.SeenInclude)
@@ -81,6 +82,9 @@ they chose them. With --like, the feed shows the items most similar to the given
 		}
 		if len(r.Results) == 0 {
 			r.Notes = s.elsewhere(ctx)
+		}
+		for _, part := range r.Truncated {
+			r.Notes = append(r.Notes, truncatedNote(part))
 		}
 		if r.Order == api.OrderAgain && !s.settings.PersonalFeeds {
 			r.Notes = append(r.Notes, "the collection has personal_feeds switched off, so it stores no interactions")
@@ -211,7 +215,10 @@ func (r recommendation) describe() (headline, ranking string) {
 	if r.within != "" {
 		where += ", within " + r.within
 	}
+	isChosen := func(item api.FeedItem) bool { return item.Explanation != nil && item.Explanation.Count > 0 }
 	switch {
+	case r.Order == api.OrderPersonal && slices.ContainsFunc(r.Results, isChosen):
+		return "Personalized feed" + where, "Ranked by how often this user chose an item, by the interests of similar users, and by popularity:"
 	case r.Order == api.OrderPersonal && slices.ContainsFunc(r.Results, resemblesInterest):
 		return "Personalized feed" + where, "Ranked by the interests of similar users, by similarity to this user's interests, and by popularity:"
 	case r.Order == api.OrderAgain:
@@ -252,7 +259,7 @@ func (r recommendation) whyEmpty() string {
 	}
 	switch {
 	case r.Order == api.OrderAgain:
-		conditions = append(conditions, "was chosen by this user")
+		conditions = append(conditions, "was chosen by this user, and is neither hidden nor disliked")
 	case r.User != "":
 		conditions = append(conditions, "is new to this user")
 	}
@@ -281,6 +288,9 @@ func (r recommendation) table() output.Section {
 		parts := []string{"-", "-", "-"}
 		if e := item.Explanation; e != nil && e.Trend == nil {
 			parts = []string{words.Score(e.Personal), words.Score(e.Popularity), strconv.Itoa(e.Neighbours)}
+		}
+		if r.Order == api.OrderAgain { // Neither popularity nor neighbours are part of its score.
+			parts[1], parts[2] = "-", "-"
 		}
 		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, words.Score(item.Score)}, parts, []string{words.Title(item.Attrs), r.about(item)}))
 	}

@@ -17,8 +17,8 @@ import (
 // NewSearchCmd returns the "tidalctl search" command.
 func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("search", "Search results: search.", api.SearchAnswer{})
-	var filter, user, collection, sort, order, next, match string
-	var fields, exclude, facets, bounds, highlight []string
+	var filter, user, collection, sort, order, next, match, facetQuery, distinct string
+	var fields, exclude, facets, bounds, highlight, snippets []string
 	var limit, offset, facetLimit int
 	var explain, typos, selectable bool
 	var steering steeringFlags
@@ -36,6 +36,8 @@ that contain it. Wrap such queries in single quotes to protect them from the she
   tidalctl search 'star -wars' --highlight title --typos=false
   tidalctl search --filter rating:7..8 --facets genre --sort rating:desc --fields title,rating
   tidalctl search dark night --match all --filter genre:Drama --facets genre --bounds rating --selectable
+  tidalctl search --facet-query director:spi --limit 0
+  tidalctl search lamp --distinct product --snippet overview:20
   tidalctl search --order trending --explain
   tidalctl search night --user u7 --order personal --boost 'rating:8..^1.5'
   tidalctl search cafe --near 52.52,13.40 --within 2km --order near
@@ -47,6 +49,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
 				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","), "limit": strconv.Itoa(limit),
 				"match": match, "bounds": strings.Join(bounds, ","),
+				"facet_query": facetQuery, "snippet": strings.Join(snippets, ","), "distinct": distinct,
 			})
 			steering.addTo(query)
 			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
@@ -89,6 +92,9 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	flags.StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
 	flags.StringArrayVar(&facets, "facets", nil, "count the values of these comma-separated attributes across all matches")
 	flags.IntVar(&facetLimit, "facet-limit", api.DefaultFacetLimit, "print at most this many values of each facet, up to 10000")
+	flags.StringVar(&facetQuery, "facet-query", "", "print only the values of a facet in which each typed word begins a word, such as brand:ac")
+	flags.StringArrayVar(&snippets, "snippet", nil, "print the words of an attribute that best match the query, such as overview:20")
+	flags.StringVar(&distinct, "distinct", "", distinctHelp)
 	flags.StringArrayVar(&bounds, "bounds", nil, "print the minimum and maximum of these comma-separated attributes across all matches")
 	flags.BoolVar(&selectable, "selectable", false, "ignore the filter's selection for an attribute when computing its facets and bounds (disjunctive facets)")
 	flags.StringVar(&match, "match", "", "all requires every word; any also lists partial matches after the full ones (default any)")
@@ -101,6 +107,8 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	f.OfferCollections().Complete(cmd, "collection")
 	return cmd
 }
+
+const distinctHelp = "print only the best item with each value of this attribute, such as product"
 
 // listed flattens the comma-separated values of a repeated flag.
 func listed(values []string) (names []string) {

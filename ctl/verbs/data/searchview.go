@@ -74,7 +74,7 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 			v.Notes = append(v.Notes, fmt.Sprintf("no item contains %q; these contain %s", word, strings.Join(found.Corrections[word], ", ")))
 		}
 		if found.Matches != nil {
-			v.Notes = append(v.Notes, fmt.Sprintf("%d matches", *found.Matches))
+			v.Notes = append(v.Notes, matchesNote(*found.Matches, found.Groups))
 		}
 		if found.Relaxed {
 			v.Notes = append(v.Notes, "some of these items do not match every word; --match all leaves them out")
@@ -93,6 +93,18 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 	}}
 }
 
+// matchesNote counts the matches and, unless groups is nil, their groups.
+func matchesNote(matches int, groups *int) string {
+	note := fmt.Sprintf("%d matches", matches)
+	if matches == 1 {
+		note = "1 match"
+	}
+	if groups != nil {
+		note += " in " + words.Plural(*groups, "group")
+	}
+	return note
+}
+
 // truncatedNote explains which part of a search was truncated, and how to get the rest.
 func truncatedNote(part string) string {
 	if attribute, ok := strings.CutPrefix(part, api.TruncatedFacet); ok {
@@ -101,6 +113,10 @@ func truncatedNote(part string) string {
 	switch part {
 	case api.TruncatedCompletions:
 		return "the last word has too many completions to search them all; type more of it"
+	case api.TruncatedDistinct:
+		return "too many items share their --distinct values to find all groups; narrow the filter"
+	case api.TruncatedGroups:
+		return "there are more groups than can be counted"
 	case api.TruncatedWords:
 		return "only the first 64 words were searched"
 	case api.TruncatedHighlights:
@@ -134,6 +150,10 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 	for _, path := range paths {
 		t.Columns = append(t.Columns, output.Column{Title: path})
 	}
+	excerpted := snippetAttributes(results)
+	for _, path := range excerpted {
+		t.Columns = append(t.Columns, output.Column{Title: path + " (snippet)"})
+	}
 	if explained {
 		kit.AddColumns(&t, "because of")
 	}
@@ -148,12 +168,41 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 		for _, path := range paths {
 			row = append(row, attributeCell(r.Attrs, path, r.Highlights[path]))
 		}
+		for _, path := range excerpted {
+			row = append(row, snippetCell(r.Snippets[path]))
+		}
 		if explained {
 			row = append(row, becauseOf(r.Explanation))
 		}
 		kit.AddRow(&t, row...)
 	}
 	return t
+}
+
+// snippetAttributes returns the attributes for which any of results has a snippet.
+func snippetAttributes(results []api.SearchItem) (paths []string) {
+	for _, r := range results {
+		paths = slices.AppendSeq(paths, maps.Keys(r.Snippets))
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// snippetCell formats s with brackets around the matching words, and an ellipsis where text was cut.
+func snippetCell(s api.Snippet) string {
+	cell := s.Text
+	if len(s.Highlights) > 0 {
+		cell = bracketed(s.Text, s.Highlights[0].Element, s.Highlights)
+	}
+	cell = strings.Join(strings.Fields(cell), " ")
+
+	if s.CutBefore {
+		cell = "... " + cell
+	}
+	if s.CutAfter {
+		cell += " ..."
+	}
+	return cell
 }
 
 // facetsTable lists the values of each attribute, the most frequent ones first.

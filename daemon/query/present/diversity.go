@@ -60,15 +60,19 @@ func (s Shares) Take(attrs []byte) bool {
 	return true
 }
 
-// valuesOf returns the distinct values of an item. An object counts as a value too, unless a path leads to it.
+// valuesOf returns the distinct values of an item, which are compared as in a facet. An object counts as a value too, unless a path leads to it.
 func (s Shares) valuesOf(attrs []byte) (values []string) {
 	all := filter.ValuesAt(attrs, s.path)
 	if value, ok := entity.AttributeOf(attrs, s.name); ok {
 		all = entity.Elements(value)
 	}
 	for v := range all {
-		if v[0] != 'n' {
+		switch v[0] {
+		case 'n':
+		case '{', '[':
 			values = append(values, string(v))
+		default: // The quote keeps a string apart from an object with the same text.
+			values = append(values, string(filter.AppendCanonical([]byte{'"'}, v)))
 		}
 	}
 	slices.Sort(values)

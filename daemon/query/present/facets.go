@@ -30,6 +30,29 @@ type FacetValue struct {
 	Count int    `json:"Count"`
 }
 
+// FacetQuery narrows the values of one facet to those that match what a user has typed. The zero FacetQuery narrows
+// nothing. Members exchange it as JSON, so its field names must not change.
+type FacetQuery struct {
+	Attribute string `json:"Attribute"`
+	Typed     string `json:"Typed"`
+}
+
+// Matcher returns a function that reports whether a value of attribute, as entity.Value returns it, is kept. The function
+// is not safe for concurrent use.
+func (q FacetQuery) Matcher(attribute string) func(value string) bool {
+	if attribute != q.Attribute {
+		return func(string) bool { return true }
+	}
+
+	prefixes := text.NewPrefixes(q.Typed)
+	return func(value string) bool {
+		if strings.Contains(value, `\`) {
+			value = entity.Unescaped([]byte(value))
+		}
+		return prefixes.Match(value)
+	}
+}
+
 // Sum adds up the counts of equal values.
 func (f *Facet) Sum() {
 	slices.SortFunc(f.Values, func(x, y FacetValue) int { return cmp.Compare(x.Value, y.Value) })
@@ -84,10 +107,10 @@ func (f *Facet) Cut(limit int) bool {
 	return more
 }
 
-// CountFacet counts the values of attribute among items. The result is unordered, and is limited to the top
-// most values plus any ties. long reports whether some values were too long to count. It fails with an
+// CountFacet counts the values of attribute among items that q keeps. The result is unordered, and is limited to the
+// top most values plus any ties. long reports whether some values were too long to count. It fails with an
 // *api.Problem if there are too many distinct values, and also if the query budget is exceeded.
-func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_ Facet, long bool, _ error) {
+func CountFacet(c *corpus.Corpus, attribute string, q FacetQuery, items text.Set, most int) (_ Facet, long bool, _ error) {
 	counts, ok := c.Columns.Attribute(attribute).Count(items, MaxFacetValues)
 	if !ok {
 		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, MaxFacetValues)
@@ -95,6 +118,11 @@ func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_
 
 	counts.Values = mergeSpellings(counts.Values, func(v columns.ValueCount) string { return v.Value },
 		func(sum *columns.ValueCount, v columns.ValueCount) { sum.Items += v.Items })
+
+	if attribute == q.Attribute {
+		keeps := q.Matcher(attribute)
+		counts.Values = slices.DeleteFunc(counts.Values, func(v columns.ValueCount) bool { return !keeps(v.Value) })
+	}
 
 	least := leastCount(counts.Values, most)
 	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, min(len(counts.Values), most))}

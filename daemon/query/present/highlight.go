@@ -25,28 +25,47 @@ type highlighter struct {
 	paths  []string
 	most   int // maximum highlights per attribute
 
-	terms      map[string]bool
-	forms      map[string]bool // surface forms and joined words
-	characters []string        // single-character terms in scripts without spaces
+	// These hold the query words that each term matches.
+	terms      map[string]wordSet
+	forms      map[string]wordSet // surface forms and joined words
+	characters map[string]wordSet // single-character terms in scripts without spaces
+	words      wordSet            // all query words, without repetitions
 
 	tokens []interpret.Token // scratch
 }
 
-// newHighlighter returns nil if there is nothing to highlight.
+// place is the byte range of a match, with the query words that it matches.
+type place struct {
+	start, end int
+	words      wordSet
+}
+
+func rangesOf(places []place) (ranges [][2]int) {
+	for _, p := range places {
+		ranges = append(ranges, [2]int{p.start, p.end})
+	}
+	return ranges
+}
+
+// newHighlighter returns nil if there is nothing to highlight or to excerpt.
 func newHighlighter(c *corpus.Corpus, q *interpret.Query, details Details) *highlighter {
-	if len(details.Highlight) == 0 || len(q.Words) == 0 {
+	if len(q.Words) == 0 {
+		details.Highlight = nil
+	}
+	if len(details.Highlight)+len(details.Snippets) == 0 {
 		return nil
 	}
 
 	h := &highlighter{
 		corpus: c, lexer: interpret.NewLexer(c.Schema, c.Analyzer()), paths: details.Highlight, most: api.MaxHighlights,
-		terms: map[string]bool{}, forms: map[string]bool{},
+		terms: map[string]wordSet{}, forms: map[string]wordSet{}, characters: map[string]wordSet{},
 	}
 	if details.AllPlaces {
 		h.most = math.MaxInt
 	}
 	for _, w := range q.Words {
-		h.expect(w)
+		first := slices.IndexFunc(q.Words, func(other interpret.Word) bool { return other.Stem == w.Stem })
+		h.expect(w, 1<<first)
 	}
 	return h
 }
@@ -56,22 +75,25 @@ func (h *highlighter) isCharacter(word string) bool {
 	return h.corpus.Schema.Analysis >= text.Version2 && text.Unspaced(word) && utf8.RuneCountInString(word) == 1
 }
 
-func (h *highlighter) expect(w interpret.Word) {
+// expect records the terms that match w. bit identifies w among the query words.
+func (h *highlighter) expect(w interpret.Word, bit wordSet) {
+	h.words |= bit
+
 	own := ""
 	if h.isCharacter(w.Typed) {
 		own = h.corpus.Analyzer().Term(w.Typed)
-		h.characters = append(h.characters, own)
+		h.characters[own] |= bit
 	}
 
 	if own == "" { // The word may still be indexed under a previous language.
-		h.terms[w.Stem] = true
+		h.terms[w.Stem] |= bit
 	}
 	for _, m := range w.Matches {
 		if m.Spelled || m.IsTitle() {
 			continue
 		}
 		if written, isForm := m.Form(); isForm {
-			h.forms[written] = true
+			h.forms[written] |= bit
 			continue
 		}
 		for _, term := range m.Parts() {
@@ -79,9 +101,9 @@ func (h *highlighter) expect(w interpret.Word) {
 			case utf8.RuneCountInString(own) == 1 && strings.HasPrefix(term, own):
 				// The term is a bigram whose second character is not in the query.
 			case h.isCharacter(term): // a synonym
-				h.characters = append(h.characters, term)
+				h.characters[term] |= bit
 			default:
-				h.terms[term] = true
+				h.terms[term] |= bit
 			}
 		}
 	}
@@ -120,8 +142,8 @@ func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) 
 			stored := entity.Unescaped(part)
 			visible, origins := h.corpus.Schema.Shown(path, stored)
 			var places [][2]int
-			for _, place := range h.placesIn(visible) {
-				places = append(places, origins.Of(place[0], place[1])...)
+			for _, p := range h.placesIn(visible) {
+				places = append(places, origins.Of(p.start, p.end)...)
 			}
 			all = appendHighlights(all, stored, element, places)
 		}
@@ -129,8 +151,17 @@ func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) 
 	return all
 }
 
-// placesIn returns the byte ranges of the matches in value, unordered.
-func (h *highlighter) placesIn(value string) (all [][2]int) {
+// placesIn returns the matches in value, unordered.
+func (h *highlighter) placesIn(value string) (all []place) {
+	if h.words == 0 {
+		return nil
+	}
+	add := func(start, end int, words wordSet) {
+		if words != 0 {
+			all = append(all, place{start, end, words})
+		}
+	}
+
 	analyzer := h.corpus.Analyzer()
 	var starts []int // word offsets so far, if there are forms
 	var folded []string
@@ -138,14 +169,11 @@ func (h *highlighter) placesIn(value string) (all [][2]int) {
 		word := value[start:end]
 		h.tokens = h.lexer.Append(h.tokens[:0], word)
 		for _, t := range h.tokens {
-			if h.terms[t.Term] || h.terms[t.Variant] {
-				all = append(all, [2]int{start, end})
-			}
+			add(start, end, h.terms[t.Term]|h.terms[t.Variant])
 		}
 		for from, to := range analyzer.Pairs(word) {
-			if pair := word[from:to]; h.terms[analyzer.Term(pair)] || h.forms[analyzer.Fold(pair)] {
-				all = append(all, [2]int{start + from, start + to})
-			}
+			pair := word[from:to]
+			add(start+from, start+to, h.terms[analyzer.Term(pair)]|h.forms[analyzer.Fold(pair)])
 		}
 		if len(h.forms) == 0 {
 			continue
@@ -155,14 +183,14 @@ func (h *highlighter) placesIn(value string) (all [][2]int) {
 		joined := ""
 		for i := len(folded) - 1; i >= max(0, len(folded)-text.MaxJoined); i-- {
 			joined = folded[i] + joined
-			if h.forms[joined] {
-				all = append(all, [2]int{starts[i], end})
-			}
+			add(starts[i], end, h.forms[joined])
 		}
 	}
 
-	for _, term := range h.characters {
-		all = append(all, analyzer.Find(value, term)...)
+	for term, words := range h.characters {
+		for _, found := range analyzer.Find(value, term) {
+			add(found[0], found[1], words)
+		}
 	}
 	return all
 }

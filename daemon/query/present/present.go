@@ -1,7 +1,7 @@
 // Package present is the last stage of a search or feed. It reads ranked items until the page is full, and
-// adds any requested explanations, highlights, facets, numeric bounds and typo corrections.
+// adds any requested explanations, highlights, snippets, facets, numeric bounds and typo corrections.
 //
-// It never reorders items, and omits only the ones that were already shown or that Diversity skips. Its
+// It never reorders items, and omits only the ones that were already shown or that Distinct or Diversity skips. Its
 // results are charged to the request's budget.
 package present
 
@@ -123,6 +123,8 @@ type Hit struct {
 	// Highlights holds the match positions by attribute. It is nil if none were requested or found.
 	Highlights map[string][]api.Highlight `json:"Highlights,omitempty"`
 	MorePlaces bool                       `json:"MorePlaces,omitempty"` // Highlights is truncated
+	// Snippets holds the excerpts by attribute. It is nil if none were requested or found.
+	Snippets map[string]api.Snippet `json:"Snippets,omitempty"`
 	// Order breaks score ties between hits from different shards, highest first. See rank.Entry.
 	Order uint8 `json:"Order,omitempty"`
 	// Full reports that the item contains all query words other than stop words.
@@ -140,6 +142,7 @@ type Details struct {
 	Explain   bool
 	Highlight []string // attributes to highlight
 	AllPlaces bool     // Do not truncate at api.MaxHighlights.
+	Snippets  []SnippetRequest
 }
 
 // Hits returns a page of search results for q.
@@ -159,6 +162,9 @@ func Hits(index *corpus.Index, q *interpret.Query, ranking rank.Ranking, r Reque
 		}
 		if err == nil && highlighter != nil {
 			err = highlighter.mark(&hit)
+		}
+		if err == nil && highlighter != nil {
+			err = highlighter.addSnippets(&hit, details.Snippets)
 		}
 		return hit, err
 	})

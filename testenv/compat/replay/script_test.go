@@ -112,6 +112,8 @@ func writeScript(t *testing.T) []Step {
 	s.activate("repeats", ident.CapRepeats)
 	s.repeats()
 
+	s.activate("browsing", ident.CapBrowsing)
+
 	return s.steps
 }
 

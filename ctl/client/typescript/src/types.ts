@@ -171,6 +171,18 @@ export interface Highlight {
   start: number;
 }
 
+/** An excerpt of an attribute. */
+export interface Snippet {
+  /** Whether the attribute has more words after the excerpt. */
+  cut_after: boolean;
+  /** Whether the attribute has more words before the excerpt. */
+  cut_before: boolean;
+  /** The offsets of the matching words in text. */
+  highlights: Array<Highlight> | null;
+  /** The excerpt, as plain text without markup. Escape it before you put it in a web page. */
+  text: string;
+}
+
 /** A search result. */
 export interface SearchItem<T = Attrs> {
   /** The attributes of the item, as a JSON object. */
@@ -187,6 +199,8 @@ export interface SearchItem<T = Attrs> {
   partial?: boolean;
   /** The relevance of the item. */
   score: number;
+  /** The excerpts, by attribute. An attribute in which the item has no text is absent. */
+  snippets?: Record<string, Snippet>;
 }
 
 /** A shard that did not respond. */
@@ -215,7 +229,9 @@ export interface SearchAnswer<T = Attrs> {
   exhausted: boolean;
   /** The number of matches by attribute and value, for the most frequent values up to facet_limit. */
   facets?: Record<string, Record<string, number>>;
-  /** The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied. */
+  /** With distinct, the number of groups among the matches. */
+  groups?: number;
+  /** The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, highlight, snippet and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied. */
   ignored?: Array<string>;
   /** Present while some items are not indexed yet. */
   indexing?: Indexing;
@@ -231,7 +247,7 @@ export interface SearchAnswer<T = Attrs> {
   relaxed?: boolean;
   /** The items, best first. */
   results: Array<SearchItem<T>>;
-  /** The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights or words. */
+  /** The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words, distinct or groups. */
   truncated?: Array<string>;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
@@ -291,7 +307,7 @@ export interface FeedAnswer<T = Attrs> {
   degraded: boolean;
   /** Whether the page is short because the diversity limit skipped too many items. */
   diversity_exhausted: boolean;
-  /** The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order when combined with like, boost if the order has no score, and seen without a user. It also lists filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value of the type that the condition needs, although the condition is still applied. */
+  /** The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, explain if no result has an explanation, order when combined with like, boost if the order has no score, and seen without a user. It also lists filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value of the type that the condition needs, although the condition is still applied. */
   ignored?: Array<string>;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
@@ -301,6 +317,8 @@ export interface FeedAnswer<T = Attrs> {
   order: string;
   /** The items, best first. */
   results: Array<FeedItem<T>>;
+  /** Contains distinct if the list ends early because too many items share their groups. */
+  truncated?: Array<string>;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
   /** The ids in like that do not exist. The feed is based on the remaining ids. */
@@ -685,6 +703,8 @@ export interface SearchParams {
   consistency?: "local" | "linearizable" | null | undefined;
   /** The number of candidates from the vector search, and from the full-text search in a hybrid search; default 200, or limit if that is larger. */
   depth?: number | null | undefined;
+  /** An attribute, such as product. Only the best item with each value is returned, across all pages. */
+  distinct?: string | null | undefined;
   /** ATTRIBUTE:N allows at most N results with the same value. */
   diversity?: string | null | undefined;
   /** The ids of items to exclude. */
@@ -693,6 +713,8 @@ export interface SearchParams {
   explain?: boolean | null | undefined;
   /** The maximum number of values per facet; default 100. */
   facet_limit?: number | null | undefined;
+  /** ATTRIBUTE:WORDS, such as brand:ac, returns only those values of the facet in which each typed word begins some word, ignoring case and accents. */
+  facet_query?: string | null | undefined;
   /** The attributes whose values are counted across all matches. */
   facets?: ReadonlyArray<string> | null | undefined;
   /** The attributes to return; default all. */
@@ -725,6 +747,8 @@ export interface SearchParams {
   require?: "complete" | null | undefined;
   /** Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets). */
   selectable?: boolean | null | undefined;
+  /** Up to 16 excerpts such as overview:20. Each adds the 20 words of the attribute that best match the query to every result. */
+  snippet?: ReadonlyArray<string> | null | undefined;
   /** Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc. With order=near, it breaks ties in distance. */
   sort?: string | null | undefined;
   /** Whether typos are corrected; default true. */
@@ -743,6 +767,8 @@ export interface FeedParams {
   boost?: ReadonlyArray<string> | null | undefined;
   /** the read consistency: local reads the member's own state, and linearizable includes every acknowledged write */
   consistency?: "local" | "linearizable" | null | undefined;
+  /** an attribute, such as product: only the best item with each value is returned, across all pages */
+  distinct?: string | null | undefined;
   /** ATTRIBUTE:N allows at most N results per page with the same value of the attribute */
   diversity?: string | null | undefined;
   /** ids of items to exclude, separated by commas */

@@ -191,6 +191,19 @@ class Highlight(TypedDict):
     """The start offset in UTF-16 code units, as in JavaScript, Java and C#."""
 
 
+class Snippet(TypedDict):
+    """An excerpt of an attribute."""
+
+    cut_after: bool
+    """Whether the attribute has more words after the excerpt."""
+    cut_before: bool
+    """Whether the attribute has more words before the excerpt."""
+    highlights: list[Highlight] | None
+    """The offsets of the matching words in text."""
+    text: str
+    """The excerpt, as plain text without markup. Escape it before you put it in a web page."""
+
+
 class SearchItem(TypedDict):
     """A search result."""
 
@@ -208,6 +221,8 @@ class SearchItem(TypedDict):
     """Whether the item is missing a query word, other than a stop word such as \"for\"."""
     score: float
     """The relevance of the item."""
+    snippets: NotRequired[dict[str, Snippet]]
+    """The excerpts, by attribute. An attribute in which the item has no text is absent."""
 
 
 class UnavailableShard(TypedDict):
@@ -238,8 +253,10 @@ class SearchAnswer(TypedDict):
     """Whether the page is short because the diversity limit skipped too many items."""
     facets: NotRequired[dict[str, dict[str, int]]]
     """The number of matches by attribute and value, for the most frequent values up to facet_limit."""
+    groups: NotRequired[int]
+    """With distinct, the number of groups among the matches."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied."""
+    """The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, highlight, snippet and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied."""
     indexing: NotRequired[Indexing]
     """Present while some items are not indexed yet."""
     lag_events: int | None
@@ -255,7 +272,7 @@ class SearchAnswer(TypedDict):
     results: list[SearchItem]
     """The items, best first."""
     truncated: NotRequired[list[str]]
-    """The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights or words."""
+    """The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words, distinct or groups."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
 
@@ -319,7 +336,7 @@ class FeedAnswer(TypedDict):
     diversity_exhausted: bool
     """Whether the page is short because the diversity limit skipped too many items."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order when combined with like, boost if the order has no score, and seen without a user. It also lists filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value of the type that the condition needs, although the condition is still applied."""
+    """The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, explain if no result has an explanation, order when combined with like, boost if the order has no score, and seen without a user. It also lists filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value of the type that the condition needs, although the condition is still applied."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     next: NotRequired[str]
@@ -328,6 +345,8 @@ class FeedAnswer(TypedDict):
     """The order that was used: score, personal, again, like, new, trending, near or sorted. Scores of different orders are not comparable."""
     results: list[FeedItem]
     """The items, best first."""
+    truncated: NotRequired[list[str]]
+    """Contains distinct if the list ends early because too many items share their groups."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
     unknown_like: NotRequired[list[str]]
@@ -706,6 +725,8 @@ class SearchParams(TypedDict):
     """local (default) reads the member's own state; linearizable includes every acknowledged write."""
     depth: NotRequired[int | None]
     """The number of candidates from the vector search, and from the full-text search in a hybrid search; default 200, or limit if that is larger."""
+    distinct: NotRequired[str | None]
+    """An attribute, such as product. Only the best item with each value is returned, across all pages."""
     diversity: NotRequired[str | None]
     """ATTRIBUTE:N allows at most N results with the same value."""
     exclude: NotRequired[Sequence[Id] | None]
@@ -714,6 +735,8 @@ class SearchParams(TypedDict):
     """Whether to include a breakdown of each score."""
     facet_limit: NotRequired[int | None]
     """The maximum number of values per facet; default 100."""
+    facet_query: NotRequired[str | None]
+    """ATTRIBUTE:WORDS, such as brand:ac, returns only those values of the facet in which each typed word begins some word, ignoring case and accents."""
     facets: NotRequired[Sequence[str] | None]
     """The attributes whose values are counted across all matches."""
     fields: NotRequired[Sequence[str] | None]
@@ -746,6 +769,8 @@ class SearchParams(TypedDict):
     """With complete, the search fails unless all items are indexed and all shards respond."""
     selectable: NotRequired[bool | None]
     """Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets)."""
+    snippet: NotRequired[Sequence[str] | None]
+    """Up to 16 excerpts such as overview:20. Each adds the 20 words of the attribute that best match the query to every result."""
     sort: NotRequired[str | None]
     """Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc. With order=near, it breaks ties in distance."""
     typos: NotRequired[bool | None]
@@ -765,6 +790,8 @@ class FeedParams(TypedDict):
     """FILTER^FACTOR, such as in_stock:true^2: multiplies the score of each item that matches the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts"""
     consistency: NotRequired[Literal["local", "linearizable"] | None]
     """the read consistency: local reads the member's own state, and linearizable includes every acknowledged write"""
+    distinct: NotRequired[str | None]
+    """an attribute, such as product: only the best item with each value is returned, across all pages"""
     diversity: NotRequired[str | None]
     """ATTRIBUTE:N allows at most N results per page with the same value of the attribute"""
     exclude: NotRequired[Sequence[Id] | None]

@@ -1,0 +1,350 @@
+package data
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/filter/geo"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// search returns the whole response to a search.
+func (m *market) search(r SearchRequest) api.SearchAnswer {
+	m.t.Helper()
+	ctx, budget := m.entry.Open(context.Background())
+	defer budget.Close()
+
+	r.Complete = true
+	found, _, err := m.entry.Search(ctx, r)
+	if err != nil {
+		m.t.Fatalf("%+v: %v", r, err)
+	}
+	return found
+}
+
+// stockVariants is stockShop with places and a product for each item. It returns each item's group.
+func (m *market) stockVariants(random *rand.Rand, items int) (groups map[string]string) {
+	for i := range items { // Shards cannot tell the ages of one write's items apart, and ages break ties.
+		m.write(itemOf(fmt.Sprint("p", i), map[string]any{}))
+	}
+	m.stockShop(random, items, items/2)
+
+	groups = map[string]string{}
+	var records []command.Record
+	for _, id := range slices.Sorted(maps.Keys(m.attrs)) {
+		var attrs map[string]any
+		if err := json.Unmarshal(m.attrs[id], &attrs); err != nil {
+			m.t.Fatal(err)
+		}
+		attrs["lat"], attrs["lon"] = 52+random.Float64(), 13+random.Float64()
+
+		n := random.IntN(1 + random.IntN(60))
+		groups[id] = fmt.Sprint(n)
+		switch random.IntN(12) {
+		case 0:
+			groups[id] = id
+		case 1:
+			attrs["product"], groups[id] = []int{n, n + 1}, id
+		case 2:
+			attrs["product"], groups[id] = nil, id
+		case 3:
+			attrs["product"] = fmt.Sprint(n)
+		case 4:
+			attrs["product"] = []any{json.Number(fmt.Sprint(n, ".0")), n}
+		case 5:
+			groups[id] = strings.Repeat("long/", 60) + fmt.Sprint(n%3)
+			attrs["product"] = groups[id]
+		default:
+			attrs["product"] = n
+		}
+		records = append(records, itemOf(id, attrs))
+	}
+	m.write(records...)
+	return groups
+}
+
+// drawListing returns a search or a feed in any order.
+func (m *market) drawListing(random *rand.Rand) listing {
+	r := listing{isFeed: random.IntN(3) == 0}
+	r.Filter = m.filter(drawn(random, "", "", "stock:true", "price<20"))
+	r.Boosts = drawn(random, nil, nil, m.drawBoosts(random))
+	r.Read.Scope = drawn(random, nil, nil, m.scope("price>9"))
+	r.User = drawn(random, "", "u1", "u31")
+
+	switch order := random.IntN(8); {
+	case order == 0:
+		r.Sort = query.Sort{{Attribute: "price", Descending: random.IntN(2) == 0}}
+	case order == 1:
+		r.Sort = query.Sort{drawn(random, query.Newest, query.Trending)}
+	case order == 2:
+		r.Sort = query.Sort{query.Closest}
+		r.Near = &Near{Point: geo.Point{Lat: 525_000_000, Lon: 135_000_000}}
+	case order == 3 && r.isFeed:
+		r.like = []string{"p6"}
+		r.Read.Scope = nil
+	case order == 4 && r.isFeed:
+		r.User, r.again, r.seen = "u1", true, true
+	case order <= 4:
+		r.Vector = floats(1, 0, 1)
+		r.Depth = 80
+	}
+	if !r.isFeed {
+		r.SetInput(drawn(random, "", "lamp", "oak desk", "red tall zebra", `"oak lamp"`))
+		r.Personal = len(r.Sort) == 0 && r.User != ""
+	}
+	return r
+}
+
+func TestDistinct_IsTheFirstOfEachGroupInTheWholeList(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	m, random := newMarket(t, ident.Eager), rand.New(rand.NewPCG(7, 8))
+	groups := m.stockVariants(random, 400)
+
+	for range 150 {
+		r := m.drawListing(random)
+		r.Collection = drawn(random, bothCollections...)
+		all, counts := m.whole(r)
+
+		known := map[string]bool{}
+		want := slices.DeleteFunc(slices.Clone(all), func(x result) bool {
+			isKnown := known[groups[x.id]]
+			known[groups[x.id]] = true
+			return isKnown
+		})
+
+		r.Distinct = "product"
+		r.Limit = drawn(random, 5, 20, 33)
+		if random.IntN(4) == 0 {
+			r.Page.Offset = min(7, len(want))
+			want = want[r.Page.Offset:]
+		}
+		got, described := m.pages(r, (len(want)+r.Limit-1)/r.Limit+1)
+		same := func(a, b result) bool { return a.id == b.id && about(a.score, b.score) }
+		if !slices.EqualFunc(got, want, same) || described != counts {
+			t.Fatalf("%+v has\n%v with %s, want\n%v with %s", r, resultIDs(got), described, resultIDs(want), counts)
+		}
+		if r.isFeed {
+			continue
+		}
+
+		page := m.search(r.SearchRequest)
+		matched := map[string]bool{}
+		for _, x := range all[:*page.Matches] {
+			matched[groups[x.id]] = true
+		}
+		if *page.Groups != len(matched) || len(page.Results) != min(r.Limit, len(want)) {
+			t.Fatalf("%+v has %d groups and %d results, want %d and a full page", r, *page.Groups, len(page.Results), len(matched))
+		}
+	}
+}
+
+func TestDistinct_FillsPagesBehindALargeGroupAndRepeatsNone(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const large, small = 2500, 1200
+	m := newMarket(t, ident.Eager)
+	var records []command.Record
+	for i := range large + 2*small {
+		records = append(records, itemOf(fmt.Sprint("v", i), map[string]any{"product": max(i-large, -1) >> 1, "price": i}))
+	}
+	for part := range slices.Chunk(records, 500) {
+		m.write(part...)
+	}
+
+	for _, c := range bothCollections {
+		r := listing{}
+		r.Collection, r.Distinct, r.Limit = c, "product", 300
+		r.Sort = query.Sort{{Attribute: "price"}}
+		if got, _ := m.pages(r, 5); len(got) != small+1 || got[small].id != fmt.Sprint("v", large+2*small-2) {
+			t.Errorf("%s has %d groups, up to %+v", c, len(got), got[len(got)-1])
+		}
+
+		r.Filter = m.filter(fmt.Sprint("price<", large))
+		if page := m.search(r.SearchRequest); len(page.Results) != 1 || page.Next != "" || page.Truncated != nil {
+			t.Errorf("one group in %s has the page %+v", c, page)
+		}
+	}
+}
+
+func TestDistinct_RepeatsNoGroupWhoseBestItemChangesBetweenPages(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	for i := range 8 {
+		m.write(itemOf(fmt.Sprint("v", i), map[string]any{"product": i % 4, "price": i}))
+	}
+
+	second := map[string]listing{}
+	for _, c := range bothCollections {
+		r := listing{}
+		r.Collection, r.Distinct, r.Limit = c, "product", 2
+		r.Sort = query.Sort{{Attribute: "price"}}
+		r.Page.Next = m.search(r.SearchRequest).Next
+		second[c] = r
+	}
+
+	m.write(command.Delete{ID: "v0"})
+	for c, r := range second {
+		if got, _ := m.pages(r, 9); !slices.Equal(resultIDs(got), []string{"v2", "v3"}) {
+			t.Errorf("%s continues with %v", c, resultIDs(got))
+		}
+	}
+}
+
+func TestDiversity_ComparesValuesAsFacetsDo(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	for i, size := range []any{1, json.Number("1.0"), "1", "1.0"} {
+		m.write(itemOf(fmt.Sprint("v", i), map[string]any{"size": size}))
+	}
+
+	for _, c := range bothCollections {
+		r := listing{}
+		r.Collection, r.Limit, r.Diversity = c, 9, query.Diversity{Attribute: "size", Most: 1}
+		if got, _ := m.pages(r, 1); !slices.Equal(resultIDs(got), []string{"v0", "v3"}) {
+			t.Errorf("%s has %v", c, resultIDs(got))
+		}
+	}
+}
+
+func TestFacetQuery_NarrowsOnlyTheValuesOfItsFacet(t *testing.T) {
+	t.Parallel()
+	m, random := newMarket(t, ident.Eager), rand.New(rand.NewPCG(9, 10))
+	m.stockVariants(random, 200)
+
+	for range 40 {
+		r := m.drawListing(random).SearchRequest
+		r.Collection = drawn(random, bothCollections...)
+		r.Facets = []string{"brand", "stock"}
+		r.Limit = drawn(random, 0, 3)
+		r.Selectable = random.IntN(2) == 0
+		want := m.search(r)
+
+		r.FacetQuery = query.FacetQuery{Attribute: "brand", Typed: drawn(random, "1", "2", "77")}
+		maps.DeleteFunc(want.Facets["brand"], func(value string, _ int) bool { return !strings.HasPrefix(value, r.FacetQuery.Typed) })
+		if got := m.search(r); !reflect.DeepEqual(got, want) {
+			t.Fatalf("%+v has\n%+v, want\n%+v", r, got, want)
+		}
+
+		// The limit applies to the values that are left.
+		r.FacetLimit = 2
+		if got := m.search(r).Facets["brand"]; len(got) != min(2, len(want.Facets["brand"])) {
+			t.Fatalf("%+v has the brands %v, of %v", r, got, want.Facets["brand"])
+		}
+	}
+}
+
+func TestSnippet_IsTheEarliestWindowWithTheMostQueryWords(t *testing.T) {
+	t.Parallel()
+	m, random := newMarket(t, ident.Eager), rand.New(rand.NewPCG(11, 12))
+	texts := map[string][]string{}
+	var records []command.Record
+	for i := range 60 {
+		id := fmt.Sprint("a", i)
+		for range 1 + random.IntN(drawn(random, 8, 900)) {
+			word := drawn(random, "filler", "plain,", "café", "😀")
+			if random.IntN(40) == 0 {
+				word = drawn(random, "oak", "brass", "lamp", "zinc")
+			}
+			texts[id] = append(texts[id], word)
+		}
+		records = append(records, itemOf(id, map[string]any{"body": strings.Join(texts[id], " ")}))
+		records = append(records, command.Embedding{Item: id, Vector: floats(random.Float32(), random.Float32(), 1)})
+	}
+	m.write(records...)
+
+	for range 40 {
+		typed := strings.Fields(drawn(random, "", "oak", "oak oak brass", "lamp brass oak"))
+		size := drawn(random, 1, 5, 40, 200)
+		r := SearchRequest{Page: Page{Fields: []string{}}}
+		r.Collection, r.Limit, r.Text = drawn(random, bothCollections...), 60, strings.Join(typed, " ")
+		r.Snippets = []query.SnippetRequest{{Attribute: "body", Words: size}}
+		if random.IntN(3) == 0 {
+			r.Vector, r.Depth = floats(1, 0, 1), 10
+		}
+
+		for _, x := range m.search(r).Results {
+			words := texts[x.ID]
+			first, most := 0, 0
+			for i := range max(len(words)-size+1, 1) {
+				window := words[i:min(i+size, len(words))]
+				isAbsent := func(word string) bool { return !slices.Contains(window, word) }
+				if n := len(slices.DeleteFunc(slices.Compact(slices.Clone(typed)), isAbsent)); n > most {
+					first, most = i, n
+				}
+			}
+			window := words[first:min(first+size, len(words))]
+
+			got := x.Snippets["body"]
+			var marked []string
+			for _, h := range got.Highlights {
+				marked = append(marked, got.Text[h.ByteStart:h.ByteEnd])
+			}
+			wanted := slices.DeleteFunc(slices.Clone(window), func(word string) bool { return !slices.Contains(typed, word) })
+			isCutRight := got.CutBefore == (first > 0) && got.CutAfter == (first+size < len(words))
+			if got.Text != strings.Join(window, " ") || !isCutRight || !slices.Equal(marked, wanted) {
+				t.Fatalf("%q in %s of %s: %+v, want %q", r.Text, x.ID, r.Collection, got, window)
+			}
+		}
+	}
+}
+
+func TestSnippet_IsVisibleText(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		body        any
+		typed, want string
+		words       int
+	}{
+		{`<p class="lamp">Salt &amp; <b>pep</b>per</p><script>lamp()</script><p>a lamp</p>`, "", "Salt & pepper a lamp", 9},
+		{`<p>One two</p>  <p>three <a href="x">lamp</a> four</p>`, "lamp", "two three lamp", 3},
+		{"see https://example.com/a for a lamp", "", "see https://example.com/a", 2},
+		{"if a<b then\nlamp", "lamp", "a<b then\nlamp", 3},
+		{"これは長い文章です。東京都の天気は晴れ。", "東京", "です。東京", 4},
+		{"これは長い文章です。東京都の天気は晴れ。", "天気 東京", "東京都の天気", 6},
+		{"서울의 날씨는 매우 맑다", "매우", "날씨는 매우", 2},
+		{[]any{7, "", "oak desk", "an oak lamp here"}, "oak lamp", "oak lamp", 2},
+		{strings.Repeat("é", 300), "", strings.Repeat("é", 50), 1},
+	} {
+		m := newMarket(t, ident.Eager)
+		m.write(itemOf("a", map[string]any{"body": tc.body}))
+
+		r := SearchRequest{}
+		r.Collection, r.Limit, r.Text = "parts", 1, tc.typed
+		r.Snippets = []query.SnippetRequest{{Attribute: "body", Words: tc.words}}
+		if found := m.search(r); len(found.Results) != 1 || found.Results[0].Snippets["body"].Text != tc.want {
+			t.Errorf("%q in %q: %+v, want %q", tc.typed, tc.body, found.Results, tc.want)
+		}
+	}
+}
+
+func TestBrowsing_IsRefusedUntilAllMembersSupportIt(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager&^ident.CapBrowsing)
+	for _, r := range []listing{
+		{isFeed: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Distinct: "a"}}},
+		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Distinct: "a"}}},
+		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{FacetQuery: query.FacetQuery{Attribute: "a"}}}},
+		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Snippets: []query.SnippetRequest{{Attribute: "a", Words: 1}}}}},
+	} {
+		for _, r.Collection = range bothCollections {
+			_, _, _, err := m.read(r)
+			if _, isRefused := errors.AsType[*membership.CapabilityMissingError](err); !isRefused {
+				t.Errorf("%+v: %v", r, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package filter
+
+import (
+	"bytes"
+	"iter"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// AppendCanonical appends the form of the JSON scalar raw that all values have which a facet counts as one, such as 1,
+// 1.0 and "1".
+func AppendCanonical(b, raw []byte) []byte {
+	value, _, _ := entity.Value(raw)
+	if bytes.Contains(value, []byte("e+")) {
+		if integer := OtherSpelling(string(value)); integer != "" {
+			return append(b, integer...)
+		}
+	}
+	return append(b, value...)
+}
+
+// AppendSole appends the canonical form of the scalars in values. It returns false if there are none, or if they differ.
+func AppendSole(b []byte, values iter.Seq[[]byte]) (_ []byte, ok bool) {
+	start := len(b)
+	for raw := range values {
+		end := len(b)
+		b = AppendCanonical(b, raw)
+		if !ok {
+			ok = true
+			continue
+		}
+
+		if !bytes.Equal(b[start:end], b[end:]) {
+			return b[:start], false
+		}
+		b = b[:end]
+	}
+	return b, ok
+}

@@ -1,0 +1,243 @@
+package present
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Distinct is the path of an attribute whose value groups items. An item without exactly one value is a group of its own.
+// A list with a Distinct has only the best item of each group. The empty Distinct groups nothing.
+type Distinct string
+
+// The first byte of a group's name says whether an attribute's value or an item's id follows.
+const (
+	valueGroup = 'v'
+	itemGroup  = 'i'
+)
+
+// GroupOf returns the name of an item's group. Cursors hold hashes of these names, so they must not change.
+func (d Distinct) GroupOf(item *rank.Item) string {
+	if d == "" {
+		return item.ID
+	}
+	if name, isSole := filter.AppendSole([]byte{valueGroup}, filter.Values(item.Attrs, string(d))); isSole {
+		return string(name)
+	}
+	return string(itemGroup) + item.ID
+}
+
+// Collapse returns the first of items in each group, except for the groups in shown. item returns the item of a result,
+// which must have its attributes. items is not modified.
+func Collapse[T any](d Distinct, shown selection.Shown, items []T, item func(*T) *rank.Item) []T {
+	if d == "" && shown.Len() == 0 {
+		return items
+	}
+
+	known := make(map[string]bool, len(items))
+	var best []T
+	for i := range items {
+		group := d.GroupOf(item(&items[i]))
+		if !known[group] && !shown.Has(group) {
+			best = append(best, items[i])
+		}
+		known[group] = true
+	}
+	return best
+}
+
+// Collapser finds the best item of each group in one store. It walks the ordinary ranking, so that no score depends on
+// the grouping, and reads the groups from a column rather than from the items.
+type Collapser struct {
+	Corpus   *corpus.Corpus
+	Distinct Distinct
+	Shown    selection.Shown // holds the names of groups
+	// Ranked returns a superset of the items in the ranking. It is called only if the walk gets long.
+	Ranked func() text.Set
+}
+
+// First returns a ranking of the top limit groups. first must return the top items of the ordinary ranking. cut
+// reports that there are fewer groups because the walk has reached api.MaxDistinctScan items.
+func (c Collapser) First(limit int, first func(places int) (rank.Ranking, error)) (_ rank.Ranking, cut bool, _ error) {
+	const (
+		itemsPerGroup = 3    // as a first guess
+		longWalk      = 2000 // items
+		entryBytes    = 256
+	)
+	if limit <= 0 {
+		ranking, err := first(0)
+		return ranking, false, err
+	}
+
+	allGroups := -1
+	for places := min(itemsPerGroup*(limit+c.Shown.Len()), api.MaxDistinctScan); ; {
+		ranking, err := first(places)
+		if err != nil {
+			return ranking, false, err
+		}
+		if err := c.Corpus.View.Turn().Hold(entryBytes * len(ranking.Entries)); err != nil {
+			return ranking, false, err
+		}
+		best, met, err := c.collapse(ranking.Entries, limit+1) // One more shows that the list goes on.
+		if err != nil {
+			return ranking, false, err
+		}
+
+		isDone := len(best) >= limit || len(ranking.Entries) < places
+		if !isDone && allGroups < 0 && places >= longWalk && c.Corpus.Columns.Numbered() {
+			allGroups = c.upperBound()
+		}
+		isDone = isDone || met == allGroups
+		if isDone || places == api.MaxDistinctScan {
+			mayGoOn := len(best) == limit && ranking.Total > len(ranking.Entries)
+			ranking.Total = len(best)
+			if mayGoOn {
+				ranking.Total++
+			}
+			ranking.Entries = best[:min(len(best), limit)]
+			return ranking, !isDone, nil
+		}
+
+		// Expect twice as many items for each missing group as so far.
+		expected := 2 * int64(places) * int64(limit+c.Shown.Len()) / int64(met)
+		places = int(min(max(expected, 4*int64(places)), api.MaxDistinctScan))
+	}
+}
+
+// upperBound returns the most groups that the ranking can have, or 0 if they are too many to count.
+func (c Collapser) upperBound() int {
+	count, isCut := CountGroups(c.Corpus, c.Distinct, c.Ranked()).Count()
+	if isCut {
+		return 0
+	}
+	return count
+}
+
+// collapse returns the first of entries in each of up to limit groups that were not shown, and the number of groups that
+// it has met.
+func (c Collapser) collapse(entries []rank.Entry, limit int) (best []rank.Entry, met int, err error) {
+	known := make(map[string]bool, limit)
+	var group []byte
+	for i := 0; i < len(entries) && len(best) < limit; i++ {
+		group, err = c.appendGroup(group[:0], &entries[i])
+		if err != nil {
+			return nil, 0, err
+		}
+		if known[string(group)] {
+			continue
+		}
+
+		name := string(group)
+		known[name] = true
+		if !c.Shown.Has(name) {
+			best = append(best, entries[i])
+		}
+	}
+	return best, len(known), c.Corpus.Columns.Err()
+}
+
+// appendGroup appends the result of GroupOf for x's item.
+func (c Collapser) appendGroup(b []byte, x *rank.Entry) ([]byte, error) {
+	if x.Number == 0 { // No column has the item yet.
+		stored, _, err := c.Corpus.Item(x.ID)
+		return append(b, c.Distinct.GroupOf(&rank.Item{ID: x.ID, Attrs: stored.Attrs})...), err
+	}
+
+	if name, isSole := c.Corpus.Columns.Attribute(string(c.Distinct)).SoleValue(append(b, valueGroup), x.Number); isSole {
+		return name, nil
+	}
+	if x.ID == "" {
+		x.ID = c.Corpus.Columns.ID(x.Number)
+	}
+	return append(append(b, itemGroup), x.ID...), nil
+}
+
+// Groups counts the groups among some items in a way that can be added up across shards. Members exchange it as JSON, so
+// its field names must not change.
+type Groups struct {
+	// Values holds the little-endian 64-bit hashes of the values in ascending order. It has at most one more than
+	// api.MaxGroups.
+	Values []byte `json:"Values,omitempty"`
+	Others int    `json:"Others,omitempty"` // items that are groups of their own
+}
+
+const hashBytes = 8
+
+// CountGroups returns the Groups of items.
+func CountGroups(c *corpus.Corpus, d Distinct, items text.Set) *Groups {
+	var hashes hashSet
+	others := c.Columns.Attribute(string(d)).SoleValues(items, hashes.add)
+	return &Groups{Values: hashes.encode(), Others: others}
+}
+
+// GroupsOfHits is like CountGroups for hits that have their attributes.
+func GroupsOfHits(d Distinct, hits []Hit) *Groups {
+	var hashes hashSet
+	var g Groups
+	for i := range hits {
+		if group := d.GroupOf(&hits[i].Ranked); group[0] == valueGroup {
+			hashes.add([]byte(group[1:]))
+		} else {
+			g.Others++
+		}
+	}
+	g.Values = hashes.encode()
+	return &g
+}
+
+// Add adds the groups of another shard, which may be nil.
+func (g *Groups) Add(other *Groups) {
+	if other == nil {
+		return
+	}
+
+	var hashes hashSet
+	for _, values := range [][]byte{g.Values, other.Values} {
+		for ; len(values) >= hashBytes; values = values[hashBytes:] {
+			hashes = append(hashes, binary.LittleEndian.Uint64(values))
+		}
+	}
+	g.Values = hashes.encode()
+	g.Others += other.Others
+}
+
+// Count returns the number of groups. isCut reports that there are more values than api.MaxGroups, and only so many count.
+func (g *Groups) Count() (count int, isCut bool) {
+	values := len(g.Values) / hashBytes
+	return min(values, api.MaxGroups) + g.Others, values > api.MaxGroups
+}
+
+// hashSet collects the hashes of values, with duplicates.
+type hashSet []uint64
+
+func (s *hashSet) add(value []byte) {
+	if len(*s) >= 4*api.MaxGroups {
+		s.compact()
+	}
+
+	h := fnv.New64a()
+	h.Write(value)
+	*s = append(*s, h.Sum64())
+}
+
+func (s *hashSet) compact() {
+	slices.Sort(*s)
+	*s = slices.Compact(*s)
+	*s = (*s)[:min(len(*s), api.MaxGroups+1)]
+}
+
+func (s *hashSet) encode() []byte {
+	s.compact()
+	b := make([]byte, 0, hashBytes*len(*s))
+	for _, hash := range *s {
+		b = binary.LittleEndian.AppendUint64(b, hash)
+	}
+	return b
+}

@@ -1,0 +1,170 @@
+package present
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// SnippetRequest asks for an excerpt of an attribute. Members exchange it as JSON, so its field names must not change.
+type SnippetRequest struct {
+	Attribute string `json:"Attribute"`
+	Words     int    `json:"Words"` // at least 1
+}
+
+// firstSnippetBytes is how much of a text is searched at first. Most texts have all query words near their beginning.
+const firstSnippetBytes = 512
+
+// excerpt is a window of words in a visible text.
+type excerpt struct {
+	visible    string
+	start, end int // byte offsets, which are equal if the text has no words
+	matched    int // the number of distinct query words
+}
+
+// addSnippets adds the requested snippets to hit.
+func (h *highlighter) addSnippets(hit *Hit, requests []SnippetRequest) error {
+	for _, r := range requests {
+		if err := h.corpus.View.Err(); err != nil {
+			return err
+		}
+		snippet, found := h.snippetOf(hit.Attrs, r)
+		if !found {
+			continue
+		}
+
+		if hit.Snippets == nil {
+			hit.Snippets = map[string]api.Snippet{}
+		}
+		hit.Snippets[r.Attribute] = snippet
+		if err := h.corpus.View.Turn().Hold(SnippetBytes(snippet)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SnippetBytes returns the approximate size of s.
+func SnippetBytes(s api.Snippet) int { return resultBytes + len(s.Text) + PlaceBytes*len(s.Highlights) }
+
+// snippetOf returns the best excerpt of any string in the requested attribute, or false if none has any words.
+func (h *highlighter) snippetOf(attrs []byte, r SnippetRequest) (_ api.Snippet, found bool) {
+	var best excerpt
+	var bestElement int
+	for element, v := range elementsAt(attrs, r.Attribute) {
+		part, isText, _ := entity.Value(v)
+		if !isText {
+			continue
+		}
+
+		e := h.excerptOf(h.corpus.Schema.Readable(r.Attribute, entity.Unescaped(part)), r.Words)
+		if e.start < e.end && (!found || e.matched > best.matched) {
+			best, bestElement, found = e, element, true
+		}
+		if found && best.matched == h.matchable() {
+			break
+		}
+	}
+	if !found {
+		return api.Snippet{}, false
+	}
+
+	shown := strings.Clone(best.visible[best.start:best.end])
+	return api.Snippet{
+		Text:       shown,
+		Highlights: appendHighlights([]api.Highlight{}, shown, bestElement, rangesOf(h.placesIn(shown))),
+		CutBefore:  strings.TrimSpace(best.visible[:best.start]) != "",
+		CutAfter:   strings.TrimSpace(best.visible[best.end:]) != "",
+	}, true
+}
+
+// excerptOf returns the earliest window of the given number of words in visible that has the most distinct query words.
+// It searches ever longer prefixes of the text, until a window has them all.
+func (h *highlighter) excerptOf(visible string, words int) excerpt {
+	const growth = 4
+
+	var segments [][2]int
+	for length := firstSnippetBytes; ; length *= growth {
+		isWhole := true
+		segments = segments[:0]
+		for start, end := range text.Segments(visible) {
+			if start >= length && len(segments) >= words {
+				isWhole = false
+				break
+			}
+			segments = append(segments, [2]int{start, end})
+		}
+		if len(segments) == 0 {
+			return excerpt{}
+		}
+
+		places := h.placesIn(visible[:segments[len(segments)-1][1]])
+		first, matched := bestWindow(segments, places, words)
+		if isWhole || matched == h.matchable() {
+			last := min(first+words, len(segments)) - 1
+			return excerpt{visible: visible, start: segments[first][0], end: segments[last][1], matched: matched}
+		}
+	}
+}
+
+// bestWindow returns the first segment of the earliest window of size segments that covers places of the most distinct
+// query words, and their number.
+func bestWindow(segments [][2]int, places []place, size int) (first, matched int) {
+	// A span is a place in units of segments. One that is longer than a window counts if the window begins with it.
+	type span struct {
+		first, last int
+		words       wordSet
+	}
+	segmentAt := func(offset int) int {
+		return sort.Search(len(segments), func(i int) bool { return segments[i][1] > offset })
+	}
+	spans := make([]span, len(places))
+	for i, p := range places {
+		from := segmentAt(p.start)
+		spans[i] = span{from, min(segmentAt(p.end-1), from+size-1), p.words}
+	}
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.last, b.last) })
+
+	// A window can only improve on its predecessor if a span ends in its last segment. It then contains each query word
+	// whose latest span begins within it.
+	var seen wordSet
+	var latest [64]int
+	for i, s := range spans {
+		seen |= s.words
+		for word := range s.words.all {
+			latest[word] = max(latest[word], s.first)
+		}
+		if i+1 < len(spans) && spans[i+1].last == s.last {
+			continue
+		}
+
+		begin := max(s.last-size+1, 0)
+		within := 0
+		for word := range seen.all {
+			if latest[word] >= begin {
+				within++
+			}
+		}
+		if within > matched {
+			first, matched = begin, within
+		}
+	}
+	return first, matched
+}
+
+// wordSet has bit i set for word i of a query.
+type wordSet uint64
+
+func (s wordSet) all(yield func(word int) bool) {
+	for ; s != 0 && yield(bits.TrailingZeros64(uint64(s))); s &= s - 1 {
+	}
+}
+
+// matchable returns the number of distinct query words.
+func (h *highlighter) matchable() int { return bits.OnesCount64(uint64(h.words)) }
