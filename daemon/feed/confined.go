@@ -33,22 +33,10 @@ func (r *Reader) followScope(ofFeed []string) error {
 
 // confineSections replaces the section with all schemas by one for each of collections, and removes the
 // idempotency receipts, of which there can be too many to skip in one read.
-func confineSections(all []section, collections []string) (confined []section) {
-	schemas, _ := entity.CollectionBounds()
+func confineSections(all []section, collections []string) []section {
 	receipts, _ := entity.ReceiptBounds(0, math.MaxUint32)
-	for _, s := range all {
-		switch {
-		case bytes.Equal(s.Lower, receipts):
-		case bytes.Equal(s.Lower, schemas):
-			for _, name := range slices.Sorted(slices.Values(collections)) {
-				key := entity.CollectionKey(name)
-				confined = append(confined, section{Range: change.Range{Lower: key, Upper: successor(key)}})
-			}
-		default:
-			confined = append(confined, s)
-		}
-	}
-	return confined
+	hasReceipts := func(s section) bool { return bytes.Equal(s.Lower, receipts) }
+	return withSchemasOf(slices.DeleteFunc(all, hasReceipts), collections)
 }
 
 // readOwnFacts returns the first limit pairs in keys that hold deduplication state for any of collections.

@@ -71,6 +71,8 @@ type Source struct {
 	failures   failures
 	backlogs   backlogs
 	subscribed atomic.Int64 // subscriptions of all gateways
+
+	catalog atomic.Pointer[catalog] // the last result of catalogOf
 }
 
 // Query selects what a Reader returns.
@@ -103,6 +105,7 @@ type Reader struct {
 	resolved change.Position // the last one that Resolved returned
 	events   uint64          // returned since then
 	needs    span            // of the log, after a snapshot
+	outline  outline         // of the snapshot that is being read
 
 	mode string          // in force
 	held change.Position // a schema change, after which nothing is returned before the checkpoint has passed it
@@ -378,7 +381,7 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	run = run[:min(uint64(len(run)), log.end.Index+1-run[0].index)]
 	lines = r.take(run, limit, passed, filters...)
 	if r.Applied {
-		if err := log.attachReceipts(lines); err != nil {
+		if err := r.attachReceipts(log, lines); err != nil {
 			return nil, false, err
 		}
 	}
@@ -386,12 +389,12 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 }
 
 // attachReceipts gives lines the receipts of their idempotency keys.
-func (l *log) attachReceipts(lines []*change.Line) error {
-	collections, err := apply.LoadSchemas(l.view)
+func (r *Reader) attachReceipts(l log, lines []*change.Line) error {
+	c, err := r.source.catalogOf(l.view)
 	if err != nil {
 		return err
 	}
-	return change.AttachReceipts(lines, l.view, collections)
+	return change.AttachReceipts(lines, l.view, c.byName)
 }
 
 // take returns the lines of run after the position that match all filters, and moves the position behind them. It stops

@@ -27,13 +27,13 @@ func (s *Source) schemaToConfirm(l log, f api.Feed) (string, error) {
 	if !f.HoldOnSchema {
 		return "", nil
 	}
-	all, err := schemas(l)
+	all, err := s.catalogOf(l.view)
 	if err != nil {
 		return "", err
 	}
 	at := checkpointIn(f, l.end.History)
 	var later []entity.Collection
-	for _, c := range all {
+	for _, c := range all.byID {
 		in := len(f.Collections) == 0 || slices.Contains(f.Collections, c.Name)
 		if in && !strings.HasPrefix(c.Name, api.ReservedPrefix) && c.Version >= at.Next() {
 			later = append(later, c)

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
+	"sort"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
@@ -90,6 +92,61 @@ func factSections(collections []*entity.Collection) []section {
 	return all
 }
 
+// outline is the sections of a snapshot, with everything that they depend on.
+type outline struct {
+	catalog     *catalog
+	filters     []change.Filter
+	confined    bool
+	collections []string
+
+	sections []section
+}
+
+// sectionsLeft returns the sections of r's snapshot, from the one that it has reached.
+func (r *Reader) sectionsLeft(c *catalog, filters []change.Filter) []section {
+	o := &r.outline
+	isCurrent := o.catalog == c && o.confined == r.Confined && slices.Equal(o.collections, r.Collections) && reflect.DeepEqual(o.filters, filters)
+	if !isCurrent {
+		*o = outline{catalog: c, filters: slices.Clone(filters), confined: r.Confined, collections: r.Collections}
+		named := namedBy(filters)
+		o.sections = sections(c.only(named), filters)
+		if r.Confined {
+			o.sections = confineSections(o.sections, r.Collections)
+		} else if named != nil {
+			o.sections = withSchemasOf(o.sections, named)
+		}
+	}
+
+	first := sort.Search(len(o.sections), func(i int) bool {
+		_, isLeft := o.sections[i].After(r.at.Row)
+		return isLeft
+	})
+	return o.sections[first:]
+}
+
+// namedBy returns a superset of the collections that filters select, or nil if they name none.
+func namedBy(filters []change.Filter) []string {
+	for _, f := range filters {
+		if len(f.Collections) > 0 {
+			return f.Collections
+		}
+	}
+	return nil
+}
+
+// withSchemasOf replaces the section with all schemas by one for each of collections.
+func withSchemasOf(all []section, collections []string) []section {
+	var each []section
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(collections))) {
+		key := entity.CollectionKey(name)
+		each = append(each, section{Range: change.Range{Lower: key, Upper: successor(key)}})
+	}
+
+	schemas, _ := entity.CollectionBounds()
+	at := slices.IndexFunc(all, func(s section) bool { return bytes.Equal(s.Lower, schemas) })
+	return slices.Replace(all, at, at+1, each...)
+}
+
 // readSnapshot returns the next rows of a snapshot. Each call reads another view, so that none stays open while a client
 // reads. What changes meanwhile has an index above the one at which the snapshot began, and follows in the log. After an error,
 // the position is as before.
@@ -109,7 +166,7 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 		r.at.Row += "\x00" // still before every row
 		rows = append(rows, change.MakeLine(api.Change{Kind: api.KindSnapshot, Phase: "begin", AsOf: asOf}, r.at))
 	}
-	collections, err := schemas(log)
+	catalog, err := r.source.catalogOf(log.view)
 	if err != nil {
 		return nil, err
 	}
@@ -117,18 +174,14 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 	if err != nil {
 		return nil, err
 	}
-	changed, err := r.changedSchemas(log, nil, filters)
+	changed, err := r.changedSchemas(log, catalog, filters)
 	if err != nil {
 		return nil, err
 	}
 	limit += len(changed) // otherwise small pages would never get past them
 	rows = append(rows, changed...)
 	room := scanBytes
-	parts := sections(collections, filters)
-	if r.Confined {
-		parts = confineSections(parts, r.Collections)
-	}
-	for _, s := range parts {
+	for _, s := range r.sectionsLeft(catalog, filters) {
 		keys, ok := s.After(r.at.Row)
 		if !ok {
 			continue
@@ -156,7 +209,7 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 			if s.factsOf != nil {
 				rows, r.at, err = pair.AppendFacts(rows, r.at, s.factsOf, salt)
 			} else {
-				rows, r.at, err = pair.AppendRows(rows, r.at, collections, salt, filters...)
+				rows, r.at, err = pair.AppendRows(rows, r.at, catalog.byID, salt, filters...)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("read the data at key %x: %w", pair.Key, err)
@@ -170,11 +223,16 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 		}
 	}
 	r.at.Row = "" // the log follows
+	r.outline = outline{}
 	return append(rows, change.MakeLine(api.Change{Kind: api.KindSnapshot, Phase: "end", AsOf: asOf}, r.at)), nil
 }
 
-// changedSchemas adds again the schemas that have changed since the snapshot began: the rows that follow may need them.
-func (r *Reader) changedSchemas(log log, rows []*change.Line, filters []change.Filter) (_ []*change.Line, err error) {
+// changedSchemas returns again the schemas that have changed since the snapshot began: the rows that follow may need them.
+func (r *Reader) changedSchemas(log log, c *catalog, filters []change.Filter) (rows []*change.Line, err error) {
+	if c.lastChange <= r.at.Index {
+		return nil, nil
+	}
+
 	lower, upper := entity.CollectionBounds()
 	it := log.view.Iter(lower, slices.MinFunc([][]byte{upper, append([]byte(r.at.Row), 0)}, bytes.Compare)) // up to the last row
 	defer func() { err = errors.Join(err, it.Close()) }()
@@ -196,14 +254,4 @@ func (r *Reader) changedSchemas(log log, rows []*change.Line, filters []change.F
 		}
 	}
 	return rows, nil
-}
-
-// schemas returns the collections by id.
-func schemas(log log) (map[entity.CollectionID]entity.Collection, error) {
-	byName, err := apply.LoadSchemas(log.view)
-	all := map[entity.CollectionID]entity.Collection{}
-	for _, c := range byName {
-		all[c.ID] = *c
-	}
-	return all, err
 }

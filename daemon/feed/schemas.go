@@ -1,0 +1,67 @@
+package feed
+
+import (
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// catalog holds the decoded collections of a state. Readers share it, so it is immutable.
+type catalog struct {
+	digest state.Sum // of the table that they were read from
+	byName apply.Schemas
+	byID   map[entity.CollectionID]entity.Collection
+	// lastChange is the index of the latest schema change.
+	lastChange uint64
+}
+
+// only returns those of the named collections that exist, by id. nil names all.
+func (c *catalog) only(names []string) map[entity.CollectionID]entity.Collection {
+	if names == nil {
+		return c.byID
+	}
+
+	some := map[entity.CollectionID]entity.Collection{}
+	for _, name := range names {
+		if collection := c.byName[name]; collection != nil {
+			some[collection.ID] = *collection
+		}
+	}
+	return some
+}
+
+// catalogOf returns the collections in view. It decodes them only if they have changed since the last call, because an
+// export has more pages the more collections there are, and decoding them for each page would take quadratic time.
+func (s *Source) catalogOf(view *state.View) (*catalog, error) {
+	digest := view.Position().Digest
+	if digest.Version != entity.DigestVersion { // The state has no digest yet that would show a change.
+		return readCatalog(view)
+	}
+
+	sum := digest.Sums[entity.SumCollections]
+	if last := s.catalog.Load(); last != nil && last.digest == sum {
+		return last, nil
+	}
+
+	c, err := readCatalog(view)
+	if err != nil {
+		return nil, err
+	}
+	c.digest = sum
+	s.catalog.Store(c)
+	return c, nil
+}
+
+func readCatalog(view *state.View) (*catalog, error) {
+	byName, err := apply.LoadSchemas(view)
+	if err != nil {
+		return nil, err
+	}
+
+	c := &catalog{byName: byName, byID: map[entity.CollectionID]entity.Collection{}}
+	for _, collection := range byName {
+		c.byID[collection.ID] = *collection
+		c.lastChange = max(c.lastChange, collection.Version)
+	}
+	return c, nil
+}
