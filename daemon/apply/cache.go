@@ -78,6 +78,8 @@ type rowCache struct {
 	rows  map[rowKey]*cachedRow
 	queue []*cachedRow // from first on each row once; evict examines the first one next
 	first int
+
+	used bool // whether a row was looked up since the last call of Machine.Rest
 }
 
 func newRowCache(limit int) *rowCache {
@@ -85,6 +87,7 @@ func newRowCache(limit int) *rowCache {
 }
 
 func (c *rowCache) get(key rowKey) (*cachedRow, bool) {
+	c.used = true
 	r, ok := c.rows[key]
 	if ok {
 		r.used = true
@@ -126,4 +129,17 @@ func (c *rowCache) evict() {
 		clear(c.queue[n:])
 		c.queue, c.first = c.queue[:n], 0
 	}
+}
+
+// Rest releases the memory that only writes need, if no item or signal was written since its last call. It may run
+// concurrently with Apply.
+func (m *Machine) Rest() {
+	m.committing.Lock()
+	defer m.committing.Unlock()
+
+	if !m.rows.used && len(m.rows.rows) > 0 {
+		m.rows = newRowCache(m.rows.limit)
+		m.spareUsers = overlay[userKey, userItems]{}
+	}
+	m.rows.used = false
 }

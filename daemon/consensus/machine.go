@@ -278,6 +278,9 @@ func (m *Machine) step(in Input) error {
 	case in.Tick:
 		m.ticks++
 		m.tick()
+		if m.ticks%agingTicks == 0 {
+			m.tail.age()
+		}
 	case in.Receive != nil:
 		err = m.receive(in.Receive)
 	case in.Propose != nil:
@@ -325,6 +328,9 @@ func (m *Machine) step(in Input) error {
 		}
 	}
 }
+
+// agingTicks is the period of tail.age, which is 30 seconds with the default tick.
+const agingTicks = 300
 
 // stepDownTimeouts is how many election timeouts a reluctant replica waits for another leader after it has stepped down. Its
 // last heartbeats may still be queued in a thin link, and the others wait for a timeout only after these have arrived.

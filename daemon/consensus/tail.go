@@ -47,6 +47,8 @@ type tail struct {
 	maxBytes int
 	// left is the weight of what was dropped and is still held by the array before ents.
 	left int
+	// aged is the applied index at the last call of age.
+	aged uint64
 }
 
 var _ raft.Storage = (*tail)(nil)
@@ -160,6 +162,21 @@ func (t *tail) drop(n int) {
 	if t.left > t.maxBytes {
 		t.ents, t.left = slices.Clone(t.ents), 0
 	}
+}
+
+// age forgets the entries in memory that were already applied at its last call. Only a follower that is far behind
+// still needs them, and it can have them from the log, so a member whose writes have stopped need not hold them.
+func (t *tail) age() {
+	n := 0
+	for ; n < len(t.ents) && t.ents[n].GetIndex() <= t.aged; n++ {
+		t.bytes -= weight(t.ents[n])
+	}
+	if n > 0 {
+		t.ents = slices.Clone(t.ents[n:])
+		t.first += uint64(n)
+		t.left = 0
+	}
+	t.aged = t.at.Index
 }
 
 func weight(e *pb.Entry) int { return entryOverhead + len(e.GetData()) }

@@ -73,6 +73,13 @@ func TestTail_ReadsLikeTheWholeLog(t *testing.T) {
 					tl.applied(&Apply{Entries: log.ents[i-log.base.Index-1 : i-log.base.Index]})
 				}
 			},
+			"age": func(t *rapid.T) {
+				applied := tl.aged
+				tl.age()
+				if tl.first <= applied {
+					t.Fatalf("entry %d is still in memory, although %d was applied a period ago", tl.first, applied)
+				}
+			},
 			"compact": func(t *rapid.T) {
 				i := rapid.Uint64Range(log.base.Index, tl.at.Index).Draw(t, "index")
 				ents := log.ents[i-log.base.Index:]

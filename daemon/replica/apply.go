@@ -139,6 +139,7 @@ func (w *applier) runFlush() {
 		case <-w.stop:
 			return
 		case <-ticker.C:
+			w.opts.Apply.Rest()
 		case <-w.flush:
 		}
 		if err := w.flushApplied(); err != nil {

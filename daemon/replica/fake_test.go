@@ -192,6 +192,8 @@ func (d *disk) Flush() (uint64, error) {
 	return d.flushed, nil
 }
 
+func (*disk) Rest() {}
+
 // Apply counts the items of signals, and refuses each write with its item as the detail, so that a
 // test can check which outcome a caller got.
 func (d *disk) Apply(runs []*apply.Run) error {

@@ -67,6 +67,8 @@ type Store interface {
 type Applier interface {
 	// Apply puts the runs into state, all or none, and fills in their outcomes. An error is final.
 	Apply(runs []*apply.Run) error
+	// Rest is called periodically, from another goroutine, so that an idle Applier can release its caches.
+	Rest()
 }
 
 // Network carries messages to peers. *peer.Network implements it.
