@@ -30,15 +30,16 @@ func search(t *testing.T, found api.SearchAnswer, args ...string) (query, out st
 func TestSearch_FlagsBecomeParameters(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"chair":                                                   "limit=10&q=chair", // members of the last release refuse later parameters
-		"--typos=false --highlight title":                         "highlight=title&limit=10&typos=false",
-		"--order trending --offset 20":                            "limit=10&offset=20&order=trending",
-		"--sort price:asc --next AQ":                              "limit=10&next=AQ&sort=price%3Aasc",
-		`--exclude a,b" --exclude c`:                              "exclude=a%2Cb%22%2Cc&limit=10",
-		"--facets brand --filter price:..9":                       "facets=brand&filter=price%3A..9&limit=10",
-		"--match all --bounds price --selectable --facet-limit 5": "bounds=price&facet_limit=5&limit=10&match=all&selectable=true",
-		"--fields=":                                               "fields=&limit=10",
-		"--fields a,b --highlight b,c":                            "fields=a%2Cb%2Cc&highlight=b%2Cc&limit=10",
+		"chair": "limit=10&q=chair", // members of the last release refuse later parameters
+		"--distinct p --snippet a:5 --snippet b --facet-query c:d": "distinct=p&facet_query=c%3Ad&limit=10&snippet=a%3A5%2Cb",
+		"--typos=false --highlight title":                          "highlight=title&limit=10&typos=false",
+		"--order trending --offset 20":                             "limit=10&offset=20&order=trending",
+		"--sort price:asc --next AQ":                               "limit=10&next=AQ&sort=price%3Aasc",
+		`--exclude a,b" --exclude c`:                               "exclude=a%2Cb%22%2Cc&limit=10",
+		"--facets brand --filter price:..9":                        "facets=brand&filter=price%3A..9&limit=10",
+		"--match all --bounds price --selectable --facet-limit 5":  "bounds=price&facet_limit=5&limit=10&match=all&selectable=true",
+		"--fields=":                    "fields=&limit=10",
+		"--fields a,b --highlight b,c": "fields=a%2Cb%2Cc&highlight=b%2Cc&limit=10",
 	} {
 		if got, _ := search(t, api.SearchAnswer{}, strings.Fields(line)...); got != want {
 			t.Errorf("search %s asks for %s, want %s", line, got, want)

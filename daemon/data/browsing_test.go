@@ -312,6 +312,7 @@ func TestSnippet_IsVisibleText(t *testing.T) {
 		{`<p class="lamp">Salt &amp; <b>pep</b>per</p><script>lamp()</script><p>a lamp</p>`, "", "Salt & pepper a lamp", 9},
 		{`<p>One two</p>  <p>three <a href="x">lamp</a> four</p>`, "lamp", "two three lamp", 3},
 		{"see https://example.com/a for a lamp", "", "see https://example.com/a", 2},
+		{"see https://example.com/lamp now, a b lamp c", "lamp", "a b lamp", 3},
 		{"if a<b then\nlamp", "lamp", "a<b then\nlamp", 3},
 		{"これは長い文章です。東京都の天気は晴れ。", "東京", "です。東京", 4},
 		{"これは長い文章です。東京都の天気は晴れ。", "天気 東京", "東京都の天気", 6},

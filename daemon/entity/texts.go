@@ -122,17 +122,21 @@ func (c *Collection) Shown(path, stored string) (string, text.Origins) {
 	return c.withoutLinks(seen, from), seen.Origins
 }
 
-// Readable returns the string stored at path as a reader would see it: without tags, and with its entities decoded.
-// Unlike Shown, it keeps links, and strips markup whichever analyzer version c uses.
-func (c *Collection) Readable(path, stored string) string {
-	if c.Plain {
-		return stored
-	}
-
+// Readable returns the string stored at path as a reader would see it: without tags, and with its entities decoded,
+// whichever analyzer version c uses. searched has the same offsets, but links that are not searched are blanked out.
+func (c *Collection) Readable(path, stored string) (readable, searched string) {
 	attribute, _, _ := strings.Cut(path, ".")
 	w := textWalk{collection: c, settings: c.Searched()}
-	how := text.Reading{Title: w.sourceOf([]byte(attribute)).Title}
-	return how.Readable(stored, c.Analysis)
+	from := TextSource{Title: w.sourceOf([]byte(attribute)).Title, isField: true}
+
+	readable = stored
+	if !c.Plain {
+		readable = text.Reading{Title: from.Title}.Readable(stored, c.Analysis)
+	}
+	if c.Analysis < text.Version3 {
+		return readable, readable
+	}
+	return readable, c.withoutLinks(text.Seen{Text: readable}, from)
 }
 
 type textWalk struct {

@@ -19,8 +19,8 @@ func (p params) facetQuery(facets []string) (query.FacetQuery, error) {
 	}
 
 	colon := strings.IndexByte(value, ':')
-	if colon < 0 {
-		return query.FacetQuery{}, api.BadField(param, "%s has no attribute; expected attribute:words, such as brand:ac", quoted(api.Shortened(value)))
+	if colon <= 0 {
+		return query.FacetQuery{}, api.BadField(param, "%s is not of the form attribute:words, such as brand:ac", quoted(api.Shortened(value)))
 	}
 	for _, facet := range facets {
 		if strings.HasPrefix(value, facet+":") {

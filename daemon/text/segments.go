@@ -53,6 +53,12 @@ func Segments(s string) iter.Seq2[int, int] {
 		last := none // the class of the segment's last letter
 		var previous rune
 		for at, r := range s {
+			continuesLatinWord := 'a' <= r && r <= 'z' && last == letter && at-start < maxSegmentBytes
+			if continuesLatinWord {
+				previous = r
+				continue
+			}
+
 			class := segmentClass(r)
 			isSpace := isWhitespace(r)
 			changesWord := class == ideograph && last != none || class == letter && last == ideograph

@@ -240,6 +240,7 @@ func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
 		"GET /feed?collection=__feeds", "GET /sharded/feed", "GET /feed?region=" + member, "GET /relay/" + member + "/feed",
 		"GET /items/a", "GET /items", "GET /users/ann", "GET /collections", "GET /feeds/default/events", "GET /cluster/status",
 		"GET /feed?filter=cost:1", "GET /feed?sort=cost:asc", "GET /feed?fields=cost", "GET /feed?diversity=cost:1", "GET /feed?filter=shop:other",
+		"GET /search?facet_query=cost:1", "GET /search?snippet=cost:5", "GET /search?distinct=cost", "GET /feed?distinct=cost",
 		"GET /search?facets=cost", "GET /search?bounds=cost", "GET /search?highlight=cost", `POST /search {"fields":["cost"]}`,
 		"GET /search?q=oak", "GET /search?q=-oak", "GET /feed?like=a", // the collection searches every attribute
 		`POST /items {"id":"c"}`, `POST /hardnegs {"item":"a","user":"bob","op":"hide"}`, "DELETE /users/ann",

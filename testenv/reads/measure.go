@@ -60,6 +60,8 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	switch {
 	case r.needsVisitors:
 		err = b.loadVisitors(ctx)
+	case r.groups && b.meili != nil:
+		err = b.meili.loadByBrand(ctx, b.data)
 	case r.moves > 0:
 		err = b.tidal.once(ctx, vehicles, b.tidal.loadVehicles)
 		ours.write = func(ctx context.Context) error { return b.tidal.moveVehicles(ctx, r.moves) }

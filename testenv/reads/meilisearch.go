@@ -27,12 +27,33 @@ func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) er
 	if err := m.start(ctx, ready, program, "--no-analytics", "--http-addr", addrs[0], "--db-path", "db", "--log-level", "ERROR"); err != nil || loaded {
 		return err
 	}
+	if err := m.loadIndex(ctx, "/indexes/items", nil, c); err != nil {
+		return err
+	}
+	return m.markLoaded(addrs)
+}
+
+// byBrand is a second index that returns one item for each brand. Before version 1.9, that is a setting of the index.
+const byBrand = "/indexes/brands"
+
+// loadByBrand loads the index byBrand, unless an earlier run has.
+func (m *meilisearch) loadByBrand(ctx context.Context, c *catalogue) error {
+	var stats struct{ NumberOfDocuments int }
+	if err := m.get(ctx, request{path: byBrand + "/stats"}, &stats); err == nil && stats.NumberOfDocuments == len(c.items) {
+		return nil
+	}
+	return m.loadIndex(ctx, byBrand, new("brand"), c)
+}
+
+// loadIndex loads the catalogue into the index at the given path. distinct may be nil.
+func (m *meilisearch) loadIndex(ctx context.Context, index string, distinct *string, c *catalogue) error {
 	// Meilisearch's proximity ranking rule is left out, so it does not pay for phrase proximity.
-	if err := m.task(ctx, http.MethodPatch, "/indexes/items/settings", "application/json", encode(object{
+	if err := m.task(ctx, http.MethodPatch, index+"/settings", "application/json", encode(object{
 		"searchableAttributes": []string{"title", "about"},
 		"filterableAttributes": []string{"genre", "brand", "rating", "_geo"},
 		"sortableAttributes":   []string{"price", "_geo"},
 		"displayedAttributes":  []string{"id", "title", "about", "genre", "brand", "rating", "price", "_geo"},
+		"distinctAttribute":    distinct,
 		"rankingRules":         []string{"sort", "words", "typo", "attribute", "exactness", "score:desc"},
 	})); err != nil {
 		return err
@@ -45,11 +66,11 @@ func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) er
 				Score int `json:"score"`
 			}{c.items[i], c.scores[i]}) + "\n")
 		}
-		if err := m.task(ctx, http.MethodPost, "/indexes/items/documents?primaryKey=id", "application/x-ndjson", body.String()); err != nil {
+		if err := m.task(ctx, http.MethodPost, index+"/documents?primaryKey=id", "application/x-ndjson", body.String()); err != nil {
 			return err
 		}
 	}
-	return m.markLoaded(addrs)
+	return nil
 }
 
 // task submits an asynchronous Meilisearch task and waits for it to finish.

@@ -33,6 +33,7 @@ type row struct {
 	ask func(r *rand.Rand, c *catalogue) (ours, theirs request)
 
 	needsVisitors bool // the row needs embeddings, first-time visitors and shoppers
+	groups        bool // the row needs Meilisearch's index byBrand
 	moves         int  // the number of vehicles that move before each request
 }
 
@@ -69,11 +70,11 @@ var rows = []row{
 			"attributesToCrop": []string{"about:10"}, "attributesToHighlight": []string{"about"},
 		})
 	}},
-	{name: "distinct", peer: peerMeilisearch, ask: func(r *rand.Rand, c *catalogue) (request, request) {
-		// Meilisearch counts the groups exactly only for a numbered page. It needs version 1.9 for this.
+	{name: "distinct", peer: peerMeilisearch, groups: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		// Meilisearch counts the groups exactly only for a numbered page.
 		q := titleWords(r, c)[0]
-		theirs := object{"q": q, "distinct": "brand", "page": 1, "hitsPerPage": pageItems}
-		return page("/search", "q", q, "distinct", "brand"), request{path: "/indexes/items/search", body: encode(theirs)}
+		theirs := object{"q": q, "page": 1, "hitsPerPage": pageItems}
+		return page("/search", "q", q, "distinct", "brand"), request{path: byBrand + "/search", body: encode(theirs)}
 	}},
 	{name: "narrow", peer: peerMeilisearch, ask: func(r *rand.Rand, _ *catalogue) (request, request) {
 		brand := fmt.Sprint("b", brands/2+r.IntN(brands/2)) // each matches about 3 in 10,000 items

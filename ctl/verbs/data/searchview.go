@@ -99,10 +99,14 @@ func matchesNote(matches int, groups *int) string {
 	if matches == 1 {
 		note = "1 match"
 	}
-	if groups != nil {
-		note += " in " + words.Plural(*groups, "group")
+
+	switch {
+	case groups == nil:
+		return note
+	case *groups == 1:
+		return note + " in 1 group"
 	}
-	return note
+	return fmt.Sprintf("%s in %d groups", note, *groups)
 }
 
 // truncatedNote explains which part of a search was truncated, and how to get the rest.

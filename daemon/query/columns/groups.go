@@ -15,6 +15,14 @@ func (a *Attribute) SoleValue(b []byte, n uint32) (_ []byte, ok bool) {
 
 // soleValue implements SoleValue, given the item's codes in block.
 func (a *Attribute) soleValue(b []byte, n uint32, block *column.Block, codes []uint32) (_ []byte, ok bool) {
+	if len(codes) == 1 && !a.MayBeCut(block.Value(codes[0])) {
+		return filter.AppendCanonical(b, block.Value(codes[0])), true
+	}
+	return a.soleOfSeveral(b, n, block, codes)
+}
+
+// soleOfSeveral is the general case of soleValue. It is a function of its own because its closure allocates.
+func (a *Attribute) soleOfSeveral(b []byte, n uint32, block *column.Block, codes []uint32) (_ []byte, ok bool) {
 	return filter.AppendSole(b, func(yield func([]byte) bool) {
 		// Long values, such as URLs, may differ only in the part that the column lacks.
 		hasLong := false

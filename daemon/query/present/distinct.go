@@ -3,7 +3,6 @@ package present
 import (
 	"encoding/binary"
 	"hash/fnv"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/filter"
@@ -162,8 +161,8 @@ func (c Collapser) appendGroup(b []byte, x *rank.Entry) ([]byte, error) {
 // Groups counts the groups among some items in a way that can be added up across shards. Members exchange it as JSON, so
 // its field names must not change.
 type Groups struct {
-	// Values holds the little-endian 64-bit hashes of the values in ascending order. It has at most one more than
-	// api.MaxGroups.
+	// Values holds the little-endian 64-bit hashes of the distinct values, unordered. It has at most one more
+	// than api.MaxGroups.
 	Values []byte `json:"Values,omitempty"`
 	Others int    `json:"Others,omitempty"` // items that are groups of their own
 }
@@ -172,14 +171,14 @@ const hashBytes = 8
 
 // CountGroups returns the Groups of items.
 func CountGroups(c *corpus.Corpus, d Distinct, items text.Set) *Groups {
-	var hashes hashSet
+	hashes := hashSet{}
 	others := c.Columns.Attribute(string(d)).SoleValues(items, hashes.add)
 	return &Groups{Values: hashes.encode(), Others: others}
 }
 
 // GroupsOfHits is like CountGroups for hits that have their attributes.
 func GroupsOfHits(d Distinct, hits []Hit) *Groups {
-	var hashes hashSet
+	hashes := hashSet{}
 	var g Groups
 	for i := range hits {
 		if group := d.GroupOf(&hits[i].Ranked); group[0] == valueGroup {
@@ -198,10 +197,10 @@ func (g *Groups) Add(other *Groups) {
 		return
 	}
 
-	var hashes hashSet
+	hashes := hashSet{}
 	for _, values := range [][]byte{g.Values, other.Values} {
 		for ; len(values) >= hashBytes; values = values[hashBytes:] {
-			hashes = append(hashes, binary.LittleEndian.Uint64(values))
+			hashes.addHash(binary.LittleEndian.Uint64(values))
 		}
 	}
 	g.Values = hashes.encode()
@@ -214,29 +213,24 @@ func (g *Groups) Count() (count int, isCut bool) {
 	return min(values, api.MaxGroups) + g.Others, values > api.MaxGroups
 }
 
-// hashSet collects the hashes of values, with duplicates.
-type hashSet []uint64
+// hashSet holds the hashes of up to one more than api.MaxGroups values.
+type hashSet map[uint64]struct{}
 
-func (s *hashSet) add(value []byte) {
-	if len(*s) >= 4*api.MaxGroups {
-		s.compact()
-	}
-
+func (s hashSet) add(value []byte) {
 	h := fnv.New64a()
 	h.Write(value)
-	*s = append(*s, h.Sum64())
+	s.addHash(h.Sum64())
 }
 
-func (s *hashSet) compact() {
-	slices.Sort(*s)
-	*s = slices.Compact(*s)
-	*s = (*s)[:min(len(*s), api.MaxGroups+1)]
+func (s hashSet) addHash(hash uint64) {
+	if len(s) <= api.MaxGroups {
+		s[hash] = struct{}{}
+	}
 }
 
-func (s *hashSet) encode() []byte {
-	s.compact()
-	b := make([]byte, 0, hashBytes*len(*s))
-	for _, hash := range *s {
+func (s hashSet) encode() []byte {
+	b := make([]byte, 0, hashBytes*len(s))
+	for hash := range s {
 		b = binary.LittleEndian.AppendUint64(b, hash)
 	}
 	return b

@@ -31,6 +31,9 @@ type highlighter struct {
 	characters map[string]wordSet // single-character terms in scripts without spaces
 	words      wordSet            // all query words, without repetitions
 
+	// skips marks the lower-case ASCII letters that no word with one of the terms can begin with.
+	skips [utf8.RuneSelf]bool
+
 	tokens []interpret.Token // scratch
 }
 
@@ -38,13 +41,6 @@ type highlighter struct {
 type place struct {
 	start, end int
 	words      wordSet
-}
-
-func rangesOf(places []place) (ranges [][2]int) {
-	for _, p := range places {
-		ranges = append(ranges, [2]int{p.start, p.end})
-	}
-	return ranges
 }
 
 // newHighlighter returns nil if there is nothing to highlight or to excerpt.
@@ -67,7 +63,30 @@ func newHighlighter(c *corpus.Corpus, q *interpret.Query, details Details) *high
 		first := slices.IndexFunc(q.Words, func(other interpret.Word) bool { return other.Stem == w.Stem })
 		h.expect(w, 1<<first)
 	}
+	h.findSkips()
 	return h
+}
+
+// findSkips fills h.skips. Stemming is most of the cost of highlighting, and few stemmers change a word's first letter.
+func (h *highlighter) findSkips() {
+	if h.corpus.Schema.Analysis < text.Version2 || !h.corpus.Analyzer().KeepsInitials() {
+		return
+	}
+
+	for letter := 'a'; letter <= 'z'; letter++ {
+		h.skips[letter] = true
+	}
+	for term := range h.terms {
+		if term != "" && term[0] < utf8.RuneSelf {
+			h.skips[term[0]] = false
+		}
+	}
+}
+
+// maySkip reports whether word is certain to have none of the terms.
+func (h *highlighter) maySkip(word string) bool {
+	const lowerCaseBit = 0x20
+	return word[0] < utf8.RuneSelf && h.skips[word[0]|lowerCaseBit]
 }
 
 // isCharacter reports whether a word or a term is one character of a script without spaces.
@@ -167,7 +186,10 @@ func (h *highlighter) placesIn(value string) (all []place) {
 	var folded []string
 	for start, end := range text.Places(value) {
 		word := value[start:end]
-		h.tokens = h.lexer.Append(h.tokens[:0], word)
+		h.tokens = h.tokens[:0]
+		if !h.maySkip(word) {
+			h.tokens = h.lexer.Append(h.tokens, word)
+		}
 		for _, t := range h.tokens {
 			add(start, end, h.terms[t.Term]|h.terms[t.Variant])
 		}

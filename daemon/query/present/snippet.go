@@ -24,8 +24,19 @@ const firstSnippetBytes = 512
 // excerpt is a window of words in a visible text.
 type excerpt struct {
 	visible    string
-	start, end int // byte offsets, which are equal if the text has no words
-	matched    int // the number of distinct query words
+	start, end int     // byte offsets, which are equal if the text has no words
+	matched    int     // the number of distinct query words
+	places     []place // in visible, including all within the window
+}
+
+// ranges returns the parts of the places that are within the window, relative to its start.
+func (e excerpt) ranges() (all [][2]int) {
+	for _, p := range e.places {
+		if start, end := max(p.start, e.start), min(p.end, e.end); start < end {
+			all = append(all, [2]int{start - e.start, end - e.start})
+		}
+	}
+	return all
 }
 
 // addSnippets adds the requested snippets to hit.
@@ -63,7 +74,8 @@ func (h *highlighter) snippetOf(attrs []byte, r SnippetRequest) (_ api.Snippet, 
 			continue
 		}
 
-		e := h.excerptOf(h.corpus.Schema.Readable(r.Attribute, entity.Unescaped(part)), r.Words)
+		visible, searched := h.corpus.Schema.Readable(r.Attribute, entity.Unescaped(part))
+		e := h.excerptOf(visible, searched, r.Words)
 		if e.start < e.end && (!found || e.matched > best.matched) {
 			best, bestElement, found = e, element, true
 		}
@@ -78,15 +90,15 @@ func (h *highlighter) snippetOf(attrs []byte, r SnippetRequest) (_ api.Snippet, 
 	shown := strings.Clone(best.visible[best.start:best.end])
 	return api.Snippet{
 		Text:       shown,
-		Highlights: appendHighlights([]api.Highlight{}, shown, bestElement, rangesOf(h.placesIn(shown))),
+		Highlights: appendHighlights([]api.Highlight{}, shown, bestElement, best.ranges()),
 		CutBefore:  strings.TrimSpace(best.visible[:best.start]) != "",
 		CutAfter:   strings.TrimSpace(best.visible[best.end:]) != "",
 	}, true
 }
 
 // excerptOf returns the earliest window of the given number of words in visible that has the most distinct query words.
-// It searches ever longer prefixes of the text, until a window has them all.
-func (h *highlighter) excerptOf(visible string, words int) excerpt {
+// It searches ever longer prefixes of the text, until a window has them all. See entity.Collection.Readable for searched.
+func (h *highlighter) excerptOf(visible, searched string, words int) excerpt {
 	const growth = 4
 
 	var segments [][2]int
@@ -104,11 +116,11 @@ func (h *highlighter) excerptOf(visible string, words int) excerpt {
 			return excerpt{}
 		}
 
-		places := h.placesIn(visible[:segments[len(segments)-1][1]])
+		places := h.placesIn(searched[:segments[len(segments)-1][1]])
 		first, matched := bestWindow(segments, places, words)
 		if isWhole || matched == h.matchable() {
 			last := min(first+words, len(segments)) - 1
-			return excerpt{visible: visible, start: segments[first][0], end: segments[last][1], matched: matched}
+			return excerpt{visible: visible, start: segments[first][0], end: segments[last][1], matched: matched, places: places}
 		}
 	}
 }
