@@ -273,6 +273,9 @@ func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
 					text += "&near=0,0"
 					n.head(http.MethodPost, "/items", placedItem)
 				}
+				if parameter.Name == "order" && text == api.OrderAgain {
+					text += "&user=u"
+				}
 				p.check(t, op.method+" "+op.path+"?"+parameter.Name, n.head(op.method, op.path+"?"+parameter.Name+"="+text+needs[op.path], validBodies[op.schema]))
 				count++
 			}
