@@ -207,7 +207,8 @@ func (tr *truth) checkLines() {
 
 func holdsFor(rules []rule, c claim, text string) bool {
 	for _, r := range rules {
-		if c.groups = regexp.MustCompile(r.pattern).FindStringSubmatch(text); c.groups != nil {
+		c.groups = regexp.MustCompile(r.pattern).FindStringSubmatch(text)
+		if c.groups != nil {
 			return r.holds(c)
 		}
 	}
