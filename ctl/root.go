@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -48,7 +49,7 @@ this machine:
 		Annotations:       ImpactRead.Annotation(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
-		PersistentPreRunE: func(*cobra.Command, []string) error { return f.checkFlags() },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return cmp.Or(f.checkFlags(), refuseEmptyTargets(cmd)) },
 	}
 	root.CompletionOptions.DisableDefaultCmd = true // ctl/verbs has it, with the rules of a verb
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)

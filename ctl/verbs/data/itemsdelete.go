@@ -60,6 +60,9 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 		}
 		s, sentence, err := plan(ctx, ids)
 		if err == nil {
+			for _, warning := range s.filterWarnings(ctx, filter) {
+				f.Note("warning: " + warning)
+			}
 			f.Note(sentence + " will be deleted permanently, with signals and embeddings")
 			err = f.ConfirmName(ctx, confirmed, s.settings.Name, ctl.Lines())
 		}
@@ -78,8 +81,32 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 	return f.WithPreview(cmd, func(ctx context.Context, ids []string) ([]api.Check, error) {
 		s, sentence, err := plan(ctx, ids)
 		kit.WouldAsk(ctx, s.settings.Name)
-		return []api.Check{kit.Effect("%s would be deleted permanently, with signals and embeddings", sentence)}, err
+		if err != nil {
+			return nil, err
+		}
+
+		var checks []api.Check
+		for _, warning := range s.filterWarnings(ctx, filter) {
+			check := kit.Passed("filter", "%s", warning)
+			check.Warning = true
+			checks = append(checks, check)
+		}
+		return append(checks, kit.Effect("%s would be deleted permanently, with signals and embeddings", sentence)), nil
 	})
+}
+
+// filterWarnings names the attributes in filter that no item has. A negated condition on a misspelt attribute matches
+// every item. There are no warnings if the key may not search.
+func (s itemScope) filterWarnings(ctx context.Context, filter string) []string {
+	if filter == "" {
+		return nil
+	}
+
+	found, _, err := s.client.Search(ctx, kit.Query(map[string]string{"collection": s.settings.Name, "filter": filter, "limit": "0"}))
+	if err != nil {
+		return nil
+	}
+	return ignoredNotes(found.Ignored)
 }
 
 // deletedItems is the output of "items delete".

@@ -154,7 +154,12 @@ If you omit the flag, an existing feed keeps its consumers; --consumer= clears t
 					return now, source, err
 				}
 				req.Paused = now.Paused // Only "feeds resume" ends a pause.
-				return c.PutFeed(ctx, args[0], req)
+
+				replaced, source, err := c.PutFeed(ctx, args[0], req)
+				if dropped := droppedSettings(now.FeedSettings, req.FeedSettings); err == nil && dropped != "" {
+					f.Note("warning: the feed no longer has these settings; to keep them, run the command again with: " + dropped)
+				}
+				return replaced, source, err
 			})
 		},
 	}
@@ -174,7 +179,11 @@ If you omit the flag, an existing feed keeps its consumers; --consumer= clears t
 	f.OfferCollections().CompleteList(cmd, ",", "collection")
 	kit.FlagWords(cmd, "after", api.AfterSnapshot)
 	return f.WithPreview(cmd, previewFeed(f, &req, true, func(now api.Feed) string {
-		return "the settings of the feed " + now.Name + " would be replaced, and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
+		replaced := "the settings of the feed " + now.Name + " would be replaced"
+		if dropped := droppedSettings(now.FeedSettings, req.FeedSettings); dropped != "" {
+			replaced += " (dropping " + dropped + ")"
+		}
+		return replaced + ", and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
 	}))
 }
 
