@@ -57,7 +57,7 @@ var releases = []release{
 	{
 		commit: "92b715f", phase: "base", offered: []string{"daemon/api"},
 		accepted: []string{
-			// An upgrade step in docs/operate/upgrading.md.
+			// An upgrade step in docs/reference/versions.md.
 			"daemon/api: FeedAnswer.UnavailableShards: changed from", "schema FeedAnswer.unavailable_shards[] string",
 			// The route remains, but the OpenAPI document no longer describes routes that only members can call.
 			"route POST /cluster/reconcile/snapshot ", "schema Exchange ", "schema Exchange.",
