@@ -479,7 +479,9 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if feed.Building && req.exact() && p.mayBuild() {
 		return errBuilding
 	}
-	out.Next, out.Ignored, out.Truncated = next, p.ignored, feed.Truncated
+	out.Next = next
+	out.Ignored = p.ignored
+	out.Truncated = feed.Truncated
 	isExplained := func(r query.Ranked) bool { return r.Explanation != nil || r.Factors != query.Factors{} }
 	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, isExplained) {
 		out.Ignored = append(out.Ignored, "explain")

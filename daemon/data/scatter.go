@@ -352,7 +352,9 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 		out.Exhausted = len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 		return out
 	}
-	words.Vector, words.Limit, vector.Limit = nil, r.Depth, r.Depth
+	words.Vector = nil
+	words.Limit = r.Depth
+	vector.Limit = r.Depth
 	vector.ByVector = hybrid && (r.AllWords || len(r.Snippets) > 0)
 	if !vector.ByVector {
 		vector.Text = ""

@@ -65,12 +65,14 @@ func SplitArrivals(b []byte) (ordered, arrivals []byte) {
 	if len(b) == 0 || b[0] == 0 {
 		return nil, b
 	}
-	header, size := 1, numberBytes
+	header := 1
+	size := numberBytes
 	switch b[0] {
 	case interactionsTimed:
 		size = timedBytes
 	case interactionsRepeated:
-		header, size = repeatedHeaderBytes, timedBytes
+		header = repeatedHeaderBytes
+		size = timedBytes
 	}
 	for at := header; at+ArrivalBytes <= len(b); at += size {
 		if binary.LittleEndian.Uint32(b[at:]) == 0 {
@@ -121,7 +123,9 @@ func mergeArrivals(b []byte, counts bool) ([]byte, error) {
 	case uncounted > 0:
 		return withRepeats(merged, repeats.all), nil
 	}
-	before, after := Interactions{olds, timedBytes}, Interactions{merged[1:], timedBytes}
+
+	before := Interactions{olds, timedBytes}
+	after := Interactions{merged[1:], timedBytes}
 	return withRepeats(merged, repeatsAfter(repeats, before, after, arrivals, &news)), nil
 }
 

@@ -290,7 +290,8 @@ func (r recommendation) table() output.Section {
 			parts = []string{words.Score(e.Personal), words.Score(e.Popularity), strconv.Itoa(e.Neighbours)}
 		}
 		if r.Order == api.OrderAgain { // Neither popularity nor neighbours are part of its score.
-			parts[1], parts[2] = "-", "-"
+			parts[1] = "-"
+			parts[2] = "-"
 		}
 		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, words.Score(item.Score)}, parts, []string{words.Title(item.Attrs), r.about(item)}))
 	}

@@ -77,7 +77,9 @@ func (h *highlighter) snippetOf(attrs []byte, r SnippetRequest) (_ api.Snippet, 
 		visible, searched := h.corpus.Schema.Readable(r.Attribute, entity.Unescaped(part))
 		e := h.excerptOf(visible, searched, r.Words)
 		if e.start < e.end && (!found || e.matched > best.matched) {
-			best, bestElement, found = e, element, true
+			best = e
+			bestElement = element
+			found = true
 		}
 		if found && best.matched == h.matchable() {
 			break
@@ -164,7 +166,8 @@ func bestWindow(segments [][2]int, places []place, size int) (first, matched int
 			}
 		}
 		if within > matched {
-			first, matched = begin, within
+			first = begin
+			matched = within
 		}
 	}
 	return first, matched
