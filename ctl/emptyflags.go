@@ -7,19 +7,18 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// refuseEmptyTargets returns an error if a command that changes something was given an empty --context or --collection.
-// That is what an unset shell variable expands to, and it would otherwise select the default target.
-func refuseEmptyTargets(cmd *cobra.Command) error {
+// warnOfEmptyTargets warns if a command that changes something was given an empty --context or --collection, which is what
+// an unset shell variable expands to. It does not refuse, because a wrapper script may pass an empty value on purpose.
+func (f *Factory) warnOfEmptyTargets(cmd *cobra.Command) {
 	if impact, ok := ImpactOf(cmd); !ok || impact == ImpactRead {
-		return nil
+		return
 	}
 
 	for _, name := range []string{"context", "collection"} {
 		if flag := cmd.Flags().Lookup(name); flag != nil && flag.Changed && isEmpty(flag.Value) {
-			return &UsageError{Code: "bad_flag", Detail: "--" + name + " is empty; give a name, or leave the flag out to use the default"}
+			f.Note("warning: --" + name + " is empty; check that the shell variable behind it is set")
 		}
 	}
-	return nil
 }
 
 func isEmpty(value pflag.Value) bool {

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -46,10 +45,16 @@ this machine:
 		Example: `  tidalctl status
   tidalctl wait --for=healthy --timeout 2m
   tidalctl --endpoint http://db1:9501 --endpoint http://db2:9501 members list -o json`,
-		Annotations:       ImpactRead.Annotation(),
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return cmp.Or(f.checkFlags(), refuseEmptyTargets(cmd)) },
+		Annotations:   ImpactRead.Annotation(),
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.checkFlags(); err != nil {
+				return err
+			}
+			f.warnOfEmptyTargets(cmd)
+			return nil
+		},
 	}
 	root.CompletionOptions.DisableDefaultCmd = true // ctl/verbs has it, with the rules of a verb
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)

@@ -8,17 +8,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func TestEmptyTarget_IsRefusedBeforeAnyRequest(t *testing.T) {
+func TestEmptyTarget_WarnsAndKeepsTheExitCode(t *testing.T) {
 	t.Parallel()
-	cluster := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s %s was sent", r.Method, r.URL) })
-	for _, line := range []string{
-		"items delete a --confirm=default --collection=",
-		"users delete ada --collection=",
-		"feeds create search --collection=",
-		"collections delete films --confirm=films --context=",
-	} {
-		if exit, _, errs, _ := runInFakeTime(t, cluster, strings.Fields(line)...); exit != 64 || !strings.Contains(errs, " is empty") {
-			t.Errorf("%s: exit %d: %s", line, exit, errs)
+	cluster := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(api.HeaderMember, "a")
+		_, _ = w.Write([]byte(`{"name":"default","matched":1,"deleted":1}`))
+	})
+
+	for _, flag := range []string{"--collection", "--context"} {
+		exit, _, errs, _ := runInFakeTime(t, cluster, "items", "delete", "a", "--confirm=default", flag+"=")
+		if exit != 0 || !strings.Contains(errs, "warning: "+flag+" is empty") {
+			t.Errorf("%s: exit %d: %s", flag, exit, errs)
 		}
 	}
 }
