@@ -28,7 +28,8 @@ const (
 // Snippet is an excerpt of an attribute, as plain text without markup.
 type Snippet struct {
 	Text string `json:"text"`
-	// Highlights has the positions of the matching words in Text. Their Element is that of the string that Text comes from.
+	// Highlights holds the positions of the matching words in Text. If the attribute is an array, Element is the index of
+	// the string that was excerpted.
 	Highlights []Highlight `json:"highlights"`
 	// CutBefore and CutAfter say whether the string has more words before and after Text.
 	CutBefore bool `json:"cut_before"`

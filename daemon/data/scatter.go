@@ -406,8 +406,8 @@ func searchList(x *scatter, r query.SearchRequest, order func(a, b hit) int) que
 	return out
 }
 
-// withDuplicates returns how many items of the shards' merged lists it takes to get need groups, given that the first
-// merged items had so many groups. Each shard lists a group once, but several shards may list it.
+// withDuplicates estimates how many merged items it takes to get need groups. merged and groups are the counts so
+// far, which differ because several shards can return the same group.
 func withDuplicates(need, merged, groups int) int {
 	if need == 0 || merged == groups {
 		return need

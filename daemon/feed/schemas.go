@@ -15,7 +15,7 @@ type catalog struct {
 	lastChange uint64
 }
 
-// only returns those of the named collections that exist, by id. nil names all.
+// only returns the named collections by id, skipping any that do not exist. If names is nil, it returns them all.
 func (c *catalog) only(names []string) map[entity.CollectionID]entity.Collection {
 	if names == nil {
 		return c.byID

@@ -207,7 +207,7 @@ func (g *Groups) Add(other *Groups) {
 	g.Others += other.Others
 }
 
-// Count returns the number of groups. isCut reports that there are more values than api.MaxGroups, and only so many count.
+// Count returns the number of groups. It counts at most api.MaxGroups values, and isCut reports that there are more.
 func (g *Groups) Count() (count int, isCut bool) {
 	values := len(g.Values) / hashBytes
 	return min(values, api.MaxGroups) + g.Others, values > api.MaxGroups

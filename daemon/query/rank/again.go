@@ -73,7 +73,7 @@ func compareScores(a, b Entry) int {
 	return cmp.Or(cmp.Compare(b.Score, a.Score), a.Factors.Compare(b.Factors))
 }
 
-// admitTied returns those of entries that exist and may appear in the result, by descending mass and then ascending id.
+// admitTied drops the entries that are deleted or excluded, and sorts the rest by descending mass, then ascending id.
 func admitTied(table *columns.Columns, selected *selection.Selection, entries []Entry) (admitted []Entry, _ error) {
 	for _, x := range entries {
 		x.ID = table.ID(x.Number)
