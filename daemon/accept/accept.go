@@ -6,11 +6,13 @@ package accept
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
 	"log"
 	"net"
+	"net/http"
 	"syscall"
 	"time"
 
@@ -72,12 +74,36 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return &plainConn{Conn: c}, nil
 }
 
-type plainConn struct {
-	net.Conn
-	framing framing
+// connState is what the handlers of a connection's requests share with it.
+type connState struct {
+	framing   framing
+	coalescer coalescer
 }
 
-func (c *plainConn) followed() *framing { return &c.framing }
+func (s *connState) state() *connState { return s }
+
+type stateKey struct{}
+
+// Context is the ConnContext of a server, for CheckFraming and ExpectBody.
+func Context(ctx context.Context, c net.Conn) context.Context {
+	if c, ok := c.(interface{ state() *connState }); ok {
+		ctx = context.WithValue(ctx, stateKey{}, c.state())
+	}
+	return ctx
+}
+
+// stateOf returns the state of r's connection, or nil if it was not accepted by a Listener.
+func stateOf(r *http.Request) *connState {
+	s, _ := r.Context().Value(stateKey{}).(*connState)
+	return s
+}
+
+type plainConn struct {
+	net.Conn
+	connState
+}
+
+func (c *plainConn) Write(b []byte) (int, error) { return c.coalescer.write(c.Conn, b) }
 
 func (c *plainConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
@@ -89,12 +115,12 @@ func (c *plainConn) Read(b []byte) (int, error) {
 // optional methods: since Go 1.27, it takes over the handshake of any connection that has HandshakeContext.
 type secureConn struct {
 	net.Conn
-	tls     *tls.Conn // the same connection as Conn
-	log     *log.Logger
-	framing framing
+	tls *tls.Conn // the same connection as Conn
+	log *log.Logger
+	connState
 }
 
-func (c *secureConn) followed() *framing { return &c.framing }
+func (c *secureConn) Write(b []byte) (int, error) { return c.coalescer.write(c.Conn, b) }
 
 func (c *secureConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)

@@ -2,8 +2,6 @@ package accept
 
 import (
 	"bytes"
-	"context"
-	"net"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -89,19 +87,9 @@ func (f *framing) endLine(line []byte) {
 	}
 }
 
-type framingKey struct{}
-
-// Context is the ConnContext of a server, for CheckFraming.
-func Context(ctx context.Context, c net.Conn) context.Context {
-	if c, ok := c.(interface{ followed() *framing }); ok {
-		ctx = context.WithValue(ctx, framingKey{}, c.followed())
-	}
-	return ctx
-}
-
 // CheckFraming refuses a request whose end is ambiguous, and closes its connection.
 func CheckFraming(w http.ResponseWriter, r *http.Request) error {
-	if f, ok := r.Context().Value(framingKey{}).(*framing); !ok || !f.ambiguous.Load() {
+	if s := stateOf(r); s == nil || !s.framing.ambiguous.Load() {
 		return nil
 	}
 	w.Header().Set("Connection", "close")

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
@@ -90,6 +91,9 @@ func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain fun
 	if begun {
 		_, _ = w.Write(body) // an error means that the caller is gone
 	} else {
+		if r, ok := w.(*recorder); ok {
+			accept.ExpectBody(r.request.Request, len(body))
+		}
 		writeBody(w, http.StatusOK, "application/json", body)
 	}
 	if a.Cap() <= maxPooledBytes {
