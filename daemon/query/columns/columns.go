@@ -55,6 +55,8 @@ type Columns struct {
 
 	lastLookup uint32 // the block of the last id that was looked up in the store, plus 1
 	key        []byte // scratch
+
+	records *state.Iter // nil until Record has a cache miss
 }
 
 // Open returns the columns of a collection, which must be closed before the view. It reads only the collection's entity.Index.
@@ -82,6 +84,10 @@ func (c *Columns) Close(err *error) {
 		idleSets.Put(set)
 	}
 	c.sets = nil
+	if c.records != nil {
+		c.fail(c.records.Close())
+	}
+
 	c.view.Turn().Release(c.charged)
 	c.charged = 0
 	if c.err != nil {

@@ -40,7 +40,7 @@ func (c *Columns) Item(n uint32) (id string, record []byte, _ error) {
 
 	id = c.ID(n)
 	c.key = entity.AppendItemKey(c.key[:0], c.schema.ID, id)
-	record, exists, err := Get(c.view, c.key)
+	record, exists, err := c.Record(c.key)
 	if exists {
 		kept.noteNumber(c.key, item, c.view.Revision())
 	}

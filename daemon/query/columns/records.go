@@ -30,8 +30,20 @@ func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	return GetThrough(view, view.Get, key)
 }
 
-// GetThrough is Get for a caller that has a cheaper way to read the view, such as an iterator for ascending keys. It calls read only
-// for a record that is not in memory.
+// Record is Get for the many item or embedding records that one request reads. Its cache misses share an
+// iterator, which keeps tables and their index blocks open, whereas each view.Get opens them again.
+func (c *Columns) Record(key []byte) (value []byte, ok bool, err error) {
+	return GetThrough(c.view, c.readRecord, key)
+}
+
+func (c *Columns) readRecord(key []byte) (value []byte, ok bool, err error) {
+	if c.records == nil {
+		c.records = c.view.Iter(nil, nil)
+	}
+	return c.records.Get(key)
+}
+
+// GetThrough is like Get, but calls read instead of view.Get on a cache miss.
 func GetThrough(view *state.View, read func(key []byte) ([]byte, bool, error), key []byte) (value []byte, ok bool, err error) {
 	if err := view.Err(); err != nil {
 		return nil, false, err

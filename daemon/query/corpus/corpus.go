@@ -100,17 +100,25 @@ func (c *Corpus) Attrs(number uint32) ([]byte, error) {
 	return item.Attrs, err
 }
 
+// Item is like Items.Item, but is faster for a request that reads many uncached items.
+func (c *Corpus) Item(id string) (_ entity.Item, exists bool, _ error) {
+	var key [keyBytes]byte
+	record, _, err := c.Columns.Record(entity.AppendItemKey(key[:0], c.Schema.ID, id))
+	if err != nil {
+		return entity.Item{}, false, err
+	}
+	return decodeItem(id, record)
+}
+
 // ItemAt is like Item, but looks up the item by number and also returns its id.
 func (c *Corpus) ItemAt(number uint32) (id string, _ entity.Item, exists bool, _ error) {
 	id, record, err := c.Columns.Item(number)
-	if err != nil || record == nil {
+	if err != nil {
 		return id, entity.Item{}, false, err
 	}
-	item, err := entity.DecodeItem(record)
-	if err != nil {
-		return id, entity.Item{}, false, fmt.Errorf("read item %q: %w", id, err)
-	}
-	return id, item, true, nil
+
+	item, exists, err := decodeItem(id, record)
+	return id, item, exists, err
 }
 
 // Numbered returns a new set of the items with the given ids, skipping any that do not exist or have no

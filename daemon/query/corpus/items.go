@@ -25,10 +25,19 @@ const keyBytes = 64
 // Item reads an item. Its attributes outlive the view, and the caller must not change them.
 func (c Items) Item(id string) (_ entity.Item, exists bool, _ error) {
 	var key [keyBytes]byte
-	record, exists, err := columns.Get(c.View, entity.AppendItemKey(key[:0], c.Schema.ID, id))
-	if err != nil || !exists {
+	record, _, err := columns.Get(c.View, entity.AppendItemKey(key[:0], c.Schema.ID, id))
+	if err != nil {
 		return entity.Item{}, false, err
 	}
+	return decodeItem(id, record)
+}
+
+// decodeItem decodes the record of an item, which is nil if the item does not exist.
+func decodeItem(id string, record []byte) (_ entity.Item, exists bool, _ error) {
+	if record == nil {
+		return entity.Item{}, false, nil
+	}
+
 	item, err := entity.DecodeItem(record)
 	if err != nil {
 		return entity.Item{}, false, fmt.Errorf("read item %q: %w", id, err)

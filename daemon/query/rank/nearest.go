@@ -8,13 +8,10 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/codes"
-	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
@@ -79,8 +76,7 @@ func (n Neighbourhood) Nearest(few int) (_ Ranking, err error) {
 		few, ceiling = len(candidates), func(vector.Estimated) float64 { return math.Inf(1) }
 	}
 
-	c := comparer{corpus: n.corpus, angles: vector.NewAngles(n.vector), embeddings: n.corpus.View.Iter(nil, nil)}
-	defer closing.Into(&err, c.embeddings)
+	c := comparer{corpus: n.corpus, angles: vector.NewAngles(n.vector)}
 	var top []near
 	for next := min(2*few, len(candidates)); next > 0; {
 		top, err = c.compare(top, candidates[:next], ceiling)
@@ -116,10 +112,9 @@ func (a near) compare(b near) int {
 
 // comparer computes the exact similarity between item embeddings and a vector.
 type comparer struct {
-	corpus     *corpus.Corpus
-	angles     vector.Angles
-	embeddings *state.Iter
-	key        []byte // scratch
+	corpus *corpus.Corpus
+	angles vector.Angles
+	key    []byte // scratch
 }
 
 // compare scores candidates, which it reorders, and appends them to all. It reads uncached embeddings in key
@@ -151,7 +146,7 @@ func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling fu
 
 func (c *comparer) embedding(id string) ([]byte, error) {
 	c.key = entity.AppendEmbeddingKey(c.key[:0], c.corpus.Schema.ID, id)
-	record, ok, err := columns.GetThrough(c.corpus.View, c.embeddings.Get, c.key)
+	record, ok, err := c.corpus.Columns.Record(c.key)
 	if err == nil && !ok {
 		return nil, fmt.Errorf("a code of item %q, which has no embedding", id)
 	}
