@@ -126,6 +126,9 @@ func NewCopy(store *state.Store) (*Copy, error) {
 // ConvertInBackground is Machine.ConvertInBackground.
 func (c *Copy) ConvertInBackground() { c.m.ConvertInBackground() }
 
+// Rest is Machine.Rest. Any goroutine may call it.
+func (c *Copy) Rest() { c.m.Rest() }
+
 // Applied returns the index of the last entry that the copy reflects.
 func (c *Copy) Applied() uint64 { return c.m.pos.Applied.Index }
 

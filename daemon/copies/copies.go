@@ -236,6 +236,11 @@ func (m *Manager) Run(ctx context.Context) {
 						m.fetches.round(ctx)
 					}
 				})
+				others.Go(func() {
+					for range m.opts.Beat.Ticks(ctx, restEvery) {
+						m.rest()
+					}
+				})
 				others.Go(func() { m.scrubAgain(ctx) })
 				began = true
 			}

@@ -19,6 +19,18 @@ const (
 	compactionTurn = 2 * time.Second
 )
 
+// restEvery is how often the copies are checked for having become idle.
+const restEvery = 30 * time.Second
+
+// rest releases the row caches of the copies that have had no writes since the last call.
+func (m *Manager) rest() {
+	for _, h := range m.all() {
+		if h.alive() {
+			h.copy.Rest()
+		}
+	}
+}
+
 // Flush makes everything that the copies have applied durable.
 func (m *Manager) Flush() {
 	m.flushing.Lock()
