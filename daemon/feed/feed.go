@@ -236,6 +236,8 @@ type log struct {
 	oldest, end change.Position
 	behind      bool   // it is read to catch up
 	feed        string // whose quiet stretch counts as covered; empty: only that of the whole log does
+
+	catalogOf func(*state.View) (*catalog, error) // the source's cache, if there is a source
 }
 
 // look is Source.look for the feed of r.
@@ -253,12 +255,15 @@ func (s *Source) look() (log, error) {
 	if err != nil {
 		return log{}, err
 	}
-	return logOf(replica, s.Cluster())
+
+	l, err := logOf(replica, s.Cluster())
+	l.catalogOf = s.catalogOf
+	return l, err
 }
 
 // logOf returns what there is to read in a replica of cluster. The caller closes the view.
 func logOf(replica Replica, cluster ident.ClusterID) (log, error) {
-	l := log{replica: replica, view: replica.View()}
+	l := log{replica: replica, view: replica.View(), catalogOf: readCatalog}
 	if err := l.measure(cluster); err != nil {
 		l.view.Close()
 		return log{}, err

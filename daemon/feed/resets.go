@@ -37,13 +37,13 @@ func (l *log) resetsAfter(index uint64) ([]reset, error) {
 	if err != nil || placement.LastLoss(0) <= index {
 		return nil, err
 	}
-	collections, err := apply.LoadSchemas(l.view)
+	collections, err := l.catalogOf(l.view)
 	if err != nil {
 		return nil, err
 	}
 
 	var resets []reset
-	for name, c := range collections {
+	for name, c := range collections.byName {
 		at := l.end
 		at.Index = placement.LastLoss(c.Created)
 		if c.Sharded && at.Index > index {
