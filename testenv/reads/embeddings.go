@@ -76,8 +76,9 @@ func recall(ctx context.Context, s side, truth [][]neighbour) (float64, error) {
 }
 
 // vectorSides gives every item an embedding, and returns the servers to compare with a note on their recall.
-// pgvector uses the first candidate list size that reaches leastRecall.
-func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err error) {
+// pgvector uses the first candidate list size that reaches leastRecall. Unless cold is set, Tidal's embedding
+// cache is warmed.
+func (b *bench) vectorSides(ctx context.Context, cold bool) (sides []side, note string, err error) {
 	s := vectortest.NewSpace(dimension)
 	var queries [][]float32
 	for q := range vectorQueries {
@@ -86,10 +87,9 @@ func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err
 	// Repeated queries would be served from the caches, so the timed runs use fresh vectors. The fixed ones
 	// are only for measuring recall.
 	sideOf := func(to server, ask func(v []float32) request) side {
-		last := b.items + vectorQueries
 		x := side{server: to, fresh: func() request {
-			last++
-			return ask(s.Vector(last))
+			b.freshVectors++
+			return ask(s.Vector(b.items + vectorQueries + b.freshVectors))
 		}}
 		for _, v := range queries {
 			x.requests = append(x.requests, ask(v))
@@ -104,20 +104,18 @@ func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err
 	})
 	log.Print("loading vectors")
 	group, loading := errgroup.WithContext(ctx)
-	group.Go(func() error { return b.tidal.loadVectors(loading, b.data, s) })
-	if b.postgres != nil {
+	group.Go(func() error { return b.tidal.once(loading, "vectors", b.tidal.loadVectors) })
+	if b.postgres != nil && !b.postgres.hasVectors {
+		b.postgres.hasVectors = true
 		group.Go(func() error { return b.postgres.loadVectors(loading, b.data, s) })
 	}
 	truth := trueNeighbours(s, b.data.items, queries)
 	if err := group.Wait(); err != nil {
 		return nil, "", err
 	}
-	if err := settle(ctx, b.tidal, centresWithin); err != nil {
-		return nil, "", err
-	}
 	share, err := recall(ctx, ours, truth) // these searches also put the codes in order
 	note = fmt.Sprintf("recall@%d %.3f", neighbours, share)
-	for n := 0; err == nil && n < b.items/itemsPerWarming; n++ {
+	for n := 0; err == nil && !cold && n < b.items/itemsPerWarming; n++ {
 		err = ours.server.send(ctx, ours.fresh())
 	}
 	if err != nil || b.postgres == nil {

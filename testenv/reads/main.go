@@ -47,6 +47,10 @@ type options struct {
 }
 
 func main() {
+	if address := os.Getenv(bareAddressVariable); address != "" {
+		log.Fatal(runBareHandler(address))
+	}
+
 	var o options
 	flag.IntVar(&o.items, "items", 100_000, "number of items, at least 1,000")
 	flag.IntVar(&o.smaller, "smaller", 0, "compare with a Tidal that has this many items, instead of the peers")
@@ -165,6 +169,8 @@ type bench struct {
 	tidal, former *tidal
 	meili         *meilisearch
 	postgres      *postgres
+	bare          *bareHandler
+	freshVectors  int    // the number of query vectors that have been used
 	small         *bench // with -smaller, the only peer
 }
 
@@ -245,5 +251,8 @@ func (b *bench) stop() {
 	}
 	if b.postgres != nil {
 		b.postgres.stop()
+	}
+	if b.bare != nil {
+		b.bare.stop()
 	}
 }

@@ -54,7 +54,7 @@ func (s side) request(n int) request {
 // summarizes their results.
 func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, err error) {
 	if r.peer == peerPgvector {
-		return b.vectorSides(ctx)
+		return b.vectorSides(ctx, r.cold)
 	}
 	ours, theirs := side{server: b.tidal}, side{}
 	switch {
@@ -62,6 +62,8 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		err = b.loadVisitors(ctx)
 	case r.groups && b.meili != nil:
 		err = b.meili.loadByBrand(ctx, b.data)
+	case r.peer == peerBare && b.smaller == 0:
+		err = b.startBareHandler(ctx, page("/feed"))
 	case r.moves > 0:
 		err = b.tidal.once(ctx, vehicles, b.tidal.loadVehicles)
 		ours.write = func(ctx context.Context) error { return b.tidal.moveVehicles(ctx, r.moves) }
@@ -80,6 +82,8 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		theirs.server = b.meili
 	case r.peer == peerPostgres && b.postgres != nil:
 		theirs.server = b.postgres
+	case r.peer == peerBare && b.bare != nil:
+		theirs.server = b.bare
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
 	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved}, r.peer) && b.smaller == 0:

@@ -30,6 +30,8 @@ type postgres struct {
 	in       *bufio.Reader
 	backend  int               // the process that serves the connection
 	prepared map[string]string // prepared statement names, keyed by SQL text
+
+	hasVectors bool
 }
 
 func (p *postgres) load(ctx context.Context, program string, c *catalogue) error {

@@ -12,6 +12,7 @@ const (
 	peerMeilisearch = "Meilisearch"
 	peerPostgres    = "PostgreSQL"
 	peerPgvector    = "pgvector"
+	peerBare        = "a bare net/http handler"
 	peerFormer      = "earlier Tidal"
 	peerSmaller     = "smaller Tidal"
 	peerUnsteered   = "Tidal without steering"
@@ -34,6 +35,7 @@ type row struct {
 
 	needsVisitors bool // the row needs embeddings, first-time visitors and shoppers
 	groups        bool // the row needs Meilisearch's index byBrand
+	cold          bool // the row does not warm the embedding cache
 	moves         int  // the number of vehicles that move before each request
 }
 
@@ -102,6 +104,9 @@ var rows = []row{
 	{name: "feed", peer: peerPostgres, ask: func(*rand.Rand, *catalogue) (request, request) {
 		return page("/feed"), request{path: fmt.Sprint("select id, score, attributes from items order by score desc limit ", pageItems)}
 	}},
+	{name: "bare-feed", peer: peerBare, ask: func(*rand.Rand, *catalogue) (request, request) {
+		return page("/feed"), page("/feed")
+	}},
 	{name: "personal", peer: peerFormer, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		feed := page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
 		return feed, feed
@@ -127,6 +132,7 @@ var rows = []row{
 	{name: "personal-words", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/search", "q", titleWords(r, c)[0]), url.Values{"order": {"personal"}, "user": {fmt.Sprint("u", r.IntN(c.users))}})
 	}},
+	{name: "cold-vectors", peer: peerPgvector, cold: true},
 	{name: "vectors", peer: peerPgvector},
 	{name: "category", peer: peerFormer, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		feed := page("/feed", "user", fmt.Sprint("shopper", r.IntN(c.visitors())), "filter", fmt.Sprint("category:c", r.IntN(categories)))

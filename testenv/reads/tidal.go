@@ -92,13 +92,20 @@ func (t *tidal) once(ctx context.Context, name string, load func(context.Context
 	return os.WriteFile(marker, nil, 0o600)
 }
 
-func (t *tidal) loadVectors(ctx context.Context, c *catalogue, s vectortest.Space) error {
-	if err := t.ingest(ctx, len(c.items), func(i int) string {
-		return fmt.Sprintf(`{"kind":"embedding","item":%q,"vector":%s}`, c.items[i].ID, literal(s.Vector(i)))
+// loadVectors gives every item an embedding, and waits until the centroids are trained.
+func (t *tidal) loadVectors(ctx context.Context) error {
+	items := t.data.items
+	space := vectortest.NewSpace(dimension)
+	if err := t.ingest(ctx, len(items), func(i int) string {
+		return fmt.Sprintf(`{"kind":"embedding","item":%q,"vector":%s}`, items[i].ID, literal(space.Vector(i)))
 	}); err != nil {
 		return err
 	}
-	return t.indexed(ctx)
+
+	if err := t.indexed(ctx); err != nil {
+		return err
+	}
+	return settle(ctx, t, centresWithin)
 }
 
 // ingest writes n lines, and fails unless all were accepted.

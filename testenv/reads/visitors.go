@@ -8,8 +8,6 @@ import (
 	"net/url"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
 // itemsPerVisitor sets the number of first-time visitors: one per this many items.
@@ -94,8 +92,5 @@ func (t *tidal) loadVisitors(ctx context.Context) error {
 		return err
 	}
 
-	if err := t.loadVectors(ctx, t.data, vectortest.NewSpace(dimension)); err != nil {
-		return err
-	}
-	return settle(ctx, t, centresWithin)
+	return t.once(ctx, "vectors", t.loadVectors)
 }
