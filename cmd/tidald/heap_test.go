@@ -7,6 +7,7 @@ import (
 	"runtime/metrics"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -40,4 +41,36 @@ func TestPaceCollections_FollowsTheLiveHeap(t *testing.T) {
 	await(50)
 	runtime.KeepAlive(cache)
 	await(100)
+}
+
+func TestIdleRelease_IsDueOnceAfterEachBusyPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r idleRelease
+		isDueWithin := func(d time.Duration) bool {
+			select {
+			case <-r.due:
+				return true
+			case <-time.After(d):
+				return false
+			}
+		}
+
+		for range 5 {
+			r.collected()
+			if isDueWithin(quietAfter / 2) {
+				t.Fatal("memory is released while the member is busy")
+			}
+		}
+		if !isDueWithin(quietAfter) {
+			t.Fatal("memory is not released after a busy period")
+		}
+
+		// The release is a collection itself, and the runtime's periodic ones follow.
+		for range 3 {
+			r.collected()
+			if isDueWithin(2 * time.Minute) {
+				t.Fatal("an idle member releases memory again")
+			}
+		}
+	})
 }

@@ -21,7 +21,8 @@ func BenchmarkMemoryAtRest(b *testing.B) {
 	const items, batch, idle = 100_000, 20, 3 * time.Minute
 
 	for b.Loop() {
-		c := Start(b, Binary(b), Options{})
+		// These are the defaults of tidald serve. With dev's faster ticks, an idle member produces more garbage.
+		c := Start(b, Binary(b), Options{Args: []string{"--set", "election.tick=100ms", "--set", "election.election_ticks=10"}})
 		healthy(c)
 		report := func(when string) {
 			for _, m := range c.Members {
