@@ -188,7 +188,7 @@ func (f *Factory) Target() (endpoints []string, token string, err error) {
 // endpoints returns the list to use: of the flag, else of the context or the environment, else the default.
 func (f *Factory) endpoints() (list []string, fromEnv bool) {
 	if len(f.flags.endpoints) > 0 {
-		return f.withSchemes(f.flags.endpoints), false
+		return f.WithSchemes(f.flags.endpoints), false
 	}
 	for e := range strings.SplitSeq(f.setting(EnvEndpoints), ",") {
 		if e = strings.TrimSpace(e); e != "" {

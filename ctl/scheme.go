@@ -18,10 +18,10 @@ func isAddress(endpoint string) bool {
 	return err == nil
 }
 
-// withSchemes turns bare addresses in endpoints into URLs, using the scheme of the cluster that the command
+// WithSchemes turns bare addresses in endpoints into URLs, using the scheme of the cluster that the command
 // would otherwise connect to. The client rejects any that remain, so a guess can never send a key in plain
 // text.
-func (f *Factory) withSchemes(endpoints []string) []string {
+func (f *Factory) WithSchemes(endpoints []string) []string {
 	if !slices.ContainsFunc(endpoints, isAddress) {
 		return endpoints
 	}

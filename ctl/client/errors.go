@@ -192,8 +192,8 @@ func classify(endpoint string, err error, took time.Duration) Attempt {
 	if code == reach.Timeout || errors.Is(err, context.Canceled) {
 		code, words = reach.Timeout, "no response in "+roughly(took)
 	}
-	if strings.Contains(words, "malformed HTTP response") { // that error has no type
-		return attempt("foreign", "the response is not HTTP/1.1: this may be the peer address rather than the client address")
+	if words == reach.NotHTTP {
+		return attempt("foreign", words)
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		words = "its certificate is signed by an unknown authority; set TIDALCTL_CA_FILE, or ca_file of the context, to the file of the cluster's authority"

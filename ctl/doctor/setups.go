@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
@@ -176,6 +177,22 @@ func differingSettings(s Input) measured {
 	m := found.measured()
 	m.minor = minor
 	return m
+}
+
+// IgnoredShardCount describes a shards.count that differs from the number of shards, or returns "". It is not a
+// check, because such a setting is harmless, and must not change the exit code.
+func (s Input) IgnoredShardCount() string {
+	if s.Setups == nil || len(s.Shards) == 0 {
+		return ""
+	}
+
+	for _, m := range s.Setups.members() {
+		if count := m.Settings["shards.count"]; count != "" && count != strconv.Itoa(len(s.Shards)) {
+			return fmt.Sprintf("shards.count is %s on %s, but the cluster keeps the %d shards that it created with its first sharded collection",
+				count, m.Name, len(s.Shards))
+		}
+	}
+	return ""
 }
 
 // pendingSettings counts the settings that the next restart of a member changes.

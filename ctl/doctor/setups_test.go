@@ -110,3 +110,14 @@ func TestExamine_SeesTheClientCertificateOfTheCaller(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestIgnoredShardCount_ComparesTheSettingWithTheShards(t *testing.T) {
+	t.Parallel()
+	in := withSetups(func(r *api.SetupReport) { r.Settings["shards.count"] = "16" })
+	for shards, want := range map[int]string{0: "", 16: "", 8: "shards.count is 16 on c, but the cluster keeps the 8 shards"} {
+		in.Shards = make([]api.Shard, shards)
+		if got := in.IgnoredShardCount(); !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("with %d shards: %q, want %q", shards, got, want)
+		}
+	}
+}

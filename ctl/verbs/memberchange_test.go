@@ -290,7 +290,8 @@ func TestJoin_ComparesTheSeed(t *testing.T) {
 		{url, other, 6, "us-east belongs to cluster a, but x, at " + other + ", belongs to cluster b"},
 		{url, dead(t), 7, "us-east already belongs to cluster a, and it is unknown whether"},
 		{url, same, 0, "us-east is already a voter, as member 4; nothing changed"},
-		{url, "db1:9501", 64, "expected a URL like"},
+		{url, strings.TrimPrefix(same, "http://"), 0, "us-east is already a voter"},
+		{url, "db1", 64, "expected a URL like"},
 	} {
 		args := []string{"join", "--yes"}
 		if tc.seed != "" {

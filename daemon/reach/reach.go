@@ -39,6 +39,9 @@ const (
 	Unauthenticated Code = "unauthenticated" // another member refuses the peer key, or the certificate
 )
 
+// NotHTTP is how Why describes a response in another protocol.
+const NotHTTP = "the response is not HTTP/1.1: this may be the peer address rather than the client address"
+
 // Why returns the reason of an error that came of dialling, of asking or of reading the answer. err is not nil.
 func Why(err error) (Code, string) {
 	if e, ok := errors.AsType[*wordedError](err); ok {
@@ -58,6 +61,9 @@ func Why(err error) (Code, string) {
 	}
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return TLS, "this port does not use TLS: use http://"
+	}
+	if strings.Contains(err.Error(), "malformed HTTP response") { // This error has no type, and quotes the raw bytes.
+		return Other, NotHTTP
 	}
 	switch timeout, isNet := errors.AsType[net.Error](err); {
 	case errors.Is(err, errRefused):

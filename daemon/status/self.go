@@ -207,7 +207,10 @@ func (s *Self) Removed() error {
 	if len(others) == 0 {
 		return member.ErrRemoved
 	}
-	return api.NewProblem(api.CodeNotReady, fmt.Sprintf("%s; ask another member: %s", member.ErrRemoved, strings.Join(others, ", ")))
+
+	p := api.NewProblem(api.CodeNotReady, fmt.Sprintf("%s; ask another member: %s", member.ErrRemoved, strings.Join(others, ", ")))
+	p.Try = "tidalctl explain removed"
+	return p
 }
 
 // Cluster returns the id of the cluster this member belongs to; zero if there is none yet.

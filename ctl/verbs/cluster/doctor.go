@@ -73,6 +73,9 @@ health is critical or unknown.`,
 				Observed: kit.SeenBy(source, &s), Judgement: f.JudgeInput(in).Judgement,
 			}
 			a.Advice = adviseOnAnalyses(ctx, f, c, &s)
+			if ignored := in.IgnoredShardCount(); ignored != "" {
+				f.Note("warning: " + ignored)
+			}
 			for i := range a.Checks {
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // Done here so that it also applies to JSON output.
 			}

@@ -123,6 +123,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if o.HoldShards && !o.NonVoter {
 		return nil, s, kit.BadArgument("--hold-shards needs --non-voter: every voter holds shards", "tidalctl join --seed URL --non-voter --hold-shards")
 	}
+	o.Seeds = o.f.WithSchemes(o.Seeds)
 	if err := o.checkSeeds(); err != nil {
 		return nil, s, err
 	}
@@ -347,6 +348,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 	last := joinAnswer{Phase: "nothing", Detail: name + " does not respond"}
 	var best joinProgress
 	var held heldPromotion
+	var steady steadyPhase
 	var retry client.Retrier
 	retry.Progressed() // the member has responded before
 	for {
@@ -361,7 +363,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 		case err != nil:
 			p.ShowPhase("no response", "no response")
 		default:
-			a := o.step(s)
+			a := steady.of(s, o.step(s))
 			if why := held.reason(ctx, c, a); why != "" {
 				a.Detail = why
 			}
@@ -391,7 +393,11 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			if err == nil && joins(s) && !admitted(s) {
 				late.Last = cmp.Or(o.diagnose(ctx, c, name), late.Last)
 			}
-			return last, ctl.Doubtful(name+" has not joined yet, and is still trying", late, "tidalctl why "+name, o.again)
+			outcome := name + " has not joined yet, and is still trying"
+			if err != nil {
+				outcome = name + " has stopped responding, so it is unknown whether it has joined"
+			}
+			return last, ctl.Doubtful(outcome, late, "tidalctl why "+name, o.again)
 		}
 		_ = client.Sleep(ctx, joinPoll) // The next iteration handles cancellation.
 	}
@@ -454,7 +460,7 @@ func joinStep(s api.LocalStatus) joinAnswer {
 
 // joinPhase returns the phase and sub-phase of a join. Whenever it changes, a new progress line is printed.
 func joinPhase(s api.LocalStatus, a joinAnswer) string {
-	if s.CatchUp != nil {
+	if s.CatchUp != nil && a.Phase != joinPromote {
 		return a.Phase + " " + s.CatchUp.Phase
 	}
 	return a.Phase

@@ -61,6 +61,33 @@ func (p *joinProgress) advance(s api.LocalStatus) (moved bool) {
 	return moved
 }
 
+// steadyPhase keeps a learner that has caught up in the last phase. Under load, it is a few entries behind at
+// every other poll, which the leader tolerates.
+type steadyPhase struct{ promoting *joinAnswer }
+
+// of returns the phase to show for a member whose status s puts it in the phase a.
+func (p *steadyPhase) of(s api.LocalStatus, a joinAnswer) joinAnswer {
+	switch {
+	case a.Phase == joinPromote:
+		p.promoting = &a
+	case p.promoting != nil && a.Role == api.RoleLearner && isNearlyCaughtUp(s):
+		return *p.promoting
+	default:
+		p.promoting = nil
+	}
+	return a
+}
+
+// isNearlyCaughtUp reports whether a member follows a leader, with too little lag to count as behind.
+func isNearlyCaughtUp(s api.LocalStatus) bool {
+	if s.Phase != api.PhaseServing || len(s.Groups) == 0 {
+		return false
+	}
+
+	g := s.Groups[0]
+	return g.Quarantine == nil && g.LeaderLast != nil && *g.LeaderLast <= g.AppliedIndex+api.BehindEntries
+}
+
 // heldPromotion finds out why the leader is not promoting a learner that has caught up. Only the leader knows.
 type heldPromotion struct {
 	askedAt time.Time
@@ -77,7 +104,7 @@ func (h *heldPromotion) reason(ctx context.Context, c *client.Client, a joinAnsw
 		h.askedAt = time.Now()
 	}
 
-	// Under load, the member alternates between this phase and catching up.
+	// Under heavy load, the member may fall back to catching up.
 	if time.Since(h.askedAt) < time.Second || a.Phase != joinPromote && h.why == "" {
 		return h.why
 	}

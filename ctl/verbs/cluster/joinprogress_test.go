@@ -39,3 +39,24 @@ func TestJoinProgress_GoesByNumbers(t *testing.T) {
 		}
 	}
 }
+
+func TestSteadyPhase_StaysInThePromotionUnderWrites(t *testing.T) {
+	t.Parallel()
+	var steady steadyPhase
+	for i, step := range []struct {
+		lag  uint64
+		want string
+	}{
+		{5, "3/4 catch up"},
+		{0, joinPromote},
+		{5, joinPromote},
+		{api.BehindEntries + 1, "3/4 catch up"},
+		{5, "3/4 catch up"},
+	} {
+		learner := api.GroupStatus{Role: api.RoleLearner, AppliedIndex: 100, LeaderLast: new(100 + step.lag)}
+		s := api.LocalStatus{Phase: api.PhaseServing, ID: "4", Groups: []api.GroupStatus{learner}}
+		if got := steady.of(s, joinStep(s)).Phase; got != step.want {
+			t.Errorf("step %d, %d entries behind: the phase is %q, want %q", i, step.lag, got, step.want)
+		}
+	}
+}

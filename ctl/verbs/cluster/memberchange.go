@@ -309,6 +309,25 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 	return warning
 }
 
+// shardsToMove returns a warning if a member that gives up its shard replicas still holds some in s, which may be nil.
+func shardsToMove(s *api.Status, name string) []string {
+	if s == nil {
+		return nil
+	}
+
+	held := 0
+	for _, shard := range s.Shards {
+		if slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.Member == name }) {
+			held++
+		}
+	}
+	if held == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("warning: %s holds %s, which move in the background; keep it running until tidalctl shards no longer lists it",
+		name, words.Plural(held, "shard replica"))}
+}
+
 // memberChangeAnswer is the output of a membership change: the response, and the member that sent it.
 type memberChangeAnswer struct {
 	api.MemberChanged
@@ -370,6 +389,9 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 		}
 		if lost != "" {
 			v.Notes = append(v.Notes, "warning: "+lost)
+		}
+		if c.Verb == "demote" && c.OK && !holdShards {
+			v.Notes = append(v.Notes, shardsToMove(s, c.Name)...)
 		}
 		if advice := clusterIDAdvice(s, c.Verb, c.Name); advice != "" {
 			v.Notes = append(v.Notes, "warning: "+advice)

@@ -36,3 +36,16 @@ func TestCopiesAfter_WarnsOnlyIfCopiesAreLost(t *testing.T) {
 		}
 	}
 }
+
+func TestShardsToMove_WarnsWhileTheMemberHoldsReplicas(t *testing.T) {
+	t.Parallel()
+	on := func(member string) api.Shard { return api.Shard{Copies: []api.ShardCopy{{Member: member}}} }
+	s := &api.Status{Shards: []api.Shard{on("a"), on("b"), on("b")}}
+
+	if got := strings.Join(shardsToMove(s, "b"), ""); !strings.Contains(got, "b holds 2 shard replicas") {
+		t.Errorf("the warning for b is %q", got)
+	}
+	if got := shardsToMove(s, "c"); got != nil {
+		t.Errorf("c holds no replica, but gets %q", got)
+	}
+}

@@ -298,6 +298,9 @@ const mayBeLost = "What may be lost:"
 // feedsExpire warns that a recovery starts a new history, which invalidates all change feed positions.
 const feedsExpire = "Every change feed expires: its consumer has to read the data again."
 
+// indexesReused warns that an index does not identify a write across a recovery.
+const indexesReused = "New writes reuse the indexes of lost ones, so a read with such a min_index succeeds without the lost write."
+
 // planSummary describes what the plan does.
 func planSummary(p api.RecoverPlan) []string {
 	lines := []string{fmt.Sprintf("The cluster continues from %s, whose log ends at index %d in term %d.", p.Survivor.Name, p.Last.Index, p.Last.Term)}
@@ -327,7 +330,7 @@ func planDocument(p api.RecoverPlan) output.Document {
 			row(m, "given up")
 		}
 		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
-			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire}, recovery.ShardNotes(p))}
+			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire, indexesReused}, recovery.ShardNotes(p))}
 	}}
 }
 
