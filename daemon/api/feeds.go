@@ -147,8 +147,8 @@ type Feed struct {
 	LagMS *int64 `json:"lag_ms,omitempty"`
 	// LastError is the error that the consumer has reported since its last progress. It is the consumer's own text.
 	LastError string `json:"last_error,omitempty"`
-	// Expiring says why the feed is about to expire: it has used 80% of the log that is kept for it, or some members no longer
-	// have its changes. Left out: it is not.
+	// Expiring says why the feed is about to expire: it has used 80% of the log that is kept for it, or at least half of the
+	// voters lack its changes. Left out: it is not.
 	Expiring string `json:"expiring,omitempty"`
 	// CheckpointLagSeconds is the largest LagMS of any member, in seconds. ResolvedLagSeconds is the age of the oldest write
 	// that the slowest stream of the feed has not passed; without a stream, it is the checkpoint lag. Both are from the last

@@ -116,7 +116,8 @@ func Merge(previous Round, members []string, reports []Report, now time.Time) Ro
 // member.
 func mergeFeed(newest Feed, reports []Report) Feed {
 	out := Feed{Name: newest.Name, After: newest.After, State: newest.State, HeldBy: newest.HeldBy}
-	var expiredOn []string
+	var expiredOn []string // voters
+	servingVoters := 0
 	var checkpoint, resolved *int64
 	raise := func(to **int64, ms int64) {
 		if *to == nil || ms > **to {
@@ -151,6 +152,9 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 			}
 			continue
 		}
+		if !r.NonVoter {
+			servingVoters++
+		}
 		if out.State == api.FeedExpired {
 			out.State, out.HeldBy = f.State, f.HeldBy
 		}
@@ -171,7 +175,8 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 		out.State, out.HeldBy = api.FeedNormal, ""
 	}
 	out.Partial = partial
-	if len(expiredOn) > 0 {
+	// A new member never has the older log, which is harmless as long as most voters do.
+	if len(expiredOn) > 0 && len(expiredOn) >= servingVoters {
 		out.Expiring = "its changes are no longer in the log of " + strings.Join(expiredOn, ", ")
 	}
 	if checkpoint != nil {

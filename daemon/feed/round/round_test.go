@@ -136,3 +136,23 @@ func TestMonitor_AsksOnlyWithFeedsAndLogsAChangeOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestMerge_WarnsOnlyIfHalfOfTheVotersLackTheChanges(t *testing.T) {
+	t.Parallel()
+	voters := []string{"a", "b", "c", "d"}
+	for lacking, want := range []bool{false, false, true, true} {
+		var reports []Report
+		for i, name := range voters {
+			f := Feed{After: "p2", State: api.FeedNormal}
+			if i < lacking {
+				f.State = api.FeedExpired
+			}
+			reports = append(reports, report(name, 9, f))
+		}
+
+		got := Merge(Round{}, voters, reports, time.Time{}).Feeds[0]
+		if got.State != api.FeedNormal || (got.Expiring != "") != want {
+			t.Errorf("%d of 4 voters lack the changes: the feed is %s, expiring %q", lacking, got.State, got.Expiring)
+		}
+	}
+}
