@@ -330,8 +330,14 @@ func catchingUp(s *situation) *found {
 		return nil
 	}
 
+	r := s.row(f.members[0])
+	f.value = "catching up"
+	if empty(s, r) && r.AppliedIndex == nil {
+		f.value = "waiting to be admitted with an empty disk"
+	}
+
 	var etaMS *int64
-	switch r := s.row(f.members[0]); {
+	switch {
 	case r.Install != nil:
 		etaMS = r.Install.ETAMS
 	case r.CatchUp != nil:

@@ -38,7 +38,7 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster (split brain).", Example: "ID",
-			Action: "Keep cluster_id: {value}, or keep {members} if you restored them on purpose", Lead: "Steps:",
+			Action: "Keep {members} if restored on purpose, or else cluster_id: {value}", Lead: "Steps:",
 			Command: "tidalctl explain other_cluster",
 			find:    secondCluster,
 		},
@@ -271,7 +271,7 @@ func recoveries() []Remedy {
 		remedyOf(doctor.Named("unresolved"), "states_differ", with(because(api.ReasonUnresolved))),
 		{
 			Code: "shard_lost", Kind: Run, Symptom: "Every replica of a shard is lost.", Example: "NUMBER",
-			Action: "Shard {value} is lost", Lead: "Run tidald restore-shard or, if no backup is usable:",
+			Action: "Shard {value} is lost", Lead: "See if tidald restore-shard --dry-run finds a backup; if not:",
 			Command: resetShard,
 			find:    lostShard,
 		},
@@ -287,7 +287,7 @@ func recoveries() []Remedy {
 		},
 		{
 			Code: "catching_up", Kind: Wait, Symptom: "A member is starting, joining or catching up.", Within: 5 * time.Minute,
-			Action: "{member} is catching up", Lead: "To wait for it:", Command: waitForHealth,
+			Action: "{member} is {value}", Example: "catching up", Lead: "To wait for it:", Command: waitForHealth,
 			find: catchingUp,
 		},
 		{
