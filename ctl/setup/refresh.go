@@ -179,6 +179,13 @@ func (r *Refresh) chooseAuthority(o Options) (err error) {
 	return nil
 }
 
+// Preview stands in for Write in a dry run. It lets r.Authority find a CA key that is kept outside the directory.
+func (r *Refresh) Preview() {
+	if r.Former != nil && r.authority != nil && r.authority.keyPath == r.Former.OwnKey {
+		r.OwnKey = r.Former.OwnKey
+	}
+}
+
 // HasAuthority reports whether the directory can issue certificates.
 func (r *Refresh) HasAuthority() bool { return r.authority != nil || r.OwnKey != "" }
 

@@ -84,7 +84,9 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 
 	j.Tx = r.Tx
 	j.Dir = r.Dir
-	if !j.DryRun {
+	if j.DryRun {
+		r.Preview()
+	} else {
 		if err := r.Write(); err != nil {
 			return err
 		}

@@ -102,9 +102,9 @@ func (r *Runner) connect(ctx context.Context, c call, host hostState, password s
 	case ctx.Err() != nil:
 		return e, context.Cause(ctx)
 	case timedOut && expectsMarker(c, host) && !e.loggedIn:
-		return e, r.abandon(c, late("the SSH login", responseLimit))
+		return e, r.abandon(c, &Error{Unreached: true, Detail: late("the SSH login", responseLimit)})
 	case timedOut && c.brief:
-		return e, r.abandon(c, late(c.line(), responseLimit))
+		return e, r.abandon(c, &Error{Unreached: true, Detail: late(c.line(), responseLimit)})
 	case timedOut:
 		return e, &Error{Unreached: true, Detail: late(c.line(), r.Timeout)}
 	case err != nil:

@@ -90,7 +90,9 @@ func (c call) hostKey() string { return c.member.Name + "=" + c.member.Host() }
 type Error struct {
 	// Unreached is set if the command was not run as root on the host, or if that is unknown.
 	Unreached bool
-	Detail    string
+	// Denied is set if the host responded, but sudo did not run the command.
+	Denied bool
+	Detail string
 }
 
 func (e *Error) Error() string { return e.Detail }
@@ -99,6 +101,12 @@ func (e *Error) Error() string { return e.Detail }
 func IsUnreached(err error) bool {
 	failed, ok := errors.AsType[*Error](err)
 	return ok && failed.Unreached
+}
+
+// IsDenied reports whether err means that sudo refused to run a command on a host that is up.
+func IsDenied(err error) bool {
+	failed, ok := errors.AsType[*Error](err)
+	return ok && failed.Denied
 }
 
 // Each calls do concurrently with each member and its index, and waits for all the calls to return. Run makes
@@ -155,8 +163,7 @@ func (r *Runner) record(c call, change func(*hostState)) {
 }
 
 // abandon gives up on c's host, and returns the error that its commands fail with.
-func (r *Runner) abandon(c call, detail string) error {
-	err := &Error{Unreached: true, Detail: detail}
+func (r *Runner) abandon(c call, err *Error) error {
 	r.record(c, func(h *hostState) { h.abandoned = err })
 	return err
 }

@@ -104,14 +104,14 @@ func (r *Runner) runAsRoot(ctx context.Context, c call) (Result, error) {
 
 	if refused == needsTerminal {
 		const advice = "; add 'Defaults:USER !requiretty' to the host's sudoers, or log in as root"
-		return result, &Error{Unreached: true, Detail: lastLines(result.Stderr) + advice}
+		return result, denied(lastLines(result.Stderr) + advice)
 	}
 	if refused == forbidden {
 		return result, forbiddenError(c, result)
 	}
 	if r.AskPassword == nil {
 		const advice = "; if sudo needs a password, run the command on a terminal without redirecting stderr, or permit tar and tidalctl with NOPASSWD"
-		return result, r.abandon(c, lastLines(result.Stderr)+advice)
+		return result, r.abandon(c, denied(lastLines(result.Stderr)+advice))
 	}
 
 	r.record(c, func(h *hostState) { h.needPassword = append(h.needPassword, c.line()) })
@@ -121,7 +121,12 @@ func (r *Runner) runAsRoot(ctx context.Context, c call) (Result, error) {
 // forbiddenError returns the error for a command that sudo's rules do not permit, with any password.
 func forbiddenError(c call, result Result) error {
 	detail := "sudo's rules do not permit " + c.line() + " (" + lastLines(result.Stderr) + "); permit tar and tidalctl in the host's sudoers"
-	return &Error{Unreached: true, Detail: detail}
+	return denied(detail)
+}
+
+// denied returns the error for a command that sudo did not run.
+func denied(detail string) *Error {
+	return &Error{Unreached: true, Denied: true, Detail: detail}
 }
 
 // mayNeedPlainSudo reports whether c did not run, but might without -n.
@@ -161,7 +166,7 @@ func (r *Runner) runWithPassword(ctx context.Context, c call) (Result, error) {
 		return result, forbiddenError(c, result)
 	}
 	if err == nil && refusalIn(result) != notRefused {
-		return result, r.abandon(c, lastLines(result.Stderr))
+		return result, r.abandon(c, denied(lastLines(result.Stderr)))
 	}
 	return result, err
 }
@@ -198,7 +203,7 @@ func (r *Runner) authenticate(ctx context.Context, c call) (Result, error) {
 			r.Note("sudo on " + c.member.Name + " did not accept the password")
 		}
 	}
-	return Result{}, r.abandon(c, reason)
+	return Result{}, r.abandon(c, denied(reason))
 }
 
 // tryPassword runs c with password, and stores the password if sudo accepts it. REQUIRES: r.shared held.

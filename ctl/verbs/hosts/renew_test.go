@@ -69,6 +69,7 @@ func TestRenew_DoesNothingUntilACertificateIsDue(t *testing.T) {
 func TestRenew_NeedsNoParticularMember(t *testing.T) {
 	l := agedLab(t, 1000, 250)
 	l.want(0, "", "ann", "keys issue shop --roles read")
+	l.want(0, "would get a new certificate", "timer", "certificates renew --dry-run") // Its directory is now outdated.
 	old := l.read("a/member.pem")
 	former := l.read("b/member.pem")
 

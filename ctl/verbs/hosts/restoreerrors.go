@@ -37,7 +37,7 @@ func (o *restoreOptions) explained(err error) error {
 
 	e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
 	if refused.Again != "" {
-		e.Try = []string{"tidalctl status", o.line(refused.Again, o.Without) + "  # only to start over, and lose all writes since that restore"}
+		e.Try = []string{"tidalctl status", o.line(refused.Again, o.Without) + "  # only to restore again, as after a new disaster; all writes after the restored point are lost"}
 	}
 	if refused.Continue != "" {
 		unfinished := *o
@@ -46,8 +46,11 @@ func (o *restoreOptions) explained(err error) error {
 	}
 
 	unreached := slices.DeleteFunc(slices.Sorted(maps.Keys(refused.Hosts)), func(name string) bool { return !reach.IsUnreached(refused.Hosts[name]) })
+	e.Retryable = len(unreached) > 0
+
+	// A host on which sudo has refused is up, and leaving it out would keep its old member running.
+	unreached = slices.DeleteFunc(unreached, func(name string) bool { return reach.IsDenied(refused.Hosts[name]) })
 	if len(unreached) > 0 {
-		e.Retryable = true
 		e.Try = []string{
 			"tidalctl hosts list",
 			"tidalctl hosts fetch NAME HOST  # if the members have moved to hosts that this directory does not list",

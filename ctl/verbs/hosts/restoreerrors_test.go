@@ -1,0 +1,26 @@
+package hosts
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/restoration"
+)
+
+func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
+	t.Parallel()
+	o := &restoreOptions{}
+	o.Source = "/backups/orders"
+	err := o.explained(&restoration.RefusedError{Code: restoration.CodeHostNotReady, Hosts: restoration.HostsError{
+		"a": &reach.Error{Unreached: true, Denied: true, Detail: "sudo: a password is required"},
+		"b": &reach.Error{Unreached: true, Detail: "ssh: no route to host"},
+	}})
+
+	refused, _ := errors.AsType[*ctl.RefusedError](err)
+	if advice := strings.Join(refused.Try, "\n"); !strings.Contains(advice, "--without b ") {
+		t.Errorf("the advice is:\n%s", advice)
+	}
+}
