@@ -272,6 +272,9 @@ func TestTabBar_CutsNoTitle(t *testing.T) {
 				t.Errorf("%d columns have %q", width, bar)
 			}
 		}
+		if regexp.MustCompile(`\d \d`).MatchString(bar) {
+			t.Errorf("%d columns have a number that reads as part of the next tab: %q", width, bar)
+		}
 		if width >= 80 && !strings.Contains(bar, "Requests") {
 			t.Errorf("%d columns lack a title: %q", width, bar)
 		}

@@ -68,7 +68,7 @@ func (f *frame) tabLabels(tabs []viewmodel.TabLabel, current int, l labelling) s
 	for i, tab := range tabs {
 		number, title, dot, pad := strconv.Itoa(i+1), " "+tab.Title, "", " "
 		if slices.Contains(l.untitled, i) {
-			title = ""
+			title = f.More // A bare number would look like part of the next tab.
 		}
 		if tab.Severity != viewmodel.Info {
 			dot = f.Up

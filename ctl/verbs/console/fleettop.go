@@ -57,7 +57,7 @@ their age. It also shows whether the hub's own data is stale, and since when.`,
 			for _, name := range names {
 				contexts[name] = true
 			}
-			return fullScreen(cmd.Context(), func(ctx context.Context) error {
+			return fullScreen(cmd.Context(), f, func(ctx context.Context) error {
 				return tui.RunFleet(ctx, tui.FleetOptions{
 					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: contexts, Cluster: f.Context(),
 					Theme: o.theme(), AskBackground: o.Theme == "auto" && f.Printer().Color, Commands: f.Commands, Now: time.Now,

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
@@ -70,7 +71,8 @@ retrying all endpoints. Press "[" to step back in time.
 
 --once prints a single view and exits, and works without a terminal. --record
 writes each update to FILE as a line of JSON. --replay plays back such a
-recording, or opens a file from "tidalctl report".`,
+recording, or opens a file from "tidalctl report". --timeout limits each
+request, and does not close the console.`,
 		Example: `  tidalctl top
   tidalctl -c prod top --read-only
   tidalctl top --once
@@ -221,11 +223,11 @@ func (o *topOptions) theme() theme.Options {
 
 // watch shows the screen until it is left.
 func (o *topOptions) watch(ctx context.Context, t tui.Options) error {
-	return fullScreen(ctx, func(ctx context.Context) error { return tui.Run(ctx, t) })
+	return fullScreen(ctx, o.f, func(ctx context.Context) error { return tui.Run(ctx, t) })
 }
 
 // fullScreen runs a screen until it is left.
-func fullScreen(ctx context.Context, show func(context.Context) error) error {
+func fullScreen(ctx context.Context, f *kit.Factory, show func(context.Context) error) error {
 	// A terminal that goes away ends the screen like any other signal; the rest are ctx's.
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP)
 	defer stop()
@@ -235,7 +237,11 @@ func fullScreen(ctx context.Context, show func(context.Context) error) error {
 	// The screen shows itself which members do not respond, and a line on Err would garble it.
 	resume := waits.Mute(ctx)
 	defer resume()
-	err := show(ctx)
+
+	err := awaitForeground(ctx, f)
+	if err == nil {
+		err = show(ctx)
+	}
 	if p, ok := errors.AsType[*tui.PanicError](err); ok {
 		panic(p) // on the right goroutine, and with the terminal as it was
 	}
@@ -250,6 +256,22 @@ func fullScreen(ctx context.Context, show func(context.Context) error) error {
 		}
 	}
 	return ctl.Failed(topEnded, err)
+}
+
+// awaitForeground waits until the process may use its terminal. In the background, as under timeout(1), the first
+// change to the terminal would stop the process, and stop it again whenever it is continued to handle a signal.
+func awaitForeground(ctx context.Context, f *kit.Factory) error {
+	const poll = 100 * time.Millisecond
+
+	if f.IO.InBackground() {
+		f.Note("waiting to be brought to the foreground; in a script, use timeout --foreground, or tidalctl top --once")
+	}
+	for f.IO.InBackground() {
+		if client.Sleep(ctx, poll) != nil {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
 }
 
 // once prints one view: of the cluster as it is, or as a recording left it.
