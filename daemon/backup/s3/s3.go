@@ -18,6 +18,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
@@ -53,6 +54,10 @@ func OpenThrough(place string, wrap func(*http.Transport) http.RoundTripper) (*S
 	if bucket == "" {
 		return nil, fmt.Errorf("%q has no bucket name: expected %sBUCKET/PREFIX", place, Scheme)
 	}
+	if err := s3utils.CheckValidBucketName(bucket); err != nil { // Every request would fail, which looks like an outage.
+		return nil, fmt.Errorf("%q is not a valid bucket name: %w", bucket, err)
+	}
+
 	home, _ := os.UserHomeDir() // A service may have none.
 	profile := readProfile(os.Getenv, home)
 	endpoint, err := chooseEndpoint(os.Getenv, profile)
@@ -182,6 +187,8 @@ func (s *Store) explain(what, name string, err error) error {
 		err = fmt.Errorf("%w; to trust a private CA, set AWS_CA_BUNDLE to its PEM file", err)
 	case r.Code == minio.NoSuchKey:
 		err = fs.ErrNotExist
+	case strings.Contains(r.Code, "Quota"): // Ceph reports this with the same status as a missing permission.
+		err = fmt.Errorf("%w: the bucket is over its quota; raise it, because even a prune has to write a lock file", err)
 	case r.StatusCode == http.StatusForbidden:
 		if advice := s.chain.advice.Load(); advice != nil {
 			err = fmt.Errorf("%w: %s", err, *advice)

@@ -102,13 +102,17 @@ func explain(err error, o *Options) error {
 	if errors.Is(err, mysql.ErrNoTLS) {
 		return fmt.Errorf("MySQL offers no TLS, so its certificate cannot be verified: %w", err)
 	}
+	if errors.Is(err, mysql.ErrCleartextPassword) { // The driver's message advises editing a DSN, which the hub does not have.
+		return fmt.Errorf("the account %q needs a cleartext password, as for PAM or LDAP, which the hub never sends; use an account with its own password", o.User)
+	}
 	refused, ok := errors.AsType[*mysql.MySQLError](err)
 	if !ok {
 		return err
 	}
 	switch refused.Number {
 	case erAccessDenied:
-		return fmt.Errorf("wrong password or user: MySQL refuses %q; check mysql.user and mysql.password_file: %w", o.User, refused)
+		return fmt.Errorf("wrong password or user: MySQL refuses %q; check mysql.user and mysql.password_file, "+
+			"and that the account does not require a client certificate (REQUIRE X509), which the hub cannot present: %w", o.User, refused)
 	case erBadDB:
 		return fmt.Errorf("unknown database %q; check mysql.database: %w", o.Database, refused)
 	case erDBAccessDenied: // For a user without grants, the server does not distinguish the two cases.

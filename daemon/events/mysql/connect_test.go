@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/go-sql-driver/mysql"
 )
 
 // A hub that verifies certificates must not fall back to a connection without TLS, on which it would log in.
@@ -40,5 +42,17 @@ func TestOpen_SendsNothingToAServerWithoutTLS(t *testing.T) {
 	}
 	if <-received != 0 {
 		t.Error("the hub has answered the greeting")
+	}
+}
+
+func TestExplain_NamesAccountsThatTheHubCannotUse(t *testing.T) {
+	for want, err := range map[string]error{
+		"REQUIRE X509":               &mysql.MySQLError{Number: erAccessDenied},
+		"needs a cleartext password": mysql.ErrCleartextPassword,
+	} {
+		got := explain(err, &Options{User: "hub"}).Error()
+		if !strings.Contains(got, want) || strings.Contains(got, "DSN") {
+			t.Errorf("%v is explained as %q, want %q", err, got, want)
+		}
 	}
 }
