@@ -135,8 +135,8 @@ func (e *InterruptedError) Error() string {
 	return "stopped by " + cmp.Or(names[e.Signal], e.Signal.String())
 }
 
-// exit returns the code a shell gives to a program that the signal killed.
-func (e *InterruptedError) exit() int {
+// Exit returns the code a shell gives to a program that the signal killed.
+func (e *InterruptedError) Exit() int {
 	if e.Signal == syscall.SIGTERM {
 		return ExitTerminated
 	}

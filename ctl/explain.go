@@ -63,7 +63,7 @@ func Explain(err error, impact Impact) Fault {
 	} else if _, ok := errors.AsType[*ConfigError](err); ok {
 		f.Exit, f.Code, f.Try = ExitConfig, "bad_config", []string{"tidalctl help environment"}
 	} else if e, ok := errors.AsType[*InterruptedError](err); ok {
-		f.Exit, f.Code, f.Retryable = e.exit(), "interrupted", true
+		f.Exit, f.Code, f.Retryable = e.Exit(), "interrupted", true
 		why(e.Error())
 	} else if e, ok := errors.AsType[*TimeoutError](err); ok {
 		f.Exit, f.Code, f.Try, f.Retryable = ExitTimeout, "timeout", e.Try, true

@@ -272,6 +272,8 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	m.decideKeepID(r)
 
 	m.checkFirstElement(r)
+	m.checkSplitTime(r)
+	m.checkTypedNames(free)
 	m.checkAllViews(r)
 	return m, m.findCleared(r, all)
 }

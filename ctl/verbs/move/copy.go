@@ -86,7 +86,7 @@ func (o *copyFlags) plan(ctx context.Context, f *kit.Factory) (job transferJob, 
 	if o.to == "" {
 		return job, kit.BadArgument("--to is missing; expected the target cluster's context", "tidalctl context list")
 	}
-	job = transferJob{target: f.InContext(o.to), meter: f.Meter("copying", showEvery), restart: o.restartCommand()}
+	job = transferJob{target: f.InContext(o.to), meter: f.Meter("copying", showEvery), restart: o.restartCommand(), follows: o.follow}
 	target, targetID, err := transferCluster(ctx, job.target, job.meter, "the target")
 	if err != nil {
 		return job, ctl.Failed("the target "+o.to+" could not be read", err)

@@ -91,6 +91,7 @@ type transferJob struct {
 	meter       *kit.Meter
 	lines       uint64 // the file's line count, or 0 if the source is a cluster
 	restart     string // the command that starts a copy over; empty for an import
+	follows     bool   // the job runs until it is interrupted
 }
 
 // preview returns the checks of a dry run. passed is the command's own check, and what is "the copy" or "the import".
@@ -164,6 +165,10 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	}
 	if client.HasCode(err, api.CodeCompacted, api.CodeHistoryChanged) {
 		return j.cannotContinue(what, err, result)
+	}
+	if interrupted, ok := errors.AsType[*ctl.InterruptedError](err); ok && j.follows && f.Printer().Format.Name == output.Table {
+		f.Note("stopped following; to finish the copy, stop the writes to the source, and run it again without --follow")
+		return &ctl.ConditionError{Exit: interrupted.Exit()}
 	}
 	if err != nil {
 		return transferStopped(what, err)

@@ -1,0 +1,26 @@
+package importer
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestMap_WarnsOfHeadersThatAreNotReadAsMeant(t *testing.T) {
+	twoTimes := Choices{Columns: map[Role]string{Time: "Date,Time"}}
+	for _, c := range []struct {
+		text    string
+		kind    Kind
+		choices Choices
+		want    string // empty if there must be no warning
+	}{
+		{"item,Date,Time\na,2025-03-01,10:00:00\n", Signals, twoTimes, "are not joined"},
+		{"item,Date,Time\na,2025-03-01,\nb,2025-03-02,\nc,,2025-03-03\n", Signals, twoTimes, ""},
+		{"id,price:number\n1,3.5\n", Items, Choices{}, `the type in "price:number"`},
+		{"id,og:title\n1,Scarf\n", Items, Choices{}, ""},
+	} {
+		got := strings.Join(open(t, c.text, c.kind, c.choices).Warnings, "\n")
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%q: the warnings are %q, want %q", c.text, got, c.want)
+		}
+	}
+}
