@@ -193,6 +193,18 @@ func (b *beside) loadEnd() string {
 	return "the load exited before the drill finished: " + reason(b.loadErr)
 }
 
+// stopWarning returns a warning if the load, which ended with err when it was stopped, reported a failure of its
+// own. This does not fail the drill, because many programs respond to SIGTERM with an error.
+func stopWarning(err error) string {
+	const signalExits = 128 // A shell adds the signal's number to this.
+
+	failed, ok := errors.AsType[*CommandError](err)
+	if !ok || failed.Exit <= 0 || failed.Exit > signalExits {
+		return ""
+	}
+	return "warning: when the load was stopped, " + reason(err)
+}
+
 func reason(err error) string {
 	if failed, ok := errors.AsType[*CommandError](err); ok && failed.Why != "" {
 		return failed.Why
@@ -369,6 +381,8 @@ func (r *Run) endBeside(ctx context.Context) {
 		result.Verdict, result.Detail = Inconclusive, b.loadEnd()
 	case early:
 		result.Verdict, result.Detail = Fail, b.loadEnd()
+	default:
+		result.Detail = stopWarning(b.loadErr)
 	}
 	r.excuseStep(&result)
 	r.end(result)
