@@ -22,6 +22,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/reach"
 )
 
+// UnknownOutcomeError is LostError under the name that the Python and TypeScript clients document.
+type UnknownOutcomeError = LostError
+
 // LostError: a request that changes something was sent, and no whole answer came. It may have been
 // carried out.
 type LostError struct {

@@ -41,6 +41,9 @@ type Written struct {
 	Index uint64 // the log index to pass to Collection.After, or 0 if there was nothing to write
 }
 
+// PartialWriteError is RefusedError under the name that the Python and TypeScript clients document.
+type PartialWriteError = RefusedError
+
 // RefusedError reports a partial write: some records were rejected and the rest were applied. The
 // accompanying Written is valid. Do not resend the accepted records.
 type RefusedError struct {

@@ -33,7 +33,11 @@ func (c *Client) CurrentFeed(ctx context.Context, name string) (api.Feed, Source
 	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Feed, Source, error) {
 		// The feed route has no consistency parameter, but a member that has just served a linearizable read
 		// has caught up.
-		_, source, err := getAt[api.CollectionAnswer](ctx, c, endpoint, "/collections/"+api.DefaultCollection, url.Values{"consistency": {"linearizable"}})
+		linearizable := url.Values{"consistency": {"linearizable"}}
+		_, source, err := getAt[api.CollectionAnswer](ctx, c, endpoint, "/collections/"+api.DefaultCollection, linearizable)
+		if HasCode(err, api.CodeNotAllowed) { // A limited key may still list its own collections.
+			_, source, err = getAt[api.Collections](ctx, c, endpoint, "/collections", linearizable)
+		}
 		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Status != http.StatusNotFound) {
 			return api.Feed{}, source, err
 		}
