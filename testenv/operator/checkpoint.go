@@ -53,11 +53,14 @@ func (x *crossing) checkpoint() {
 	x.until("a write to the repaired cluster", func() bool { return x.ledger.write(replicated) })
 	x.checkpoints = append(x.checkpoints, checkpoint{x.ledger.items[len(x.ledger.items)-1].index, rows})
 	x.checkBackedUp(x.checkpoints[len(x.checkpoints)-1])
+	tags := x.recent
 	x.faultless = true
 	x.recent = nil
 	x.tell("checkpoint with %d rows", len(rows))
 
 	x.createMissingCollections()
+	x.checkGroups(rows, tags)
+	x.checkRepeats(tags)
 }
 
 // updateEndpoints stops the applications that only know former members, so that they start again with the current

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
@@ -48,8 +46,8 @@ func serialOf(item string) (int, bool) {
 // isShown reports whether the token's filter matches the item with the given serial number.
 func isShown(serial int) bool { return serial%2 == 0 }
 
-// workload is the applications of a crossing test: two that write with quorum, one that writes with ack=local, and a
-// browser that searches with a token.
+// workload is the applications of a crossing test: two that write with quorum, one that writes with ack=local, a
+// browser that searches with a token, and a customer who buys the same item again.
 type workload struct {
 	cancel  context.CancelFunc // nil while it is stopped
 	clients sync.WaitGroup
@@ -76,7 +74,8 @@ func (w *workload) start(x *crossing) {
 		func(r *rand.Rand) { w.write(x, r, apiKey, replicated, false) },
 		func(r *rand.Rand) { w.write(x, r, limitedKey, oneOf(r, limitedCollections()...), false) },
 		func(r *rand.Rand) { w.write(x, r, apiKey, oneOf(r, replicated, posts), true) },
-		func(r *rand.Rand) { w.search(x, r) },
+		x.searchWithToken,
+		x.repeatChoice,
 	} {
 		r := rand.New(rand.NewPCG(seed, uint64(i)))
 		w.clients.Go(func() {
@@ -149,7 +148,7 @@ func (w *workload) write(x *crossing, r *rand.Rand, key, collection string, isLo
 	case api.KindItem:
 		serial, _ := serialOf(row.Item)
 		path = "/items"
-		body = map[string]any{"id": row.Item, "title": "plain", "secret": hiddenWord, "n": serial, "shown": isShown(serial)}
+		body = map[string]any{"id": row.Item, "title": "plain", "secret": hiddenWord, "n": serial, "shown": isShown(serial), "group": groupOf(serial)}
 	case api.KindSignal:
 		path = "/signals"
 		body = map[string]any{"item": row.Item, "signal": "view", "user": w.userFor(row.Item, r)}
@@ -215,38 +214,4 @@ func (w *workload) resetPause() time.Duration {
 	w.longestPause = 0
 	w.acknowledged = time.Now()
 	return longest
-}
-
-// search checks that a token finds only the items, attributes and words that it may see.
-func (w *workload) search(x *crossing, r *rand.Rand) {
-	scope := api.Scope{Collections: allCollections(), Filter: "shown:true", Attributes: []string{"title"}}
-	token, err := client.ScopedToken(limitedKeyName, limitedKey, scope, time.Now().Add(24*time.Hour))
-	if err != nil {
-		panic(err) // The key and the scope are constants.
-	}
-
-	v := x.view.Load()
-	collection := oneOf(r, allCollections()...)
-	words := oneOf(r, hiddenWord, "")
-	path := "/search?limit=3&collection=" + collection + "&q=" + words
-	got := v.cluster.exchangeAs(v.cluster.t.Context(), x.apps, token, http.MethodGet, oneOf(r, v.endpoints...)+path, nil)
-
-	var page struct {
-		Results []struct {
-			ID    string         `json:"id"`
-			Attrs map[string]any `json:"attrs"`
-		} `json:"results"`
-	}
-	if !got.decode(&page) {
-		return
-	}
-
-	for _, result := range page.Results {
-		serial, _ := serialOf(result.ID)
-		delete(result.Attrs, "title")
-		isAllowed := slices.Contains(limitedCollections(), collection) && isShown(serial) && words == "" && len(result.Attrs) == 0
-		if !isAllowed {
-			x.violate(StaysErased, "the token", nil, "GET %s returns %s", path, got.body)
-		}
-	}
 }
