@@ -35,6 +35,7 @@ type header struct {
 	At      time.Time `json:"at"`
 	Applied bool      `json:"applied,omitempty"` // the source could send facts
 	Unhides bool      `json:"unhides,omitempty"` // the source could send unhidden items
+	Repeats bool      `json:"repeats,omitempty"` // the histories count repeated choices
 	// Analyses holds each collection's analyzer version. Earlier releases neither write nor read it.
 	Analyses map[string]int `json:"analyses,omitempty"`
 }
@@ -55,7 +56,7 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 		return 0, err
 	}
 	out := bufio.NewWriterSize(cancelableWriter{ctx, w}, 64<<10)
-	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts, s.unhides, analyses}); err != nil {
+	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts, s.unhides, s.repeats, analyses}); err != nil {
 		return 0, err
 	}
 	for l, err := range s.lines(ctx, "", targetState{needsSalt: true}) {
@@ -104,6 +105,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		lines++
 		in.facts = l.header.Applied
 		in.unhides = l.header.Unhides
+		in.repeats = l.header.Repeats
 		in.taken = l.header.At
 		analyses.add(l)
 		_, _ = sum.Write(l.text) // a hash does not fail

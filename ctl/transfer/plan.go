@@ -110,6 +110,12 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	}
 
 	sendsHistories := in.salt != "" && !o.NoInteractions
+	lostCounts, err := target.repeatsWarnings(ctx, sendsHistories && in.repeats)
+	if err != nil {
+		return nil, err
+	}
+	p.Warnings = append(p.Warnings, lostCounts...)
+
 	switch {
 	case p.Resumes:
 		return p, p.checkIDs(ctx)

@@ -32,6 +32,8 @@ type Restore struct {
 	Lines uint64
 	// Resumes reports that an earlier run has begun this restore.
 	Resumes bool
+	// Warnings describes possible harm that does not prevent the restore.
+	Warnings []string
 
 	source         *Source
 	log            string // a position in the source's log
@@ -79,6 +81,15 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 		}
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+
+	hasCounts, err := source.countsRepeats(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.Warnings, err = target.repeatsWarnings(ctx, hasCounts && salt != "")
 	if err != nil {
 		return nil, err
 	}

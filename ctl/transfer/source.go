@@ -46,6 +46,7 @@ type Input struct {
 	salt    string          // the interactions' salt, or empty if there are none
 	facts   bool            // any facts are included, as api.KindApplied lines
 	unhides bool            // the snapshot includes the items that users have unhidden
+	repeats bool            // the histories count repeated choices
 	taken   time.Time       // when an export began; zero for a cluster
 	// deletes maps each collection that a file deletes to whether it is still absent at the end of the file.
 	// It is nil for a cluster.
@@ -74,6 +75,7 @@ type Source struct {
 
 	facts   bool // the result of sendsFacts
 	unhides bool // every member supports the unhides parameter
+	repeats bool // the result of countsRepeats
 }
 
 // UnknownCollectionError reports a selected collection that the source does not have.
@@ -97,6 +99,7 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
 	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: s.facts, unhides: s.unhides, lines: s.lines, scan: s.scan}
+	in.repeats = s.repeats
 	in.analysis = func(ctx context.Context, collection string) (int, bool, error) {
 		number, err := s.analysis(ctx, collection)
 		return number, false, err
@@ -113,6 +116,10 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 // detectFeatures determines what the source's snapshots can include.
 func (s *Source) detectFeatures(ctx context.Context) (err error) {
 	s.facts, err = s.sendsFacts(ctx)
+	if err != nil {
+		return err
+	}
+	s.repeats, err = s.countsRepeats(ctx)
 	if err != nil {
 		return err
 	}

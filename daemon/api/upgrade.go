@@ -4,6 +4,9 @@ package api
 // is finalized.
 const CapabilityHold = "hold"
 
+// CapabilityRepeats makes histories count the days on which a user chose an item.
+const CapabilityRepeats = "repeats"
+
 // FinalizeRequest is the body of POST /cluster/upgrade/finalize. It has no fields, and a member refuses unknown ones, so a request
 // for a dry run cannot finalize an upgrade.
 type FinalizeRequest struct{}

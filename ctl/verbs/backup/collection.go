@@ -193,6 +193,10 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 		member.Stop()
 		return nil, nil, err
 	}
+
+	for _, warning := range job.Warnings {
+		r.f.Note("warning: " + warning)
+	}
 	return job, member.Stop, nil
 }
 

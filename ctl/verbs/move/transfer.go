@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +35,17 @@ func transferCluster(ctx context.Context, f *kit.Factory, meter *kit.Meter, side
 	if err != nil {
 		return nil, "", err
 	}
-	lost := func(err error) { meter.Note(fmt.Sprintf("a request to %s failed, trying again: %v", side, err)) }
+
+	var latest atomic.Value
+	lost := func(err error) {
+		note := fmt.Sprintf("a request to %s failed, trying again: %v", side, err)
+		if silent, ok := errors.AsType[*client.UnreachableError](err); ok && len(silent.Tried) == 1 && len(c.Endpoints()) > 1 {
+			note = fmt.Sprintf("a member of %s did not respond, trying another: %s", side, silent.Tried[0])
+		}
+		if latest.Swap(note) != note { // Each stream tries a dead member anew.
+			meter.Note(note)
+		}
+	}
 	cluster := &transfer.Cluster{Client: c, Patience: f.Timeout(0), Lost: lost}
 	id, err := cluster.ID(ctx)
 	return cluster, id, err
