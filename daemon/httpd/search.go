@@ -152,9 +152,14 @@ func checkAttributes(param string, names []string, limit int, purpose string, re
 	if n := len(names); n > limit {
 		return api.BadField(param, "%d attributes, limit %d", n, limit).Exceeds(float64(n), float64(limit), "attributes")
 	}
+
+	advice := "list the attributes"
+	if limit == 1 {
+		advice = "name the attribute"
+	}
 	for _, name := range names {
 		if slices.Contains(reserved, name) {
-			return api.BadField(param, "%q is not an attribute; list the attributes %s", name, purpose)
+			return api.BadField(param, "%q is not an attribute; %s %s", name, advice, purpose)
 		}
 		if err := api.CheckID(param, name); err != nil {
 			return err
