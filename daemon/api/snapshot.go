@@ -32,3 +32,22 @@ type SnapshotFile struct {
 	Bytes int64  `json:"bytes"`
 	Sum   string `json:"blake3"` // 64 hex digits
 }
+
+// HistoryKey returns the digits of a Snapshot.History that distinguish it from other histories. A history that began
+// with a recovery starts with its cluster's id, as the original one does, and ends with a random number.
+func HistoryKey(history string) string {
+	const clusterIDDigits, randomDigits = 32, 16
+
+	if len(history) < clusterIDDigits+randomDigits {
+		return history
+	}
+	return history[len(history)-randomDigits:]
+}
+
+// ShortHistory abbreviates a Snapshot.History for messages and restore targets.
+func ShortHistory(history string) string {
+	const digits = 8
+
+	key := HistoryKey(history)
+	return key[:min(len(key), digits)]
+}

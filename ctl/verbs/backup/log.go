@@ -113,7 +113,7 @@ func runBackupLog(ctx context.Context, o *backupOptions, selection backuplog.Opt
 		if time.Since(shown) >= showEvery {
 			shown = time.Now()
 			done, total := index-s.FirstIndex+1, s.LastIndex-s.FirstIndex+1
-			o.note(fmt.Sprintf("history %.8s: %s of %s entries, %d %%", s.History, words.Count(done), words.Count(total), done*100/total))
+			o.note(fmt.Sprintf("history %s: %s of %s entries, %d %%", api.ShortHistory(s.History), words.Count(done), words.Count(total), done*100/total))
 		}
 	}
 	report, err := scanner.Scan(ctx)
@@ -171,7 +171,7 @@ func (l backupLog) view(wide bool) output.View {
 			row = append(row, c.LastTime.Format(time.RFC3339), strconv.FormatUint(c.LastIndex, 10))
 		}
 		if withHistory {
-			row = append(row, fmt.Sprintf("%.8s", c.History))
+			row = append(row, api.ShortHistory(c.History))
 		}
 		kit.AddRow(&t, append(row, describeTarget(c))...)
 	}
@@ -217,7 +217,7 @@ func (l backupLog) notes() (notes []string) {
 }
 
 func describeStretch(s backuplog.Stretch) string {
-	text := fmt.Sprintf("entries %d to %d of history %.8s", s.FirstIndex, s.LastIndex, s.History)
+	text := fmt.Sprintf("entries %d to %d of history %s", s.FirstIndex, s.LastIndex, api.ShortHistory(s.History))
 	if !s.From.IsZero() {
 		text += " from " + s.From.Format(time.RFC3339)
 	}

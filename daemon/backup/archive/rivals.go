@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-)
 
-// shortHistory is how many digits of a history's id a suggested target has.
-const shortHistory = 8
+	"github.com/tidaldb/tidal/daemon/api"
+)
 
 // Ambiguity returns a warning if l's target is an index that another history in the store has too, with different writes,
 // or if it is the latest point and another history's log goes on for longer. It returns "" otherwise.
@@ -52,8 +51,10 @@ func (l Location) laterRival() string {
 
 // InHistory returns the target for an index in one history.
 func InHistory(index uint64, history string) Target {
-	return Target{Index: index, History: history[:min(len(history), shortHistory)]}
+	return Target{Index: index, History: api.ShortHistory(history)}
 }
 
 // allows reports whether t may refer to history.
-func (t Target) allows(history string) bool { return strings.HasPrefix(history, t.History) }
+func (t Target) allows(history string) bool {
+	return history == t.History || strings.HasPrefix(api.HistoryKey(history), t.History)
+}

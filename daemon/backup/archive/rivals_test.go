@@ -11,21 +11,25 @@ import (
 // After a recovery, history bbbbbbbb reuses the indexes 70 to 90. The replaced leader's follower ran for longer.
 func TestTarget_SelectsAHistoryAndReportsItsRivals(t *testing.T) {
 	t.Parallel()
+	original := strings.Repeat("a", 32)
+	recovered := original + "00000001" + strings.Repeat("b", 16)
 	backups := []backup.Backup{
-		{Snapshot: api.Snapshot{ID: "02", History: "bbbbbbbb", Index: 70, Until: at(5)}},
-		{Snapshot: api.Snapshot{ID: "01", History: "aaaaaaaa", Index: 10, Until: at(1)}},
+		{Snapshot: api.Snapshot{ID: "02", History: recovered, Index: 70, Until: at(5)}},
+		{Snapshot: api.Snapshot{ID: "01", History: original, Index: 10, Until: at(1)}},
 	}
 	log := []Segment{
-		{History: "aaaaaaaa", After: 10, Last: 100, Until: at(9)},
-		{History: "bbbbbbbb", After: 70, Last: 90, Until: at(6)},
+		{History: original, After: 10, Last: 100, Until: at(9)},
+		{History: recovered, After: 70, Last: 90, Until: at(6)},
 	}
 
 	for text, want := range map[string]struct{ backup, rival string }{
-		"index=82":      {"02", "the earlier ones are @index=82:aaaaaaaa"},
-		"index=82:aaaa": {"01", ""},
-		"index=82:bb":   {"02", ""},
-		"index=50":      {"01", ""},
-		"latest":        {"02", "use @index=100:aaaaaaaa"},
+		"index=82":              {"02", "the earlier ones are @index=82:aaaaaaaa"},
+		"index=82:aaaa":         {"01", ""},
+		"index=82:bb":           {"02", ""},
+		"index=82:" + original:  {"01", ""},
+		"index=82:" + recovered: {"02", ""},
+		"index=50":              {"01", ""},
+		"latest":                {"02", "use @index=100:aaaaaaaa"},
 	} {
 		_, target, err := Split("/store@" + text)
 		if err != nil || target.String() != text {
