@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -58,7 +59,7 @@ func ErasuresAfter(ctx context.Context, store backup.Store, base backup.Backup, 
 
 	isBeyondLog := func(b backup.Backup) bool { return b.SameHistory(base) && b.Index > end }
 	if found.LogUntil.IsZero() {
-		found.noteUnread(errors.New("the store has no log after the target"))
+		found.noteUnread(fmt.Errorf("the store has no log after the target in its history, %s", api.ShortHistory(base.History)))
 	} else if slices.ContainsFunc(catalog.All(), isBeyondLog) {
 		found.noteUnread(fmt.Errorf("the log ends at index %d, before the store's last full backup", end))
 	}
@@ -71,7 +72,8 @@ func ErasuresAfter(ctx context.Context, store backup.Store, base backup.Backup, 
 		}
 		if !done[b.History] && b.ClusterID != except {
 			done[b.History] = true
-			found.noteUnread(fmt.Errorf("history %.8s began with a recovery or a restore, and its log only starts at its first backup", b.History))
+			found.noteUnread(fmt.Errorf("history %s began with a recovery or a restore, and its log only starts at its first backup",
+				api.ShortHistory(b.History)))
 			found.read(ctx, store, b, segments, 0)
 		}
 	}

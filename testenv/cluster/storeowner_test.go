@@ -54,7 +54,7 @@ func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
 	p.old.coveredUntil(store, time.Now())
 
 	source := "DIR/store@" + base.Short()
-	p.tidalctlOn(p.old, ctl.ExitOK, "backup restore "+source, "come back, at least 1 according to the store's log, which ends at")
+	p.tidalctlOn(p.old, ctl.ExitOK, "backup restore "+source, "come back; there are later deletions of 1 user in the store's log, which ends at")
 	p.tidalctlOn(p.old, ctl.ExitRefused, "backup redelete "+source, "not_restored")
 	unrelated := Start(t, Binary(t), Options{Nodes: 1})
 	p.tidalctlOn(unrelated, ctl.ExitRefused, "backup redelete "+source, "no record of a restore")

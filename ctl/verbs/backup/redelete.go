@@ -230,7 +230,9 @@ func erasureWarning(ctx context.Context, store backup.Store, place string, base 
 	if found.Users() == 0 && found.Unread == nil {
 		return erasedComeBack + "; there are none in " + log + ", but check your own records for later ones"
 	}
-	return fmt.Sprintf("%s, at least %d according to %s; afterwards, run: %s", erasedComeBack, found.Users(), log, redelete)
+
+	// Some of them may not come back, because the log also has the repeated deletions that followed an earlier restore.
+	return fmt.Sprintf("%s; there are later deletions of %s in %s; afterwards, run: %s", erasedComeBack, words.Plural(found.Users(), "user"), log, redelete)
 }
 
 // erasureWarningFor is erasureWarning for a plan to t, whose log has not necessarily been read.

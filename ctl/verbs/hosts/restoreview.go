@@ -196,6 +196,9 @@ func restoredNotes(r *restoration.Restore) []string {
 		notes = append(notes, "cluster_id is set to the new id, which takes effect at the next restart: tidalctl rolling restart")
 	}
 
+	notes = append(notes, "if users were deleted after the target, delete them again before you prune the store; on a host that can read it, run:",
+		"  sudo tidalctl backup redelete "+words.Quote(r.Plan.Pinned()))
+
 	// The plan has warned of this too, but perhaps in an earlier run, or to another operator.
 	for _, name := range r.Without {
 		notes = append(notes, leftOutWarning(name))
