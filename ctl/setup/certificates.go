@@ -24,6 +24,13 @@ var ErrNoAuthority = errors.New("the directory has no CA key; if certificates ar
 
 // Authority returns the signing CA, or ErrNoAuthority.
 func (d *Dir) Authority() (*Authority, error) {
+	switch {
+	case d.previewsAuthority && d.previewedAuthority == nil:
+		return nil, ErrNoAuthority
+	case d.previewsAuthority:
+		return d.previewedAuthority, nil
+	}
+
 	if _, err := os.Stat(d.File(AuthorityCert)); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNoAuthority
 	}

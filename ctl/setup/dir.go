@@ -82,6 +82,10 @@ type Dir struct {
 	Recorded bool `json:"recorded,omitempty"`
 
 	record record
+
+	// If previewsAuthority is set, previewedAuthority, which may be nil, replaces the stored CA. See Refresh.Preview.
+	previewsAuthority  bool
+	previewedAuthority *Authority
 }
 
 // Open reads the cluster directory at path. The error wraps fs.ErrNotExist if path is not a cluster

@@ -179,11 +179,11 @@ func (r *Refresh) chooseAuthority(o Options) (err error) {
 	return nil
 }
 
-// Preview stands in for Write in a dry run. It lets r.Authority find a CA key that is kept outside the directory.
+// Preview stands in for Write in a dry run. r.Authority then returns the CA that Write would store, and
+// not the one in the outdated files.
 func (r *Refresh) Preview() {
-	if r.Former != nil && r.authority != nil && r.authority.keyPath == r.Former.OwnKey {
-		r.OwnKey = r.Former.OwnKey
-	}
+	r.previewsAuthority = r.OwnKey == "" // A key that is kept offline stays as it is.
+	r.previewedAuthority = r.authority
 }
 
 // HasAuthority reports whether the directory can issue certificates.

@@ -80,7 +80,11 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	if err := errors.Join(err, r.Complete(now)); err != nil {
 		return err
 	}
-	notes = slices.Concat([]string{j.Dir.Path + " was outdated, and has been refreshed from the hosts"}, remarksOn(r, truth), notes)
+	outcome := " was outdated, and has been refreshed from the hosts"
+	if j.DryRun {
+		outcome = " is outdated, and would be refreshed from the hosts"
+	}
+	notes = slices.Concat([]string{j.Dir.Path + outcome}, remarksOn(r, truth), notes)
 
 	j.Tx = r.Tx
 	j.Dir = r.Dir

@@ -209,7 +209,19 @@ func install(ctx context.Context, lags Lags, o Options) error {
 			errs = append(errs, fmt.Errorf("%s: %w", lag.Member, err))
 		}
 	}
-	return errors.Join(errs...)
+	return inOneLine(errs)
+}
+
+// inOneLine is like errors.Join, but separates the messages with semicolons, because a line break would be printed
+// as \n.
+func inOneLine(errs []error) (all error) {
+	for _, err := range errs {
+		if all != nil {
+			err = fmt.Errorf("%w; %w", all, err)
+		}
+		all = err
+	}
+	return all
 }
 
 // await waits until every member has completed the current step. It rereads the roster on each poll, so that

@@ -174,7 +174,7 @@ func (o *addOptions) start(ctx context.Context, d *setup.Dir, hosts *reach.Runne
 	if err == nil && !outcomes[0].Done() {
 		cause := describe(outcomes)
 		if outcomes[0].State == job.Failed { // An earlier release may reject the cluster's keys or settings.
-			cause += "; check that the host has the same Tidal version as the other members"
+			cause += "; if the cause is unclear, check that the host has the same Tidal version as the other members"
 		}
 		err = errors.New(cause)
 	}

@@ -69,7 +69,9 @@ func TestRenew_DoesNothingUntilACertificateIsDue(t *testing.T) {
 func TestRenew_NeedsNoParticularMember(t *testing.T) {
 	l := agedLab(t, 1000, 250)
 	l.want(0, "", "ann", "keys issue shop --roles read")
-	l.want(0, "would get a new certificate", "timer", "certificates renew --dry-run") // Its directory is now outdated.
+	if said := l.want(0, "would get a new certificate", "timer", "certificates renew --dry-run"); !strings.Contains(said, "would be refreshed") {
+		t.Errorf("the dry run from an outdated directory says:\n%s", said)
+	}
 	old := l.read("a/member.pem")
 	former := l.read("b/member.pem")
 
