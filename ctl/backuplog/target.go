@@ -54,6 +54,10 @@ func (t *targets) set(ctx context.Context, c *Change) error {
 			p, _ := archive.Choose(t.Backups, t.Segments, target) // On error, p.Backup is the zero value.
 			base = p.Backup
 		}
+		if target.Index > 0 {
+			target = archive.Pinned(upto, c.History, t.Backups)
+		}
+
 		var err error
 		usable := base.History == c.History && base.Index <= upto && t.readable(base, upto) == upto
 		if usable {

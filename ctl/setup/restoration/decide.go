@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
 // RefusedError reports why a restore cannot begin or continue.
@@ -121,7 +124,8 @@ func (all reports) checkPoint(o Options, point Point) error {
 
 	// An index resolves to the newest history that has it, but an operator who names this one has most likely
 	// copied it from p.
-	namesSameIndex := point.Target == fmt.Sprint("index=", p.Point.Index)
+	_, typed, _ := archive.Split(o.Source) // It has been resolved, so it is valid.
+	namesSameIndex := typed.History == "" && strings.HasPrefix(point.Target+":", fmt.Sprintf("index=%d:", p.Point.Index))
 	if point.isSame(p.Point) || namesSameIndex {
 		return all.checkRepetition(p)
 	}

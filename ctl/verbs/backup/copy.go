@@ -39,6 +39,7 @@ The copy is refused if it would become the newest backup in another cluster's st
 		ValidArgsFunction: stores.CompleteBackup(f),
 		RunE:              o.run(notCopied, runBackupCopy),
 	}
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "if several histories have the index, use the newest without asking")
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	kit.FlagWords(cmd, "override", otherCluster)
 	return f.WithPreview(o.Keys.AddIdentity(o.Keys.AddRecipients(cmd)), o.previewCopy)

@@ -19,7 +19,7 @@ type detour struct {
 // newDetour returns the detour for the plan p, which leads to t.
 func newDetour(store backup.Store, p archive.Plan, t archive.Target) *detour {
 	if t.Latest { // Pin the index, or "latest" would come to mean the last entry before the corruption.
-		t = archive.Target{Index: p.Range.LastIndex}
+		t = archive.InHistory(p.Range.LastIndex, p.Backup.History)
 	}
 	return &detour{store: store, target: t, avoided: map[string]bool{}}
 }

@@ -67,11 +67,12 @@ func restoreError(notDone, place string, err error) error {
 
 // rangesTable lists ranges, formatting the times so that they can be used as restore targets.
 func rangesTable(title string, ranges []archive.Range) output.Section {
-	t := kit.Table("from", "to", "first index>", "last index>", "cluster")
+	t := kit.Table("from", "to", "first index>", "last index>", "cluster", "history")
 	t.Title, t.Remark = title, true
 	for _, r := range ranges {
 		from, to := r.Seconds()
-		kit.AddRow(&t, from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano), words.Count(r.FirstIndex), words.Count(r.LastIndex), r.ClusterID[:min(8, len(r.ClusterID))])
+		kit.AddRow(&t, from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano), words.Count(r.FirstIndex), words.Count(r.LastIndex),
+			r.ClusterID[:min(8, len(r.ClusterID))], api.ShortHistory(r.History))
 	}
 	return t
 }
@@ -92,6 +93,6 @@ func (o *backupOptions) warnOfHistories() {
 func (o *backupOptions) confirmHistory(ctx context.Context) error {
 	o.warnOfHistories()
 
-	isSettled := o.ambiguity == "" || !o.f.CanAsk()
+	isSettled := o.ambiguity == "" || o.Yes || !o.f.CanAsk()
 	return o.f.Confirm(ctx, isSettled, "Use the newest history?", ctl.Lines())
 }

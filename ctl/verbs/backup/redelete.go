@@ -57,7 +57,7 @@ func newBackupRedeleteCmd(f *kit.Factory) *cobra.Command {
 		Long: `Repeat the user deletions that came after a restore's target. Run it against the restored
 cluster, with the same target, before you prune the store. It finds them in the log that
 "backup follow" has archived, so it cannot know of deletions after the end of that log. Use
-the original store, because a copy for a restore ends at its target.
+the original store, because a copy for a restore lacks the later log.
 
 It also deletes anything that those users have done since the restore.
 

@@ -133,7 +133,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	out.Warnings = append(out.Warnings, partialNotes([]backup.Backup{p.Backup})...)
 	if later.LastIndex > p.Backup.Index {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore %s",
-			p.Backup.Index, later.LastIndex, words.Quote(place+"@latest")))
+			p.Backup.Index, later.LastIndex, words.Quote(place+"@"+endOfLog(ctx, store, later).String())))
 	}
 	if o.ambiguity != "" {
 		out.Warnings = append(out.Warnings, o.ambiguity)
@@ -173,15 +173,22 @@ func pinTarget(ctx context.Context, store backup.Store, p archive.Plan, t archiv
 	switch {
 	case !t.NeedsLog(), t.Latest && len(p.Segments) == 0:
 		return archive.Target{ID: p.Backup.ID}, nil
-	case !t.Latest:
+	case !t.Moment.IsZero():
 		return t, nil
 	}
-	t = archive.Target{Index: p.Range.LastIndex}
-	same, err := archive.Locate(ctx, store, t)
-	if err == nil && same.Backup.History != p.Backup.History { // The index was reused after a recovery.
-		t = archive.Target{Moment: p.Range.To}
+
+	catalog, err := backup.Scan(ctx, store)
+	return archive.Pinned(cmp.Or(t.Index, p.Range.LastIndex), p.Backup.History, catalog.All()), err
+}
+
+// endOfLog returns the target for the end of r, which is the log that follows one of store's backups.
+func endOfLog(ctx context.Context, store backup.Store, r archive.Range) archive.Target {
+	latest := archive.Target{Latest: true}
+	l, err := archive.Locate(ctx, store, latest)
+	if err == nil && l.Backup.History == r.History {
+		return latest
 	}
-	return t, err
+	return archive.InHistory(r.LastIndex, r.History)
 }
 
 // checkRestore returns the corrupt or missing files in p. Unless read is set, it does not verify their

@@ -119,7 +119,8 @@ func (hostBackups) Locate(ctx context.Context, source string, identity []string)
 
 	later, err := laterLog(ctx, store, r.Plan, r.Target)
 	if later.LastIndex > p.Index {
-		warnings = append(warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore @latest", p.Index, later.LastIndex))
+		warnings = append(warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore @%s",
+			p.Index, later.LastIndex, endOfLog(ctx, store, later)))
 	}
 	return p, warnings, err
 }

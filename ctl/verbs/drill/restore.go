@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,8 +49,8 @@ func pinned(l archive.Location) archive.Target {
 	switch {
 	case len(l.Segments) == 0:
 		return archive.Target{ID: l.Backup.ID}
-	case l.Target.Latest:
-		return archive.Target{Index: l.Range.LastIndex}
+	case l.Target.Latest, l.Target.Index > 0:
+		return archive.Pinned(cmp.Or(l.Target.Index, l.Range.LastIndex), l.Backup.History, l.Backups)
 	}
 	return l.Target
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
@@ -188,7 +189,11 @@ func (e *UncoveredError) Error() string {
 	}
 	var each []string
 	for _, r := range e.Ranges {
-		each = append(each, r.String())
+		text := r.String()
+		if e.Twice || e.Target.History != "" {
+			text += " in history " + api.ShortHistory(r.History)
+		}
+		each = append(each, text)
 	}
 	if e.Twice {
 		return fmt.Sprintf("%s is in several histories in the store, with different writes: %s; specify index=N:HISTORY or a full backup from one of them", e.Target, strings.Join(each, ", and "))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
 )
 
 // Ambiguity returns a warning if l's target is an index that another history in the store has too, with different writes,
@@ -52,6 +53,16 @@ func (l Location) laterRival() string {
 // InHistory returns the target for an index in one history.
 func InHistory(index uint64, history string) Target {
 	return Target{Index: index, History: api.ShortHistory(history)}
+}
+
+// Pinned returns the target for an index in history, given a store's backups. If they come from several histories, it
+// names history too, because a newer one may reach the same index later.
+func Pinned(index uint64, history string, backups []backup.Backup) Target {
+	isRival := func(b backup.Backup) bool { return b.History != history }
+	if history != "" && slices.ContainsFunc(backups, isRival) {
+		return InHistory(index, history)
+	}
+	return Target{Index: index}
 }
 
 // allows reports whether t may refer to history.

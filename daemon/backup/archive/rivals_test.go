@@ -25,7 +25,7 @@ func TestTarget_SelectsAHistoryAndReportsItsRivals(t *testing.T) {
 	for text, want := range map[string]struct{ backup, rival string }{
 		"index=82":              {"02", "the earlier ones are @index=82:aaaaaaaa"},
 		"index=82:aaaa":         {"01", ""},
-		"index=82:bb":           {"02", ""},
+		"index=82:bbbb":         {"02", ""},
 		"index=82:" + original:  {"01", ""},
 		"index=82:" + recovered: {"02", ""},
 		"index=50":              {"01", ""},
@@ -49,9 +49,22 @@ func TestTarget_SelectsAHistoryAndReportsItsRivals(t *testing.T) {
 	if _, err := Choose(backups, log, Target{Index: 50, History: "bb"}); err == nil {
 		t.Error("an index is found in a history that lacks it")
 	}
-	for _, text := range []string{"index=82:", "index=82:xyz", "index=:aa"} {
+	for _, text := range []string{"index=82:", "index=82:0", "index=82:wxyz", "index=:aa"} {
 		if _, _, err := Split("/store@" + text); err == nil {
 			t.Errorf("%s is accepted", text)
+		}
+	}
+}
+
+func TestPinned_NamesTheHistoryIfTheStoreHasSeveral(t *testing.T) {
+	t.Parallel()
+	of := func(history string) backup.Backup { return backup.Backup{Snapshot: api.Snapshot{History: history}} }
+	for want, backups := range map[string][]backup.Backup{
+		"index=82":          {of("aaaaaaaa"), of("aaaaaaaa")},
+		"index=82:aaaaaaaa": {of("bbbbbbbb"), of("aaaaaaaa")},
+	} {
+		if got := Pinned(82, "aaaaaaaa", backups).String(); got != want {
+			t.Errorf("the target is %s, want %s", got, want)
 		}
 	}
 }

@@ -39,14 +39,18 @@ func (t Target) String() string {
 	return t.ID
 }
 
+// leastHistoryDigits keeps a number that means something else, such as a recovery's epoch, from matching a history by
+// chance.
+const leastHistoryDigits = 4
+
 // Split splits STORE@TARGET. The target is the id of a backup, a time as in RFC 3339, index=N[:HISTORY], or latest. A time needs its
 // zone, because the members of a cluster may be in different ones.
 func Split(place string) (store string, t Target, err error) {
 	store, text := backup.Split(place)
 	if number, ok := strings.CutPrefix(text, "index="); ok {
 		number, history, hasHistory := strings.Cut(number, ":")
-		if hasHistory && (history == "" || strings.Trim(history, "0123456789abcdef") != "") {
-			return "", Target{}, fmt.Errorf("the history is %q; expected hex digits, as in index=82:7f3a91c2", history)
+		if hasHistory && (len(history) < leastHistoryDigits || strings.Trim(history, "0123456789abcdef") != "") {
+			return "", Target{}, fmt.Errorf("the history is %q; expected at least four hex digits, as in index=82:7f3a91c2", history)
 		}
 
 		t.History = history
