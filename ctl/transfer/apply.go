@@ -50,9 +50,6 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		Plan: p, Observer: o,
 		owned: map[string]bool{}, forgotten: map[[2]string]bool{}, own: map[string]map[string]uint64{}, replaced: map[string]bool{},
 	}
-	for _, text := range p.Warnings {
-		o.Warn(text)
-	}
 
 	if p.Resumes {
 		a.at, a.result.Refused = p.stored.SourcePosition, p.stored.Refused

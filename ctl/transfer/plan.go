@@ -25,6 +25,9 @@ const (
 	ConflictSalt     = "salt_differs"
 )
 
+// CodeInexact is the code of a warning that the target may end up different from the input.
+const CodeInexact = "inexact_transfer"
+
 // ConflictError reports that the input conflicts with the target's state.
 type ConflictError struct{ Reason, Detail string }
 
@@ -36,7 +39,7 @@ type Plan struct {
 	Resumes bool
 	// Filled lists the input's collections that already contain data in the target.
 	Filled []string
-	// Warnings describes possible harm that does not prevent the Plan from running.
+	// Warnings describes possible harm that does not prevent the Plan from running. The caller shows them.
 	Warnings []string
 
 	target     *Cluster

@@ -195,7 +195,7 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 	}
 
 	for _, warning := range job.Warnings {
-		r.f.Note("warning: " + warning)
+		r.f.Caution(transfer.CodeInexact, warning)
 	}
 	return job, member.Stop, nil
 }

@@ -95,6 +95,14 @@ func (m *Meter) Note(text string) {
 	m.f.Note(text)
 }
 
+// Caution is like Note for a warning that must also reach programs that ask for JSON. See Factory.Caution.
+func (m *Meter) Caution(code, text string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.progress.Clear()
+	m.f.Caution(code, text)
+}
+
 // Clear erases the progress line, so that a stale percentage is not left above the result.
 func (m *Meter) Clear() {
 	m.mu.Lock()

@@ -163,6 +163,10 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	if j.plan.Resumes {
 		j.meter.Note("continuing where an earlier run stopped")
 	}
+	for _, warning := range j.plan.Warnings {
+		j.meter.Caution(transfer.CodeInexact, warning)
+	}
+
 	shown := 0
 	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.count, Reached: j.reached, Warn: j.meter.Note, Refused: func(why string) {
 		shown++
