@@ -60,7 +60,7 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 		"a dry run":               {fresh, "--non-voter --dry-run --seed " + seed(current, current), 0, "admit it as a non-voter", false},
 		"a voter":                 {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
 		"it replaces a voter":     {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
-		"a seed without a scheme": {fresh, "--seed db1:9500", 64, "tidalctl join --seed https://db1:9500", false},
+		"a seed without a scheme": {fresh, "--seed " + strings.TrimPrefix(seed(current, current), "http://"), 0, "serves as a non-voter", true},
 		"a seed without a port":   {fresh, "--seed db1", 64, "tidalctl join --seed https://db1:PORT", false},
 		"a list of seeds":         {fresh, "--seed http://db1:9500,db2:9500", 64, "once per member; expected a URL like https://HOST:PORT", false},
 		"a seed with a typo":      {fresh, "--seed http:/db1:9500", 64, "tidalctl join --seed https://HOST:PORT", false},

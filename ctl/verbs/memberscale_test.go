@@ -59,6 +59,7 @@ func TestMembersScale(t *testing.T) {
 		want     string
 	}{
 		{remove, nil, 0, 1, "removed db-1"},
+		{remove, nil, 0, 1, "only copy of queued ack=local writes"},
 		{remove, []api.Code{api.CodeChangeInProgress}, 0, 2, "removed db-1"},
 		{remove, []api.Code{api.CodeRemoved}, ctl.ExitRefused, 1, "were not scaled"},
 		{"db --voters 1 --dry-run", nil, 0, 0, "would remove: db-1"},

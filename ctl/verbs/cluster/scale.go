@@ -136,6 +136,9 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 			return ctl.Failed(notScaled, err)
 		}
 		answer.Steps = append(answer.Steps, goal.steps(s)...)
+		for _, step := range answer.Steps {
+			o.warnOfQueue(step)
+		}
 		answer.Checks = []api.Check{kit.Effect("%s would be taken", words.Plural(len(answer.Steps), "step"))}
 		return o.f.Printer().Print(scaleDocument(answer, &s.Status))
 	}
@@ -156,6 +159,14 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 		return err
 	}
 	return o.f.Printer().Print(scaleDocument(answer, s))
+}
+
+// warnOfQueue warns if step removes a member. That member has stopped, so nobody can check its outbox.
+func (o *scaleOptions) warnOfQueue(step scaleStep) {
+	if step.Action == "remove" {
+		o.f.Caution(api.CheckLastCopy, "if "+step.Member+" was cut off when it stopped, its volume may have the only copy of queued ack=local writes; "+
+			"to rescue them, start it with that volume, and run tidalctl reconcile with it as the only endpoint")
+	}
 }
 
 // patience returns how long to keep trying before concluding that no member is running.
@@ -238,6 +249,7 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 				began = began || !refused
 				if err == nil && done.Index != 0 {
 					answer.Steps = append(answer.Steps, step)
+					o.warnOfQueue(step)
 				}
 			}
 		}

@@ -184,7 +184,7 @@ func (c controlPlane) refusesOtherVolumes(t *testing.T) {
 		c.run(t, "", "helm", append(upgrade, "--no-hooks", "--set=replicas=5")...)
 		c.run(t, "", "helm", append(upgrade, "--dry-run=server")...)
 		for _, change := range []string{"--set=storage.size=50Gi", "--set=storage.className=fast"} {
-			if out, err := c.try(t, "", "helm", append(upgrade, "--timeout=1s", change)...); err == nil || !strings.Contains(out, "Larger volumes") {
+			if out, err := c.try(t, "", "helm", append(upgrade, "--timeout=1s", change)...); err == nil || !strings.Contains(out, "Resize volumes") {
 				t.Errorf("from %s, %s: %v, want the way to larger volumes\n%s", size, change, err, out)
 			}
 		}

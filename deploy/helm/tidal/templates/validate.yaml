@@ -12,7 +12,7 @@
 {{- $claim := (first .spec.volumeClaimTemplates).spec }}
 {{- $has := list (include "tidal.quantity" $claim.resources.requests.storage) ($claim.storageClassName | default "") }}
 {{- if not (deepEqual $has (list (include "tidal.quantity" $.Values.storage.size) $.Values.storage.className)) }}
-{{- fail (printf "storage.size is %s and storage.className is %q, but the StatefulSet %s has %s and %q, and cannot change them; see \"Larger volumes\" in docs/operate/kubernetes.md" $.Values.storage.size $.Values.storage.className $set $claim.resources.requests.storage (last $has)) }}
+{{- fail (printf "storage.size is %s and storage.className is %q, but the StatefulSet %s has %s and %q, and cannot change them; see \"Resize volumes\" in docs/operate/kubernetes.md" $.Values.storage.size $.Values.storage.className $set $claim.resources.requests.storage (last $has)) }}
 {{- end }}
 {{- end }}
 {{- end }}
