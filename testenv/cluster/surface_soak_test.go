@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -93,6 +94,15 @@ func TestSoak_SurfaceStatusStaysHonestAboutTheUnreachable(t *testing.T) {
 	for _, m := range silent {
 		defer c.Pause(m.Name)()
 	}
+
+	// A member counts as up for a moment after the leader has last heard from it.
+	c.Until("the leader to miss both members", func() error {
+		if up := c.status(via).Quorum.Up; up != 3 {
+			return fmt.Errorf("%d voters are up", up)
+		}
+		return nil
+	})
+
 	const clients, each = 4, 25
 	took := make([]time.Duration, clients*each)
 	var asking sync.WaitGroup
