@@ -280,7 +280,7 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 	defer cancel()
 	var state viewmodel.State
 	var backups doctor.Backups
-	now := time.Now()
+	var now time.Time
 	if t.Replay != nil {
 		for _, sample := range t.Replay {
 			state = state.Add(sample)
