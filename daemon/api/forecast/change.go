@@ -70,6 +70,14 @@ func (c Change) otherDrains(drains []api.Drain) []api.Drain {
 	return slices.DeleteFunc(slices.Clone(drains), func(d api.Drain) bool { return d.Member == c.Resigns || d.Member == c.Leader })
 }
 
+// isSuperseded reports whether another member runs under the name of the member that d drains, because that one has
+// lost its disk. The drained process is gone already, and its drain must not delay its own replacement.
+func (p Picture) isSuperseded(d api.Drain) bool {
+	isGone := func(m Member) bool { return m.ID == d.MemberID && !m.Runs }
+	isSuccessor := func(m Member) bool { return m.Name == d.Member && m.ID != d.MemberID && m.Runs }
+	return slices.ContainsFunc(p.Members, isGone) && slices.ContainsFunc(p.Members, isSuccessor)
+}
+
 // withStopped returns p once the members in drains have stopped.
 func (p Picture) withStopped(drains []api.Drain) Picture {
 	var stop Change

@@ -84,3 +84,23 @@ func TestDrains_ThatPassAreSafeTogether(t *testing.T) {
 		}
 	}
 }
+
+func TestDrain_DoesNotCoverTheReplacementOfALostDisk(t *testing.T) {
+	t.Parallel()
+	for _, oldRuns := range []bool{false, true} {
+		old := Member{Name: "c", ID: "3", Voter: true, Runs: oldRuns, Stores: oldRuns, Serves: oldRuns, InTime: oldRuns, Down: !oldRuns}
+		learner := Sound("c", false)
+		learner.ID = "4"
+		learner.Learner = true
+
+		p := cluster(2)
+		p.Members = append(p.Members, old, learner)
+		p.Drains = []api.Drain{{Member: "c", MemberID: "3", By: "ann"}}
+
+		checks := Of(p, Change{Promoted: "c"}).Checks()
+		mentionsDrain := slices.ContainsFunc(checks, func(c api.Check) bool { return c.Code == api.CheckDrained })
+		if mentionsDrain != oldRuns {
+			t.Errorf("the drained process runs: %t; the checks are %+v", oldRuns, checks)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func Of(p Picture, c Change) Result {
 	}
 
 	// Everything else is predicted for the moment when the drained members are down.
-	drains := p.Drains
+	drains := slices.DeleteFunc(slices.Clone(p.Drains), p.isSuperseded)
 	p = p.withStopped(c.otherDrains(drains))
 	now := p.settle(p.Leader, false)
 	after, successor := p.after(c)
