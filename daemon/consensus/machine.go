@@ -32,9 +32,6 @@ type Options struct {
 	// is the distance of a leader's heartbeats, below ElectionTicks; 0 means 1.
 	ElectionTicks, HeartbeatTicks int
 
-	// NonVoter reports whether this member is a learner that will not be promoted; nil: it is not. It must not block.
-	NonVoter func() bool
-
 	// Nonce differs at every opening of a replica, within a process too (random, or a durable
 	// counter). It keeps late answers to the reads of an earlier life from being taken for ours.
 	Nonce uint64
@@ -123,9 +120,8 @@ type Machine struct {
 	quiet         int
 	electionTicks int
 
-	// nonVoter is Options.NonVoter. silent counts the ticks of a follower since the last message of its leader.
-	nonVoter func() bool
-	silent   int
+	// silent counts the ticks of a follower since the last message of its leader.
+	silent int
 
 	// lost is the leadership that Input.LostLead last gave up. It is given up only once: a later message of the same
 	// leader shows that it runs.
@@ -190,7 +186,6 @@ func New(o Options) (m *Machine, err error) {
 		responded:     map[uint64]uint64{},
 		patience:      uint64(o.ElectionTicks),
 		electionTicks: o.ElectionTicks,
-		nonVoter:      o.NonVoter,
 	}, nil
 }
 
@@ -361,7 +356,7 @@ func (m *Machine) tick() {
 	defer m.reads.tick(m.readPatience)
 	if !m.holdsBack() || m.role.State == raft.StateLeader {
 		m.rn.Tick()
-		m.tickNonVoter()
+		m.forgetSilentLeader()
 		return
 	}
 	m.quiet++
@@ -375,13 +370,16 @@ func (m *Machine) tick() {
 	}
 }
 
-// tickNonVoter forgets a leader that has been silent for as long as any voter waits. A voter does so by campaigning. A
-// non-voter would name its last leader forever, send it writes, and refuse a recovery because of it.
-func (m *Machine) tickNonVoter() {
+// forgetSilentLeader forgets a leader that has been silent for as long as any voter waits. A voter has campaigned by
+// then. A non-voter or a joining learner would name its last leader forever, send it writes, and refuse a recovery
+// because of it.
+func (m *Machine) forgetSilentLeader() {
 	if m.role.State != raft.StateFollower || m.role.Leader == 0 {
 		return
 	}
-	if m.silent++; m.silent >= 2*m.electionTicks && m.nonVoter != nil && m.nonVoter() {
+
+	m.silent++
+	if m.silent >= 2*m.electionTicks {
 		_ = m.rn.ForgetLeader()
 	}
 }

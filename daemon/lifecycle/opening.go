@@ -173,7 +173,6 @@ func (m *Maintainer) tryOpen(o *Opening, verify func(*state.Store) error) error 
 		Tick: m.opts.Tick, Beat: m.opts.Beat, HeartbeatTicks: m.opts.HeartbeatTicks, ElectionTicks: m.opts.ElectionTicks,
 		Now: m.opts.Now, LogTime: m.opts.LogTime, Limits: m.opts.Limits, Logger: m.log, Metrics: m.opts.Registry, Observe: observe,
 		Name:     func(id ident.MemberID) string { return m.opts.Cluster.Roster().NameOf(id) },
-		NonVoter: func() bool { return m.opts.Cluster.Roster().IsNonVoter(m.opts.Self) },
 		Replaced: func(write []byte) int { return apply.Replaced(store.NewView, write) },
 
 		MaxEntryBytes: m.maxEntryBytes(log, store),

@@ -125,7 +125,6 @@ type Options struct {
 	Tick           time.Duration // of the raft clock
 	Beat           beat.Beat     // the timer of its ticks; zero: a separate one
 	ElectionTicks  int           // 0: 10
-	NonVoter       func() bool   // see consensus.Options; may be nil
 	HeartbeatTicks int           // 0: 1
 
 	// MaxEntryBytes is how many bytes of entries the replica accepts from leaders until it is closed. Afterwards it acts as if its disk
@@ -226,7 +225,6 @@ func Open(opts Options) (*Replica, error) {
 		Applied:        pos.Applied,
 		Conf:           pos.Conf,
 		ElectionTicks:  opts.ElectionTicks,
-		NonVoter:       opts.NonVoter,
 		HeartbeatTicks: opts.HeartbeatTicks,
 		Nonce:          binary.LittleEndian.Uint64(nonce[:]),
 		Limits:         opts.Limits.Consensus,
