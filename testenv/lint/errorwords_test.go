@@ -15,6 +15,7 @@ var mayMatch = map[string]string{
 	"ctl.usageArgs":       "cobra gives its errors no types",
 	"ctl/client.classify": "net/http and crypto/tls give these errors no types",
 	"daemon/peer.worded":  "gRPC has one code for all failures of its transport",
+	"daemon/reach.Why":    "net/http gives no type to a response in another protocol",
 	"runbooks.syntax":     "the YAML library has the line of a syntax error only in its text",
 }
 
