@@ -178,7 +178,7 @@ func TestBackupLog_NamesTargetsInTheRightHistory(t *testing.T) {
 	recovered.backup(t, "03", 20)
 	recovered.segment(t, 20)
 	recovered.segment(t, 30)
-	wantChanges(t, l.dir, 0, "11@index=10:0123abcd 25@2020-01-01T04:09:59.999Z 35@"+strings.Repeat("01", 16)+"! 55@index=54:0123abcd 33@index=32:0000ffff")
+	wantChanges(t, l.dir, 0, "11@index=10:0123abcd 25@2020-01-01T04:09:59.999Z 35@"+strings.Repeat("01", 16)+"! 55@index=54:0123abcd 33@index=32")
 	backupSays(t, "log "+l.dir, 0, "HISTORY", "0000ffff")
 }
 

@@ -55,11 +55,11 @@ func InHistory(index uint64, history string) Target {
 	return Target{Index: index, History: api.ShortHistory(history)}
 }
 
-// Pinned returns the target for an index in history, given a store's backups. If they come from several histories, it
-// names history too, because a newer one may reach the same index later.
+// Pinned returns the target for an index in history, given a store's backups, newest first. It names the history only
+// if the store has a newer one, which may reach the same index later. Version 0.7.0 understands only a bare index.
 func Pinned(index uint64, history string, backups []backup.Backup) Target {
-	isRival := func(b backup.Backup) bool { return b.History != history }
-	if history != "" && slices.ContainsFunc(backups, isRival) {
+	isSuperseded := len(backups) > 0 && backups[0].History != history
+	if history != "" && isSuperseded {
 		return InHistory(index, history)
 	}
 	return Target{Index: index}

@@ -56,11 +56,11 @@ func TestTarget_SelectsAHistoryAndReportsItsRivals(t *testing.T) {
 	}
 }
 
-func TestPinned_NamesTheHistoryIfTheStoreHasSeveral(t *testing.T) {
+func TestPinned_NamesTheHistoryOnlyIfThereIsANewerOne(t *testing.T) {
 	t.Parallel()
 	of := func(history string) backup.Backup { return backup.Backup{Snapshot: api.Snapshot{History: history}} }
 	for want, backups := range map[string][]backup.Backup{
-		"index=82":          {of("aaaaaaaa"), of("aaaaaaaa")},
+		"index=82":          {of("aaaaaaaa"), of("cccccccc")},
 		"index=82:aaaaaaaa": {of("bbbbbbbb"), of("aaaaaaaa")},
 	} {
 		if got := Pinned(82, "aaaaaaaa", backups).String(); got != want {
