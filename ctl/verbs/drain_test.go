@@ -23,6 +23,10 @@ type drainable struct {
 	down   string
 	// downFor is how long the member that is down stays away; 0: for good.
 	downFor time.Duration
+	// alsoDown is a second member that is down, for good.
+	alsoDown string
+	// drainedTransfers is how many leadership transfers are refused, because someone has just drained the successor.
+	drainedTransfers int
 
 	mu       sync.Mutex
 	began    time.Time
@@ -41,6 +45,14 @@ func (d *drainable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var response any
 	switch r.URL.Path {
 	case "/cluster/promote":
+		if d.drainedTransfers > 0 {
+			d.drainedTransfers--
+			w.Header().Set("Content-Type", api.ProblemType)
+			w.WriteHeader(http.StatusConflict)
+			response = api.NewProblem(api.CodeDrained, "promote db2: db2 is drained")
+			break
+		}
+
 		var req api.PromoteRequest
 		_ = json.NewDecoder(r.Body).Decode(&req) // The test notices an empty name.
 		d.leader, d.promoted = req.Region, append(d.promoted, req.Region)
@@ -63,6 +75,7 @@ func (d *drainable) status() api.Status {
 	for i := range d.voters {
 		name := fmt.Sprint("db", i+1)
 		runs := name != d.down || d.downFor > 0 && time.Since(d.began) > d.downFor
+		runs = runs && name != d.alsoDown
 		s.Regions = append(s.Regions, api.Region{
 			Name: name, ID: fmt.Sprint(i + 1), Role: api.RoleVoter, IsLeader: name == d.leader, Reachable: runs, AppliedIndex: new(uint64(9)),
 			Takes: &api.Takes{Part: runs, Entries: runs},
@@ -95,6 +108,8 @@ func TestDrain(t *testing.T) {
 			&drainable{voters: 3, links: apart}, "db1 --yes", ctl.ExitRefused, "repair the link between db2 and db3 first", nil, true,
 		},
 
+		"while the successor is drained": {&drainable{voters: 3, drainedTransfers: 60}, "db1 --yes", ctl.ExitOK, "to db2", []string{"db2"}, true},
+
 		"one of two voters":        {&drainable{voters: 2}, "db1 --yes", ctl.ExitRefused, "1 of 2 voters are up", nil, false},
 		"the only copy of a shard": {&drainable{voters: 3, shards: onlyOnTwo}, "db2 --yes", ctl.ExitRefused, "db2 has the only readable replica", nil, false},
 		"a typo":                   {&drainable{voters: 3}, "bd1 --yes", ctl.ExitNotFound, "did you mean: db1", nil, false},
@@ -105,6 +120,37 @@ func TestDrain(t *testing.T) {
 		}
 		if !slices.Equal(c.cluster.promoted, c.promoted) || took > 10*time.Second != c.waits {
 			t.Errorf("%s: it has promoted %v in %s, want %v, and a wait: %t", name, c.cluster.promoted, took, c.promoted, c.waits)
+		}
+	}
+}
+
+func TestDrain_OnShutdownWaitsOnlyWhileThatKeepsWritesAvailable(t *testing.T) {
+	testenv.Slow(t)
+	for name, c := range map[string]struct {
+		cluster     *drainable
+		exit        int
+		says        string
+		least, most time.Duration
+	}{
+		"another member returns": {
+			&drainable{voters: 3, down: "db3", downFor: 90 * time.Second}, ctl.ExitOK, "db1 can be stopped now", 90 * time.Second, 95 * time.Second,
+		},
+		"another member stays down": {
+			&drainable{voters: 3, down: "db3"}, ctl.ExitRefused, "writes would stop", 115 * time.Second, 2 * time.Minute,
+		},
+		"the quorum is lost": {
+			&drainable{voters: 3, down: "db3", alsoDown: "db2"}, ctl.ExitRefused, "already accepts no writes", 10 * time.Second, 15 * time.Second,
+		},
+		"the quorum is lost for a moment": {
+			&drainable{voters: 3, down: "db3", downFor: 5 * time.Second, alsoDown: "db2"}, ctl.ExitRefused, "writes would stop", 115 * time.Second, 2 * time.Minute,
+		},
+	} {
+		exit, out, errs, took := runInFakeTime(t, c.cluster, "members", "drain", "db1", "--on-shutdown", "--yes", "--timeout", "2m")
+		if exit != c.exit || !strings.Contains(out+errs, c.says) {
+			t.Errorf("%s: exit %d, want %d and %q:\n%s%s", name, exit, c.exit, c.says, out, errs)
+		}
+		if took < c.least || took > c.most {
+			t.Errorf("%s: it took %s, want %s to %s", name, took, c.least, c.most)
 		}
 	}
 }

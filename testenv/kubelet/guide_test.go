@@ -15,6 +15,7 @@ func TestSoak_TheChartOnANode(t *testing.T) {
 	// The scenarios mostly wait, so they run at once, whatever -parallel says.
 	scenarios := map[string]func(*testing.T, *node){
 		"changes": changesUnderLoad, "stale": podReturnsAtANewAddress, "certificates": clientCertificatesComeAndGo, "cut": budgetFollowsTheLinks,
+		"overlap": rolloutOverlapsWithAnEviction,
 	}
 	done := make(chan struct{})
 	for name, play := range scenarios {
@@ -36,6 +37,24 @@ func changesUnderLoad(t *testing.T, n *node) {
 		r.awaitReady(5)
 		r.mustUpgrade("--reuse-values --set replicas=3")
 	})
+}
+
+// A rollout deletes pods without consulting the disruption budget.
+func rolloutOverlapsWithAnEviction(t *testing.T, n *node) {
+	r := install(t, n, "overlap", "", "")
+
+	r.underLoad("eviction", func() {
+		r.awaitReady(3)
+		must(t, r.evict("tidal-0", false))
+		r.run("kubectl -n tidal rollout restart statefulset tidal")
+		r.run("kubectl -n tidal rollout status statefulset tidal --timeout 10m")
+		r.awaitReady(3)
+	})
+
+	// Two of the members could never be spared, and must not wait for that.
+	r.run("helm -n tidal upgrade tidal ./tidal -f values.yaml --set quorumWait=1h --wait --timeout 10m")
+	r.run("helm -n tidal uninstall tidal")
+	r.run("kubectl -n tidal wait --for=delete pod -l app.kubernetes.io/name=tidal --timeout 3m")
 }
 
 // The name server of this namespace keeps the first address of each pod.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ type drain struct {
 	reason      string
 	lasts       time.Duration
 	override    []string
+	hook        shutdownHook
 
 	client    *client.Client
 	restart   []api.Check // a warning if the member would fail to restart; computed only once
@@ -51,7 +53,7 @@ type drain struct {
 
 func newDrainCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("drain", "The result of a drain, or its checks: members drain.", drainAnswer{})
-	d := &drain{f: f}
+	d := &drain{f: f, hook: shutdownHook{lookup: net.DefaultResolver.LookupHost}}
 	cmd := &cobra.Command{
 		Use:   "drain NAME",
 		Short: "Prepare a member for shutdown or maintenance",
@@ -65,15 +67,27 @@ then treat the member as down, and wait or refuse if the cluster cannot spare bo
 ends when the member has restarted and caught up, after --for, or with "tidalctl members undrain".
 The member keeps serving and may be re-elected, so stop it soon.
 
+Use --on-shutdown in a hook that delays a shutdown but cannot cancel it, such as a preStop hook
+on Kubernetes. NAME then defaults to the host name, and the command stops waiting once the
+cluster has accepted no writes for 10 seconds.
+
 Exit 0: the member can be stopped. 6: it cannot; the error explains why, and whether
 leadership has already moved.`,
 		Example: `  tidalctl members drain eu-west --dry-run
   tidalctl members drain eu-west --yes && ssh -t eu-west sudo reboot`,
-		Annotations:       ctl.ImpactChange.Annotation(),
-		Args:              cobra.ExactArgs(1),
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if d.hook.isEnabled && len(args) == 0 {
+				return nil
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
 		ValidArgsFunction: f.CompleteMembers(),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			d.name = args[0]
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			d.name, err = d.hook.member(args)
+			if err != nil {
+				return err
+			}
 			if err := d.checkFlags(); err != nil {
 				return err
 			}
@@ -84,6 +98,8 @@ leadership has already moved.`,
 	cmd.Flags().BoolVar(&d.yes, "yes", false, kit.UsageYes)
 	cmd.Flags().StringVar(&d.reason, "reason", "", "`text` that tells other operators why")
 	cmd.Flags().DurationVar(&d.lasts, "for", api.DefaultDrainMS*time.Millisecond, "let the drain expire after this `duration`")
+	cmd.Flags().BoolVar(&d.hook.isEnabled, "on-shutdown", false, "run as a shutdown hook, which does not wait during an outage")
+	cmd.Flags().StringVar(&d.hook.ifResolves, "if-resolves", "", "with --on-shutdown, wait only while this `host` name exists")
 	overrideFlag(cmd, &d.override, api.CheckDrained)
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 15, Title: "Prepare {} for shutdown", Args: "{}"})
 }
@@ -152,10 +168,13 @@ func (d *drain) await(ctx context.Context) (drainLook, error) {
 			// The leader checks the drains again, because another operator may have been quicker.
 			err = d.record(ctx, &look)
 		case d.transfers < mostTransfers:
-			if err := d.transfer(ctx, look); err != nil {
+			err = d.transfer(ctx, look)
+			if err == nil {
+				continue
+			}
+			if _, mustWait := errors.AsType[*ctl.RefusedError](err); !mustWait {
 				return look, err
 			}
-			continue
 		default:
 			return look, &ctl.RefusedError{Code: "leader", Detail: "leadership keeps returning to " + d.name, Try: []string{"tidalctl status"}}
 		}
@@ -163,6 +182,10 @@ func (d *drain) await(ctx context.Context) (drainLook, error) {
 		refused, isRefused := errors.AsType[*ctl.RefusedError](err)
 		isHopeless := isRefused && !refused.Retryable || !drains.IsTransient(err)
 		if err == nil || isHopeless || ctx.Err() != nil || time.Now().Add(drains.Poll).After(end) {
+			return look, err
+		}
+
+		if err := d.hook.reasonToGiveUp(ctx, look.result.Now); err != nil {
 			return look, err
 		}
 
@@ -205,6 +228,8 @@ func (d *drain) record(ctx context.Context, look *drainLook) (err error) {
 	return err
 }
 
+// transfer moves leadership to the successor in look. It returns a *ctl.RefusedError if the successor has been drained
+// since then.
 func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	ctx, cancel := context.WithTimeout(ctx, promoteTimeout)
 	defer cancel()
@@ -219,8 +244,12 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	}
 	req.OverrideDrained = len(d.override) > 0 && len(look.status.Drains) > 0
 
-	d.transfers++
 	_, _, err := d.client.Promote(ctx, req)
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeDrained {
+		return drains.Refusal(refused.Problem.Detail)
+	}
+
+	d.transfers++
 	if err == nil {
 		d.movedTo = to
 	}

@@ -92,6 +92,8 @@ networkPolicy:
   enabled: false
   monitoringNamespace: monitoring   # The namespace that is allowed to reach the metrics port.
 
+quorumWait: 2m         # How long a terminating voter keeps running if the cluster cannot spare it; 0s turns this off.
+
 hooks:                 # Helm hooks that check cluster health and update the membership when you scale.
   enabled: true
   timeout: 4m          # Keep this below Helm's --timeout.

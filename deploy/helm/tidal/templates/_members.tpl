@@ -35,6 +35,7 @@ spec:
 {{- $name := include "tidal.name" .root }}
 {{- $set := include "tidal.setName" . }}
 {{- $scheme := include "tidal.scheme" .root }}
+{{- $quorumWait := ternary (include "tidal.seconds" (include "tidal.quorumWait" .root) | int) 0 .voters }}
 {{- $restores := and .voters $values.restore.from -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -58,7 +59,7 @@ spec:
     spec:
       {{- include "tidal.pod" .root | nindent 6 }}
       {{- with include "tidal.nodes" (ternary $values $values.nonVoters .voters) }}{{ trim . | nindent 6 }}{{ end }}
-      terminationGracePeriodSeconds: {{ include "tidal.seconds" (include "tidal.drain" .root) | add 40 }}
+      terminationGracePeriodSeconds: {{ include "tidal.seconds" (include "tidal.drain" .root) | add 40 $quorumWait }}
       {{- if $values.tls.enabled }}
       hostAliases:   # resolves a name in the certificate while DNS still returns this pod's previous address
         - {ip: 127.0.0.1, hostnames: [localhost.{{ $set }}-peers]}
@@ -134,6 +135,22 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
+          {{- if $quorumWait }}
+          lifecycle:
+            # The disruption budget does not apply to rollouts, so a voter keeps running until the cluster can spare it.
+            preStop:
+              exec:
+                command:
+                  - /usr/bin/tidalctl
+                  - members
+                  - drain
+                  - --on-shutdown
+                  - --if-resolves={{ $set }}-peers   # the Service is gone after an uninstall
+                  - --timeout={{ include "tidal.quorumWait" .root }}
+                  - --for=1m
+                  - --reason=its pod is terminating
+                  - --yes
+          {{- end }}
           # The probes use the metrics port, which is plain HTTP even if the API uses TLS, because the kubelet has no client certificate.
           {{- if .voters }}
           readinessProbe:   # a voter that cannot serve writes leaves the Service, and uses up the disruption budget
