@@ -171,7 +171,7 @@ func (x *crossing) promiseOf(commands []*command) promise {
 			p.writes = p.writes && len(f.After.Writers) > 0 && !f.After.Late
 			p.leaderLoss = p.writes && f.After.Quorum.Spare > 0
 		} else {
-			p.leaderLoss = p.writes && c.name == "join" && x.survivesLeaderLoss()
+			p.leaderLoss = p.writes && c.name == "join" && x.survivesLossOfCurrentLeader()
 		}
 		if !p.writes {
 			return promise{}
@@ -212,6 +212,22 @@ func (x *crossing) checkHarmless(commands []*command, promised promise, pause ti
 
 func (x *crossing) acceptsWrites() bool {
 	return within(settleTime, time.Second, func() bool { return x.ledger.write(replicated) })
+}
+
+// survivesLossOfCurrentLeader is survivesLeaderLoss for a promise about the future. The measurement moves the leadership, and
+// with broken links the cluster may survive the loss of one leader but not of another. The result therefore only counts if
+// the measured member leads again.
+func (x *crossing) survivesLossOfCurrentLeader() bool {
+	measured := x.roster().Leader
+	hasBrokenLinks := slices.Contains(slices.Collect(maps.Values(x.cuts)), true)
+
+	survives := x.survivesLeaderLoss()
+	if !survives || !hasBrokenLinks || measured == nil {
+		return survives
+	}
+
+	exit, _ := x.tidalctl("promote", *measured, "--yes", "--override", "links")
+	return exit == ctl.ExitOK
 }
 
 // survivesLeaderLoss isolates the leader, and reports whether the others accept a write. It then restores the network.
