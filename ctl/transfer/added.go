@@ -130,7 +130,7 @@ func (a *applier) beginAdded(ctx context.Context, collection string) error {
 
 	a.whole = false
 	if a.watch == nil {
-		a.Warn(fmt.Sprintf("the source's API key has gained the collection %q, which is copied now; %s", collection, withoutWatch))
+		a.Note(fmt.Sprintf("the source's API key has gained the collection %q, which is copied now; %s", collection, withoutWatch))
 	}
 	return nil
 }

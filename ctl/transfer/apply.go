@@ -27,10 +27,11 @@ type Observer struct {
 	Reached func(first, cursor string)
 	// Refused receives a message for each line that the target refused.
 	Refused func(string)
-	// Warn receives a warning if the target cannot store cursors (once per run), if facts cannot be carried
-	// over, if a merge or the target's clients may lose signals, and whenever the target loses other inputs'
-	// cursors. It also receives reports about deleted users whom the target had.
+	// Warn receives a warning whenever the target may end up different from the input, for example because it
+	// cannot store cursors or facts, keeps a deleted user's data, or loses other inputs' cursors.
 	Warn func(string)
+	// Note receives reports that need no action. Only Plan.Run calls it.
+	Note func(string)
 }
 
 // Result is the outcome of a Plan.

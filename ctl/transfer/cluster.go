@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -31,6 +33,8 @@ type Cluster struct {
 	Lost func(error)
 
 	retries *client.Retrier // use retrier
+	// mayReadDefault is set once the API key is known to have access to the default collection.
+	mayReadDefault atomic.Bool
 }
 
 // retrier returns the Retrier that all requests to the cluster share.
@@ -71,18 +75,34 @@ func (c *Cluster) ID(ctx context.Context) (id string, err error) {
 // committed returns a log index that includes every write that was acknowledged before the call.
 func (c *Cluster) committed(ctx context.Context) (index uint64, err error) {
 	err = c.retry(ctx, func() error {
-		answer, _, err := c.Client.Ranking(ctx, url.Values{"consistency": {api.ConsistencyLinearizable}, "limit": {"1"}})
-		index = answer.AppliedIndex
-		if !client.HasCode(err, api.CodeNotAllowed) {
-			return err
-		}
-
-		// The API key may not use the default collection. Listing its own is more expensive, but allowed.
-		own, _, err := c.Client.CurrentCollections(ctx)
-		index = own.AppliedIndex
+		index, err = c.readCommitted(ctx)
 		return err
 	})
 	return index, err
+}
+
+// readCommitted makes a linearizable read, and returns its index. Reading from the default collection is cheapest, but
+// members log a refusal if the API key is limited to other collections. The first call therefore lists the key's own.
+func (c *Cluster) readCommitted(ctx context.Context) (uint64, error) {
+	if !c.mayReadDefault.Load() {
+		own, _, err := c.Client.CurrentCollections(ctx)
+		predatesLimitedKeys := client.HasCode(err, api.CodeNoRoute, api.CodeBadRequest)
+		hasDefault := slices.ContainsFunc(own.Collections, func(info api.CollectionSize) bool { return info.Name == api.DefaultCollection })
+		if !predatesLimitedKeys && !hasDefault {
+			return own.AppliedIndex, err
+		}
+		c.mayReadDefault.Store(true)
+	}
+
+	answer, _, err := c.Client.Ranking(ctx, url.Values{"consistency": {api.ConsistencyLinearizable}, "limit": {"1"}})
+	if !client.HasCode(err, api.CodeNotAllowed) {
+		return answer.AppliedIndex, err
+	}
+
+	// The key has been limited since the listing.
+	c.mayReadDefault.Store(false)
+	own, _, err := c.Client.CurrentCollections(ctx)
+	return own.AppliedIndex, err
 }
 
 // follow passes batches from the default feed to handle until it returns an error. Each attempt resumes at

@@ -220,7 +220,7 @@ func (a *applier) erase(ctx context.Context, collection string, users []*deleted
 	}
 
 	if count > kept {
-		a.Warn(fmt.Sprintf("users who were deleted in the source, and are now deleted from %q: %s", collection, words.Count(count-kept)))
+		a.Note(fmt.Sprintf("users who were deleted in the source, and are now deleted from %q: %s", collection, words.Count(count-kept)))
 	}
 	if kept > 0 {
 		a.Warn(fmt.Sprintf("users who were deleted in the source, but still have a history in %q: %s; %s", collection, words.Count(kept), withoutPurge))

@@ -28,7 +28,7 @@ const withoutUnhides = "the input comes from version 0.7.0 or earlier, so items 
 
 // beginMerge records the beginning of a merge in the collections that have data.
 func (a *applier) beginMerge(ctx context.Context) error {
-	a.Warn(mergeWarning)
+	a.Note(mergeWarning)
 	index, err := a.target.committed(ctx)
 	if err != nil {
 		return err

@@ -144,6 +144,11 @@ func TestCopy_HandlesCollectionsThatTheSourceHasReplaced(t *testing.T) {
 		p.wantUser(p.new, "parts", "u1")
 		p.wantUser(p.new, "whole", "u1")
 	})
+
+	t.Run("started over by a script", func(t *testing.T) {
+		p := replaceAll(t)
+		p.exits(ctl.ExitOK, line+" --again -o json", `"inexact_transfer"`)
+	})
 }
 
 func TestCopy_ResumesIfItsKeyHasOnlyNewCollections(t *testing.T) {

@@ -316,7 +316,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 			work.Done = rows
 			r.meter.Update(work)
 		},
-		Warn: r.meter.Note,
+		Warn: func(text string) { r.meter.Caution(transfer.CodeInexact, text) },
 		Refused: func(why string) {
 			shown++
 			if shown <= maxShownRefusals {

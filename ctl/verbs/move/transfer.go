@@ -163,17 +163,19 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	if j.plan.Resumes {
 		j.meter.Note("continuing where an earlier run stopped")
 	}
+	warn := func(text string) { j.meter.Caution(transfer.CodeInexact, text) }
 	for _, warning := range j.plan.Warnings {
-		j.meter.Caution(transfer.CodeInexact, warning)
+		warn(warning)
 	}
 
 	shown := 0
-	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.count, Reached: j.reached, Warn: j.meter.Note, Refused: func(why string) {
+	refused := func(why string) {
 		shown++
 		if shown <= maxShownRefusals {
 			j.meter.Note("refused: " + why)
 		}
-	}})
+	}
+	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.count, Reached: j.reached, Warn: warn, Note: j.meter.Note, Refused: refused})
 	j.meter.Clear()
 	if err == nil && ctx.Err() == nil {
 		err = j.plan.CheckWhole(ctx)
