@@ -196,7 +196,8 @@ func classify(endpoint string, err error, took time.Duration) Attempt {
 		return attempt("foreign", words)
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		words = "its certificate is signed by an unknown authority; set TIDALCTL_CA_FILE, or ca_file of the context, to the file of the cluster's authority"
+		words = "its certificate is signed by an unknown authority; set TIDALCTL_CA_FILE, or ca_file of the context, to the cluster's CA certificate, " +
+			"or get the new one if the CA has been rotated"
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // a TLS alert, usually about the client's certificate
 		code = reach.TLS

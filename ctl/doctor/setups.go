@@ -3,9 +3,11 @@ package doctor
 import (
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -107,7 +109,7 @@ func failingConnections(s Input) measured {
 	for _, from := range members {
 		for _, to := range members {
 			if why := s.Setups.Reports[from.Name].Restart.Connections[to.Name]; why != "" {
-				found.add(to.Name, fmt.Sprintf("from %s to %s: %s", from.Name, to.Name, why))
+				found.add(to.Name, fmt.Sprintf("from %s to %s: %s%s", from.Name, to.Name, why, s.staleAddressNote(to.Name)))
 				minor = minor && s.onlyNonVoters([]string{from.Name, to.Name})
 			}
 		}
@@ -115,6 +117,25 @@ func failingConnections(s Input) measured {
 	m := found.measured()
 	m.minor = minor
 	return m
+}
+
+// staleAddressNote returns a remark for a failed connection to a member that DNS may not have caught up with, and otherwise
+// "". A pod gets a new IP address at every restart, and name servers cache the old one.
+func (s Input) staleAddressNote(member string) string {
+	const usualDNSCacheTime = time.Minute
+
+	for _, r := range s.Regions {
+		if r.Name != member || r.UptimeMS == nil {
+			continue
+		}
+
+		host, _, err := net.SplitHostPort(r.GRPCAddr)
+		usesDNS := err == nil && net.ParseIP(host) == nil
+		if usesDNS && *r.UptimeMS < usualDNSCacheTime.Milliseconds() {
+			return " (" + member + " has just restarted, so DNS may still return its previous address; check again in a minute)"
+		}
+	}
+	return ""
 }
 
 // differingKeys counts the keys and CAs that only some members accept. A non-voter may intentionally accept

@@ -85,6 +85,28 @@ func TestExamine_JudgesADifferenceByItsHarm(t *testing.T) {
 	}
 }
 
+func TestExamine_SuspectsStaleDNSAfterARestart(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		address  string
+		uptime   time.Duration
+		suspects bool
+	}{
+		{"a.peers:9600", 10 * time.Second, true},
+		{"a.peers:9600", time.Hour, false},
+		{"10.0.0.1:9600", 10 * time.Second, false},
+	} {
+		in := withSetups(func(r *api.SetupReport) { r.Restart.Connections = map[string]string{"a": "timeout"} })
+		in.Regions[0].GRPCAddr = tc.address
+		in.Regions[0].UptimeMS = new(tc.uptime.Milliseconds())
+
+		got := notPassing(in)
+		if !strings.Contains(got, "connections_fail ticket") || strings.Contains(got, "DNS") != tc.suspects {
+			t.Errorf("%s, up for %s: got %q, want it to suspect DNS: %t", tc.address, tc.uptime, got, tc.suspects)
+		}
+	}
+}
+
 func TestExamine_ClaimsNothingOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	in := withSetups(func(*api.SetupReport) {})

@@ -179,7 +179,7 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 	r.Checks = kit.WithEffect(r.Checks, r.DryRun && r.OK, "%s would receive %s, and %s would receive %s", words.Or(source.Member), words.Plural(r.LocalOpsApplied, "write"), r.Region, words.Plural(r.RemoteOpsApplied, "write"))
 	a := reconciledAnswer{r, kit.SeenBy(source, s)}
 	return output.Document{Kind: "reconcile", Value: a, Names: []string{r.Region}, View: func(bool) output.View {
-		v := kit.Head(s)
+		v := kit.OptionalHead(s) // A removed member, whose writes are being rescued, has no status.
 		observer := words.Or(a.Observer)
 		switch {
 		case r.DryRun && r.OpsApplied > 0:

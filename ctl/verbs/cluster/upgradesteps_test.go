@@ -41,6 +41,10 @@ func TestRemainingSteps(t *testing.T) {
 		"done, but for this tidalctl":  {upgrade: done, a: newer, b: newer, ctl: old, want: "tidalctl"},
 		"done, with a recent follower": {upgrade: done, a: newer, b: newer, ctl: newer, change: following(now)},
 		"done, with an old follower":   {upgrade: done, a: newer, b: newer, ctl: newer, change: following(time.Time{}), want: "backup_follower", says: "nothing remains"},
+		"halfway on Kubernetes": {
+			upgrade: waits, a: newer, b: old, ctl: newer, want: "restart", says: "roll out the new image to b,",
+			change: func(f *upgradeFacts) { f.status.Regions[0].GRPCAddr = "a.tidal-peers:9600" },
+		},
 		"a silent member": {
 			upgrade: done, a: newer, b: newer, ctl: newer, want: "respond",
 			change: func(f *upgradeFacts) { f.status.Regions[1].Reachable = false },
