@@ -164,7 +164,7 @@ func (s *Seeker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.invited:
-			s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "a response from a seed"}})
+			s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "no seed has responded yet"}})
 			wait = probeEvery
 		case <-time.After(wait/2 + rand.N(wait)):
 		}

@@ -176,7 +176,9 @@ func TestObject_UsualForms(t *testing.T) {
 	if want := (api.SearchRequest{Q: "1984", User: "9007199254740993", Exclude: []string{"1", "b", "3"}}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("decoded %+v, %v, want %+v", got, err, want)
 	}
-	checkProblem(t, Object([]byte(`{"filter":1}`), &got), `filter: filter: is a number, expected string`)
+	checkProblem(t, Object([]byte(`{"filter":1}`), &got), `filter: filter: is a number, expected a string`)
+	checkProblem(t, Object([]byte(`{"exclude":true}`), &got), `exclude: exclude: is a boolean, expected an array`)
+	checkProblem(t, Object([]byte(`{"limit":[]}`), &got), `limit: limit: is an array, expected an integer`)
 	checkProblem(t, Object([]byte(`{"user":1.5}`), &got), `user: user: `+errInexactID.Error())
 	checkProblem(t, Object([]byte("\xff\xfe{\x00}\x00"), &got), `: the text is in UTF-16 or UTF-32; save it as UTF-8`)
 }

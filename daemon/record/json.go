@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -158,5 +159,25 @@ func Object(body []byte, v any) error {
 	case e.Err != nil:
 		return api.BadField(path(e.JSONPointer), "%s: %v", describe(e.JSONKind), e.Err)
 	}
-	return api.BadField(path(e.JSONPointer), "is %s, expected %s", describe(e.JSONKind), e.GoType)
+	return api.BadField(path(e.JSONPointer), "is %s, expected %s", describe(e.JSONKind), describeType(e.GoType))
+}
+
+// describeType returns the JSON type that decodes into t, because a client should not have to know Go's names.
+func describeType(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.Pointer:
+		return describeType(t.Elem())
+	case reflect.Slice, reflect.Array:
+		return "an array"
+	case reflect.Map, reflect.Struct:
+		return "an object"
+	case reflect.String:
+		return "a string"
+	case reflect.Bool:
+		return "a boolean"
+	case reflect.Float32, reflect.Float64:
+		return "a number"
+	default:
+		return "an integer"
+	}
 }
