@@ -207,7 +207,8 @@ build() {
   buildah commit -q --rm "$base" "localhost/$(grep -o 'golang:[0-9.]*' source/deploy/container/Dockerfile)"
 
   # The network "host" is that of the node.
-  buildah build --format docker --pull-never --network host --ulimit "nofile=$(ulimit -Hn)" --ulimit "nproc=$(ulimit -Hu)" \
+  buildah build --format docker --pull-never --build-arg BUILDPLATFORM=linux/amd64 \
+    --network host --ulimit "nofile=$(ulimit -Hn)" --ulimit "nproc=$(ulimit -Hu)" \
     -v /go/root:/go/root:ro -v /go/modules:/go/modules:ro -v /go/cache:/go/cache -f source/deploy/container/Dockerfile -t localhost/tidal:dev source
   offer localhost/tidal:dev
 }
