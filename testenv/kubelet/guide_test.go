@@ -45,8 +45,15 @@ func rolloutOverlapsWithAnEviction(t *testing.T, n *node) {
 
 	r.underLoad("eviction", func() {
 		r.awaitReady(3)
+
+		// The quota keeps a deleted pod from coming back, as if it had to wait for another node.
+		r.run("kubectl -n tidal create quota no-new-pods --hard=pods=0")
 		must(t, r.evict("tidal-0", false))
 		r.run("kubectl -n tidal rollout restart statefulset tidal")
+		r.awaitReady(1)
+
+		// This outlasts the connection drain and a write's timeout. The annotation ends the controller's backoff.
+		r.run("sleep 40; kubectl -n tidal delete quota no-new-pods; kubectl -n tidal annotate statefulset tidal retry=now")
 		r.run("kubectl -n tidal rollout status statefulset tidal --timeout 10m")
 		r.awaitReady(3)
 	})
