@@ -180,6 +180,43 @@ func TestDistinct_FillsPagesBehindALargeGroupAndRepeatsNone(t *testing.T) {
 	}
 }
 
+func TestDistinct_ReportsItsLimits(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+
+	// One product fills the whole scan, and hides the last item. Every item has its own SKU.
+	const items = max(api.MaxDistinctScan, api.MaxGroups) + 1
+	m := newMarket(t, ident.Eager)
+	var records []command.Record
+	for i := range items {
+		records = append(records, itemOf(fmt.Sprint("v", i), map[string]any{"product": i / (items - 1), "sku": i, "price": i}))
+	}
+	for part := range slices.Chunk(records, 1000) {
+		m.write(part...)
+	}
+
+	for _, c := range bothCollections {
+		r := SearchRequest{}
+		r.Collection = c
+		r.Limit = 10
+		r.Sort = query.Sort{{Attribute: "price"}}
+
+		// Each shard has its own scan, so a sharded collection reaches the last item.
+		r.Distinct = "product"
+		page := m.search(r)
+		isCut := slices.Contains(page.Truncated, api.TruncatedDistinct)
+		if isWhole := len(page.Results) == 2; isWhole == isCut {
+			t.Errorf("%s has %d of 2 products, and reports the truncation of %v", c, len(page.Results), page.Truncated)
+		}
+
+		r.Distinct = "sku"
+		page = m.search(r)
+		if page.Groups == nil || *page.Groups != api.MaxGroups || !slices.Contains(page.Truncated, api.TruncatedGroups) {
+			t.Errorf("%s does not count up to the limit and report it: %v groups, truncated %v", c, page.Groups, page.Truncated)
+		}
+	}
+}
+
 func TestDistinct_RepeatsNoGroupWhoseBestItemChangesBetweenPages(t *testing.T) {
 	t.Parallel()
 	m := newMarket(t, ident.Eager)
