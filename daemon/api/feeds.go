@@ -84,7 +84,7 @@ const (
 	FeedNormal  = "normal"
 	FeedUnread  = "unread"  // it has changes, but no consumer has read it for a minute
 	FeedPaused  = "paused"  // it sends nothing until an operator resumes it
-	FeedSlow    = "slow"    // a client does not accept what the member sends
+	FeedSlow    = "slow"    // a client is slow to accept or acknowledge what the member sends
 	FeedBlocked = "blocked" // it sends nothing until its checkpoint has passed a schema change
 	FeedFailed  = "failed"  // it could not be read on this member; clients try again
 	FeedFailing = "failing" // its consumer has reported an error, and no progress since

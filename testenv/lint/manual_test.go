@@ -112,6 +112,6 @@ func TestManual_IndexListsEveryPage(t *testing.T) {
 
 func TestManual_GuidesLeaveVersionsToUpgrading(t *testing.T) {
 	for _, remark := range versionRemarks(t, os.DirFS(root)) {
-		t.Errorf("%s: move the remark about this release to docs/operate/upgrading.md", remark)
+		t.Errorf("%s: move the remark about this release to docs/reference/versions.md", remark)
 	}
 }

@@ -53,7 +53,7 @@ func newBackupRedeleteCmd(f *kit.Factory) *cobra.Command {
 	o := &redeleteOptions{backupOptions: backupOptions{f: f}}
 	cmd := &cobra.Command{
 		Use:   "redelete STORE@ID|MOMENT",
-		Short: "Delete the users whom a restore has brought back",
+		Short: "Repeat the user deletions that a restore has undone",
 		Long: `Repeat the user deletions that came after a restore's target. Run it against the restored
 cluster, with the same target, before you prune the store. It finds them in the log that
 "backup follow" has archived, so it cannot know of deletions after the end of that log. Use

@@ -89,7 +89,7 @@ func stopChecks(member string, before Picture, after settled) []api.Check {
 func drainChecks(c Change, drains []api.Drain, now, after, alone settled) []api.Check {
 	others := c.otherDrains(drains)
 	if harm := harmOfDrains(now, after, alone); harm != "" {
-		return []api.Check{{Code: api.CheckDrained, Detail: describeDrains(others) + "; once stopped, " + harm, Overridable: true}}
+		return []api.Check{{Code: api.CheckDrained, Detail: describeDrains(others) + "; without the drained members, " + harm, Overridable: true}}
 	}
 
 	isNextLeader := func(d api.Drain) bool { return d.Member == c.Leader }

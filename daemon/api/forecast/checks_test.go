@@ -34,7 +34,7 @@ func TestResult_Objections(t *testing.T) {
 		"a drain beside a dead voter": {withStopped(cluster(3), "c"), Drain("b"), api.CheckQuorum, "so writes would stop"},
 		"a drain of the only replica": {withShard(cluster(3), "b"), Drain("b"), api.CheckShards, "b has the only readable replica"},
 
-		"two drains of three voters": {withDrains(cluster(3), "c"), Drain("b"), api.CheckDrained, "c is drained by ann; once stopped, this change would stop writes"},
+		"two drains of three voters": {withDrains(cluster(3), "c"), Drain("b"), api.CheckDrained, "c is drained by ann; without the drained members, this change would stop writes"},
 		"two drains of five voters":  {withDrains(cluster(5), "c"), Drain("b"), "", ""},
 		"a repeated drain":           {withDrains(cluster(3), "b"), Drain("b"), "", ""},
 		"two drains of one shard":    {withDrains(withShard(cluster(5), "b", "c"), "c"), Drain("b"), api.CheckDrained, "shard 1 without a readable replica"},
