@@ -113,10 +113,16 @@ func (x *crossing) removeCommand(m *machine) *command {
 	}
 	c.then = func(r result) {
 		if namesQueue && r.outcome() != expect.Refused {
-			x.rows.GiveUp(func(w expect.Write) bool { return w.QueuedOn == m.name })
+			m.queueGivenUp = true
+			x.giveUpQueue(m)
 		}
 	}
 	return c
+}
+
+// giveUpQueue permits the loss of the ack=local writes that m has accepted so far.
+func (x *crossing) giveUpQueue(m *machine) {
+	x.rows.GiveUp(func(w expect.Write) bool { return w.QueuedOn == m.name })
 }
 
 func (x *crossing) demote(r *rand.Rand) *command {

@@ -51,6 +51,7 @@ type machine struct {
 	skew            time.Duration
 	unseen          bool // the operator's own network does not reach it
 	rejoin          bool
+	queueGivenUp    bool   // the operator has accepted the loss of its queued writes
 	awaitsJoin      bool   // it starts without seeds, and waits for tidalctl join
 	clusterID       string // its cluster_id setting
 }

@@ -234,6 +234,11 @@ func (x *crossing) trackMembers() {
 			x.cure(m)
 			x.site.Kill(m.name)
 			m.running = false
+
+			// As the check has said, a member that was not told of its removal keeps accepting writes until it is turned off.
+			if m.queueGivenUp {
+				x.giveUpQueue(m)
+			}
 		}
 
 		x.members[m.name] = x.members[m.name] || isListed
