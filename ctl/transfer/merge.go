@@ -20,7 +20,7 @@ import (
 const mergeSource = "merging-since"
 
 // mergeWarning is the warning before every merge.
-const mergeWarning = "the merge replaces the totals of items that both sides have, so signals that only the target had for them are lost " +
+const mergeWarning = "the merge replaces the totals of items that have signals in the source, so signals that only the target had for them are lost " +
 	"and cannot be replayed: their idempotency keys stay used, and a file is refused afterwards if the target had imported more of it than the input had"
 
 // withoutUnhides is the warning before a merge whose input does not list unhidden items.

@@ -9,7 +9,8 @@ import (
 
 // repeatsLostWarning is shown if histories with counts are sent to a cluster that does not store counts.
 const repeatsLostWarning = "the target does not count repeated choices yet, so every count in the users' histories becomes 1, " +
-	"and order=again loses its order; to keep the counts, upgrade the target and finalize its upgrade first"
+	"and order=again loses its order; to get the counts, upgrade the target, finalize its upgrade, and load the data again " +
+	"(a finished copy or import needs --again --merge)"
 
 // countsRepeats reports whether the cluster's histories count repeated choices. It is not enough that all members
 // support that, because the upgrade may be held.

@@ -259,7 +259,7 @@ func (r recommendation) whyEmpty() string {
 	}
 	switch {
 	case r.Order == api.OrderAgain:
-		conditions = append(conditions, "was chosen by this user, and is neither hidden nor disliked")
+		conditions = append(conditions, "is among this user's earlier choices (not counting hidden or disliked items)")
 	case r.User != "":
 		conditions = append(conditions, "is new to this user")
 	}

@@ -91,7 +91,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, plus any in --highlight")
 	flags.StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
 	flags.StringArrayVar(&facets, "facets", nil, "count the values of these comma-separated attributes across all matches")
-	flags.IntVar(&facetLimit, "facet-limit", api.DefaultFacetLimit, "print at most this many values of each facet, up to 10000")
+	flags.IntVar(&facetLimit, "facet-limit", api.DefaultFacetLimit, "print this many of each facet's most frequent values, up to 10000")
 	flags.StringVar(&facetQuery, "facet-query", "", "print only the values of a facet in which each typed word begins a word, such as brand:ac")
 	flags.StringArrayVar(&snippets, "snippet", nil, "print the words of an attribute that best match the query, such as overview:20")
 	flags.StringVar(&distinct, "distinct", "", distinctHelp)

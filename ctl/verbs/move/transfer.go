@@ -154,8 +154,9 @@ type transferAnswer struct {
 // copy" or "the import".
 func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what string) error {
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
-	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids and their signal totals.",
-		"Signals for those items that exist only on the target will be lost, and count again only if they are resent with new idempotency keys.",
+	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids.",
+		"An item's signal totals and embedding are replaced if the source has some, and are otherwise kept.",
+		"Replacing totals loses the signals that only the target has, which count again only if they are resent with new idempotency keys.",
 		"Users who were deleted in the source will lose the history and hidden items that they had before their deletion.")
 	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
 		return ctl.Failed(what+" was not started", err)
@@ -218,8 +219,8 @@ func (j transferJob) cannotContinue(what string, err error, result transfer.Resu
 		What:   what + " cannot continue, because " + cause,
 		Err:    err,
 		Effect: api.EffectApplied,
-		State: "the target keeps what was written so far, and lacks later changes, including user deletions; a merge catches up but keeps items " +
-			"that the source no longer has, so for an exact copy, delete the collections in the target first",
+		State: "the target keeps what was written so far, and lacks later changes, including user deletions; a merge catches up but keeps the data of " +
+			"items that the source has deleted, even if it has reused their ids, so for an exact copy, delete the collections in the target first",
 		Try: []string{},
 	}
 	if j.plan.Resumes && result.Lines == 0 {
