@@ -31,6 +31,7 @@ const (
 	CodeNoBackup        = "backup_unreadable"
 	CodeNoVoter         = "no_voter"
 	CodeOtherCluster    = "other_cluster"
+	CodeOvertaken       = "restore_overtaken"
 )
 
 // reports holds the hosts' reports, by member name.

@@ -68,8 +68,9 @@ type Restore struct {
 	Stopped   bool
 	ClusterID string
 
-	reports reports
-	warned  []string
+	reports       reports
+	warned        []string
+	hasEmptiedAny bool // this run has moved a host's data aside
 }
 
 // Prepare inspects the hosts, and either plans a new restore or finds the one to continue. It changes nothing.

@@ -289,8 +289,12 @@ func TestRestore_AnOvertakenOperatorChangesNothing(t *testing.T) {
 
 	w.mustRestore(restoration.Options{Source: latest})
 	w.write("N")
-	if slow.Run(t.Context(), w) == nil {
-		t.Error("both restores succeeded")
+
+	err = slow.Run(t.Context(), w)
+	refused, ok := errors.AsType[*restoration.RefusedError](err)
+	winner := w.machines[0].record().Plan.ID
+	if !ok || refused.Code != restoration.CodeOvertaken || !strings.Contains(refused.Detail, winner) || slow.Stopped {
+		t.Errorf("got %v, and a stop: %t; want a refusal that names the restore %s", err, slow.Stopped, winner)
 	}
 	w.expectData("new1 ABN")
 }

@@ -34,6 +34,37 @@ func (r *Restore) Run(ctx context.Context, files Files) error {
 		return cmp.Or(context.Cause(ctx), r.Repetition())
 	}
 
+	err := r.runSteps(ctx, files)
+	if r.Stopped && failuresIn(err) != nil {
+		return cmp.Or(r.checkOvertaken(ctx), err)
+	}
+	return err
+}
+
+// checkOvertaken inspects the hosts again, and returns a *RefusedError if another operator's restore has superseded
+// this one. A rerun would then not continue anything, but replace the cluster that the other restore creates.
+func (r *Restore) checkOvertaken(ctx context.Context) error {
+	responses, unread := r.onEach(ctx, r.Members, Inspect, nil)
+	current := reports{}
+	for name, response := range responses {
+		current[name] = response.Report
+	}
+
+	other := current.latest()
+	if other.ID == r.Plan.ID || other.Serial < r.Plan.Serial {
+		return nil
+	}
+
+	hasOtherPlans := current.find(func(report Report) bool { return report.PhaseIn(other) == Untouched }) != ""
+	if unread == nil && !hasOtherPlans && !r.Continues && !r.hasEmptiedAny {
+		r.Stopped = false
+	}
+
+	detail := fmt.Sprintf("another operator has begun the restore %s of %s in the meantime", other.ID, other.Pinned())
+	return &RefusedError{Code: CodeOvertaken, Detail: detail}
+}
+
+func (r *Restore) runSteps(ctx context.Context, files Files) error {
 	if err := r.copyBackup(ctx); err != nil {
 		return refusal(CodeNoBackup, err)
 	}
@@ -95,6 +126,7 @@ func (r *Restore) makeWay(ctx context.Context, files Files) error {
 	}
 	r.Stopped = true
 	responses, err := r.onEach(ctx, members, Stop, nil)
+	r.hasEmptiedAny = len(responses) > 0
 	if err != nil {
 		return err
 	}

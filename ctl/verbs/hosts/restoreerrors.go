@@ -68,11 +68,31 @@ func (o *restoreOptions) ended(err error) error {
 	}
 }
 
+// overtaken returns the error for a restore that another operator's has superseded. It never exits with
+// ctl.ExitPartial, which invites a rerun.
+func overtaken(r *restoration.Restore, refused *restoration.RefusedError) error {
+	const warning = "; do not rerun this command before you have spoken to them, because it would replace their restored cluster"
+	e := &ctl.ActionError{
+		What: notRestored, Err: &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}, Effect: api.EffectNone,
+		State: "this run stopped no member" + warning, Try: []string{"tidalctl status"},
+	}
+	if r.Stopped {
+		e.Exit = ctl.ExitFailed
+		e.Effect = api.EffectApplied
+		e.State = "this run may have stopped members, but deleted no data, and the other operator may have to rerun their restore" + warning
+	}
+	return e
+}
+
 // unfinished returns the error for a restore that failed with err after it was confirmed.
 func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 	if inner, ok := errors.AsType[*ctl.ActionError](err); ok {
 		err = inner.Err
 	}
+	if refused, ok := errors.AsType[*restoration.RefusedError](err); ok && refused.Code == restoration.CodeOvertaken {
+		return overtaken(r, refused)
+	}
+
 	err = o.explained(err)
 	if !r.Stopped {
 		return &ctl.ActionError{

@@ -24,3 +24,16 @@ func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
 		t.Errorf("the advice is:\n%s", advice)
 	}
 }
+
+func TestRestoreAdvice_DoesNotInviteAnOvertakenOperatorToRerun(t *testing.T) {
+	t.Parallel()
+	o := &restoreOptions{Source: "/backups/orders"}
+	for stopped, want := range map[bool]int{false: ctl.ExitRefused, true: ctl.ExitFailed} {
+		err := o.unfinished(&restoration.Restore{Stopped: stopped}, &restoration.RefusedError{Code: restoration.CodeOvertaken})
+
+		fault := ctl.Explain(err, ctl.ImpactDestroy)
+		if advice := strings.Join(fault.Try, "\n"); fault.Exit != want || strings.Contains(advice, "hosts restore") {
+			t.Errorf("after a stop: %t; got exit %d, want %d, and the advice:\n%s", stopped, fault.Exit, want, advice)
+		}
+	}
+}
