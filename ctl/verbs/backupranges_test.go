@@ -160,7 +160,7 @@ func TestBackupPrune_RespectsTheRanges(t *testing.T) {
 	first := time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -4)
 	storeLog(t, backup.Dir{Path: dir}, first)
 	day := func(n int) string { return first.AddDate(0, 0, n).Format(time.RFC3339) }
-	backupSays(t, "prune --keep 1 --dry-run "+dir, 0, "2 backups and 2 files", day(0)+" to ", "(index 100 to 299)")
+	backupSays(t, "prune --keep 1 --dry-run "+dir, 0, "2 backups and 2 files", day(0)+" to ", "(index 100 to 299)", "would be removed: 02020202, 01010101")
 	backupSays(t, "prune --keep 3 --keep-within 1h --yes "+dir, 0, "0 backups and 0 files")
 	backupSays(t, "prune --keep-within 2d12h --yes "+dir, 0, "1 backup and 1 file", "(index 100 to 199)")
 	backupSays(t, "list "+dir, 0, day(1)+"  "+day(4))

@@ -161,9 +161,14 @@ func prunedDocument(p prunedBackups) output.Document {
 		if p.DryRun {
 			verb, lost = "would be removed", "would be lost: "
 		}
+
+		var notes []string
+		if len(p.Removed) > 0 {
+			notes = []string{verb + ": " + strings.Join(kit.NamesOf(p.Removed, backup.Backup.Short), ", ")}
+		}
 		return output.View{
 			Headline: fmt.Sprintf("%s and %s (%s) %s", words.Plural(len(p.Removed), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes), verb),
-			Notes:    append(rangeLines(lost, p.Lost, ""), rangeLines("still restorable: ", p.Ranges, "")...),
+			Notes:    slices.Concat(notes, rangeLines(lost, p.Lost, ""), rangeLines("still restorable: ", p.Ranges, "")),
 		}
 	}}
 }

@@ -140,19 +140,26 @@ func (o *redeleteOptions) find(ctx context.Context, source string) (*client.Clie
 	if err := o.Keys.MustDecrypt(ctx, store); err != nil {
 		return nil, nil, err
 	}
-	resolved, err := archive.Resolve(ctx, store, target)
+
+	c, err := o.f.Connect()
+	if err != nil {
+		return nil, nil, err
+	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	o.clusterID = s.ClusterID
+
+	record, _ := s.BackupRecord()
+	resolved, err := archive.Resolve(ctx, store, inRestoredHistory(target, record.RestoredFrom))
 	if err != nil {
 		return nil, nil, err
 	}
 	if ambiguity := resolved.Ambiguity(); ambiguity != "" {
 		return nil, nil, &ctl.RefusedError{Code: "ambiguous_target", Detail: ambiguity + "; name the one that was restored"}
 	}
-
-	c, err := o.f.Connect()
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := o.checkRestored(ctx, c, api.RestorePoint{ClusterID: resolved.Backup.ClusterID, History: resolved.Backup.History, Index: resolved.Upto}); err != nil {
+	if err := o.checkRestored(record.RestoredFrom, api.RestorePoint{ClusterID: resolved.Backup.ClusterID, History: resolved.Backup.History, Index: resolved.Upto}); err != nil {
 		return nil, nil, err
 	}
 
@@ -168,25 +175,28 @@ func (o *redeleteOptions) find(ctx context.Context, source string) (*client.Clie
 	return c, found, nil
 }
 
-// checkRestored refuses a cluster that was not restored to target. Another cluster's store has other people under the
-// same ids, and another index would skip deletions or repeat too many. It sets o.clusterID.
-func (o *redeleteOptions) checkRestored(ctx context.Context, c *client.Client, target api.RestorePoint) error {
-	s, _, err := c.Status(ctx)
-	if err != nil {
-		return err
+// inRestoredHistory adds the history to a bare index if the cluster was restored to that index. The restored cluster may
+// have reached the same index since, so the store alone cannot tell which one the operator means.
+func inRestoredHistory(target archive.Target, restored api.RestorePoint) archive.Target {
+	isBareIndex := target.Index != 0 && target.History == ""
+	if isBareIndex && target.Index == restored.Index && restored.History != "" {
+		return archive.InHistory(restored.Index, restored.History)
 	}
-	o.clusterID = s.ClusterID
+	return target
+}
 
-	record, _ := s.BackupRecord()
-	actual := record.RestoredFrom
+// checkRestored refuses a cluster whose actual restore point is not target. Another cluster's store has other people
+// under the same ids, and another index would skip deletions or repeat too many.
+func (o *redeleteOptions) checkRestored(actual, target api.RestorePoint) error {
 	refused := &ctl.RefusedError{Code: notRestored, Try: []string{"tidalctl status"}}
 	switch {
-	case s.ClusterID == target.ClusterID:
-		refused.Detail = "the target belongs to this very cluster, so it was not restored from there; a restore creates a new cluster"
+	case o.clusterID == target.ClusterID:
+		refused.Detail = "the target belongs to this very cluster, and a restore creates a new one, so --override does not apply; " +
+			"after a recovery, repeat the lost deletions from your own records"
 	case actual == target, slices.Contains(o.Override, notRestored):
 		return nil
 	case actual.ClusterID == "":
-		refused.Detail = "cluster " + s.ClusterID + " has no record of a restore; if it was restored with 0.7.0 or earlier, pass --override=" + notRestored
+		refused.Detail = "cluster " + o.clusterID + " has no record of a restore; if it was restored with 0.7.0 or earlier, pass --override=" + notRestored
 	default:
 		refused.Detail = fmt.Sprintf("this cluster was restored to @%s of cluster %s, but the target is @%s of cluster %s",
 			archive.InHistory(actual.Index, actual.History), actual.ClusterID, archive.InHistory(target.Index, target.History), target.ClusterID)
