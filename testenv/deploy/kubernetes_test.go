@@ -113,6 +113,7 @@ func (i image) lostMajority(t *testing.T) {
 		echo "without a majority: $(call tidal-0 /items/kept)"
 		in_pod tidal-0 tidalctl members scale tidal --voters 3 --prepare --confirm=tidal --timeout 1s 2>&1 || echo "the hook exits with $?"
 		`+documented(t, "operate/kubernetes.md", "recover plan")+`
+		`+documented(t, "operate/kubernetes.md", "recover apply")+`
 		await_endpoints tidal-{0..2}
 		echo "afterwards: $(call tidal-2 /items/kept)"`)
 	t.Log(out)
