@@ -132,7 +132,7 @@ func (s Input) staleAddressNote(member string) string {
 		host, _, err := net.SplitHostPort(r.GRPCAddr)
 		usesDNS := err == nil && net.ParseIP(host) == nil
 		if usesDNS && *r.UptimeMS < usualDNSCacheTime.Milliseconds() {
-			return " (" + member + " has just restarted, so DNS may still return its previous address; check again in a minute)"
+			return " (" + member + " started less than a minute ago; if its IP address has changed, DNS may still return the old one)"
 		}
 	}
 	return ""
