@@ -132,9 +132,12 @@ func (c *rowCache) evict() {
 }
 
 // Rest releases the memory that only writes need, if no item or signal was written since its last call. It may run
-// concurrently with Apply.
+// concurrently with Apply, and never waits for it.
 func (m *Machine) Rest() {
-	m.committing.Lock()
+	// A commit can wait for disk space indefinitely, and the caller's next flush may be what frees some.
+	if !m.committing.TryLock() {
+		return
+	}
 	defer m.committing.Unlock()
 
 	if !m.rows.used && len(m.rows.rows) > 0 {

@@ -22,3 +22,19 @@ func TestRest_ReleasesTheRowsOnceWritesHaveStopped(t *testing.T) {
 		t.Errorf("the item has %d signals, want 2", got)
 	}
 }
+
+// The flush loop calls Rest, and must go on while a commit waits for disk space.
+func TestRest_DoesNotWaitForACommit(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	defer g.close()
+
+	g.m.committing.Lock()
+	defer g.m.committing.Unlock()
+
+	g.m.rows.used = true
+	g.m.Rest()
+	if !g.m.rows.used {
+		t.Error("a machine that is committing counts as idle")
+	}
+}
