@@ -372,7 +372,7 @@ func TestSoak_FleetFigures(t *testing.T) {
 		}
 		return n
 	}
-	scan := &database{kubernetes: "prod", in: conn, byCluster: latestIndex}
+	scan := &database{kubernetes: "prod", in: conn, byCluster: latestIndex, sameName: c.db.sameName}
 	before := read()
 	for after, more := "", true; more; {
 		list, err := scan.page(t.Context(), after, pageClusters)
