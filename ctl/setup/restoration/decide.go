@@ -103,7 +103,7 @@ func (all reports) continues(o Options) (bool, error) {
 	}
 
 	if !repeats {
-		detail := fmt.Sprintf("the restore %s is unfinished; to continue it, restore %s", p.ID, p.Source)
+		detail := fmt.Sprintf("the restore %s is unfinished, and another operator may still be running it; to continue it, restore %s", p.ID, p.Source)
 		return false, &RefusedError{Code: CodeUnfinished, Detail: detail, Again: p.ID, Continue: p.Source}
 	}
 	if name := all.find(func(r Report) bool { return r.PhaseIn(p) == Emptied && r.HasData }); name != "" {
@@ -141,6 +141,34 @@ func (all reports) checkRepetition(p Plan) error {
 
 	detail := fmt.Sprintf("the restore %s of %s has already finished, and repeating it could discard newer writes", p.ID, p.Source)
 	return &RefusedError{Code: CodeAlreadyRestored, Detail: detail, Again: p.ID}
+}
+
+// checkUnchanged returns a *RefusedError if current, which are later reports of the same hosts, show that another restore
+// has begun, or that the latest one was unfinished and has gone on.
+func (all reports) checkUnchanged(current reports) error {
+	p := all.latest()
+	if other := current.latest(); other.ID != p.ID {
+		return overtakenBy(other)
+	}
+	if p.ID == "" || all.hasEnded(p) {
+		return nil
+	}
+
+	hasGoneOn := current.hasEnded(p)
+	for name, report := range current {
+		hasGoneOn = hasGoneOn || report.PhaseIn(p) > all[name].PhaseIn(p)
+	}
+	if !hasGoneOn {
+		return nil
+	}
+
+	detail := fmt.Sprintf("the restore %s of %s has gone on since the plan was made, and its cluster may be accepting writes", p.ID, p.Pinned())
+	return &RefusedError{Code: CodeOvertaken, Detail: detail}
+}
+
+func overtakenBy(other Plan) error {
+	detail := fmt.Sprintf("another operator has begun the restore %s of %s in the meantime", other.ID, other.Pinned())
+	return &RefusedError{Code: CodeOvertaken, Detail: detail}
 }
 
 // checkStrangers returns a *RefusedError if a member that p would not stop is calling one of p's members. That

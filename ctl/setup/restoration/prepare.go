@@ -219,6 +219,16 @@ func (r *Restore) Repetition() error {
 	return r.reports.checkRepetition(r.Plan)
 }
 
+// Former returns the latest restore that the hosts had when r was prepared, if its cluster has served. The Plan is zero
+// otherwise.
+func (r *Restore) Former() Plan {
+	p := r.reports.latest()
+	if p.ID == r.Plan.ID || !r.reports.hasEnded(p) {
+		return Plan{}
+	}
+	return p
+}
+
 // Report returns what m's host last reported.
 func (r *Restore) Report(m bundle.Member) Report { return r.reports[m.Name] }
 

@@ -299,6 +299,33 @@ func TestRestore_AnOvertakenOperatorChangesNothing(t *testing.T) {
 	w.expectData("new1 ABN")
 }
 
+func TestRestore_DoesNotStartOverIfTheAbandonedRestoreHasGoneOn(t *testing.T) {
+	for _, step := range []restoration.Step{restoration.Start, restoration.Await} {
+		t.Run(string(step), func(t *testing.T) {
+			w := newWorld(t)
+			w.isLoading = true
+			w.killBefore(step)
+
+			c := restoration.Cluster{List: list, Members: []bundle.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+			options := restoration.Options{Hosts: w, Source: latest, Store: store, Again: w.machines[0].record().Plan.ID, Note: func(string) {}}
+			atThePrompt, err := restoration.Prepare(t.Context(), c, options)
+			w.check(err)
+
+			w.isLoading = false
+			if _, err := w.restore(restoration.Options{Source: latest}); w.machines[0].record().Phase != restoration.Finished {
+				t.Fatalf("the first restore did not finish: %v", err)
+			}
+			w.write("N")
+
+			err = atThePrompt.Run(t.Context(), w)
+			if refused, ok := errors.AsType[*restoration.RefusedError](err); !ok || refused.Code != restoration.CodeOvertaken {
+				t.Errorf("got %v, want the refusal %s", err, restoration.CodeOvertaken)
+			}
+			w.expectData("new1 ABN")
+		})
+	}
+}
+
 func TestRestore_TheHostsResumeBackupsWithoutTheOperator(t *testing.T) {
 	w := newWorld(t)
 	w.isLoading = true

@@ -44,12 +44,7 @@ func (r *Restore) Run(ctx context.Context, files Files) error {
 // checkOvertaken inspects the hosts again, and returns a *RefusedError if another operator's restore has superseded
 // this one. A rerun would then not continue anything, but replace the cluster that the other restore creates.
 func (r *Restore) checkOvertaken(ctx context.Context) error {
-	responses, unread := r.onEach(ctx, r.Members, Inspect, nil)
-	current := reports{}
-	for name, response := range responses {
-		current[name] = response.Report
-	}
-
+	current, unread := r.inspectAgain(ctx)
 	other := current.latest()
 	if other.ID == r.Plan.ID || other.Serial < r.Plan.Serial {
 		return nil
@@ -60,8 +55,31 @@ func (r *Restore) checkOvertaken(ctx context.Context) error {
 		r.Stopped = false
 	}
 
-	detail := fmt.Sprintf("another operator has begun the restore %s of %s in the meantime", other.ID, other.Pinned())
-	return &RefusedError{Code: CodeOvertaken, Detail: detail}
+	return overtakenBy(other)
+}
+
+// checkUnchanged returns a *RefusedError if another restore has begun or made progress since the plan was shown. The
+// operator has then confirmed the loss of a different cluster than the one that would be stopped.
+func (r *Restore) checkUnchanged(ctx context.Context) error {
+	if r.Continues {
+		return nil
+	}
+
+	current, err := r.inspectAgain(ctx)
+	if err != nil {
+		return refusal(CodeHostNotReady, err)
+	}
+	return r.reports.checkUnchanged(current)
+}
+
+// inspectAgain returns the current reports of the hosts that respond. It does not change the reports that r acts on.
+func (r *Restore) inspectAgain(ctx context.Context) (reports, error) {
+	responses, err := r.onEach(ctx, r.Members, Inspect, nil)
+	current := reports{}
+	for name, response := range responses {
+		current[name] = response.Report
+	}
+	return current, err
 }
 
 func (r *Restore) runSteps(ctx context.Context, files Files) error {
@@ -117,6 +135,9 @@ func (r *Restore) makeWay(ctx context.Context, files Files) error {
 		return err
 	}
 	if err := r.Check(ctx, files); err != nil {
+		return err
+	}
+	if err := r.checkUnchanged(ctx); err != nil {
 		return err
 	}
 

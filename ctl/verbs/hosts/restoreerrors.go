@@ -71,10 +71,11 @@ func (o *restoreOptions) ended(err error) error {
 // overtaken returns the error for a restore that another operator's has superseded. It never exits with
 // ctl.ExitPartial, which invites a rerun.
 func overtaken(r *restoration.Restore, refused *restoration.RefusedError) error {
-	const warning = "; do not rerun this command before you have spoken to them, because it would replace their restored cluster"
+	const warning = "; check with your colleagues before you rerun this command, because it would replace the restored cluster"
 	e := &ctl.ActionError{
 		What: notRestored, Err: &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}, Effect: api.EffectNone,
-		State: "this run stopped no member" + warning, Try: []string{"tidalctl status"},
+		State: "this run stopped no member, but may have left its copy of the backup on the hosts, in *.restore-copy" + warning,
+		Try:   []string{"tidalctl status"},
 	}
 	if r.Stopped {
 		e.Exit = ctl.ExitFailed
@@ -103,7 +104,7 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 
 	e := &ctl.ActionError{
 		What: "the restore is not finished", Err: err, Effect: api.EffectApplied, Try: []string{o.line(o.Again, o.Without)},
-		State: "the cluster may be down, but no data was deleted; rerun the command to continue",
+		State: "the cluster may be down, but no data was deleted; rerun the command to continue, unless a colleague has started over since",
 	}
 	if r.ClusterID != "" {
 		e.What = "the cluster was restored, but the command did not finish"

@@ -45,6 +45,10 @@ func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 	if len(r.BackupHosts()) == 0 {
 		checks = append(checks, restoreWarning("backups", "none of these hosts runs the backup jobs, so you will have to turn backups on afterwards"))
 	}
+	if former := r.Former(); former.ID != "" && !r.Continues {
+		detail := fmt.Sprintf("this is a new restore, and does not continue any other; the latest one, %s of %s, has finished", former.ID, former.Pinned())
+		checks = append(checks, restoreWarning("former_restore", detail))
+	}
 	return append(checks, restoreKeysCheck(j), restoreLossCheck(r), effect)
 }
 
