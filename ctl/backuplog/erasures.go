@@ -28,6 +28,9 @@ type Erasures struct {
 	LogUntil time.Time
 	// Unread is why part of that log was not examined, or nil.
 	Unread error
+	// EarlierCluster is the id of a cluster that used the store before the target's did, and whose log is still there.
+	// Its deletions are not examined, because the store does not say to which point it was restored.
+	EarlierCluster string
 
 	seen map[Erasure]bool
 }
@@ -54,7 +57,7 @@ func ErasuresAfter(ctx context.Context, store backup.Store, base backup.Backup, 
 		return nil, err
 	}
 
-	found := &Erasures{seen: map[Erasure]bool{}}
+	found := &Erasures{EarlierCluster: earlierCluster(catalog.All(), segments, base), seen: map[Erasure]bool{}}
 	end := found.read(ctx, store, base, segments, index)
 
 	isBeyondLog := func(b backup.Backup) bool { return b.SameHistory(base) && b.Index > end }
@@ -78,6 +81,19 @@ func ErasuresAfter(ctx context.Context, store backup.Store, base backup.Backup, 
 		}
 	}
 	return found, nil
+}
+
+// earlierCluster returns the id of the latest other cluster that precedes base in backups and has log segments, or "".
+// backups must be ordered newest first.
+func earlierCluster(backups []backup.Backup, segments []archive.Segment, base backup.Backup) string {
+	first := slices.IndexFunc(backups, base.SameHistory)
+	for _, b := range backups[first+1:] {
+		hasLog := slices.ContainsFunc(segments, func(s archive.Segment) bool { return s.History == b.History })
+		if b.ClusterID != base.ClusterID && hasLog {
+			return b.ClusterID
+		}
+	}
+	return ""
 }
 
 // read examines the entries after index in base's history, skipping any gaps. It returns the last index.

@@ -98,6 +98,9 @@ func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
 	view(p.old, "eve")
 	p.tidalctlOn(p.new, ctl.ExitOK, "backup restore DIR/store@latest -o json", `"cluster_id": "`+members.ClusterID)
 
+	// A second restore cannot know whether the first one's deletions were repeated.
+	p.tidalctlOn(p.new, ctl.ExitOK, "backup restore DIR/store@latest", "has itself replaced cluster "+base.ClusterID[:8])
+
 	// A follower that takes the store back does so with a full backup, although its log could simply continue.
 	p.tidalctlOn(p.old, ctl.ExitOK, "backup follow DIR/store --override=other_cluster --timeout 3s", "from another history")
 }

@@ -26,6 +26,7 @@ const (
 	notRestored    = "not_restored"
 	notRedeleted   = "no user was deleted"
 	erasedComeBack = "users who were deleted after this point come back"
+	ownRecords     = "; afterwards, delete them again from your own records"
 	// countErasuresFor limits how long a restore's plan spends on the log after its target.
 	countErasuresFor = 20 * time.Second
 )
@@ -172,7 +173,17 @@ func (o *redeleteOptions) find(ctx context.Context, source string) (*client.Clie
 	case found.Unread != nil:
 		o.f.Caution("log_incomplete", "more users may have been deleted: "+found.Unread.Error()+"; check your own records")
 	}
+	if found.EarlierCluster != "" {
+		o.f.Caution("earlier_restore", earlierRestoreWarning(found.EarlierCluster))
+	}
 	return c, found, nil
+}
+
+// earlierRestoreWarning reminds the operator of the deletions that an earlier restore has undone. cluster is the id of the
+// cluster that it replaced.
+func earlierRestoreWarning(cluster string) string {
+	return fmt.Sprintf("the target's cluster has itself replaced cluster %.8s, whose deletions are not included; if they were not repeated "+
+		"before the target, also run backup redelete with the target of that earlier restore and --override=%s", cluster, notRestored)
 }
 
 // inRestoredHistory adds the history to a bare index if the cluster was restored to that index. The restored cluster may
@@ -200,6 +211,7 @@ func (o *redeleteOptions) checkRestored(actual, target api.RestorePoint) error {
 	default:
 		refused.Detail = fmt.Sprintf("this cluster was restored to @%s of cluster %s, but the target is @%s of cluster %s",
 			archive.InHistory(actual.Index, actual.History), actual.ClusterID, archive.InHistory(target.Index, target.History), target.ClusterID)
+		refused.Detail += "; if that was an earlier restore from which this cluster descends, pass --override=" + notRestored
 	}
 	return refused
 }
@@ -217,8 +229,6 @@ func (r redeleted) document() output.Document {
 // erasureWarning tells the operator of a cluster restore that deleted users come back. place names the store, and upto
 // is the last entry that is restored. If canRead is set, it counts them in the store's log.
 func erasureWarning(ctx context.Context, store backup.Store, place string, base backup.Backup, upto uint64, canRead bool) string {
-	const ownRecords = "; afterwards, delete them again from your own records"
-
 	target := archive.Target{ID: base.Short()}
 	if upto != base.Index {
 		target = archive.InHistory(upto, base.History)
@@ -232,7 +242,20 @@ func erasureWarning(ctx context.Context, store backup.Store, place string, base 
 	defer cancel()
 	found, err := backuplog.ErasuresAfter(ctx, store, base, upto, "")
 
-	if err != nil || found.LogUntil.IsZero() {
+	if err != nil {
+		return erasedComeBack + ownRecords
+	}
+
+	warning := describeErasures(found, redelete)
+	if found.EarlierCluster != "" {
+		warning += "; " + earlierRestoreWarning(found.EarlierCluster)
+	}
+	return warning
+}
+
+// describeErasures tells the operator which deletions a restore undoes. redelete is the command that repeats them.
+func describeErasures(found *backuplog.Erasures, redelete string) string {
+	if found.LogUntil.IsZero() {
 		return erasedComeBack + ownRecords
 	}
 
