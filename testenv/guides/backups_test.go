@@ -68,7 +68,8 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 
 	// A store outside /backups, with a path that needs quotes.
 	o.run(`ssh db2.example 'sudo tidalctl backup enable "/srv/100% of orders"'`)
-	o.run(renamed(section(t, backupPage, "Monitor backups"), "db1", "db2")...)
+	turnOff := section(t, backupPage, "Monitor backups")[:1] // The other command is for a second store.
+	o.run(renamed(turnOff, "db1", "db2")...)
 	if state, _ := o.Try("ssh db2.example systemctl is-active tidal-backup-follow tidal-backup-save.timer"); strings.Count(state, "inactive") != 2 {
 		t.Errorf("the units are %s", state)
 	}

@@ -88,6 +88,7 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 	o.refused("tidalctl members add db4.example --yes --stall-timeout 5s", ctl.ExitPartial, "cannot connect to db4")
+	o.run("ssh db4.example sudo systemctl enable --now tidald") // The command has stopped the refused member.
 
 	const join = "ssh db4.example sudo tidalctl join --seed https://db1.example:9500"
 	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed https://db1.example:9501", ctl.ExitRefused, "no process is listening")

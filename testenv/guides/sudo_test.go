@@ -152,8 +152,8 @@ func TestSudo_UnusualHosts(t *testing.T) {
 	l.expectCount(l.RunAsRoot("db1.example", "cat /home/admin/logins"), "login", 2)
 	l.setBashrc("db1.example", "")
 
-	// With the guide's SSH configuration, each host asks for its login password once.
-	l.run("rm .ssh/id_ed25519", "echo '"+strings.Join(section(t, hostsPage, "Log in with an SSH password"), "\n")+"' >> .ssh/config")
+	// The command shares its connections, so each host asks for its login password once.
+	l.run("rm .ssh/id_ed25519")
 	l.expectCount(l.RunOnTerminal("tidalctl keys revoke shop --yes"), "'s password: ", 3)
 	l.expectStatus("401", "shop.key", "db1")
 	l.expectFailures(0)
