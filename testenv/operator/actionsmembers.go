@@ -316,6 +316,12 @@ func (x *crossing) loseShard(r *rand.Rand) {
 	for _, replica := range placement.Shards[number].Copies {
 		holders = append(holders, x.named(replica.Member))
 	}
+
+	// Without any surviving disk, there is no cluster left to repair.
+	if len(holders) >= len(x.view.Load().names) {
+		return
+	}
+
 	x.suffer(DiskLost, holders...)
 	x.checkpoint()
 }
