@@ -31,7 +31,7 @@ members:
   - {name: a, http_addr: %q, grpc_addr: %q}
 replication: {scrub_every: 0s, quorum_timeout: 50s}
 forward: {request: 60s}
-`
+%s`
 
 // Build identifies one version's binaries.
 type Build struct {
@@ -60,11 +60,12 @@ type member struct {
 	running           Build            // the most recently started build
 }
 
-func newMember(t testing.TB) *member {
+// newMember returns a member that has not started yet. extraSettings are further lines for its configuration file.
+func newMember(t testing.TB, extraSettings string) *member {
 	base := ports.Reserve(t, 3)
 	addr := func(n int) string { return fmt.Sprint("127.0.0.1:", base+n) }
 	m := &member{t: t, dir: t.TempDir(), client: &http.Client{Timeout: patience}, addr: addr(1), metricsAddr: addr(3)}
-	m.must(os.WriteFile(m.file("tidal.yaml"), fmt.Appendf(nil, settings, m.addr, addr(2)), 0o600))
+	m.must(os.WriteFile(m.file("tidal.yaml"), fmt.Appendf(nil, settings, m.addr, addr(2), extraSettings), 0o600))
 	t.Cleanup(func() { m.end(syscall.SIGKILL) })
 	return m
 }

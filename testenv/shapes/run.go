@@ -25,6 +25,8 @@ const (
 type Plan struct {
 	Shape       Shape
 	Items, Size int
+	// Settings are further lines for the member's configuration file.
+	Settings string
 }
 
 // Report holds the results of a run.
@@ -46,7 +48,7 @@ type run struct {
 }
 
 func newRun(t testing.TB, b Build, p Plan) *run {
-	return &run{Plan: p, member: newMember(t), build: b, table: table{}, report: Report{Work: map[string]Work{}}}
+	return &run{Plan: p, member: newMember(t, p.Settings), build: b, table: table{}, report: Report{Work: map[string]Work{}}}
 }
 
 // Run performs every operation against b and reports its cost. It fails the test if any response differs from
@@ -237,7 +239,7 @@ func (r *run) restore() {
 	store := r.backUp(r.build)
 	r.end(syscall.SIGKILL)
 
-	r.member = newMember(r.t)
+	r.member = newMember(r.t, r.Settings)
 	r.start(r.build, "--restore", store)
 	r.awaitQuiet()
 	r.record("restore", Work{}, r.work())

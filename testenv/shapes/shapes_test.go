@@ -66,7 +66,11 @@ func TestSoak_WorkFollowsTheBytesOfTheItems(t *testing.T) {
 			plan := planOf(s, s.Largest/10)
 			released := Run(t, cheapest, plan)
 			small := Run(t, current, plan)
-			large := Run(t, current, planOf(s, s.Largest))
+
+			// A block cache miss allocates, so the large items must fit in the cache as well as the small ones do.
+			largePlan := planOf(s, s.Largest)
+			largePlan.Settings = "state: {cache: 320MiB}\n"
+			large := Run(t, current, largePlan)
 
 			for _, operation := range small.Operations {
 				atMost(t, operation, small.Work[operation], 2, released.Work[operation], "of "+cheapest.Name)
@@ -76,7 +80,7 @@ func TestSoak_WorkFollowsTheBytesOfTheItems(t *testing.T) {
 				// This shape has so many terms that merging them is most of the work, which grows a little faster than their number.
 				// So the reference is a release that has to merge as many.
 				if s.Name == "different_names" && kind == "writing" {
-					merging := Run(t, cheapest, planOf(s, s.Largest))
+					merging := Run(t, cheapest, largePlan)
 					atMost(t, kind, work, 2, byKind(merging)[kind], "of "+cheapest.Name)
 					continue
 				}
