@@ -245,7 +245,7 @@ func TestFactory_TLS(t *testing.T) {
 		{s.URL, ca.File, file("cert"), file("key"), 0, ""},
 		{s.URL, ca.File, file("windows.cert"), file("windows.key"), 0, ""},
 		{s.URL, ca.File, "", "", 7, "tls: it requires a client certificate; set TIDALCTL_CERT_FILE and TIDALCTL_KEY_FILE"},
-		{s.URL, "", file("cert"), file("key"), 7, "set TIDALCTL_CA_FILE, or ca_file of the context, to the file of the cluster's authority"},
+		{s.URL, "", file("cert"), file("key"), 7, "set TIDALCTL_CA_FILE, or ca_file of the context, to the cluster's CA certificate"},
 		{"http://" + s.Listener.Addr().String(), "", "", "", 7, "tls: this port expects TLS: use " + s.URL},
 		{s.URL, ca.File, file("cert"), "", 78, "TIDALCTL_KEY_FILE"},
 		{s.URL, ca.File, "", file("key"), 78, "TIDALCTL_CERT_FILE"},
