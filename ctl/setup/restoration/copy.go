@@ -13,10 +13,10 @@ import (
 // pass it on.
 func (r *Restore) copies(member string) bool { return r.Plan.Votes(member) || member == r.Reader.Name }
 
-// copyBackup ensures that every voter's host has a verified copy of the backup. A host that cannot read the
-// store gets its copy from another host.
+// copyBackup ensures that every voter that has not restored the backup yet has a verified copy on its host. A host
+// that cannot read the store gets its copy from another host.
 func (r *Restore) copyBackup(ctx context.Context) error {
-	needing := r.where(func(m bundle.Member) bool { return r.copies(m.Name) && r.Phase(m) == Untouched })
+	needing := slices.DeleteFunc(r.Unstarted(), func(m bundle.Member) bool { return !r.copies(m.Name) })
 	if len(needing) == 0 {
 		return nil
 	}

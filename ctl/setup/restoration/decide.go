@@ -72,6 +72,11 @@ func (all reports) hasEnded(p Plan) bool {
 	return all.find(hasServed) != ""
 }
 
+// mayStillTidy reports whether a restore other than p has started a member, and has yet to tidy up on its host.
+func (all reports) mayStillTidy(p Plan) bool {
+	return all.find(func(r Report) bool { return r.Record.Plan.ID != p.ID && r.Record.Phase == Starting }) != ""
+}
+
 // hasFormed reports whether p's cluster exists, in which case it may have accepted writes.
 func (all reports) hasFormed(p Plan) bool {
 	return all.find(func(r Report) bool { return r.PhaseIn(p) >= Starting && r.HasData }) != ""

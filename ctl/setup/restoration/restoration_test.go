@@ -3,6 +3,7 @@
 package restoration_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -324,6 +325,43 @@ func TestRestore_DoesNotStartOverIfTheAbandonedRestoreHasGoneOn(t *testing.T) {
 			w.expectData("new1 ABN")
 		})
 	}
+}
+
+// tidyingWorld lets the hosts conclude their previous restore just before they are stopped for a new one.
+type tidyingWorld struct {
+	*world
+	previous restoration.Plan
+}
+
+func (w tidyingWorld) Do(ctx context.Context, m bundle.Member, step restoration.Step, request restoration.Request) (restoration.Response, error) {
+	if step == restoration.Stop {
+		_, err := w.world.Do(ctx, m, restoration.Conclude, restoration.Request{Member: m.Name, Plan: w.previous})
+		w.check(err)
+	}
+	return w.world.Do(ctx, m, step, request)
+}
+
+func TestRestore_OutlastsTheCleanupOfThePreviousOne(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Await)
+	previous := w.machines[0].record().Plan
+
+	c := restoration.Cluster{List: list, Members: []bundle.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	options := restoration.Options{Hosts: tidyingWorld{w, previous}, Source: latest, Store: store, Again: previous.ID, Timeout: 1, Note: func(string) {}}
+	r, err := restoration.Prepare(t.Context(), c, options)
+	w.check(err)
+
+	w.check(r.Run(t.Context(), w))
+	w.expectData("new2 AB")
+}
+
+func TestRestore_ARerunReplacesACopyThatHasDisappeared(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Start)
+	w.check(os.RemoveAll(w.machines[0].Disk.DataDir + ".restore-copy"))
+
+	w.mustRestore(restoration.Options{Source: latest})
+	w.expectData("new1 AB")
 }
 
 func TestRestore_TheHostsResumeBackupsWithoutTheOperator(t *testing.T) {

@@ -87,8 +87,16 @@ func (r *Restore) runSteps(ctx context.Context, files Files) error {
 		return refusal(CodeNoBackup, err)
 	}
 	if len(r.Unstarted()) > 0 {
+		isCopyAtRisk := r.reports.mayStillTidy(r.Plan)
 		if err := r.makeWay(ctx, files); err != nil {
 			return err
+		}
+
+		// Tidying up removes all copies. The hosts now have this plan, so the earlier restore can no longer do that.
+		if isCopyAtRisk {
+			if err := r.copyBackup(ctx); err != nil {
+				return refusal(CodeNoBackup, err)
+			}
 		}
 	}
 	if err := r.start(ctx, files); err != nil {

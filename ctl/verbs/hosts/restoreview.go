@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -180,6 +181,14 @@ func restoredDocument(r *restoration.Restore) output.Document {
 	}}
 }
 
+// redeleteSource returns p's STORE@TARGET in a form that keeps its meaning after later restores have reused the index.
+func redeleteSource(p restoration.Plan) string {
+	if !p.Point.UsesLog || p.Point.History == "" {
+		return p.Pinned()
+	}
+	return p.Store + "@" + archive.InHistory(p.Point.Index, p.Point.History).String()
+}
+
 // restoredNotes returns what is left for the operator to do.
 func restoredNotes(r *restoration.Restore) []string {
 	notes := []string{"backups have resumed"}
@@ -201,7 +210,7 @@ func restoredNotes(r *restoration.Restore) []string {
 	}
 
 	notes = append(notes, "if users were deleted after the target, delete them again before you prune the store; on a host that can read it, run:",
-		"  sudo tidalctl backup redelete "+words.Quote(r.Plan.Pinned()))
+		"  sudo tidalctl backup redelete "+words.Quote(redeleteSource(r.Plan)))
 
 	// The plan has warned of this too, but perhaps in an earlier run, or to another operator.
 	for _, name := range r.Without {
