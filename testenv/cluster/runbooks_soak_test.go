@@ -212,7 +212,11 @@ func (o *operator) start(name, flags string) string {
 	base := ports.Reserve(o.c.t, 2)
 	http := fmt.Sprintf("127.0.0.1:%d", base+1)
 	o.endpoints = append(o.endpoints, "http://"+http)
-	o.c.t.Cleanup(func() { o.run(o.stop(name) + " 2> /dev/null || true") })
+
+	// A member writes to its data directory while it shuts down, so that cannot be removed until it has exited.
+	awaitExit := "while ps -o stat= -p $(cat " + name + ".pid) | grep -q '^ *[^ Z]'; do sleep 0.05; done"
+	o.c.t.Cleanup(func() { o.run("exec 2> /dev/null; " + o.stop(name) + "; " + awaitExit) })
+
 	return fmt.Sprintf("%s serve --config tidal.yaml --name %s --data-dir new-%[2]s %s --advertise-http %s --advertise-grpc 127.0.0.1:%d >> %[2]s.log 2>&1 & echo $! > %[2]s.pid",
 		o.binary, name, flags, http, base+2)
 }
