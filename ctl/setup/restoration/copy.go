@@ -21,7 +21,11 @@ func (r *Restore) copyBackup(ctx context.Context) error {
 		return nil
 	}
 
-	r.Note("copying the backup to " + namesOf(needing))
+	if r.Stopped { // The hosts already have a copy, unless it has been removed since.
+		r.Note("checking the copy of the backup on " + namesOf(needing))
+	} else {
+		r.Note("copying the backup to " + namesOf(needing))
+	}
 	_, err := r.onEach(ctx, needing, Copy, func(request *Request) { request.Identity = r.Identity })
 	failures := failuresIn(err)
 	holders := r.where(func(m bundle.Member) bool {

@@ -219,8 +219,8 @@ func (r *Restore) Repetition() error {
 	return r.reports.checkRepetition(r.Plan)
 }
 
-// Former returns the latest restore that the hosts had when r was prepared, if its cluster has served. The Plan is zero
-// otherwise.
+// Former returns the restore whose cluster r replaces, or the zero Plan if the hosts' latest restore never served. It
+// must be called before Run, which overwrites the hosts' records.
 func (r *Restore) Former() Plan {
 	p := r.reports.latest()
 	if p.ID == r.Plan.ID || !r.reports.hasEnded(p) {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
@@ -327,16 +328,55 @@ func TestRestore_DoesNotStartOverIfTheAbandonedRestoreHasGoneOn(t *testing.T) {
 	}
 }
 
-// tidyingWorld lets the hosts conclude their previous restore just before they are stopped for a new one.
-type tidyingWorld struct {
-	*world
-	previous restoration.Plan
+func TestRestore_NamesTheFinishedRestoreThatItReplaces(t *testing.T) {
+	w := newWorld(t)
+	c := restoration.Cluster{List: list, Members: []bundle.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	options := restoration.Options{Hosts: w, Source: latest, Store: store, Timeout: 1, Note: func(string) {}}
+
+	first, err := restoration.Prepare(t.Context(), c, options)
+	w.check(err)
+	if former := first.Former(); former.ID != "" {
+		t.Errorf("the first restore replaces the restore %s", former.ID)
+	}
+	w.check(first.Run(t.Context(), w))
+
+	options.Again = first.Plan.ID
+	second, err := restoration.Prepare(t.Context(), c, options)
+	w.check(err)
+	if former := second.Former(); former.ID != first.Plan.ID {
+		t.Errorf("the second restore replaces the restore %q, want %s", former.ID, first.Plan.ID)
+	}
 }
 
-func (w tidyingWorld) Do(ctx context.Context, m bundle.Member, step restoration.Step, request restoration.Request) (restoration.Response, error) {
+// The hosts have the winner's plan only after the loser's last look at them.
+func TestRestore_IsOvertakenJustBeforeItsStop(t *testing.T) {
+	w := newWorld(t)
+	overtake := sync.OnceFunc(func() {
+		w.mustRestore(restoration.Options{Source: latest})
+		w.write("N")
+	})
+
+	c := restoration.Cluster{List: list, Members: []bundle.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	hosts := interferingWorld{w, func(bundle.Member) { overtake() }}
+	slow, err := restoration.Prepare(t.Context(), c, restoration.Options{Hosts: hosts, Source: latest, Store: store, Note: func(string) {}})
+	w.check(err)
+
+	err = slow.Run(t.Context(), w)
+	if refused, ok := errors.AsType[*restoration.RefusedError](err); !ok || refused.Code != restoration.CodeOvertaken || slow.Stopped {
+		t.Errorf("got %v, and a stop: %t; want the refusal %s", err, slow.Stopped, restoration.CodeOvertaken)
+	}
+	w.expectData("new1 ABN")
+}
+
+// interferingWorld calls beforeStop just before each host is stopped for a restore.
+type interferingWorld struct {
+	*world
+	beforeStop func(bundle.Member)
+}
+
+func (w interferingWorld) Do(ctx context.Context, m bundle.Member, step restoration.Step, request restoration.Request) (restoration.Response, error) {
 	if step == restoration.Stop {
-		_, err := w.world.Do(ctx, m, restoration.Conclude, restoration.Request{Member: m.Name, Plan: w.previous})
-		w.check(err)
+		w.beforeStop(m)
 	}
 	return w.world.Do(ctx, m, step, request)
 }
@@ -345,9 +385,13 @@ func TestRestore_OutlastsTheCleanupOfThePreviousOne(t *testing.T) {
 	w := newWorld(t)
 	w.killBefore(restoration.Await)
 	previous := w.machines[0].record().Plan
+	concludePrevious := func(m bundle.Member) {
+		_, err := w.Do(t.Context(), m, restoration.Conclude, restoration.Request{Member: m.Name, Plan: previous})
+		w.check(err)
+	}
 
 	c := restoration.Cluster{List: list, Members: []bundle.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
-	options := restoration.Options{Hosts: tidyingWorld{w, previous}, Source: latest, Store: store, Again: previous.ID, Timeout: 1, Note: func(string) {}}
+	options := restoration.Options{Hosts: interferingWorld{w, concludePrevious}, Source: latest, Store: store, Again: previous.ID, Timeout: 1, Note: func(string) {}}
 	r, err := restoration.Prepare(t.Context(), c, options)
 	w.check(err)
 

@@ -50,8 +50,10 @@ func (r *Restore) checkOvertaken(ctx context.Context) error {
 		return nil
 	}
 
-	hasOtherPlans := current.find(func(report Report) bool { return report.PhaseIn(other) == Untouched }) != ""
-	if unread == nil && !hasOtherPlans && !r.Continues && !r.hasEmptiedAny {
+	// A failed Stop may still have taken effect, unless every host turns out to have the other plan.
+	lacksOtherPlan := func(report Report) bool { return report.PhaseIn(other) == Untouched }
+	lostEveryHost := unread == nil && current.find(lacksOtherPlan) == ""
+	if lostEveryHost && !r.Continues && !r.hasEmptiedAny {
 		r.Stopped = false
 	}
 
