@@ -92,7 +92,7 @@ networkPolicy:
   enabled: false
   monitoringNamespace: monitoring   # The namespace that is allowed to reach the metrics port.
 
-quorumWait: 2m         # How long a terminating voter keeps running if the cluster cannot spare it; 0s turns this off.
+quorumWait: 0s         # How long a terminating voter keeps running if the cluster cannot spare it. Use 2m in production.
 
 hooks:                 # Helm hooks that check cluster health and update the membership when you scale.
   enabled: true

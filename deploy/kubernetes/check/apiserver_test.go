@@ -247,9 +247,7 @@ func (c controlPlane) neverSkipsTheHook(t *testing.T) {
 	const namespace = "skips"
 	c.install(t, namespace)
 	skippable := func() int {
-		rendered := c.run(t, "", "helm", "-n", namespace, "upgrade", "tidal", chart, "--dry-run=server")
-		hooks, _, _ := strings.Cut(rendered, "\nMANIFEST:") // The voters' preStop hook has the flag too.
-		return strings.Count(hooks, "--if-resolves")
+		return strings.Count(c.run(t, "", "helm", "-n", namespace, "upgrade", "tidal", chart, "--dry-run=server"), "--if-resolves")
 	}
 	if n := skippable(); n != 2 {
 		t.Errorf("without a ready member, %d hooks can be skipped, want those before an upgrade and a rollback", n)

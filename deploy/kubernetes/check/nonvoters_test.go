@@ -85,12 +85,6 @@ func TestNonVoters_RunLikeTheVoters(t *testing.T) {
 	}
 	want.Containers[0].Args = slices.Insert(args, slices.Index(args, "--seed=http://tidal:9500"), "--non-voter")
 	want.Containers[0].ReadinessProbe.HTTPGet.Path = "/readyz" // They serve reads without a majority.
-
-	// The quorum never depends on a non-voter, so it does not wait before it stops.
-	const quorumWaitSeconds = 120
-	want.Containers[0].Lifecycle = nil
-	*want.TerminationGracePeriodSeconds -= quorumWaitSeconds
-
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the pods of the non-voters are\n%+v\nwant\n%+v", got, want)
 	}

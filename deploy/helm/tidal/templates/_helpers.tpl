@@ -15,7 +15,7 @@
 {{- define "tidal.backupSecret" }}{{ .Values.backup.credentialsSecret | default (printf "%s-backup" (include "tidal.name" .)) }}{{ end }}
 
 {{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
-{{- define "tidal.quorumWait" }}{{ .Values.quorumWait | default "2m" }}{{ end }}
+{{- define "tidal.quorumWait" }}{{ .Values.quorumWait | default "0s" }}{{ end }}
 {{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "4m" }}{{ end }}
 
 {{/* Converts a duration such as 1m30s to seconds. */}}
