@@ -30,8 +30,9 @@ const (
 // Verbs makes the commands below the root.
 type Verbs func(*Factory) []*cobra.Command
 
-// NewRoot returns the whole tree of commands.
+// NewRoot returns the whole tree of commands. A tree runs one command line, because flags keep their values.
 func NewRoot(f *Factory, verbs Verbs) *cobra.Command {
+	var completions flagCompletions
 	root := &cobra.Command{
 		Use:   "tidalctl",
 		Short: "Operate a Tidal cluster",
@@ -53,8 +54,9 @@ this machine:
 				return err
 			}
 			f.warnOfEmptyTargets(cmd)
-			return nil
+			return completions.register(cmd)
 		},
+		PersistentPostRun: completions.release,
 	}
 	root.CompletionOptions.DisableDefaultCmd = true // ctl/verbs has it, with the rules of a verb
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
@@ -73,14 +75,13 @@ this machine:
 	f.addFlags(root.PersistentFlags())
 	completeFlag(root, "output", output.Table, output.Wide, output.JSON, output.YAML, output.Name)
 	completeFlag(root, "color", iostreams.ColorAuto, iostreams.ColorAlways, iostreams.ColorNever)
-	if err := root.RegisterFlagCompletionFunc("context", f.completeContexts); err != nil {
-		panic(err) // the flag is there
-	}
+	CompleteFlag(root, "context", f.completeContexts)
 	root.SetFlagErrorFunc(f.flagError)
 	root.SetHelpFunc(f.help)
 	root.SetHelpCommand(f.newHelpCmd())
 	root.AddCommand(verbs(f)...)
 	root.InitDefaultHelpCmd()
+	completions.collect(root)
 	f.asking = nil
 	for _, cmd := range root.Commands() { // A command that the help does not list can still be suggested.
 		if !slices.Contains(withoutCluster, cmd.Name()) {
@@ -121,9 +122,7 @@ var withoutCluster = []string{"help", "explain", "schema", "completion", "docs",
 
 // completeFlag offers words for the value of a flag that cmd has.
 func completeFlag(cmd *cobra.Command, flag string, words ...cobra.Completion) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-		panic(err) // there is no such flag
-	}
+	CompleteFlag(cmd, flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // completeContexts offers the names of the contexts. A file that cannot be read has none.

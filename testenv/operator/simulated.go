@@ -57,7 +57,6 @@ func NewSimulated(t *testing.T) *Simulated {
 		for name := range s.machines {
 			s.Kill(name)
 		}
-		clear(s.machines) // Cobra keeps every command that has run, and with it this site.
 		pass(time.Minute) // Timers of the libraries run out, because the bubble must end without goroutines.
 	})
 	return s

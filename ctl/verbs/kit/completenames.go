@@ -94,9 +94,7 @@ func FlagWords(cmd *cobra.Command, flag string, values ...cobra.Completion) {
 
 // CompleteFlag registers offer as the completion function for flag. It panics if cmd has no such flag.
 func CompleteFlag(cmd *cobra.Command, flag string, offer cobra.CompletionFunc) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, offer); err != nil {
-		panic(err) // there is no such flag
-	}
+	ctl.CompleteFlag(cmd, flag, offer)
 }
 
 // Offers returns an offer for each element of a list.
