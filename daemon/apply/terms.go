@@ -19,6 +19,7 @@ type documents struct {
 	// Scratch.
 	document text.Document
 	deltas   text.Deltas
+	was, is  []text.Term
 }
 
 type analyzerKey struct {
@@ -117,17 +118,11 @@ func (t *txn) commitTerms() error {
 	all := t.terms.pairs
 	slices.SortFunc(all, func(x, y pair[numbered, indexed]) int { return x.key.compare(y.key) })
 	deltas := &t.m.documents.deltas
-	var was, is []text.Term
 	for i, e := range all {
 		if !bytes.Equal(e.value.was, e.value.is) {
-			var err error
-			if was, err = text.DecodeTerms(was[:0], e.value.was); err != nil {
+			if err := t.m.documents.addChanges(e.key.number, e.value); err != nil {
 				return fmt.Errorf("terms of item number %d: %w", e.key.number, err)
 			}
-			if is, err = text.DecodeTerms(is[:0], e.value.is); err != nil {
-				return err
-			}
-			difference(deltas, e.key.number, was, is)
 			t.key = entity.AppendTermsKey(t.key[:0], e.key.collection, e.key.number)
 			if len(e.value.is) > 0 {
 				t.batch.Set(t.key, e.value.is)
@@ -142,6 +137,22 @@ func (t *txn) commitTerms() error {
 		}
 	}
 	return t.mergePostings()
+}
+
+// addChanges adds the posting changes of one item to d.deltas.
+func (d *documents) addChanges(number uint32, terms indexed) (err error) {
+	if d.was, err = text.DecodeTerms(d.was[:0], terms.was); err != nil {
+		return err
+	}
+	if d.is, err = text.DecodeTerms(d.is[:0], terms.is); err != nil {
+		return err
+	}
+	difference(&d.deltas, number, d.was, d.is)
+
+	// The terms alias their records, which the scratch slices must not keep alive.
+	clear(d.was)
+	clear(d.is)
+	return nil
 }
 
 // mergePostings merges newest postings with older ones: after an index record, if the backlog is full or nothing else is left to do; after other

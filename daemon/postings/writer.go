@@ -159,7 +159,7 @@ type merger struct {
 	records *state.Iter // Terms are merged in order, so one iterator reads their records faster than a lookup for each.
 
 	// Scratch.
-	key, value         []byte
+	key, value, newest []byte
 	old, block, merged []text.Posting
 	changes, late      []text.Change
 }
@@ -246,7 +246,8 @@ func (m *merger) change(c text.Changes) error {
 		}
 		return nil
 	}
-	head.Newest = text.AppendPostings(nil, newest)
+	m.newest = text.AppendPostings(m.newest[:0], newest)
+	head.Newest = m.newest
 	m.value = head.Append(m.value[:0])
 	m.batch.Set(m.key, m.value)
 	return nil

@@ -27,7 +27,8 @@ func (s *Store) NewBatch() *Batch { return &Batch{s: s, writes: buffers.Get().(*
 // buffers has the empty writes of closed batches, of at most bufferBytes each.
 var buffers = sync.Pool{New: func() any { return new(layer.Writes) }}
 
-const bufferBytes = 1 << 20
+// bufferBytes leaves room for a batch that merges postings, which is often a few times the size of the largest request.
+const bufferBytes = 4 << 20
 
 func (b *Batch) add(op layer.Op, key, value []byte) { *b.writes = b.writes.With(op, key, value) }
 
