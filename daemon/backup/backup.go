@@ -411,9 +411,15 @@ func Read(ctx context.Context, s Store, f api.SnapshotFile, w io.Writer) error {
 	return ReadFile(ctx, s, objectName(f.Sum), f, w)
 }
 
+// copyBuffers are shared by all copies, because many files are much smaller than a buffer.
+var copyBuffers = sync.Pool{New: func() any { return new([copyBytes]byte) }}
+
 // copyAll copies r to w in large pieces.
 func copyAll(w io.Writer, r io.Reader) (int64, error) {
-	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, make([]byte, copyBytes))
+	buffer := copyBuffers.Get().(*[copyBytes]byte)
+	defer copyBuffers.Put(buffer)
+
+	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, buffer[:])
 }
 
 // Copy copies a backup to another store. Files that are there already are checked, and copied only if they are damaged.

@@ -63,10 +63,22 @@ type Summer struct{ b []byte }
 //	+-----------+-----+-------+
 func (h *Summer) Pair(key, value []byte) Sum {
 	h.b = binary.LittleEndian.AppendUint32(h.b[:0], uint32(len(key)))
-	h.b = append(append(h.b, key...), value...)
+	h.b = append(h.b, key...)
+
+	if len(value) > largestCopiedValue {
+		hasher := blake3.New()
+		_, _ = hasher.Write(h.b) // A hash never returns an error.
+		_, _ = hasher.Write(value)
+		return DecodeSum(hasher.Sum(nil))
+	}
+
+	h.b = append(h.b, value...)
 	sum := blake3.Sum256(h.b)
 	return DecodeSum(sum[:])
 }
+
+// largestCopiedValue bounds the buffer of a Summer. A smaller value is faster to copy and hash in one call than to stream.
+const largestCopiedValue = 128 << 10
 
 // Digest is the digest of the primary tables of a store. Package entity defines which sum covers which
 // keys, and the version of that definition; digests of different versions cannot be compared.
