@@ -246,6 +246,7 @@ var upkeepSymptoms = []Symptom{
 			"to finish it, rerun its command; to roll it back, add --abandon",
 			"if it was started from another copy of the cluster directory, finish it there; or refresh your copy with tidalctl init NAME --from and run the command without --clients-ready, which takes over or replaces the rotation",
 			"without bundles, remove the old credential from every member's files",
+			"if nobody started a rotation, check the size of the peer key file: every 32 bytes are one key, so 64 hex digits count as two",
 		},
 	},
 	{
