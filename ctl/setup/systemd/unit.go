@@ -170,11 +170,22 @@ func LastWords(ctx context.Context, name string, since time.Time) string {
 	// The journal may still be reading the output of a process that has just exited. If either call fails,
 	// the caller merely has less to show.
 	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run()
-	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=5",
+
+	// Don't pass --lines: together with --since, systemd 252 returns the first lines instead of the last ones.
+	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat",
 		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1000), "_SYSTEMD_UNIT="+name).Output()
+	return endOf(string(out))
+}
+
+// endOf returns the last few lines of a unit's output, joined into one.
+func endOf(output string) string {
+	const maxLines = 5
+
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	lines = lines[max(len(lines)-maxLines, 0):]
 
 	// Log lines before a final error would only distract from it.
-	said := "\n" + strings.TrimSpace(string(out))
+	said := "\n" + strings.Join(lines, "\n")
 	said = said[max(strings.LastIndex(said, "\nerror: "), 0):]
 	return strings.ReplaceAll(said[1:], "\n", "; ")
 }

@@ -47,3 +47,16 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestEndOf_KeepsTheLastLinesOrTheFinalError(t *testing.T) {
+	for output, want := range map[string]string{
+		"":                                "",
+		"1\n2\n3\n4\n5\n6\n7\n":           "3; 4; 5; 6; 7",
+		"1\n2\n3\n4\n5\nerror: a\nhint\n": "error: a; hint",
+		"error: old\n1\n2\n3\n4\n5\n":     "1; 2; 3; 4; 5",
+	} {
+		if got := endOf(output); got != want {
+			t.Errorf("endOf(%q) = %q, want %q", output, got, want)
+		}
+	}
+}
