@@ -3,6 +3,7 @@
 package guides
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -124,6 +125,15 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 
 	o.RunAsRoot("db3", "systemctl stop tidald")
 	o.until(third+" --dry-run && echo accepted", "accepted\n")
+
+	// db2's copy loses its files just as the member starts, so the member fails halfway. The error is that member's own,
+	// not what the previous cluster logged a moment earlier, and a rerun replaces the copy.
+	const dropIn = "/etc/systemd/system/tidald.service.d/damage.conf"
+	const damage = `[Service]\nExecStartPre=+/bin/sh -c "rm -rf /var/lib/tidal/lost+found/tidal.restore-copy/*/objects"\n`
+	o.RunAsRoot("db2", "mkdir -p "+path.Dir(dropIn)+" && printf '"+damage+"' > "+dropIn+" && systemctl daemon-reload")
+	o.refused(third+" --confirm=prod", ctl.ExitPartial, "db2: tidald.service has exited: error: ")
+	o.RunAsRoot("db2", "test -d /var/lib/tidal/groups/0 && rm "+dropIn+" && systemctl daemon-reload")
+
 	o.run(third + " --confirm=prod")
 	o.expectBooks("saved", "followed")
 }

@@ -13,10 +13,17 @@ import (
 // pass it on.
 func (r *Restore) copies(member string) bool { return r.Plan.Votes(member) || member == r.Reader.Name }
 
+// needsCopy reports whether m has yet to read its copy of the backup. Only the member's own response can rule that out,
+// because a member that has failed halfway also has files in its data directory.
+func (r *Restore) needsCopy(m bundle.Member) bool {
+	hasLoaded := r.Phase(m) == Starting && r.Plan.isLoadedIn(r.Report(m).Status)
+	return r.copies(m.Name) && r.Phase(m) < Restored && !hasLoaded
+}
+
 // copyBackup ensures that every voter that has not restored the backup yet has a verified copy on its host. A host
 // that cannot read the store gets its copy from another host.
 func (r *Restore) copyBackup(ctx context.Context) error {
-	needing := slices.DeleteFunc(r.Unstarted(), func(m bundle.Member) bool { return !r.copies(m.Name) })
+	needing := r.where(r.needsCopy)
 	if len(needing) == 0 {
 		return nil
 	}

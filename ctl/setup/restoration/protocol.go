@@ -115,7 +115,12 @@ func (p Plan) Votes(member string) bool {
 // IsRestoredIn reports whether a member is serving p's data. It could instead have rejoined the old cluster or created an
 // empty one, if a wrapper script hides the backup from tidald.
 func (p Plan) IsRestoredIn(s Status) bool {
-	return s.Ready && s.ClusterID != p.Point.ClusterID && s.Index > p.Point.Index
+	return s.Ready && p.isLoadedIn(s)
+}
+
+// isLoadedIn reports whether a member has p's data, even if it is still waiting for a leader.
+func (p Plan) isLoadedIn(s Status) bool {
+	return s.ClusterID != p.Point.ClusterID && s.Index > p.Point.Index
 }
 
 // Record is what a host stores about its latest restore.

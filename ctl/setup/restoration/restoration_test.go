@@ -408,6 +408,21 @@ func TestRestore_ARerunReplacesACopyThatHasDisappeared(t *testing.T) {
 	w.expectData("new1 AB")
 }
 
+// A member creates its directories before it has read the backup, so they do not prove that it can do without its copy.
+func TestRestore_ARerunReplacesTheCopyOfAMemberThatFailedHalfway(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Start)
+
+	a := w.machines[0]
+	_, err := w.Do(t.Context(), a.member, restoration.Start, restoration.Request{Member: "a", Plan: a.record().Plan, Bundle: []byte("bundle")})
+	w.check(err)
+	w.writeFile(filepath.Join(a.Disk.DataDir, "groups", "incomplete"), "")
+	w.check(os.RemoveAll(a.Disk.DataDir + ".restore-copy"))
+
+	w.mustRestore(restoration.Options{Source: latest})
+	w.expectData("new1 AB")
+}
+
 func TestRestore_TheHostsResumeBackupsWithoutTheOperator(t *testing.T) {
 	w := newWorld(t)
 	w.isLoading = true

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
@@ -263,8 +264,9 @@ func (r *Restore) finish(ctx context.Context, files Files) error {
 		}
 	}
 
-	if hosts := r.BackupHosts(); len(hosts) > 0 {
-		r.Note("the cluster is serving; saving its first backup on " + namesOf(hosts))
+	saving := slices.DeleteFunc(r.BackupHosts(), func(m bundle.Member) bool { return r.Report(m).Record.Resumed })
+	if len(saving) > 0 {
+		r.Note("the cluster is serving; saving its first backup on " + namesOf(saving))
 	}
 	_, err := r.onEach(ctx, r.before(Finished), Finish, nil)
 	return err

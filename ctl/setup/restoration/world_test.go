@@ -212,6 +212,7 @@ func (m *machine) Status(context.Context) restoration.Status {
 		s.Ready = false
 	}
 	if !hasData {
+		s.Index = 0
 		s.Awaited = m.awaited()
 	}
 	if strings.HasPrefix(cluster, "new") && m.w.stranger != "" {

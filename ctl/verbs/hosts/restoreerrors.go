@@ -37,7 +37,12 @@ func (o *restoreOptions) explained(err error) error {
 
 	e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
 	if refused.Again != "" {
-		e.Try = []string{"tidalctl status", o.line(refused.Again, o.Without) + "  # only to restore again, as after a new disaster; all writes after the restored point are lost"}
+		purpose := "only to restore again, as after a new disaster"
+		if refused.Code == restoration.CodeUnfinished {
+			purpose = "only to abandon that restore and start over"
+		}
+		again := o.line(refused.Again, o.Without) + "  # " + purpose + "; all writes after the restored point are lost"
+		e.Try = []string{"tidalctl status", again}
 	}
 	if refused.Continue != "" {
 		unfinished := *o
