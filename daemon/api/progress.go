@@ -64,6 +64,8 @@ type Measurements struct {
 	// Reseeds is set while the member is waiting for a reseed. If it became the leader, it would immediately
 	// transfer leadership.
 	Reseeds bool `json:"reseeds,omitempty"`
+	// Quarantined is set while the member votes, but may neither serve nor lead. Earlier versions omit it.
+	Quarantined bool `json:"quarantined,omitempty"`
 	// CatchUp is the member's catch-up progress, if any. Earlier versions omit it.
 	CatchUp *CatchUp `json:"catch_up,omitempty"`
 	// Slow is set if the member's last self-assessment found it slow.

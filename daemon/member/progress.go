@@ -34,16 +34,17 @@ func (m *Member) newMonitor() *progress.Monitor {
 
 // measured returns the replica's measurements and its current leader.
 func (l *Local) measured() (api.Measurements, ident.MemberID) {
-	r := l.Participating()
-	if r == nil {
+	o := l.participating()
+	if o == nil {
 		return api.Measurements{Closed: true}, 0
 	}
 
-	measured := r.Measured()
+	measured := o.Replica.Measured()
+	measured.Quarantined = o.Quarantine != nil
 	if k := l.maintainer(); k != nil {
 		measured.Reseeds = k.ReseedPending()
 	}
-	return measured, r.Status().Leader
+	return measured, o.Replica.Status().Leader
 }
 
 // Monitor returns the monitor that assesses the health of this member and its peers.

@@ -128,6 +128,7 @@ func TestSpareVoters_ReadsTheMeasureOfProgress(t *testing.T) {
 	conf := &pb.ConfState{Voters: []uint64{1, 2, 3}}
 	followers := []consensus.Progress{{ID: 2, Active: true}, {ID: 3, Active: true}}
 	late := api.Measurements{Sync: api.Timing{UsualMS: 1500}}
+	quarantined := api.Measurements{Quarantined: true}
 	for name, c := range map[string]struct {
 		measured map[ident.MemberID]api.Measurements
 		want     int
@@ -135,6 +136,8 @@ func TestSpareVoters_ReadsTheMeasureOfProgress(t *testing.T) {
 		"all are well":                    {nil, 1},
 		"the leader is late":              {map[ident.MemberID]api.Measurements{1: late}, 0},
 		"a follower is late":              {map[ident.MemberID]api.Measurements{3: late}, 0},
+		"a follower is quarantined":       {map[ident.MemberID]api.Measurements{2: quarantined}, 1},
+		"both followers are quarantined":  {map[ident.MemberID]api.Measurements{2: quarantined, 3: quarantined}, 0},
 		"the followers are apart":         {map[ident.MemberID]api.Measurements{2: {Unheard: []string{"3"}}}, 0},
 		"the link of the followers flaps": {map[ident.MemberID]api.Measurements{2: {Links: map[string]api.LinkMeasurements{"3": {Failures: 4}}}}, 0},
 	} {

@@ -110,7 +110,8 @@ func (j *Judgement) LeaderPicture(followers []consensus.Progress) forecast.Pictu
 		m, measured := j.members[id], j.Measured(id)
 		runs := !measured.Closed && (stores(id) || !m.Silent && m.Measured != nil || len(j.links.Of(m.ID)) > 0)
 		p.Members = append(p.Members, forecast.Member{
-			Name: m.ID, ID: m.ID, Voter: m.Voter, Runs: runs, Serves: runs, Stores: stores(id), InTime: !j.Late(id),
+			Name: m.ID, ID: m.ID, Voter: m.Voter, Runs: runs, Stores: stores(id), InTime: !j.Late(id),
+			Quarantined: measured.Quarantined, Serves: runs && !measured.Quarantined,
 			Doubtful: j.Unwell(id) || j.Late(id) || measured.Recovering || measured.Reseeds,
 		})
 
