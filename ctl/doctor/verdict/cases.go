@@ -196,7 +196,14 @@ func refusedLinks(s *situation) *found {
 			names = append(names, caller.Name)
 		}
 	}
-	return among(s.members(func(_ *situation, r api.Region) bool { return slices.Contains(names, r.Name) }))
+
+	isSuspect := func(_ *situation, r api.Region) bool { return slices.Contains(names, r.Name) }
+	if len(s.members(isSuspect)) == 0 {
+		return nil
+	}
+
+	// Even if only the voters are of concern, the key that is wrong may be that of a non-voter at the other end.
+	return among(s.about(s.Regions).members(isSuspect))
 }
 
 // isRefusal reports whether a connection has failed because of a key or a certificate.

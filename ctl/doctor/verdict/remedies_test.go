@@ -142,6 +142,22 @@ func TestNext_NamesTheMemberThatRefusesALink(t *testing.T) {
 	}
 }
 
+// Two members that refuse each other cannot tell which of them has the wrong key.
+func TestNext_NamesBothEndsOfARefusalBetweenAVoterAndANonVoter(t *testing.T) {
+	s := scenes.Status([]string{"a", "b"}, 0)
+	s.Quorum = api.Quorum{Voters: 1, Up: 1, Needed: 1}
+	scenes.Row(&s, "a").Links = []api.Link{{Peer: "b", Failure: "unauthenticated"}}
+	nonVoter := scenes.Row(&s, "b")
+	nonVoter.Role = api.RoleNonVoter
+	nonVoter.Reachable = false
+	nonVoter.Error = &api.RowError{Code: api.RowUnauthenticated}
+	scenes.Because(&s, api.HealthDegraded, api.ReasonUnreachable, "b", "")
+
+	if got := verdict.OfStatus(s).Next; got.Code != "wrong_key" || len(got.Members) != 2 {
+		t.Errorf("%+v, want wrong_key of a and b", got)
+	}
+}
+
 // The leader rebuilds such a shard elsewhere once its holder is removed.
 func TestNext_OffersNoResetOfAShardThatTheLogHas(t *testing.T) {
 	for inLog, want := range map[bool]string{false: "tidalctl shards reset 1", true: "tidalctl members remove b --override=last_copy"} {
