@@ -79,10 +79,13 @@ func (c *conn) wakeAt(t time.Time) *time.Timer {
 func (c *conn) Write(p []byte) (int, error) {
 	c.wake.L.Lock()
 	defer c.wake.L.Unlock()
+
+	c.receive()
+	closeHasArrived := c.peer.closed && !c.stalled() && len(c.underWay) == 0
 	switch {
 	case c.closed:
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: net.ErrClosed}
-	case c.peer.closed && !c.stalled():
+	case closeHasArrived:
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: os.NewSyscallError("write", syscall.EPIPE)}
 	case c.owner.paused: // A paused process could not have written this, and it never resumes.
 		return len(p), nil

@@ -60,3 +60,37 @@ func TestNetwork_CutsOneDirectionOfDialling(t *testing.T) {
 		}
 	})
 }
+
+// As in TCP, a writer cannot learn that its peer has closed before its own reads do. gRPC relies on that, and otherwise
+// retries in a busy loop, which stops the fake clock.
+func TestConn_WritesSucceedUntilTheCloseHasArrived(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		n := New()
+		l, err := n.Process("b").Listen("127.0.0.2:1")
+		check(err)
+		near, err := n.Process("a").Dial(t.Context(), "tcp", "127.0.0.2:1")
+		check(err)
+		far, err := l.Accept()
+		check(err)
+
+		n.SetLink("b", "a", Link{Delay: time.Second})
+		_, err = far.Write([]byte("bye"))
+		check(err)
+		check(far.Close())
+		if _, err := near.Write([]byte("x")); err != nil {
+			t.Errorf("a write before the close has arrived: %v", err)
+		}
+
+		_, err = io.ReadAll(near)
+		check(err)
+		if _, err := near.Write([]byte("x")); !errors.Is(err, syscall.EPIPE) {
+			t.Errorf("a write after the close has arrived: %v", err)
+		}
+	})
+}
