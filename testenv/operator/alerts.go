@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
 const rulesFile = "../../deploy/prometheus/rules.yaml"
@@ -51,13 +52,13 @@ type observation struct {
 	fires map[string]bool   // by check; a check is absent if either result is acceptable
 }
 
-// observe records a scrape that was taken between two statuses. It also records the scrape without the leader, where an alert
-// may miss a problem but must not invent one, and where the missing target has to be reported.
-func (c *cluster) observe(pages map[string]string, before, after kit.Judged) {
+// observe returns the observation of a scrape that was taken between two statuses. It adds the scrape without the leader, where an
+// alert may miss a problem but must not invent one, and where the missing target has to be reported.
+func observe(pages map[string]string, before, after kit.Judged) []observation {
 	fires := map[string]bool{}
 	for _, s := range doctor.Symptoms() {
 		switch {
-		case fails(s, before) && fails(s, after) && broaderChecks[s.Name] == "":
+		case requiresAlert(s, before) && requiresAlert(s, after):
 			fires[s.Name] = true
 		case forbidsAlert(s, before) && forbidsAlert(s, after):
 			fires[s.Name] = false
@@ -66,23 +67,36 @@ func (c *cluster) observe(pages map[string]string, before, after kit.Judged) {
 	// The members do not take these requests for Prometheus scrapes, so the check has nothing to measure.
 	delete(fires, "not_scraped")
 
-	name := fmt.Sprintf("%.1fs", time.Since(c.began).Seconds())
-	c.observed = append(c.observed, observation{name, pages, fires})
+	whole := observation{"all members", pages, fires}
 	if after.Leader == nil || pages[*after.Leader] == "" || !hasFollower(after, pages) {
-		return
+		return []observation{whole}
 	}
 
-	partial := observation{name + " without the leader", maps.Clone(pages), maps.Clone(fires)}
+	partial := observation{"without the leader", maps.Clone(pages), maps.Clone(fires)}
 	delete(partial.pages, *after.Leader)
 	maps.DeleteFunc(partial.fires, func(_ string, fires bool) bool { return fires })
 	if after.Verdict.Healthy {
 		partial.fires["not_scraped"] = true
 	}
-	c.observed = append(c.observed, partial)
+	return []observation{whole, partial}
 }
 
 func fails(s doctor.Symptom, status kit.Judged) bool {
 	return s.Check(doctor.Input{Status: status.Status}).Bad()
+}
+
+// requiresAlert reports whether the status calls for a result of the symptom's alert expression.
+func requiresAlert(s doctor.Symptom, status kit.Judged) bool {
+	if s.Name == "writes_slow" && !slices.ContainsFunc(status.Regions, leadsWithASlowStage) {
+		return false // The check adds up the stages, whereas the alert looks at the leader's slowest one.
+	}
+	return fails(s, status) && broaderChecks[s.Name] == ""
+}
+
+func leadsWithASlowStage(r api.Region) bool {
+	limitMS := float64(doctor.Named("writes_slow").Limit)
+	isSlow := func(stage string) bool { return r.Progress.Of(stage).UsualMS > limitMS }
+	return r.IsLeader && r.Progress != nil && slices.ContainsFunc(api.Stages(), isSlow)
 }
 
 // forbidsAlert reports whether a result of the symptom's alert expression would contradict the status.
@@ -93,6 +107,9 @@ func forbidsAlert(s doctor.Symptom, status kit.Judged) bool {
 	}
 	if (s.Name == "requests_fail" || s.Name == "non_voter_reads") && slices.ContainsFunc(status.Regions, failedLastMinute) {
 		return false // The request alerts become pending a minute before their checks fail.
+	}
+	if s.Name == "unreachable" && len(status.BadLinks) > 0 {
+		return false // The alert includes the links of non-voters, which the status reports but the check leaves out.
 	}
 	return !slices.ContainsFunc(relatedChecks[s.Name], func(name string) bool { return fails(doctor.Named(name), status) })
 }
@@ -106,23 +123,24 @@ func failedLastMinute(r api.Region) bool {
 // unscraped leader from a missing one.
 func hasFollower(s kit.Judged, pages map[string]string) bool {
 	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return pages[r.Name] != "" && r.Reachable && !r.IsLeader && !r.Partitioned && !r.IsUnready()
+		hearsLeader := !r.Partitioned && !forecast.Links(s.BadLinks).Apart(r.Name, *s.Leader)
+		return pages[r.Name] != "" && r.Reachable && !r.IsLeader && hearsLeader && !r.IsUnready()
 	})
 }
 
-// compareAlerts evaluates the shipped rules on all observations in one run of promtool, and fails if an alert disagrees with its
-// check. It ignores the rules' "for" clauses, since the checks have none.
-func (c *cluster) compareAlerts() {
+// compareAlerts evaluates the shipped rules with promtool, and returns how the alerts disagree with their checks, or an empty
+// string if they do not. It ignores the rules' "for" clauses, since the checks have none.
+func (c *cluster) compareAlerts(observed []observation) (disagreement string) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		c.note("promtool is not installed, so the alerts are not compared with their checks")
-		return
+		return ""
 	}
 
 	type object = map[string]any
 	expressions := c.alertExpressions()
 	used := strings.Join(slices.Concat(slices.Collect(maps.Values(expressions))...), " ")
 	var input []object
-	for _, o := range c.observed {
+	for _, o := range observed {
 		for series, value := range o.series(used) {
 			input = append(input, object{"series": series, "values": value})
 		}
@@ -151,8 +169,9 @@ func (c *cluster) compareAlerts() {
 	}
 	output, err := exec.CommandContext(c.t.Context(), "promtool", "test", "rules", c.write("alerts_test.yaml", string(text))).CombinedOutput()
 	if err != nil {
-		c.fail("alerts disagree with their checks at the times in the job labels: %v\n%s", err, output)
+		return fmt.Sprintf("alerts disagree with their checks: %v\n%s", err, output)
 	}
+	return ""
 }
 
 // alertExpressions returns the expressions of the shipped rules by alert name.

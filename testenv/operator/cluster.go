@@ -79,7 +79,6 @@ type cluster struct {
 	traffic     traffic
 	ledger      ledger
 	id          string
-	observed    []observation // for compareAlerts
 
 	twoClusters bool // the incident has created a second one
 	rotated     bool // the incident has begun a rotation of the peer key

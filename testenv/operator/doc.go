@@ -12,8 +12,8 @@
 //   - Do exactly what `next` recommends. For advice of kind "outside", perform the manual repair, and fail if
 //     the named members do not have that fault. Also fail if waiting does not help within the stated time.
 //
-// After the incident, promtool evaluates the alerts' expressions on the metrics of each step, and the results must agree with
-// doctor's checks.
+// At each step, promtool also evaluates the alerts' expressions on the members' metrics. The results must agree with doctor's
+// checks before an alert would fire.
 //
 // The incident is resolved if the cluster is healthy within mostSteps and still has every acknowledged write,
 // except those that a command warned would be lost.

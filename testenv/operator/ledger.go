@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -181,7 +182,11 @@ func (l *ledger) lacksOldWrite(m *machine, age time.Duration) bool {
 // readFailure reads through a member that claims to serve, and returns what is wrong; empty if nothing is.
 func (l *ledger) readFailure(m *machine, s kit.Judged) string {
 	for _, it := range l.newest(replicated, 0, 1) {
-		if status := l.c.get(m, it.path()+"&consistency=linearizable").status; status != http.StatusOK {
+		status := l.c.get(m, it.path()+"&consistency=linearizable").status
+
+		// A read has less time than a write, and the probe must keep passing while writes are merely slow.
+		mayTimeOut := status == http.StatusServiceUnavailable && fails(doctor.Named("writes_slow"), s)
+		if status != http.StatusOK && !mayTimeOut {
 			return fmt.Sprintf("gives %d for a linearizable read of %s", status, it.id)
 		}
 	}

@@ -197,7 +197,13 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		handover = 3 * p.World.farthest() // A write is refused by it, and waits for the election.
 	}
 
-	for _, w := range p.traffic.since(began.Add(recoveryGoal)) {
+	// Packet loss between regions takes longer to detect, as docs/reference/limits.md says.
+	recovery := recoveryGoal
+	if p.in.has(Lossy) && p.World.farthest() > 0 {
+		recovery = namingGoal
+	}
+
+	for _, w := range p.traffic.since(began.Add(recovery)) {
 		if late := w.took > p.normalWriteTime()+handover; w.through != sick && (late || !w.acknowledged) {
 			p.fail("%s after the fault, a write through %s took %s (acknowledged: %t)", w.began.Sub(began), w.through.name, w.took, w.acknowledged)
 		}

@@ -22,6 +22,19 @@ const (
 // checkMetrics checks that the alerts would page if the verdict calls for it, and not in a healthy cluster. An alert has to hold
 // for a while, so a disagreement counts only if it lasts.
 func (c *cluster) checkMetrics() {
+	c.expectAgreement(5*time.Second, time.Second, func(pages map[string]string, _, after kit.Judged) string {
+		return compareMetrics(highestValues(pages), after)
+	})
+
+	// Apart from TidalNoLeader, the alerts that these faults raise are pending for at least twice as long.
+	c.expectAgreement(30*time.Second, 3*time.Second, func(pages map[string]string, before, after kit.Judged) string {
+		return c.compareAlerts(observe(pages, before, after))
+	})
+}
+
+// expectAgreement scrapes the members between two statuses at intervals, and fails if compare finds a disagreement every time
+// until limit has passed.
+func (c *cluster) expectAgreement(limit, interval time.Duration, compare func(pages map[string]string, before, after kit.Judged) string) {
 	var disagreement string
 	agrees := func() bool {
 		before := c.status()
@@ -29,12 +42,11 @@ func (c *cluster) checkMetrics() {
 		after := c.status()
 		disagreement = ""
 		if sameVerdict(before, after) {
-			disagreement = compareMetrics(highestValues(pages), after)
-			c.observe(pages, before, after)
+			disagreement = compare(pages, before, after)
 		}
 		return disagreement == ""
 	}
-	if !within(5*time.Second, time.Second, agrees) {
+	if !within(limit, interval, agrees) {
 		c.fail("%s", disagreement)
 	}
 }

@@ -62,7 +62,6 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 				continue
 			}
 			c.checkCured(s)
-			c.compareAlerts()
 			return codes
 		}
 		next := c.adviceOf(s)

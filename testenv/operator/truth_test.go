@@ -139,6 +139,7 @@ func (tr *truth) rules() []rule {
 		}},
 		{`^has a full disk`, ownFault(DiskFull)},
 		{`^is (slow|stuck): .*(sync|disk)`, ownFault(slowing...)},
+		{`^is (slow|stuck): applying`, ownFault(slowing...)}, // An entry is applied only after its sync.
 		{`^is (slow|stuck): .*(replicat|forward)`, ownFault()},
 		{`^is more than 5 s behind the leader`, ownFault()},
 		{`^has a bad link with (.*)`, func(c claim) bool {
