@@ -50,9 +50,9 @@ func Recover(roster Roster, conf *pb.ConfState, r Recovery) ([]*pb.ConfChangeV2,
 	}
 	if !slices.Contains(voters, uint64(r.Survivor)) || len(r.GivesUp) == 0 {
 		n := next()
-		survivor, _ := n.Member(r.Survivor)
-		survivor.Role, survivor.HoldShards = RoleVoter, false
-		n.set(survivor)
+		if err := r.promoteSurvivor(&n); err != nil {
+			return nil, err
+		}
 		add(n, pb.ConfChangeAddNode, r.Survivor)
 	}
 	for _, id := range r.GivesUp {
@@ -71,11 +71,49 @@ func Recover(roster Roster, conf *pb.ConfState, r Recovery) ([]*pb.ConfChangeV2,
 	for _, id := range r.GivesUp {
 		last.remove(id, Tombstone{RemovedAt: r.At})
 	}
-	if err := last.validate(); err != nil {
-		return nil, fmt.Errorf("the roster after the recovery: %w", err)
-	}
 	changes[len(changes)-1].Context = last.Encode()
+
+	if err := validateChanges(changes); err != nil {
+		return nil, err
+	}
 	return changes, nil
+}
+
+// promoteSurvivor makes the survivor a voter in roster. During a replacement, another voter may have its name. That one
+// is marked as leaving until a later change removes it.
+func (r Recovery) promoteSurvivor(roster *Roster) error {
+	survivor, _ := roster.Member(r.Survivor)
+	for _, m := range roster.Members {
+		if m.ID == survivor.ID || m.Name != survivor.Name || m.Role != RoleVoter {
+			continue
+		}
+		if !slices.Contains(r.GivesUp, m.ID) {
+			return fmt.Errorf("the survivor and member %s are both named %q, because one was replacing the other; "+
+				"to recover without member %[1]s, stop it permanently and make a new plan", m.ID, m.Name)
+		}
+
+		m.Role = RoleLeaving
+		roster.set(m)
+	}
+
+	survivor.Role = RoleVoter
+	survivor.HoldShards = false
+	roster.set(survivor)
+	return nil
+}
+
+// validateChanges checks the roster of every change. A recovery commits them without a vote, so an invalid one would stop
+// the survivor from applying its log for good.
+func validateChanges(changes []*pb.ConfChangeV2) error {
+	for i, c := range changes {
+		if len(c.GetContext()) == 0 {
+			continue
+		}
+		if _, err := DecodeRoster(c.GetContext()); err != nil {
+			return fmt.Errorf("change %d of the recovery: %w", i+1, err)
+		}
+	}
+	return nil
 }
 
 // check reports whether r can be carried out on roster.

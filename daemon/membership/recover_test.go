@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,5 +58,76 @@ func TestRecover_RaisesTheHistoryFirst(t *testing.T) {
 	}
 	if len(changes) != 2 || changes[0].Changes[0].GetType() != pb.ConfChangeRemoveNode {
 		t.Errorf("changes = %v", changes)
+	}
+}
+
+// replacing returns a cluster of three voters in which member 4 is replacing member 1, under the same name. If isJoint is
+// set, the two are just swapping their votes.
+func replacing(isJoint bool) (Roster, *pb.ConfState) {
+	roster := testGenesis().Roster()
+	successor := roster.Members[0]
+	successor.ID = 4
+	successor.Incarnation = ident.Incarnation{44}
+	successor.Role = RoleLearner
+	conf := &pb.ConfState{Voters: []uint64{1, 2, 3}, Learners: []uint64{4}}
+
+	if isJoint {
+		roster.Members[0].Role = RoleLeaving
+		successor.Role = RoleVoter
+		conf = &pb.ConfState{Voters: []uint64{2, 3, 4}, VotersOutgoing: []uint64{1, 2, 3}}
+	}
+
+	roster.Members = append(roster.Members, successor)
+	roster.NextID = 5
+	return roster, conf
+}
+
+// The changes are committed without a vote, so the survivor could never get past one that it cannot apply.
+func TestRecover_DuringAReplacementGivesValidRostersOrRefuses(t *testing.T) {
+	t.Parallel()
+	for _, isJoint := range []bool{false, true} {
+		for survivor := ident.MemberID(1); survivor <= 4; survivor++ {
+			for lost := range 1 << 4 {
+				var givesUp []ident.MemberID
+				for id := ident.MemberID(1); id <= 4; id++ {
+					if id != survivor && lost&(1<<(id-1)) != 0 {
+						givesUp = append(givesUp, id)
+					}
+				}
+				checkRecoveryDuringReplacement(t, isJoint, survivor, givesUp)
+			}
+		}
+	}
+}
+
+func checkRecoveryDuringReplacement(t *testing.T, isJoint bool, survivor ident.MemberID, givesUp []ident.MemberID) {
+	t.Helper()
+	name := fmt.Sprintf("joint %t, survivor %s, giving up %v", isJoint, survivor, givesUp)
+	roster, conf := replacing(isJoint)
+	changes, err := Recover(roster, conf, Recovery{Survivor: survivor, GivesUp: givesUp, History: ident.History{Epoch: 1, Nonce: 9}})
+
+	// Only one of the two may vote afterwards, and a member that is kept does not lose its vote.
+	withoutVote, withVote := ident.MemberID(4), ident.MemberID(1)
+	if isJoint {
+		withoutVote, withVote = 1, 4
+	}
+	if survivor == withoutVote && !slices.Contains(givesUp, withVote) {
+		if err == nil || !strings.Contains(err.Error(), "stop it permanently") {
+			t.Errorf("%s: Recover = %v, want a refusal", name, err)
+		}
+		return
+	}
+
+	onlyLeavingIsLost := isJoint && slices.Equal(givesUp, []ident.MemberID{1})
+	if err != nil && !onlyLeavingIsLost {
+		t.Errorf("%s: %v", name, err)
+	}
+	for i, c := range changes {
+		if len(c.GetContext()) == 0 {
+			continue
+		}
+		if _, err := DecodeRoster(c.GetContext()); err != nil {
+			t.Errorf("%s: change %d: %v", name, i, err)
+		}
 	}
 }

@@ -47,6 +47,7 @@ var reported = map[string]struct {
 	"HangingOnlyVoter":       {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{DiskHangs, 0}}}, "disk_hangs"},
 	"RestartWithTheOldKey":   {Incident{Voters: 3, Faults: []Fault{{MissedRotation, 2}, {Killed, 2}}}, "wrong_key"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
+	"RecoveryFromALearner":   {Incident{Voters: 3, Faults: []Fault{{DiskLost, 0}, {DirectoryDeleted, 1}}}, "majority_lost"},
 	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "overdue"},
 }
 
