@@ -111,6 +111,9 @@ func forbidsAlert(s doctor.Symptom, status kit.Judged) bool {
 	if s.Name == "unreachable" && len(status.BadLinks) > 0 {
 		return false // The alert includes the links of non-voters, which the status reports but the check leaves out.
 	}
+	if s.Name == "unreachable" && status.Health.Has(api.ReasonEmpty) {
+		return false // A process with an empty disk responds to the status, but cannot connect as the member.
+	}
 	return !slices.ContainsFunc(relatedChecks[s.Name], func(name string) bool { return fails(doctor.Named(name), status) })
 }
 

@@ -43,7 +43,7 @@ func TestGoal_ALeaderWithVeryLongRoundTripsHandsOver(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
 		sick := c.machines[0]
-		c.setLinks(sick, simnet.Link{Delay: 400 * time.Millisecond})
+		c.setLinks(sick, simnet.Link{Delay: 600 * time.Millisecond})
 		c.traffic.start(lightTraffic)
 		pass(namingGoal)
 
