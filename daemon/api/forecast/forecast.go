@@ -94,6 +94,11 @@ func (s settled) reseedWait() string {
 	if len(lagging) > 0 {
 		return "the reseed may wait until " + lagging[0].Name + " has caught up"
 	}
+
+	// Heartbeats pass a link that drops large packets, and the leader goes by those.
+	if slices.ContainsFunc(s.Links, func(l api.BadLink) bool { return l.DropsLarge }) {
+		return "the reseed may wait until the links are repaired, or pause writes while it installs"
+	}
 	return "the reseed waits until another voter is back"
 }
 

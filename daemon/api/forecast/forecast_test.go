@@ -85,6 +85,7 @@ func TestOf(t *testing.T) {
 		"a reseed of a voter that is needed":       {cluster(3, down("a", "c"), slow("b", "c")), Reseed("b"), "a leads", "a needs b for its majority"},
 		"a reseed beside a voter that lags":        {withLagging(cluster(3), 2), Reseed("b"), "the reseed may wait until c has caught up", ""},
 		"a reseed beside a dead voter":             {withStopped(cluster(3), "c"), Reseed("b"), "the reseed waits until another voter is back", ""},
+		"a reseed beside a narrow link":            {cluster(3, narrow("a", "c"), narrow("b", "c")), Reseed("b"), "the reseed may wait until the links are repaired", "a needs b"},
 		"a reseed of the best leader":              {cluster(3, closed("b", "c")), Reseed("a"), "a leads; 3 of 3 accept writes", ""},
 		"a demotion of the leader":                 {apart, Demotion("a", false), "b and c have no majority; writes stop", "b and c have no majority"},
 		"a removal of a follower":                  {apart, Removal("c", ""), "a leads; 2 of 2 accept writes; can lose 0", ""},
