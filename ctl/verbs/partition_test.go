@@ -146,6 +146,10 @@ func TestPartition_Outcomes(t *testing.T) {
 			answerJSON(t, w, http.StatusOK, api.Partitioned{ID: req.OperationID, Acked: []string{"us-west"}, Failed: []string{"ap-south"}, Checks: []api.Check{}, ExpiresAt: new(time.Now()),
 				Errors: []api.MemberError{{Member: "ap-south", Code: api.CodeMemberUnreached, Detail: "refused", Effect: api.EffectNone}}})
 		}}, "partition --split us-west/ap-south --for 20s --confirm=us-west/ap-south", 3, "not on ap-south: member_unreachable: refused", nil},
+		{"unconfirmed", &faulty{partition: func(w http.ResponseWriter, req api.PartitionRequest) {
+			lost := api.MemberError{Member: "us-west", Code: api.CodeOutcomeUnknown, Detail: "timeout", Effect: api.EffectUnknown}
+			answerJSON(t, w, http.StatusOK, api.Partitioned{ID: req.OperationID, Failed: []string{"us-west"}, ExpiresAt: new(time.Now()), Errors: []api.MemberError{lost}})
+		}}, "partition --isolate us-west --for 20s --confirm=us-west", 3, "but it may be active until", nil},
 		{"a dry run that would be refused", &faulty{partition: func(w http.ResponseWriter, req api.PartitionRequest) {
 			answerJSON(t, w, http.StatusOK, api.Partitioned{DryRun: true, Checks: []api.Check{{Code: "takes"}}})
 		}}, "partition --isolate us-west --for 20s --dry-run", 6, "nothing changed", nil},

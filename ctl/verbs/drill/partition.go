@@ -231,9 +231,12 @@ type partitionedAnswer struct {
 func partitionedDocument(p api.Partitioned, source client.Source, s *api.Status) output.Document {
 	return output.Document{Kind: "partition", Value: partitionedAnswer{p, kit.SeenBy(source, s)}, Names: []string{p.ID}, View: func(bool) output.View {
 		v := kit.Head(s)
-		if p.DryRun {
+		switch {
+		case p.DryRun:
 			v.Notes = append(v.Notes, kit.DryRunNotes("change", p.OK, p.Forecast, p.Checks)...)
-		} else {
+		case len(p.Acked) == 0:
+			v.Notes = append(v.Notes, fmt.Sprintf("no member has confirmed fault %s, but it may be active until %s; to end it: tidalctl heal %[1]s", p.ID, clock(p.ExpiresAt)))
+		default:
 			v.Notes = append(v.Notes, fmt.Sprintf("fault %s is active on %s until %s; to end it: tidalctl heal %s", p.ID, words.Or(strings.Join(p.Acked, ", ")), clock(p.ExpiresAt), p.ID))
 		}
 		if s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Reachable && r.Partitioned }) {

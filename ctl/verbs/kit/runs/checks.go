@@ -46,7 +46,11 @@ func Warnings(checks ...api.Check) (lines []string) {
 func NotTaken(errs []api.MemberError) []string {
 	var lines []string
 	for _, e := range errs {
-		lines = append(lines, fmt.Sprintf("not on %s: %s: %s", e.Member, e.Code, e.Detail))
+		line := fmt.Sprintf("not on %s: %s: %s", e.Member, e.Code, e.Detail)
+		if e.Effect == api.EffectUnknown {
+			line = "perhaps " + line
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }
