@@ -80,12 +80,15 @@ func (c *conn) Write(p []byte) (int, error) {
 	c.wake.L.Lock()
 	defer c.wake.L.Unlock()
 
-	c.receive()
-	closeHasArrived := c.peer.closed && !c.stalled() && len(c.underWay) == 0
+	peerIsGone := c.peer.closed && !c.stalled()
+	if peerIsGone {
+		c.provokeReset()
+	}
+
 	switch {
 	case c.closed:
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: net.ErrClosed}
-	case closeHasArrived:
+	case peerIsGone && len(c.underWay) == 0:
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: os.NewSyscallError("write", syscall.EPIPE)}
 	case c.owner.paused: // A paused process could not have written this, and it never resumes.
 		return len(p), nil
@@ -105,6 +108,21 @@ func (c *conn) Write(p []byte) (int, error) {
 	}
 	c.send(link, bytes.Clone(p))
 	return len(p), nil
+}
+
+// provokeReset drops the packets that cannot arrive before the RST with which a closed peer answers a write. The RST is
+// small, so it also passes a link on which the stream is stuck.
+func (c *conn) provokeReset() {
+	links := c.owner.net.links
+	near, far := c.owner.machine, c.peer.owner.machine
+	roundTrip := links[[2]string{near, far}].Delay + links[[2]string{far, near}].Delay
+	resetAt := time.Now().Add(roundTrip)
+
+	c.receive()
+	if late := slices.IndexFunc(c.underWay, func(p packet) bool { return p.arrival.After(resetAt) }); late >= 0 {
+		c.underWay = c.underWay[:late]
+		c.wake.Broadcast()
+	}
 }
 
 // send splits data into packets and queues them on link, behind this end's earlier writes.
