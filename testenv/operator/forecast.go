@@ -37,10 +37,11 @@ func (p *linkPlay) checkForecast() {
 	}
 	_ = json.NewDecoder(strings.NewReader(output)).Decode(&dry) // A dry run that has failed prints no forecast.
 
+	term := p.scrape()[replicaTerm]
 	exit, said := p.tidalctl(args...)
 	p.note("tidalctl %s exits with %d, and its dry run with %d: %q", strings.Join(args, " "), exit, dryExit, viewmodel.Forecast(dry.Forecast))
 	if exit == ctl.ExitRefused {
-		p.checkUnchanged(before, said)
+		p.checkUnchanged(before, term, said)
 	}
 	if p.unsteady() {
 		return
@@ -55,12 +56,18 @@ func (p *linkPlay) checkForecast() {
 		if exit != ctl.ExitTimeout && exit != ctl.ExitOK {
 			p.fail("the forecast says %q, and the command exits with %d:\n%s", dry.Forecast.After.Text, exit, said)
 		}
+	case dryExit == ctl.ExitRefused && !(result{output: output}).check(api.CheckTakes).OK:
+		// The dry run got no response from the member to isolate. The command may reach it through another endpoint, or
+		// lose only the response.
+		if !slices.Contains([]int{ctl.ExitOK, ctl.ExitPartial, ctl.ExitRefused}, exit) {
+			p.fail("the member does not respond to the dry run, and the command exits with %d:\n%s", exit, said)
+		}
 	case exit != dryExit:
 		p.fail("the dry run exits with %d, and the command with %d:\n%s\n%s", dryExit, exit, output, said)
 	case exit == ctl.ExitRefused:
 		p.checkOutlook(dry.Forecast, func(f *api.Forecast) api.Outlook { return f.Now }, settleTime)
 	case exit != ctl.ExitOK: // The member that has got the command cannot reach the one that has to run it.
-		p.checkUnchanged(before, said)
+		p.checkUnchanged(before, term, said)
 	case dry.Forecast == nil && (args[0] != "promote" || target.name != *before.Leader):
 		p.fail("the dry run has no forecast:\n%s", output)
 	default:
@@ -88,21 +95,23 @@ func (p *linkPlay) settled() kit.Judged {
 	return s
 }
 
-// checkUnchanged fails if a command that says that nothing has changed has moved the leadership, or changed a role.
-func (p *linkPlay) checkUnchanged(before kit.Judged, said string) {
-	shape := func(s kit.Judged) (text string) {
+// checkUnchanged fails if a command that says that nothing has changed has moved the leadership, or changed a role. term
+// is the highest one on any member just before the command; a status could come from a deposed leader.
+func (p *linkPlay) checkUnchanged(before kit.Judged, term int, said string) {
+	shape := func(s kit.Judged, term int) (text string) {
 		for _, r := range s.Regions {
 			text += fmt.Sprint(r.Name, " is a ", r.Role, "; ")
 		}
 		if !p.in.has(Flapping) { // Its failures cause elections.
-			text += fmt.Sprint("term ", s.Term)
+			text += fmt.Sprint("term ", term)
 		}
 		return text
 	}
 
 	pass(time.Second)
-	if after := p.status(); shape(after) != shape(before) {
-		p.fail("the command has failed, and has changed the cluster from %s to %s:\n%s", shape(before), shape(after), said)
+	was := shape(before, term)
+	if is := shape(p.status(), p.scrape()[replicaTerm]); is != was {
+		p.fail("the command has failed, and has changed the cluster from %s to %s:\n%s", was, is, said)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
@@ -265,9 +266,23 @@ func (p *linkPlay) checkBlame() {
 	betweenVoters := !slices.ContainsFunc(p.in.Links, func(f LinkFault) bool { return max(f.From, f.To) >= p.Voters })
 	allRespond := !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return !r.Reachable })
 	plain := betweenVoters && allRespond && s.Leader != nil && !p.in.has(Slow, Lossy)
-	if want := p.culprits(p.in.Links); plain && !slices.Equal(named, want) && !p.repairsFlappingFirst(s, named) {
+	if want := p.culprits(p.evidentFaults(s)); plain && !slices.Equal(named, want) && !p.repairsFlappingFirst(s, named) {
 		p.fail("next is %+v, and should name %v", s.Next, want)
 	}
+}
+
+// evidentFaults returns the faults on which the advice has to be based. If some links are broken for good, a flapping
+// one counts only once the status has noticed it, because a single direction can fail between two messages.
+func (p *linkPlay) evidentFaults(s kit.Judged) []LinkFault {
+	isUnnoticed := func(f LinkFault) bool {
+		between := forecast.Links(s.BadLinks).Of(p.machines[f.From].name).Of(p.machines[f.To].name)
+		return f.State == Flapping && len(between) == 0
+	}
+
+	if evident := slices.DeleteFunc(slices.Clone(p.in.Links), isUnnoticed); len(evident) > 0 {
+		return evident
+	}
+	return p.in.Links
 }
 
 // repairsFlappingFirst reports whether the advice names the members with flapping links while the status

@@ -19,6 +19,9 @@ const (
 	shardUnavailable = "tidal_shard_unavailable"
 )
 
+// replicaTerm is the metric with a member's Raft term.
+const replicaTerm = "tidal_replica_term"
+
 // checkMetrics checks that the alerts would page if the verdict calls for it, and not in a healthy cluster. An alert has to hold
 // for a while, so a disagreement counts only if it lasts.
 func (c *cluster) checkMetrics() {
