@@ -41,6 +41,7 @@ var relatedChecks = map[string][]string{
 	"stuck_member":      {"slow_member", "unreachable"},
 	"slow_member":       {"stuck_member", "unreachable"},
 	"writes_slow":       {"stuck_member"},
+	"behind":            {"non_voter_reads"},
 	"shard_short":       {"unreachable"},
 	"shard_unavailable": {"no_leader", "not_scraped"}, // Only the leader counts shards.
 }
@@ -108,13 +109,21 @@ func forbidsAlert(s doctor.Symptom, status kit.Judged) bool {
 	if (s.Name == "requests_fail" || s.Name == "non_voter_reads") && slices.ContainsFunc(status.Regions, failedLastMinute) {
 		return false // The request alerts become pending a minute before their checks fail.
 	}
-	if s.Name == "unreachable" && len(status.BadLinks) > 0 {
-		return false // The alert includes the links of non-voters, which the status reports but the check leaves out.
+	if s.Name == "unreachable" && (len(status.BadLinks) > 0 || slices.ContainsFunc(status.Regions, lacksConnection)) {
+		return false // The alert is about all connections, including those of non-voters, which the check leaves out.
 	}
-	if s.Name == "unreachable" && status.Health.Has(api.ReasonEmpty) {
-		return false // A process with an empty disk responds to the status, but cannot connect as the member.
+	if (s.Name == "slow_member" || s.Name == "stuck_member") && slices.ContainsFunc(status.Regions, isUnwell) {
+		return false // The check leaves out a member whose delay has another explanation, such as a quarantine.
 	}
 	return !slices.ContainsFunc(relatedChecks[s.Name], func(name string) bool { return fails(doctor.Named(name), status) })
+}
+
+func lacksConnection(r api.Region) bool {
+	return slices.ContainsFunc(r.Links, func(l api.Link) bool { return !l.Up })
+}
+
+func isUnwell(r api.Region) bool {
+	return r.Progress != nil && r.Progress.Condition != api.ConditionWell
 }
 
 // failedLastMinute reports whether requests to the member failed in the minute before the current one.

@@ -210,13 +210,23 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	for _, name := range victims {
 		c.kill(c.named(name))
 	}
-	if !within(settleTime, time.Second, func() bool { return c.ledger.write(replicated) && c.ledger.shardsServe() }) {
+	works := within(settleTime, time.Second, func() bool { return c.ledger.write(replicated) && c.ledger.shardsServe() })
+	if !works && !c.deletionStruckSince(s) {
 		c.fail("the verdict says can lose %d, and without %v writes or shards have stopped", s.Verdict.CanLose, victims)
 	}
 	for _, name := range victims {
 		c.mustStart(c.named(name))
 	}
 	c.settle()
+}
+
+// deletionStruckSince reports whether a member has been quarantined since s because its directory was deleted. It works with
+// its open files until it needs a new one, so no verdict can foresee that.
+func (c *cluster) deletionStruckSince(s kit.Judged) bool {
+	return slices.ContainsFunc(c.status().Regions, func(now api.Region) bool {
+		wasSound := slices.ContainsFunc(s.Regions, func(was api.Region) bool { return was.ID == now.ID && was.Quarantine == nil })
+		return wasSound && now.Quarantine != nil && c.named(now.Name).deleted
+	})
 }
 
 // checkCured checks a cluster that the verdict calls healthy.
