@@ -101,6 +101,7 @@ func (l *loop) run() {
 		}
 		l.turn()
 		l.meters.follow(l.status.Load(), l.reported, l.reported+uint64(len(l.unsynced)))
+		l.meters.followSyncs(l.synced.Load())
 	}
 }
 

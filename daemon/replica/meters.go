@@ -30,6 +30,9 @@ type meters struct {
 	tick, sync, apply progress.Meter
 	acks              map[ident.MemberID]*ackMeter // one per peer; only on the leader
 
+	synced   uint64        // the number of frames up to the last real sync
+	syncedAt time.Duration // when that number last changed, relative to started
+
 	log sizedLog // nil if the log cannot measure itself
 }
 
@@ -85,6 +88,14 @@ func (m *meters) follow(s *Status, durable, frames uint64) {
 	}
 }
 
+// followSyncs records when the disk last synced. synced counts the frames up to the last one that needed that.
+func (m *meters) followSyncs(synced uint64) {
+	if synced != m.synced {
+		m.synced = synced
+		m.syncedAt = time.Since(m.started)
+	}
+}
+
 func (m *meters) followAcks(now time.Duration, p consensus.Progress, last uint64) {
 	ack := m.acks[p.ID]
 	if ack == nil {
@@ -118,6 +129,11 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 	r := &reading{at: time.Now()}
 	r.BytesPerSecond = float64(slices.Max(m.recentBytes[:]))
 	r.Tick, r.Sync, r.Apply = m.tick.Timing(now), m.sync.Timing(now), m.apply.Timing(now)
+
+	// Frames that need no sync are quick on any disk, so they alone must not look like a recovery.
+	if now-m.syncedAt > progress.Window {
+		r.Sync.LeastMS = 0
+	}
 
 	maps.DeleteFunc(m.acks, func(id ident.MemberID, _ *ackMeter) bool { return s.ProgressOf(id).ID == 0 })
 	if len(s.Progress) > 0 {

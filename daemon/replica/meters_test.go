@@ -86,3 +86,26 @@ func TestMeters_TimeOnlyTheNonVotersThatAreBehind(t *testing.T) {
 		}
 	})
 }
+
+// A member without a leader appends only frames that need no sync. They say nothing about its disk.
+func TestMeters_ReportDiskWorkOnlyAfterARealSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMeters()
+		s := &Status{}
+		time.Sleep(time.Minute)
+
+		appendFrame := func(frame, synced uint64) (leastMS float64) {
+			m.follow(s, frame-1, frame)
+			time.Sleep(time.Millisecond)
+			m.follow(s, frame, frame)
+			m.followSyncs(synced)
+			return m.read(s, time.Second, 0).Sync.LeastMS
+		}
+		if got := appendFrame(1, 0); got != 0 {
+			t.Errorf("after a frame without a sync, the fastest one took %g ms", got)
+		}
+		if got := appendFrame(2, 2); got != 1 {
+			t.Errorf("after a sync of 1 ms, the fastest one took %g ms", got)
+		}
+	})
+}

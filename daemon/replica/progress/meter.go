@@ -16,6 +16,9 @@ import (
 // window is the length of a Meter's sliding window, in seconds.
 const window = 10
 
+// Window is how long a Meter remembers a piece of work.
+const Window = window * time.Second
+
 // Meter measures one stage's latency over a sliding window. It does not allocate, and is not safe for
 // concurrent use. Timestamps must be non-negative readings of a monotonic clock with any origin. The zero
 // value is ready to use.
