@@ -142,6 +142,13 @@ func silent(s *situation, r api.Region) bool {
 // empty reports whether r is in the roster but is running with a new, empty disk.
 func empty(s *situation, r api.Region) bool { return because(api.ReasonEmpty)(s, r) }
 
+// admissionSettles reports whether r's replacement is already in the roster, and waits for the voters to apply that change.
+// Replacing r again would not help.
+func admissionSettles(s *situation, r api.Region) bool {
+	isReplacement := func(other api.Region) bool { return other.Name == r.Name && other.Role == api.RoleLearner }
+	return s.Settling != nil && slices.ContainsFunc(s.Regions, isReplacement)
+}
+
 // lost reports whether a member can vote again only with data from a leader.
 func lost(s *situation, r api.Region) bool {
 	q := r.Quarantine
