@@ -40,7 +40,7 @@ var relatedChecks = map[string][]string{
 	"keeps_failing":     {"restarts_often", "non_voter_reads"},
 	"stuck_member":      {"slow_member", "unreachable"},
 	"slow_member":       {"stuck_member", "unreachable"},
-	"writes_slow":       {"stuck_member"},
+	"writes_slow":       {"stuck_member", "slow_member"},
 	"behind":            {"non_voter_reads"},
 	"shard_short":       {"unreachable"},
 	"shard_unavailable": {"no_leader", "not_scraped"}, // Only the leader counts shards.

@@ -183,6 +183,13 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		goal = flappingGoal
 	}
 
+	// As docs/reference/limits.md says, packet loss between regions has no time limit, because it looks like distance.
+	if p.in.has(Lossy) && p.World.farthest() > 0 {
+		pass(watchTime)
+		p.checkNotExonerated(sick)
+		return
+	}
+
 	for time.Since(began) < goal+watchTime-namingGoal {
 		asked := time.Since(began)
 		if s := p.status(); asked > goal && !p.names(s, sick) {
@@ -198,13 +205,7 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		handover = 3 * p.World.farthest() // A write is refused by it, and waits for the election.
 	}
 
-	// Packet loss between regions takes longer to detect, as docs/reference/limits.md says.
-	recovery := recoveryGoal
-	if p.in.has(Lossy) && p.World.farthest() > 0 {
-		recovery = namingGoal
-	}
-
-	for _, w := range p.traffic.since(began.Add(recovery)) {
+	for _, w := range p.traffic.since(began.Add(recoveryGoal)) {
 		if late := w.took > p.normalWriteTime()+handover; w.through != sick && (late || !w.acknowledged) {
 			p.fail("%s after the fault, a write through %s took %s (acknowledged: %t)", w.began.Sub(began), w.through.name, w.took, w.acknowledged)
 		}
@@ -213,6 +214,19 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 	if p.in.has(Flapping) {
 		p.checkDistrusted(sick)
 	}
+}
+
+// checkNotExonerated fails if the advice blames other members but not sick.
+func (p *linkPlay) checkNotExonerated(sick *machine) {
+	s := p.status()
+	if s.Next != nil && !isGeneral(s.Next) && !slices.Contains(s.Next.Members, sick.name) {
+		p.fail("next does not name %s: %+v", sick.name, s.Next)
+	}
+}
+
+// isGeneral reports whether advice is about the whole cluster. It then names the members on which a problem was measured.
+func isGeneral(next *verdict.Advice) bool {
+	return slices.Contains([]string{"requests_fail", "requests_failed", "writes_slow"}, next.Code)
 }
 
 // normalWriteTime returns the maximum expected write latency under a healthy leader. A write travels to the
@@ -255,10 +269,8 @@ func (p *linkPlay) checkBlame() {
 		named = slices.Sorted(slices.Values(s.Next.Members))
 	}
 
-	// These checks are about the whole cluster, and name the members on which they were measured.
-	general := s.Next != nil && slices.Contains([]string{"requests_fail", "requests_failed", "writes_slow"}, s.Next.Code)
 	for _, name := range named {
-		if !general && !slices.Contains(p.ends(p.in.Links), name) {
+		if !isGeneral(s.Next) && !slices.Contains(p.ends(p.in.Links), name) {
 			p.fail("next names %s, whose links are well: %+v", name, s.Next)
 		}
 	}

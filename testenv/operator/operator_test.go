@@ -48,6 +48,7 @@ var reported = map[string]struct {
 	"RestartWithTheOldKey":   {Incident{Voters: 3, Faults: []Fault{{MissedRotation, 2}, {Killed, 2}}}, "wrong_key"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
 	"RecoveryFromALearner":   {Incident{Voters: 3, Faults: []Fault{{DiskLost, 0}, {DirectoryDeleted, 1}}}, "majority_lost"},
+	"TwoDeletedDirectories":  {Incident{Seed: 1, Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "overdue"},
 	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "overdue"},
 }
 
