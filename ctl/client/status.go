@@ -79,6 +79,18 @@ func reached(s api.Status) (n int) {
 	return n
 }
 
+// reachesMajority reports whether enough voters for a quorum have responded to the observer itself. An observer behind a congested
+// link hears that the others are up, but lacks their reports, and so takes their shards for unavailable.
+func reachesMajority(s api.Status) bool {
+	voters := 0
+	for _, r := range s.Regions {
+		if r.Reachable && r.Role == api.RoleVoter {
+			voters++
+		}
+	}
+	return voters >= s.Quorum.Needed
+}
+
 // hasRoster reports whether the observer belongs to a cluster. Otherwise it lists the members of its topology file.
 func hasRoster(s api.Status) bool {
 	return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.ID == "" })
@@ -148,6 +160,7 @@ func decide(all []opinion) opinion {
 			cmp.Compare(rank(hasRoster(a.Status)), rank(hasRoster(b.Status))),
 			cmp.Compare(a.Term, b.Term),
 			cmp.Compare(rank(!missesLeader(a.Status)), rank(!missesLeader(b.Status))),
+			cmp.Compare(rank(reachesMajority(a.Status)), rank(reachesMajority(b.Status))),
 			cmp.Compare(a.Quorum.Up, b.Quorum.Up),
 			cmp.Compare(reached(a.Status), reached(b.Status)),
 		)

@@ -58,6 +58,12 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 	deaf.Regions[0].Partitioned = true
 	narrow := seenBy("a", "b", 3, "a", "b", "c") // Its heartbeats pass, and a request to the leader may not.
 	narrow.BadLinks = []api.BadLink{{From: "a", To: "b", Down: true, DropsLarge: true}}
+	congested := seenBy("a", "b", 3, "a") // It hears that the others are up, but their reports and shards arrive too late.
+	congested.Quorum.Up = 3
+	congested.Regions[1].Heard = true
+	congested.Regions[2].Heard = true
+	pastCongested := seenBy("b", "b", 3, "b", "c")
+	pastCongested.Regions[0].Heard = true
 	for name, c := range map[string]struct {
 		endpoints []string
 		members   statuses
@@ -65,17 +71,18 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 		sides     int
 		within    time.Duration
 	}{
-		"all are reached":                {[]string{"http://a", "http://b"}, statuses{"a": seenBy("a", "b", 3, "a", "b", "c")}, "a", 0, 0},
-		"the first is cut off":           {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
-		"the only one is cut off":        {[]string{"http://a"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
-		"another is cut off":             {[]string{"http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, 0},
-		"a deposed leader":               {[]string{"http://a"}, statuses{"a": seenBy("a", "a", 2, "a", "c"), "b": majority}, "b", 2, 0},
-		"another reaches more":           {[]string{"http://a"}, statuses{"a": partly, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
-		"the first hears no leader":      {[]string{"http://a", "http://b"}, statuses{"a": deaf, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
-		"the first cannot forward":       {[]string{"http://a", "http://b"}, statuses{"a": narrow, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
-		"another is silent":              {[]string{"http://b"}, statuses{"b": majority}, "b", 0, opinionGrace},
-		"only the minority responds":     {[]string{"http://a", "http://b"}, statuses{"a": cutOff}, "a", 0, EndpointTimeout},
-		"another cluster is an endpoint": {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": foreign}, "a", 0, EndpointTimeout},
+		"all are reached":                 {[]string{"http://a", "http://b"}, statuses{"a": seenBy("a", "b", 3, "a", "b", "c")}, "a", 0, 0},
+		"the first is cut off":            {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
+		"the only one is cut off":         {[]string{"http://a"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
+		"another is cut off":              {[]string{"http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, 0},
+		"a deposed leader":                {[]string{"http://a"}, statuses{"a": seenBy("a", "a", 2, "a", "c"), "b": majority}, "b", 2, 0},
+		"another reaches more":            {[]string{"http://a"}, statuses{"a": partly, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
+		"the first hears no leader":       {[]string{"http://a", "http://b"}, statuses{"a": deaf, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
+		"the first cannot forward":        {[]string{"http://a", "http://b"}, statuses{"a": narrow, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
+		"the first only hears the others": {[]string{"http://a", "http://b"}, statuses{"a": congested, "b": pastCongested}, "b", 0, opinionGrace},
+		"another is silent":               {[]string{"http://b"}, statuses{"b": majority}, "b", 0, opinionGrace},
+		"only the minority responds":      {[]string{"http://a", "http://b"}, statuses{"a": cutOff}, "a", 0, EndpointTimeout},
+		"another cluster is an endpoint":  {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": foreign}, "a", 0, EndpointTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
