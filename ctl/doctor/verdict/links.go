@@ -34,6 +34,11 @@ func cutOff(s *situation) *found {
 	unexplained := slices.DeleteFunc(slices.Clone(members), func(name string) bool { return len(s.links().Of(name)) > 0 })
 	f := cmp.Or(among(unexplained), s.blaming(members))
 
+	if f != nil && failsOnlyRequests(s.links()) {
+		f.lead = "Or their peer keys differ. To check:"
+		f.command = "tidalctl doctor"
+	}
+
 	// Suggest a manual transfer, because automatic ones back off, and earlier versions do not make them at
 	// all.
 	if relief := forecast.PictureOf(s.Status).Relief(); f != nil && relief != "" {
@@ -41,6 +46,14 @@ func cutOff(s *situation) *found {
 		f.command = "tidalctl promote " + words.Quote(relief)
 	}
 	return f
+}
+
+// failsOnlyRequests reports whether the broken links all carry Raft messages, but no forwarded writes. An open stream outlives a
+// change of the peer key, and a non-voter does not test new connections, so nothing shows whether its requests are being refused.
+func failsOnlyRequests(links forecast.Links) bool {
+	broken := links.Where(api.BadLink.Broken)
+	hasOtherFault := func(l api.BadLink) bool { return l.Down || l.NewFailure != "" }
+	return len(broken) > 0 && !slices.ContainsFunc(broken, hasOtherFault)
 }
 
 // unlinkedLearner finds a learner that is not promoted because of its links. The value lists the voters that it cannot reach.

@@ -142,6 +142,24 @@ func TestNext_NamesTheMemberThatRefusesALink(t *testing.T) {
 	}
 }
 
+// A non-voter does not test new connections, so a refused key looks like a link that carries only Raft messages.
+func TestNext_SuspectsThePeerKeyIfOnlyForwardingFails(t *testing.T) {
+	for command, link := range map[string]api.BadLink{
+		"tidalctl doctor":         {From: "c", To: "a", NoForwarding: true},
+		"tidalctl members show a": {From: "c", To: "a", Down: true},
+	} {
+		s := scenes.Status([]string{"a", "b", "c"}, 0)
+		scenes.Row(&s, "c").Role = api.RoleNonVoter
+		s.BadLinks = []api.BadLink{link}
+		s.Blamed = []string{"a", "c"}
+		scenes.Because(&s, api.HealthDegraded, api.ReasonLinkDown, "c", "")
+
+		if got := verdict.OfStatus(s).Next; got.Code != "cut_off" || got.Command != command {
+			t.Errorf("%+v: got %+v, want cut_off with %q", link, got, command)
+		}
+	}
+}
+
 // Two members that refuse each other cannot tell which of them has the wrong key.
 func TestNext_NamesBothEndsOfARefusalBetweenAVoterAndANonVoter(t *testing.T) {
 	s := scenes.Status([]string{"a", "b"}, 0)
