@@ -52,7 +52,9 @@ func (c *cluster) checkEvents() {
 	fault, victim := c.Faults[0].Kind, c.machines[c.Faults[0].Machine]
 
 	told := slices.ContainsFunc(all, func(e event) bool { return tells(e, fault, victim) })
-	if expected := victim.hangs || victim.filled && victim.spent || c.needsAdvice(victim) || !victim.running; expected && !told {
+	isUnhealthy := victim.hangs || victim.filled && victim.spent || c.needsAdvice(victim) || !victim.running
+	onlyLags := fault == ThinLink && c.Faults[0].Machine >= c.Voters // The lag of a non-voter is not an incident.
+	if isUnhealthy && !onlyLags && !told {
 		c.fail("no event tells that %s has the fault %s:\n%s", victim.name, fault, describe(all))
 	}
 

@@ -2,11 +2,13 @@ package operator
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // The metrics on which alerts page.
@@ -31,8 +33,28 @@ func (c *cluster) checkMetrics() {
 
 	// Apart from TidalNoLeader, the alerts that these faults raise are pending for at least twice as long.
 	c.expectAgreement(30*time.Second, 3*time.Second, func(pages map[string]string, before, after kit.Judged) string {
-		return c.compareAlerts(observe(pages, before, after))
+		observed := observe(pages, before, after)
+		if c.nonVotersAreCut(after) {
+			// The status leaves these links out, but one of them is all that Prometheus may have without the leader.
+			for _, o := range observed[1:] {
+				delete(o.fires, "unreachable")
+			}
+		}
+		return c.compareAlerts(observed)
 	})
+}
+
+// nonVotersAreCut reports whether the incident has cut a link between two non-voters.
+func (c *cluster) nonVotersAreCut(s kit.Judged) bool {
+	isNonVoter := func(m *machine) bool {
+		return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == m.name && r.Role == api.RoleNonVoter })
+	}
+	for ends, isCut := range c.cuts {
+		if isCut && isNonVoter(ends[0]) && isNonVoter(ends[1]) {
+			return true
+		}
+	}
+	return false
 }
 
 // expectAgreement scrapes the members between two statuses at intervals, and fails if compare finds a disagreement every time

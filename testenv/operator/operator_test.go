@@ -46,6 +46,7 @@ var reported = map[string]struct {
 	"ThinFollower":           {Incident{Voters: 3, Faults: []Fault{{ThinLink, 1}}}, "slow_member"},
 	"HangingOnlyVoter":       {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{DiskHangs, 0}}}, "disk_hangs"},
 	"RestartWithTheOldKey":   {Incident{Voters: 3, Faults: []Fault{{MissedRotation, 2}, {Killed, 2}}}, "wrong_key"},
+	"OldKeyOfTheOnlyVoter":   {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{MissedRotation, 0}}}, "cut_off"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
 	"RecoveryFromALearner":   {Incident{Voters: 3, Faults: []Fault{{DiskLost, 0}, {DirectoryDeleted, 1}}}, "majority_lost"},
 	"TwoDeletedDirectories":  {Incident{Seed: 1, Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "overdue"},

@@ -51,6 +51,9 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		}
 		return acted
 	}
+	if next.Code == "cut_off" && next.Command == "tidalctl doctor" { // It compares the peer keys.
+		repair = func(m *machine) bool { return c.reconnect(m) || c.correctKey(m) }
+	}
 	if !known {
 		c.fail("no fault of the incident calls for the advice %s: %s", next.Code, next.Text)
 	}
