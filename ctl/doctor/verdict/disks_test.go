@@ -1,6 +1,7 @@
 package verdict_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
@@ -28,6 +29,27 @@ func TestNext_RemovesOnlyTheLearnerOfAVoterThatIsBack(t *testing.T) {
 
 	if next := verdict.OfStatus(s).Next; next.Command != "tidalctl members remove b --id 4" {
 		t.Errorf("the advice is %+v", next)
+	}
+}
+
+// The leader admits a replacement only if it can connect to it, whatever the operator allows.
+func TestNext_RepairsTheLeadersLinkToAnEmptyMember(t *testing.T) {
+	t.Parallel()
+	for failure, want := range map[string]string{"refusal": "not_replaced", "timeout": "cut_off", "unresolved": "cut_off"} {
+		s := scenes.Status([]string{"a", "b", "c"}, 0)
+		scenes.Lose(&s, "b", api.RowWrongMember, 0)
+		scenes.Because(&s, api.HealthDegraded, api.ReasonEmpty, "b", "")
+		scenes.Row(&s, "a").Links = []api.Link{{Peer: "b", Failure: failure}, {Peer: "c", Up: true}}
+
+		emptied := scenes.Row(&s, "b")
+		emptied.Reachable = true
+		emptied.Error = nil
+		emptied.UptimeMS = new(int64(120_000))
+
+		next := verdict.OfStatus(s).Next
+		if next.Code != want || !slices.Equal(next.Members, []string{"b"}) {
+			t.Errorf("the leader's link fails with %q: got %+v, want %s for b", failure, next, want)
+		}
 	}
 }
 

@@ -27,6 +27,9 @@ func cutOff(s *situation) *found {
 	if s.starting() {
 		return nil
 	}
+	if f := with(empty, beyondLeadersReach)(s); f != nil {
+		return f
+	}
 
 	// Report members that bad links do not explain first and separately, so that they do not obscure which
 	// member is to blame for the rest.

@@ -264,7 +264,7 @@ func recoveries() []Remedy {
 		{
 			Code: "not_replaced", Kind: Run, Runbook: replaceMember, Symptom: "A member has been running with an empty disk for a minute without being admitted.",
 			Action: "{member} has an empty disk and was not admitted", Lead: "To admit it:", Command: "tidalctl members replace {member}",
-			find: with(empty, not(admissionSettles), func(s *situation, r api.Region) bool {
+			find: with(empty, not(admissionSettles), not(beyondLeadersReach), func(s *situation, r api.Region) bool {
 				return r.Reachable && r.AppliedIndex == nil && r.PromotionPending == nil && doctor.Uptime(r) >= restartTime && s.Quorum.Up >= s.Quorum.Needed
 			}),
 		},

@@ -149,6 +149,19 @@ func admissionSettles(s *situation, r api.Region) bool {
 	return s.Settling != nil && slices.ContainsFunc(s.Regions, isReplacement)
 }
 
+// beyondLeadersReach reports whether r responds to the observer, although the leader's connections to it fail in the network. The
+// leader does not admit a replacement that it cannot connect to.
+func beyondLeadersReach(s *situation, r api.Region) bool {
+	if s.Leader == nil || !r.Reachable || doctor.Uptime(r) < doctor.ConnectTime {
+		return false
+	}
+
+	return slices.ContainsFunc(s.row(*s.Leader).Links, func(l api.Link) bool {
+		isNetworkFault := l.Failure == string(reach.Timeout) || l.Failure == string(reach.Unresolved)
+		return l.Peer == r.Name && !l.Up && isNetworkFault
+	})
+}
+
 // lost reports whether a member can vote again only with data from a leader.
 func lost(s *situation, r api.Region) bool {
 	q := r.Quarantine
