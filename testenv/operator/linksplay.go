@@ -22,6 +22,10 @@ const (
 	recoveryGoal = 15 * time.Second // writes through the others have their usual latency again
 	namingGoal   = 30 * time.Second // next names that member and no other
 
+	// distantRecoveryGoal replaces recoveryGoal if the slow links are those of a leader in another region. The delay takes longer
+	// to stand out from the round trips, as docs/reference/links.md says.
+	distantRecoveryGoal = 20 * time.Second
+
 	// flappingGoal replaces namingGoal for flapping links over real TCP. TCP's backoff can miss a period in
 	// which the link is up, so it may take twice as long to see four failures.
 	flappingGoal = time.Minute
@@ -205,7 +209,12 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		handover = 3 * p.World.farthest() // A write is refused by it, and waits for the election.
 	}
 
-	for _, w := range p.traffic.since(began.Add(recoveryGoal)) {
+	recovery := recoveryGoal
+	if p.in.has(Slow) && p.in.Sick == 0 && p.World.farthest() > 0 {
+		recovery = distantRecoveryGoal
+	}
+
+	for _, w := range p.traffic.since(began.Add(recovery)) {
 		if late := w.took > p.normalWriteTime()+handover; w.through != sick && (late || !w.acknowledged) {
 			p.fail("%s after the fault, a write through %s took %s (acknowledged: %t)", w.began.Sub(began), w.through.name, w.took, w.acknowledged)
 		}
@@ -230,10 +239,10 @@ func isGeneral(next *verdict.Advice) bool {
 }
 
 // normalWriteTime returns the maximum expected write latency under a healthy leader. A write travels to the
-// leader and on to a quorum, and may queue for part of a round trip before the leader can accept another
+// leader and on to a quorum, and may queue for up to a round trip before the leader can accept another
 // entry.
 func (p *linkPlay) normalWriteTime() time.Duration {
-	return 5*p.World.farthest()/2 + 50*time.Millisecond + p.noise
+	return 3*p.World.farthest() + 50*time.Millisecond + p.noise
 }
 
 // names reports whether the advice is about m. An unreachable member may be reported as restarting for the

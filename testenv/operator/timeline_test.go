@@ -35,6 +35,15 @@ func (p pause) matches(o api.Outage) bool {
 	return p.start.Before(middle) && p.end.After(middle)
 }
 
+// endsLike reports whether o is the part of p that follows one of the elections. A leader that lasts for only a moment ends
+// an outage, although no write of the client may have reached it.
+func (p pause) endsLike(o api.Outage, elections []time.Time) bool {
+	precedesOutage := func(at time.Time) bool {
+		return at.After(p.start) && o.StartedAt.Sub(at).Abs() <= tolerance
+	}
+	return slices.ContainsFunc(elections, precedesOutage) && p.end.Sub(o.EndedAt()).Abs() <= tolerance
+}
+
 // startOracle writes through every member until stop is called, which returns the pauses.
 func (c *cluster) startOracle() (stop func() []pause) {
 	ctx, cancel := context.WithCancel(c.t.Context())
@@ -155,10 +164,14 @@ func playTimeline(t *testing.T, site Site, seed uint64, kinds ...Kind) {
 
 func (c *cluster) checkTimeline(pauses []pause) {
 	var outages []api.Outage
+	var elections []time.Time
 	for _, e := range c.events() {
 		var o api.Outage
 		if e.Kind == api.EventClusterOutage && json.Unmarshal(e.Fields, &o) == nil {
 			outages = append(outages, o)
+		}
+		if e.Kind == "leader_elected" {
+			elections = append(elections, e.At)
 		}
 	}
 
@@ -176,7 +189,8 @@ func (c *cluster) checkTimeline(pauses []pause) {
 		}
 
 		c.note("measured %.1f s for a pause of %.1f s (%s)", o.Duration().Seconds(), pauses[i].duration().Seconds(), o.Cause)
-		if miss := o.Duration() - pauses[i].duration(); miss.Abs() > tolerance {
+		miss := o.Duration() - pauses[i].duration()
+		if miss.Abs() > tolerance && !pauses[i].endsLike(o, elections) {
 			c.t.Errorf("the duration is off by %s: %+v", miss, o)
 		}
 	}
