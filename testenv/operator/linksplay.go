@@ -22,9 +22,9 @@ const (
 	recoveryGoal = 15 * time.Second // writes through the others have their usual latency again
 	namingGoal   = 30 * time.Second // next names that member and no other
 
-	// distantRecoveryGoal replaces recoveryGoal if the slow links are those of a leader in another region. The delay takes longer
-	// to stand out from the round trips, as docs/reference/links.md says.
-	distantRecoveryGoal = 20 * time.Second
+	// distantRecoveryGoal replaces recoveryGoal if the slow links are those of a leader in another region. The transfer may take
+	// 20 s, as docs/reference/links.md says, and the writes that are on their way to the old leader need a few more.
+	distantRecoveryGoal = 25 * time.Second
 
 	// flappingGoal replaces namingGoal for flapping links over real TCP. TCP's backoff can miss a period in
 	// which the link is up, so it may take twice as long to see four failures.
