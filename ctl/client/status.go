@@ -160,6 +160,7 @@ func decide(all []opinion) opinion {
 			cmp.Compare(rank(hasRoster(a.Status)), rank(hasRoster(b.Status))),
 			cmp.Compare(a.Term, b.Term),
 			cmp.Compare(rank(!missesLeader(a.Status)), rank(!missesLeader(b.Status))),
+			cmp.Compare(rank(!hasOldRoster(a, all)), rank(!hasOldRoster(b, all))),
 			cmp.Compare(rank(reachesMajority(a.Status)), rank(reachesMajority(b.Status))),
 			cmp.Compare(a.Quorum.Up, b.Quorum.Up),
 			cmp.Compare(reached(a.Status), reached(b.Status)),
@@ -172,6 +173,19 @@ func decide(all []opinion) opinion {
 		addSide(&best.Status, other.Status)
 	}
 	return best
+}
+
+// hasOldRoster reports whether the observer of o has stopped applying the log, as in a quarantine, and lists other members than an
+// observer that has not. Its status would advise removing a member that has already been removed.
+func hasOldRoster(o opinion, all []opinion) bool {
+	applies := func(x opinion) bool {
+		return slices.ContainsFunc(x.Regions, func(r api.Region) bool { return r.Name == x.Observer && r.HasPosition() })
+	}
+	isSameMember := func(a, b api.Region) bool { return a.ID == b.ID && a.Role == b.Role }
+	contradicts := func(other opinion) bool {
+		return applies(other) && !slices.EqualFunc(o.Regions, other.Regions, isSameMember)
+	}
+	return !applies(o) && slices.ContainsFunc(all, contradicts)
 }
 
 // addLinks adds a reason to s if the observer of other has no links to report, and cannot reach members that respond in s.

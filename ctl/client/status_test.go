@@ -103,6 +103,20 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 	}
 }
 
+func TestDecide_DistrustsTheRosterOfAMemberThatAppliesNothing(t *testing.T) {
+	quarantined := seenBy("a", "b", 3, "a", "b")
+	quarantined.Regions[0].AppliedIndex = nil
+	agreeing := seenBy("b", "b", 3, "a", "b")
+	afterRemoval := seenBy("b", "b", 3, "a", "b")
+	afterRemoval.Regions = afterRemoval.Regions[:2]
+
+	for observer, other := range map[string]api.Status{"a": agreeing, "b": afterRemoval} {
+		if got := decide([]opinion{{Status: quarantined}, {Status: other}}); got.Observer != observer {
+			t.Errorf("b lists %d members: chose the status of %s, want that of %s", len(other.Regions), got.Observer, observer)
+		}
+	}
+}
+
 func TestDecide_KeepsTheOwnReasonsOfAMemberThatIsCutOff(t *testing.T) {
 	for code, kept := range map[string]bool{
 		api.ReasonNotReady: true, api.ReasonQuarantined: true, api.ReasonDiskFull: true, api.ReasonDiskHangs: true,
