@@ -68,6 +68,12 @@ func observe(pages map[string]string, before, after kit.Judged) []observation {
 	// The members do not take these requests for Prometheus scrapes, so the check has nothing to measure.
 	delete(fires, "not_scraped")
 
+	// A non-voter reports its own bad links, so they raise no alert while it cannot be scraped.
+	isUnscraped := func(r api.Region) bool { return r.Role == api.RoleNonVoter && r.Reachable && pages[r.Name] == "" }
+	if fires["unreachable"] && slices.ContainsFunc(after.Regions, isUnscraped) {
+		delete(fires, "unreachable")
+	}
+
 	whole := observation{"all members", pages, fires}
 	if after.Leader == nil || pages[*after.Leader] == "" || !hasFollower(after, pages) {
 		return []observation{whole}

@@ -181,7 +181,7 @@ func (c *cluster) checkTimeline(pauses []pause) {
 		c.t.Errorf("the timeline shows %d outages, and the JSON has %d", shown, len(outages))
 	}
 
-	for _, o := range outages {
+	for _, o := range joinWithinPauses(outages, pauses) {
 		i := slices.IndexFunc(pauses, func(p pause) bool { return p.matches(o) })
 		if i < 0 {
 			c.t.Errorf("invented an outage: %+v", o)
@@ -200,6 +200,23 @@ func (c *cluster) checkTimeline(pauses []pause) {
 			c.t.Errorf("missed a pause of %s at %s", p.duration(), p.start.UTC().Format(time.TimeOnly))
 		}
 	}
+}
+
+// joinWithinPauses joins the outages that follow each other closely within one pause, as the text of the timeline does. Between
+// them, the cluster committed an entry, but none of the client's.
+func joinWithinPauses(outages []api.Outage, pauses []pause) (joined []api.Outage) {
+	for _, o := range outages {
+		if len(joined) > 0 {
+			last := &joined[len(joined)-1]
+			hasBoth := func(p pause) bool { return p.matches(*last) && p.matches(o) }
+			if o.StartedAt.Sub(last.EndedAt()) <= tolerance && slices.ContainsFunc(pauses, hasBoth) {
+				last.DurationMS = o.EndedAt().Sub(last.StartedAt).Milliseconds()
+				continue
+			}
+		}
+		joined = append(joined, o)
+	}
+	return joined
 }
 
 // countIncidents counts the outages that do not closely follow another one.
