@@ -20,6 +20,9 @@ func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 	endpoint, remark := otherEndpoint(e)
 	askAnother := "tidalctl --endpoint " + endpoint + " status"
 	why, f.Try = []string{"no endpoint responded:"}, []string{askAnother + remark}
+	if e.Declined() {
+		why[0] = "no endpoint served the request:"
+	}
 	if e.At(defaultEndpoints()) { // The user specified no endpoint.
 		f.Try = append(f.Try, "tidald dev  # starts a cluster on this machine, to try it out")
 	}

@@ -52,6 +52,7 @@ type UnreachableError struct {
 	mayPass   bool // an attempt may succeed later although its code says otherwise, such as one through a busy proxy
 	expired   bool // see Expired
 	untrusted bool // see UnknownAuthority
+	declined  bool // see Declined
 
 	corrected string // see Corrected
 }
@@ -61,6 +62,9 @@ func (e *UnreachableError) Expired() bool { return e.expired }
 
 // UnknownAuthority reports whether an attempt has failed because no trusted authority has signed the certificate of a member.
 func (e *UnreachableError) UnknownAuthority() bool { return e.untrusted }
+
+// Declined reports whether a member has responded to an attempt, but could not serve the request.
+func (e *UnreachableError) Declined() bool { return e.declined }
 
 func (e *UnreachableError) Error() string {
 	parts := make([]string, len(e.Tried))
@@ -154,6 +158,8 @@ func unreachable(member string, failed ...failure) *UnreachableError {
 		e.expired = e.expired || invalid.Cert != nil && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter)
 		_, untrusted := errors.AsType[x509.UnknownAuthorityError](f.err)
 		e.untrusted = e.untrusted || untrusted
+		_, declined := errors.AsType[*ProblemError](f.err)
+		e.declined = e.declined || declined
 
 		a := classify(f.address, f.err, f.took)
 		if e.corrected == "" {

@@ -30,6 +30,18 @@ func (c *Client) RecoverViews(ctx context.Context) ([]api.RecoverView, error) {
 	return views, c.hiddenMember(ctx, answers)
 }
 
+// LocalStatuses asks every member that can be found for its own status, and returns the responses. Unlike RecoverViews, it includes
+// members that have no log.
+func (c *Client) LocalStatuses(ctx context.Context) []api.LocalStatus {
+	var statuses []api.LocalStatus
+	for _, a := range getAll[api.LocalStatus](ctx, c, "/cluster/status/local") {
+		if a.err == nil {
+			statuses = append(statuses, a.value)
+		}
+	}
+	return statuses
+}
+
 // hiddenMember returns the error of the first member that was not reached although the status has it running with a log.
 func (c *Client) hiddenMember(ctx context.Context, answers []outcome[api.RecoverView]) error {
 	status := sync.OnceValue(func() api.Status {

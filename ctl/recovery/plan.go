@@ -80,7 +80,7 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 			p.Keeps, stay = append(p.Keeps, x), append(stay, v)
 			p.AboveTerm = max(p.AboveTerm, v.Term)
 		default:
-			x.Why = "it does not respond with its data, and there is no inspection of its disk"
+			x.Why = whyAbsent
 			p.GivesUp = append(p.GivesUp, x)
 		}
 	}

@@ -80,7 +80,7 @@ func (e *StalePlanError) Problem() *api.Problem {
 type StillAnswersError struct{ Name, Addr string }
 
 func (e *StillAnswersError) Error() string {
-	return fmt.Sprintf("%s, which the plan gives up, still responds at %s: stop it permanently, or make a plan that keeps it", e.Name, e.Addr)
+	return fmt.Sprintf("%s, which the plan gives up, still responds at %s: stop it, or make a new plan, which keeps it if it has a usable log", e.Name, e.Addr)
 }
 
 // Problem implements api.ClientError.

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -137,7 +138,13 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil {
 		return ctl.Failed(notMade, err)
 	}
-	found, err := c.RecoverViews(ctx)
+	found, running, err := askMembers(ctx, c)
+	if err != nil && len(views)+len(found) == 0 && len(running) > 0 {
+		return &ctl.ActionError{What: notMade + ", because no running member has a log", Err: err, Try: []string{
+			"tidald inspect -o json DIR  # for a disk that still exists; pass the output with --inspection",
+			"tidalctl backup restore --help  # if all disks are lost",
+		}}
+	}
 	if err != nil && (len(views) == 0 || len(found) > 0) { // Inspections can stand in only for members that are down.
 		return ctl.Failed(notMade, err)
 	}
@@ -145,6 +152,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil {
 		return ctl.Failed(notMade, &ctl.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}
+	p = recovery.ExplainRunning(p, running)
 	if err := writePlan(f.IO.Out, file, p); err != nil {
 		return ctl.Failed(notMade, err)
 	}
@@ -154,6 +162,16 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	}
 	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
 	return f.Printer().Print(planDocument(p))
+}
+
+// askMembers returns the views of the members that have a log, and the statuses of all that are running. The error is that of
+// RecoverViews. It asks for both at once, because each waits for the members that are down.
+func askMembers(ctx context.Context, c *client.Client) (views []api.RecoverView, running []api.LocalStatus, err error) {
+	var asking sync.WaitGroup
+	asking.Go(func() { running = c.LocalStatuses(ctx) })
+	views, err = c.RecoverViews(ctx)
+	asking.Wait()
+	return views, running, err
 }
 
 // nonce returns a random value that makes the plan's new history id unique.
@@ -306,24 +324,25 @@ const indexesReused = "New writes reuse the indexes of lost ones, so a read with
 
 // planSummary describes what the plan does.
 func planSummary(p api.RecoverPlan) []string {
-	lines := []string{fmt.Sprintf("The cluster continues from %s, whose log ends at index %d in term %d.", p.Survivor.Name, p.Last.Index, p.Last.Term)}
-	if names := planNames(p.Keeps); names != "" {
+	survivor := recovery.Label(p, p.Survivor)
+	lines := []string{fmt.Sprintf("The cluster continues from %s, whose log ends at index %d in term %d.", survivor, p.Last.Index, p.Last.Term)}
+	if names := planNames(p, p.Keeps); names != "" {
 		lines = append(lines, "Also kept: "+names+".")
 	}
-	lines = append(lines, "Removed permanently: "+planNames(p.GivesUp)+".")
+	lines = append(lines, "Removed permanently: "+planNames(p, p.GivesUp)+".")
 	lines = append(append(lines, mayBeLost), p.MayLose...)
 	return append(lines, feedsExpire, "This cannot be undone.")
 }
 
-func planNames(members []api.RecoverMember) string {
-	return strings.Join(kit.NamesOf(members, func(m api.RecoverMember) string { return m.Name }), ", ")
+func planNames(p api.RecoverPlan, members []api.RecoverMember) string {
+	return strings.Join(kit.NamesOf(members, func(m api.RecoverMember) string { return recovery.Label(p, m) }), ", ")
 }
 
 func planDocument(p api.RecoverPlan) output.Document {
 	return output.Document{Kind: "recover-plan", Value: planAnswer{p}, Names: []string{p.Survivor.Name}, View: func(bool) output.View {
 		t := kit.AdviceTable("member", "becomes", "why")
 		row := func(m api.RecoverMember, becomes string) {
-			kit.AddRow(&t, m.Name, becomes, m.Why)
+			kit.AddRow(&t, recovery.Label(p, m), becomes, m.Why)
 		}
 		row(p.Survivor, "survivor")
 		for _, m := range p.Keeps {
@@ -373,17 +392,17 @@ func previewRecover(f *kit.Factory) kit.Preview {
 		if err != nil {
 			return nil, err
 		}
-		views, err := c.RecoverViews(ctx)
+		views, running, err := askMembers(ctx, c)
 		if err != nil {
 			return nil, err
 		}
 		kit.WouldAsk(ctx, p.Survivor.Name)
-		return planChecks(p, views), nil
+		return planChecks(p, views, running), nil
 	}
 }
 
 // planChecks checks p against the members' current views, using the same rules as the survivor.
-func planChecks(p api.RecoverPlan, views []api.RecoverView) []api.Check {
+func planChecks(p api.RecoverPlan, views []api.RecoverView, running []api.LocalStatus) []api.Check {
 	i := slices.IndexFunc(views, func(v api.RecoverView) bool { return v.Name == p.Survivor.Name })
 	if i < 0 {
 		return []api.Check{{Code: "survivor", Detail: "the survivor, " + p.Survivor.Name + ", does not respond"}}
@@ -397,10 +416,14 @@ func planChecks(p api.RecoverPlan, views []api.RecoverView) []api.Check {
 		return []api.Check{kit.Effect("the plan was already applied, so nothing would change")}
 	}
 	lost, leaderless, fresh := kit.Passed("given_up", "none of the members to be removed is responding"), kit.Passed("leaderless", "no member has a leader"), kit.Passed("plan", "%s still matches the plan", now.Name)
-	for _, v := range views {
-		if slices.ContainsFunc(p.GivesUp, func(m api.RecoverMember) bool { return m.ID == v.ID }) {
-			lost.OK, lost.Detail = false, v.Name+" would be removed by the plan, but is responding"
+	for _, m := range p.GivesUp {
+		hasView := slices.ContainsFunc(views, func(v api.RecoverView) bool { return v.ID == m.ID })
+		if hasView || recovery.IsRunning(p, m, running) {
+			lost.OK = false
+			lost.Detail = recovery.Label(p, m) + " would be removed by the plan, but is responding"
 		}
+	}
+	for _, v := range views {
 		if v.Leader != nil {
 			leaderless.OK, leaderless.Detail = false, v.Name+" has a leader, "+*v.Leader
 		}

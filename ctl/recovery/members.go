@@ -1,0 +1,38 @@
+package recovery
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// whyAbsent is why a plan gives up a member of which it has no view.
+const whyAbsent = "it does not respond with its data, and there is no inspection of its disk"
+
+// IsRunning reports whether one of the statuses is that of m, a member of p. The survivor refuses to give up such a member. A process
+// that has m's name but an empty data directory does not count, because it has no id.
+func IsRunning(p api.RecoverPlan, m api.RecoverMember, statuses []api.LocalStatus) bool {
+	return slices.ContainsFunc(statuses, func(s api.LocalStatus) bool { return s.ClusterID == p.ClusterID && s.ID == m.ID })
+}
+
+// ExplainRunning returns p with the true reason for giving up each member that is running but has no log, such as a learner that
+// is still receiving its snapshot.
+func ExplainRunning(p api.RecoverPlan, statuses []api.LocalStatus) api.RecoverPlan {
+	p.GivesUp = slices.Clone(p.GivesUp)
+	for i, m := range p.GivesUp {
+		if m.Why == whyAbsent && IsRunning(p, m, statuses) {
+			p.GivesUp[i].Why = "it is running, but has no log to offer; stop it before you apply the plan, and let it join with an empty directory"
+		}
+	}
+	return p
+}
+
+// Label returns the name of m, a member of p. It adds the id if another member has that name, as during a replacement.
+func Label(p api.RecoverPlan, m api.RecoverMember) string {
+	all := slices.Concat([]api.RecoverMember{p.Survivor}, p.Keeps, p.GivesUp)
+	isNamesake := func(other api.RecoverMember) bool { return other.Name == m.Name && other.ID != m.ID }
+	if slices.ContainsFunc(all, isNamesake) {
+		return m.Name + " (member " + m.ID + ")"
+	}
+	return m.Name
+}

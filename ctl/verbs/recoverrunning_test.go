@@ -1,0 +1,69 @@
+package verbs_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// memberWithoutLog serves what ap-south does while it has no log. With an id, it has been admitted and is waiting for its snapshot.
+func memberWithoutLog(t *testing.T, id string) (url string) {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderMember, "ap-south")
+
+		var body any = struct{}{}
+		switch r.URL.Path {
+		case "/healthz":
+		case "/cluster/status/local":
+			body = api.LocalStatus{Name: "ap-south", ID: id, ClusterID: "c0ffee"}
+		default:
+			problem := api.NewProblem(api.CodeNotReady, "replica closed")
+			w.Header().Set("Content-Type", api.ProblemType)
+			w.WriteHeader(problem.Status)
+			body = problem
+		}
+
+		if err := json.NewEncoder(w).Encode(body); err != nil {
+			t.Error(err)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// The survivor refuses a plan while a member that it gives up is running, whether or not that member has a log.
+func TestRecover_SaysToStopAMemberWithoutALog(t *testing.T) {
+	t.Parallel()
+	for id, mustStop := range map[string]bool{"3": true, "": false} {
+		endpoints := []string{survivor(t).url, memberWithoutLog(t, id)}
+		file := filepath.Join(t.TempDir(), "plan.json")
+
+		exit, out, errs := run(t, endpoints, "recover", "plan", "--out", file)
+		if exit != ctl.ExitOK || strings.Contains(out, "stop it before you apply") != mustStop {
+			t.Errorf("id %q: recover plan exits with %d\n%s%s", id, exit, out, errs)
+		}
+
+		exit, out, errs = run(t, endpoints, "recover", "apply", file, "--dry-run")
+		if isRefused := exit == ctl.ExitRefused; isRefused != mustStop {
+			t.Errorf("id %q: the dry run exits with %d\n%s%s", id, exit, out, errs)
+		}
+	}
+}
+
+func TestRecover_SaysThatNoMemberHasALog(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "plan.json")
+
+	exit, _, errs := run(t, []string{memberWithoutLog(t, "3")}, "recover", "plan", "--out", file)
+	namesCause := strings.Contains(errs, "no running member has a log") && !strings.Contains(errs, "no endpoint responded")
+	if exit != ctl.ExitUnreachable || !namesCause || !strings.Contains(errs, "tidald inspect") {
+		t.Errorf("recover plan exits with %d\n%s", exit, errs)
+	}
+}
