@@ -1,8 +1,12 @@
 package shapes
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -114,7 +118,7 @@ func (m *member) awaitQuiet() {
 	m.poll(func() error {
 		now := m.processorTime()
 		quiet++
-		if now-last > idle {
+		if now-last > idle || m.awaitsProcessor() {
 			quiet = 0
 		}
 		last = now
@@ -122,5 +126,15 @@ func (m *member) awaitQuiet() {
 			return fmt.Errorf("the member is still busy after %s of processor time", now)
 		}
 		return nil
+	})
+}
+
+// awaitsProcessor reports whether a thread of the member is ready to run. On a busy machine, such a member uses no CPU time although
+// it has work. Without /proc, the result is false.
+func (m *member) awaitsProcessor() bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", m.process.PID())) // The pattern is valid.
+	return slices.ContainsFunc(threads, func(path string) bool {
+		stat, err := os.ReadFile(path)
+		return err == nil && bytes.Contains(stat, []byte(") R "))
 	})
 }
