@@ -91,6 +91,12 @@ func reachesMajority(s api.Status) bool {
 	return voters >= s.Quorum.Needed
 }
 
+// reachesLeader reports whether the leader has responded to the observer. Only the leader knows which followers store writes in
+// time, so a status without its report can count too many voters as up.
+func reachesLeader(s api.Status) bool {
+	return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Reachable })
+}
+
 // hasRoster reports whether the observer belongs to a cluster. Otherwise it lists the members of its topology file.
 func hasRoster(s api.Status) bool {
 	return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.ID == "" })
@@ -162,6 +168,7 @@ func decide(all []opinion) opinion {
 			cmp.Compare(rank(!missesLeader(a.Status)), rank(!missesLeader(b.Status))),
 			cmp.Compare(rank(!hasOldRoster(a, all)), rank(!hasOldRoster(b, all))),
 			cmp.Compare(rank(reachesMajority(a.Status)), rank(reachesMajority(b.Status))),
+			cmp.Compare(rank(reachesLeader(a.Status)), rank(reachesLeader(b.Status))),
 			cmp.Compare(a.Quorum.Up, b.Quorum.Up),
 			cmp.Compare(reached(a.Status), reached(b.Status)),
 		)

@@ -64,6 +64,9 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 	congested.Regions[2].Heard = true
 	pastCongested := seenBy("b", "b", 3, "b", "c")
 	pastCongested.Regions[0].Heard = true
+	unaware := seenBy("a", "b", 3, "a", "c") // Only the leader's report would show that it is far behind.
+	unaware.Quorum.Up = 3
+	unaware.Regions[1].Heard = true
 	for name, c := range map[string]struct {
 		endpoints []string
 		members   statuses
@@ -80,6 +83,7 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 		"the first hears no leader":       {[]string{"http://a", "http://b"}, statuses{"a": deaf, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
 		"the first cannot forward":        {[]string{"http://a", "http://b"}, statuses{"a": narrow, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
 		"the first only hears the others": {[]string{"http://a", "http://b"}, statuses{"a": congested, "b": pastCongested}, "b", 0, opinionGrace},
+		"the first only hears the leader": {[]string{"http://a", "http://b"}, statuses{"a": unaware, "b": pastCongested}, "b", 0, opinionGrace},
 		"another is silent":               {[]string{"http://b"}, statuses{"b": majority}, "b", 0, opinionGrace},
 		"only the minority responds":      {[]string{"http://a", "http://b"}, statuses{"a": cutOff}, "a", 0, EndpointTimeout},
 		"another cluster is an endpoint":  {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": foreign}, "a", 0, EndpointTimeout},
