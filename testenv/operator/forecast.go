@@ -161,11 +161,7 @@ func (p *linkPlay) differenceFrom(want api.Outlook) string {
 
 		// Voters report little of a non-voter that they cannot ask, so the forecast does not count on one.
 		unknown := !m.declared && written && slices.ContainsFunc(p.in.Links, func(f LinkFault) bool { return p.machines[f.To] == m })
-
-		// As docs/reference/limits.md says, a non-voter whose links drop large packets can look healthy after each reconnection.
-		hasNarrowLink := func(f LinkFault) bool { return f.State == Narrow && (p.machines[f.From] == m || p.machines[f.To] == m) }
-		flaps := !m.declared && p.in.Heavy && slices.ContainsFunc(p.in.Links, hasNarrowLink)
-		if written != expected && !unknown && !flaps {
+		if written != expected && !unknown {
 			return fmt.Sprintf("a write through %s gives %t", m.name, written)
 		}
 	}

@@ -129,7 +129,13 @@ func (p *forwardProber) probeLarge(ctx context.Context, smallTook time.Duration)
 	// Rule out other causes: a rejection is immediate, and a merely slow link would have delayed the small
 	// probe too.
 	vanished := time.Since(began) >= max(time.Second, Ratio*smallTook)
-	if vanished && smallTook < time.Second && p.m.carries(p.id) && !p.m.isCut(p.id) {
+	if !vanished || smallTook >= time.Second || p.m.isCut(p.id) {
+		return
+	}
+
+	// A partition may have begun after the small probe. Raft messages would rule that out, but they are stuck too if a large
+	// entry is ahead of them, so another small probe decides then.
+	if p.m.carries(p.id) || p.send(ctx, 0) == nil {
 		p.m.change(p.id, func(r *peerRecord) { r.dropsLarge = true })
 	}
 }

@@ -55,6 +55,23 @@ func TestProbes_FindLinksThatDropLargePackets(t *testing.T) {
 	})
 }
 
+// A large entry blocks the leader's stream on such a link, so the Raft messages stop as they would in a partition.
+func TestProbes_FindALinkThatDropsLargePacketsWhileItsStreamIsBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		w.leader.Store(2)
+		pass(time.Second)
+
+		w.dropsLarge.Store(true)
+		w.silentSince.Store(new(time.Now()))
+		pass(largeEvery + StuckMS*time.Millisecond + time.Second)
+
+		if link := w.Measure().Links["2"]; !link.DropsLarge {
+			t.Errorf("the link with the leader is %+v", link)
+		}
+	})
+}
+
 func TestProbes_TakeNoFailedConnectionForAWrongMTU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
