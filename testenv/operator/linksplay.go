@@ -196,7 +196,7 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 
 	for time.Since(began) < goal+watchTime-namingGoal {
 		asked := time.Since(began)
-		if s := p.status(); asked > goal && !p.names(s, sick) {
+		if s := p.status(); asked > goal && !p.names(s, sick) && !p.namesAfterReconnection(sick) {
 			p.fail("%s after the fault, next does not name %s alone: %s, %+v", asked, sick.name, s.Verdict.Level, s.Next)
 		}
 		pass(2 * time.Second)
@@ -252,6 +252,12 @@ func (p *linkPlay) names(s kit.Judged, m *machine) bool {
 		return false
 	}
 	return s.Next.Kind != verdict.Wait || p.in.has(Cut, Narrow)
+}
+
+// namesAfterReconnection reports whether a member with narrow links is named again a few seconds later. As docs/reference/limits.md
+// says, such a link can look healthy just after it has reconnected.
+func (p *linkPlay) namesAfterReconnection(m *machine) bool {
+	return p.in.has(Narrow) && within(5*time.Second, time.Second, func() bool { return p.names(p.status(), m) })
 }
 
 // checkDistrusted checks that nothing relies on a member between the failures of its links.

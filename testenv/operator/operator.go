@@ -58,7 +58,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			s = c.checkOneVerdict()
 		}
 		if s.Verdict.Healthy && !c.hasWork(s.Next) {
-			if c.restartDeleted() {
+			if c.restartDeleted() || c.showsSymptomsSoon() {
 				continue
 			}
 			c.checkCured(s)
@@ -85,6 +85,18 @@ func (c *cluster) hasWork(next *verdict.Advice) bool {
 		return !c.allGone(next.Members)
 	}
 	return false
+}
+
+// showsSymptomsSoon reports whether a member behind a thin link gets advice within settleTime. Its backlog starts afresh with
+// a new leader, so it can look healthy for a few seconds after a transfer.
+func (c *cluster) showsSymptomsSoon() bool {
+	if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness == ThinLink && !m.gone }) {
+		return false
+	}
+	return within(settleTime, time.Second, func() bool {
+		s := c.status()
+		return !s.Verdict.Healthy || c.hasWork(s.Next)
+	})
 }
 
 // restartDeleted restarts the members whose deleted directories have done no harm so far, and reports whether there were any.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 const (
@@ -90,10 +91,20 @@ func (c *cluster) checkMember(m *machine, s kit.Judged) (serves bool) {
 		pass(time.Second)
 	}
 
-	if c.passes(m, "/readyz/writes") {
+	// A disk may have filled up meanwhile. And if the quorum needs a slow voter, requests time out on every member, so the probes
+	// do not send the clients elsewhere.
+	now := c.status()
+	hasFilledUp := slices.ContainsFunc(now.Regions, api.Region.HasFullDisk) && !mayRefuse
+	if c.passes(m, "/readyz/writes") && !hasFilledUp && !c.needsThinLink(now) {
 		c.fail("%s passes /readyz/writes, and %s", m.name, failure)
 	}
 	return false
+}
+
+// needsThinLink reports whether the voters that are up make a quorum only with one that is behind a thin link.
+func (c *cluster) needsThinLink(s kit.Judged) bool {
+	isBehindThinLink := func(r api.Region) bool { return r.Up != nil && *r.Up && c.named(r.Name).sickness == ThinLink }
+	return s.Quorum.Up == s.Quorum.Needed && s.Quorum.Voters > 1 && slices.ContainsFunc(s.Regions, isBehindThinLink)
 }
 
 // checkLetsGo checks that m closes the connection after a write that it cannot serve but another member can.
