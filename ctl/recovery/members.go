@@ -15,6 +15,14 @@ func IsRunning(p api.RecoverPlan, m api.RecoverMember, statuses []api.LocalStatu
 	return slices.ContainsFunc(statuses, func(s api.LocalStatus) bool { return s.ClusterID == p.ClusterID && s.ID == m.ID })
 }
 
+// NoneHasLog reports whether there are statuses, and each is that of a member without log entries.
+func NoneHasLog(statuses []api.LocalStatus) bool {
+	hasLog := func(s api.LocalStatus) bool {
+		return slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool { return g.LastIndex > 0 })
+	}
+	return len(statuses) > 0 && !slices.ContainsFunc(statuses, hasLog)
+}
+
 // ExplainRunning returns p with the true reason for giving up each member that is running but has no log, such as a learner that
 // is still receiving its snapshot.
 func ExplainRunning(p api.RecoverPlan, statuses []api.LocalStatus) api.RecoverPlan {

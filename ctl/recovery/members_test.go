@@ -18,3 +18,15 @@ func TestLabel_TellsAReplacementFromItsPredecessor(t *testing.T) {
 		}
 	}
 }
+
+func TestNoneHasLog(t *testing.T) {
+	learner := api.LocalStatus{Groups: []api.GroupStatus{{State: "closed"}}}
+	voter := api.LocalStatus{Groups: []api.GroupStatus{{LastIndex: 90}}}
+
+	if !NoneHasLog([]api.LocalStatus{learner}) {
+		t.Error("a learner without entries is taken to have a log")
+	}
+	if NoneHasLog([]api.LocalStatus{learner, voter}) || NoneHasLog(nil) {
+		t.Error("claims that no member has a log, although one has or none has responded")
+	}
+}

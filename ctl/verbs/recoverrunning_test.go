@@ -62,7 +62,7 @@ func TestRecover_SaysThatNoMemberHasALog(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "plan.json")
 
 	exit, _, errs := run(t, []string{memberWithoutLog(t, "3")}, "recover", "plan", "--out", file)
-	namesCause := strings.Contains(errs, "no running member has a log") && !strings.Contains(errs, "no endpoint responded")
+	namesCause := strings.Contains(errs, "no member that responds has a log") && !strings.Contains(errs, "no endpoint responded")
 	if exit != ctl.ExitUnreachable || !namesCause || !strings.Contains(errs, "tidald inspect") {
 		t.Errorf("recover plan exits with %d\n%s", exit, errs)
 	}

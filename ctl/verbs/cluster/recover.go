@@ -139,8 +139,8 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 		return ctl.Failed(notMade, err)
 	}
 	found, running, err := askMembers(ctx, c)
-	if err != nil && len(views)+len(found) == 0 && len(running) > 0 {
-		return &ctl.ActionError{What: notMade + ", because no running member has a log", Err: err, Try: []string{
+	if err != nil && len(views)+len(found) == 0 && recovery.NoneHasLog(running) {
+		return &ctl.ActionError{What: notMade + ", because no member that responds has a log", Err: err, Try: []string{
 			"tidald inspect -o json DIR  # for a disk that still exists; pass the output with --inspection",
 			"tidalctl backup restore --help  # if all disks are lost",
 		}}
