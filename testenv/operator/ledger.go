@@ -133,7 +133,11 @@ func (l *ledger) load(megabytes int) bool {
 }
 
 // mayFillDisks reports whether the loads have rewritten so much data that a member may have filled its disk with earlier versions.
-func (l *ledger) mayFillDisks() bool { return l.loadedBytes > diskBytes/3 }
+// The traffic that saturates a thin link does so within minutes, while the log is retained for the member behind it.
+func (l *ledger) mayFillDisks() bool {
+	hasLaggedLong := func(m *machine) bool { return m.sickness == ThinLink && time.Since(m.sickSince) > 5*time.Minute }
+	return l.loadedBytes > diskBytes/3 || slices.ContainsFunc(l.c.machines, hasLaggedLong)
+}
 
 // find reads an item linearizably. It returns http.StatusOK, http.StatusNotFound, or 0 if no member can say.
 func (l *ledger) find(it item) int {
