@@ -66,6 +66,10 @@ func survivor(t *testing.T) *lastOne {
 			answer(w, problem)
 			return
 		}
+		if len(s.got) > 1 {
+			answer(w, api.RecoverAnswer{Member: "us-west", History: p.History, Last: p.Last, Already: true})
+			return
+		}
 		answer(w, api.RecoverAnswer{Member: "us-west", History: p.History, Last: p.Last, Index: 92})
 	})
 	server := httptest.NewServer(mux)
@@ -131,6 +135,10 @@ func TestRecover(t *testing.T) {
 	}
 	if p := s.got[0]; p.ShardsFromLog != nil || p.ShardsToReset != nil {
 		t.Errorf("the survivor received fields that earlier releases refuse: %+v", p)
+	}
+	exit, out, errs = run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west")
+	if exit != 0 || !strings.Contains(out, "already been applied") || strings.Contains(out, "after the recovery") {
+		t.Errorf("recover apply for the second time: exit %d\n%s%s", exit, out, errs)
 	}
 	s.refuse = api.CodeStillAnswers
 	if exit, _, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 6 || !strings.Contains(errs, "still_answers") {

@@ -73,7 +73,7 @@ and its summary to standard error. "--inspection -" reads any number of inspecti
 standard input.
 
 Exit 0: the plan was written. 6: there is nothing to recover, or nothing to recover
-from.`,
+from. 7: no member with a log responded.`,
 		Example: `  tidalctl recover plan --out plan.json
   tidalctl recover plan --out plan.json --inspection us-west.json
   tidalctl recover plan --out -`,
@@ -141,6 +141,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	found, running, err := askMembers(ctx, c)
 	if err != nil && len(views)+len(found) == 0 && recovery.NoneHasLog(running) {
 		return &ctl.ActionError{What: notMade + ", because no member that responds has a log", Err: err, Try: []string{
+			"tidalctl status  # first start the members that still have their data",
 			"tidald inspect -o json DIR  # for a disk that still exists; pass the output with --inspection",
 			"tidalctl backup restore --help  # if all disks are lost",
 		}}
@@ -369,10 +370,11 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 			{"survivor", a.Member},
 			{"history", a.History},
 			{"last index before the recovery", strconv.FormatUint(a.Last.Index, 10)},
-			{"last index after the recovery", strconv.FormatUint(a.Index, 10)},
 		}
-		if a.Already {
+		if a.Already { // This request wrote nothing, so the answer has no index.
 			kit.AddRow(&t, "note", "the plan had already been applied")
+		} else {
+			kit.AddRow(&t, "last index after the recovery", strconv.FormatUint(a.Index, 10))
 		}
 		return output.View{Notes: slices.Concat(
 			[]string{"next: wait until it is the leader:", "tidalctl wait --for=leader=" + a.Member},
