@@ -339,7 +339,8 @@ func catchingUp(s *situation) *found {
 
 	r := s.row(f.members[0])
 	f.value = "catching up"
-	if empty(s, r) && r.AppliedIndex == nil {
+	hasReceivedNothing := r.AppliedIndex == nil && r.Install == nil
+	if empty(s, r) && hasReceivedNothing {
 		f.value = "waiting to be admitted with an empty disk"
 	}
 

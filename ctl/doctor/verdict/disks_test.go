@@ -2,6 +2,7 @@ package verdict_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
@@ -50,6 +51,43 @@ func TestNext_RepairsTheLeadersLinkToAnEmptyMember(t *testing.T) {
 		if next.Code != want || !slices.Equal(next.Members, []string{"b"}) {
 			t.Errorf("the leader's link fails with %q: got %+v, want %s for b", failure, next, want)
 		}
+	}
+}
+
+// emptyBesideItsLearner returns a status in which b has lost its disk, and has been added again as a learner that has applied nothing.
+func emptyBesideItsLearner() (s api.Status, learner *api.Region) {
+	s = scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Lose(&s, "b", api.RowWrongMember, 0)
+	scenes.Because(&s, api.HealthDegraded, api.ReasonEmpty, "b", "")
+	s.Regions = append(s.Regions, api.Region{Name: "b", ID: "4", Role: api.RoleLearner, Reachable: true, UptimeMS: new(int64(5_000))})
+
+	return s, &s.Regions[len(s.Regions)-1]
+}
+
+func TestNext_KnowsThatALearnerWithASnapshotWasAdmitted(t *testing.T) {
+	t.Parallel()
+	s, learner := emptyBesideItsLearner()
+	if next := verdict.OfStatus(s).Next; !strings.Contains(next.Text, "b is waiting to be admitted") {
+		t.Errorf("before the snapshot, the advice is %q", next.Text)
+	}
+
+	learner.Install = &api.Install{Bytes: 1 << 20, Total: 1 << 30}
+	if next := verdict.OfStatus(s).Next; !strings.Contains(next.Text, "b is catching up") {
+		t.Errorf("during the snapshot, the advice is %q", next.Text)
+	}
+}
+
+func TestNext_DoesNotReplaceAMemberWhoseAdmissionIsSettling(t *testing.T) {
+	t.Parallel()
+	s, learner := emptyBesideItsLearner()
+	learner.UptimeMS = new(int64(120_000))
+	if next := verdict.OfStatus(s).Next; next.Code != "not_replaced" {
+		t.Errorf("without a change in progress, the advice is %+v", next)
+	}
+
+	s.Settling = &api.Settling{Index: 9, Voters: 3, Have: 1, Needed: 2, Missing: []string{"b", "c"}}
+	if next := verdict.OfStatus(s).Next; next.Code == "not_replaced" {
+		t.Errorf("while the admission settles, the advice is %+v", next)
 	}
 }
 
