@@ -48,7 +48,6 @@ var reported = map[string]struct {
 	"RestartWithTheOldKey":   {Incident{Voters: 3, Faults: []Fault{{MissedRotation, 2}, {Killed, 2}}}, "wrong_key"},
 	"OldKeyOfTheOnlyVoter":   {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{MissedRotation, 0}}}, "cut_off"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
-	"RecoveryFromALearner":   {Incident{Voters: 3, Faults: []Fault{{DiskLost, 0}, {DirectoryDeleted, 1}}}, "majority_lost"},
 	"TwoDeletedDirectories":  {Incident{Seed: 1, Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "overdue"},
 	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "overdue"},
 }
@@ -71,6 +70,21 @@ func TestOperator_CuresTheReportedIncidents(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The majority is only lost if the second fault comes before the first member's replacement is promoted. That depends on Raft's
+// random election timeout, and happens in about nine plays of ten. The other plays have to end in a cure too.
+func TestOperator_RecoversFromALearner(t *testing.T) {
+	testenv.Long(t)
+	const mostPlays = 10
+	incident := Incident{Voters: 3, Faults: []Fault{{DiskLost, 0}, {DirectoryDeleted, 1}}}
+
+	for range mostPlays {
+		if slices.Contains(simulate(t, incident), "majority_lost") {
+			return
+		}
+	}
+	t.Errorf("the majority was not lost in any of %d plays", mostPlays)
 }
 
 // Every incident compares the alerts with their checks. These few also run in the short CI run, and report a missing promtool.
