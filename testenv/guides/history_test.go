@@ -54,7 +54,7 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 	o.writeBook("third")
 	o.RunAsRoot("db4", "tidalctl backup save "+store)
 	o.writeBook("mistake")
-	o.refused(restore, ctl.ExitRefused, "no data was restored")
+	o.refused(restore, ctl.ExitRefused, "no data was discarded")
 	refusal, _ := o.Try(restore) // Only its advice is needed.
 	o.run(restore + " " + againFlag.FindString(refusal))
 	o.expectBooks("first", "second", "third")

@@ -81,7 +81,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	// The restore has ended once the cluster serves, but a rerun still completes the remaining steps.
 	o.until(restore+" --dry-run", "already finished")
 	o.writeBook("newer")
-	o.refused(asColleague+confirmed, ctl.ExitRefused, "no data was restored")
+	o.refused(asColleague+confirmed, ctl.ExitRefused, "no data was discarded")
 
 	o.waitHealthy()
 	o.refused(confirmed, ctl.ExitRefused, "--again")
@@ -128,14 +128,53 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 
 	// db2's copy loses its files just as the member starts, so the member fails halfway. The error is that member's own,
 	// not what the previous cluster logged a moment earlier, and a rerun replaces the copy.
-	const dropIn = "/etc/systemd/system/tidald.service.d/damage.conf"
-	const damage = `[Service]\nExecStartPre=+/bin/sh -c "rm -rf /var/lib/tidal/lost+found/tidal.restore-copy/*/objects"\n`
-	o.RunAsRoot("db2", "mkdir -p "+path.Dir(dropIn)+" && printf '"+damage+"' > "+dropIn+" && systemctl daemon-reload")
+	repair := o.damageCopy("db2", "/var/lib/tidal/lost+found/tidal.restore-copy")
 	o.refused(third+" --confirm=prod", ctl.ExitPartial, "db2: tidald.service has exited: error: ")
-	o.RunAsRoot("db2", "test -d /var/lib/tidal/groups/0 && rm "+dropIn+" && systemctl daemon-reload")
+	repair()
 
 	o.run(third + " --confirm=prod")
 	o.expectBooks("saved", "followed")
+}
+
+func TestRestore_RepairsAMemberThatIsLeftBehindByTheOthers(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db2", "db3"))
+	if o == nil {
+		return
+	}
+
+	o.run("tidalctl init prod db1 db2 db3",
+		"tidalctl keys new backup --roles backup >> prod/api.keys", "tidalctl bundle write", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl collections create books --sharded --yes")
+	o.writeBook("saved")
+	o.RunAsRoot("db1", "tidalctl backup save /backups/orders")
+
+	// db2 reads its copy only after db1 has created the cluster, so the other two serve without it.
+	repair := o.damageCopy("db2", "/var/lib/tidal.restore-copy")
+	const restore = "tidalctl hosts restore /backups/orders"
+	o.refused(restore+" --confirm=prod", ctl.ExitPartial, "db2: tidald.service has exited")
+	o.until(restore+" --dry-run", "already finished")
+	o.writeBook("newer")
+
+	repair()
+	o.refused(restore+" --confirm=prod", ctl.ExitRefused, "db2 is now serving")
+	o.waitHealthy()
+	o.expectBooks("saved", "newer")
+	o.RunAsRoot("db2", "test ! -e /var/lib/tidal.restore-copy && ! grep TIDAL_RESTORE /etc/tidal/tidald.env")
+}
+
+// damageCopy makes host lose the files of its copy of the backup, in copies, whenever its member starts. The returned function
+// ends that, and requires that the member has failed halfway, with files in its data directory.
+func (o *operator) damageCopy(host, copies string) (repair func()) {
+	o.t.Helper()
+	const dropIn = "/etc/systemd/system/tidald.service.d/damage.conf"
+	damage := `[Service]\nExecStartPre=+/bin/sh -c "rm -rf ` + copies + `/*/objects"\n`
+	o.RunAsRoot(host, "mkdir -p "+path.Dir(dropIn)+" && printf '"+damage+"' > "+dropIn+" && systemctl daemon-reload")
+
+	return func() {
+		o.t.Helper()
+		o.RunAsRoot(host, "test -d /var/lib/tidal/groups/0 && rm "+dropIn+" && systemctl daemon-reload")
+	}
 }
 
 func (o *operator) writeBook(id string) {

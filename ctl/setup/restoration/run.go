@@ -111,34 +111,6 @@ func (r *Restore) runSteps(ctx context.Context, files Files) error {
 	return r.finish(ctx, files)
 }
 
-// completeEnded carries out the steps that an ended restore has left. It never waits for a member, because the cluster
-// may have failed since, and a failure must not hide how to start a new restore.
-func (r *Restore) completeEnded(ctx context.Context, files Files) {
-	for _, m := range r.Members {
-		if s := r.Report(m).Status; r.Phase(m) >= Starting && r.Plan.IsRestoredIn(s) {
-			r.ClusterID = s.ClusterID
-		}
-	}
-	if r.ClusterID == "" {
-		return
-	}
-
-	var err error
-	if len(r.Unstarted()) > 0 { // A non-voter is not needed for the cluster to form.
-		err = files.Refresh(ctx)
-	}
-	if err == nil {
-		err = r.start(ctx, files)
-	}
-	if err == nil {
-		r.Members = r.where(func(m bundle.Member) bool { return r.Phase(m) >= Restored || r.Report(m).HasData })
-		err = r.finish(ctx, files)
-	}
-	if err != nil {
-		r.warn("", []string{"the remaining steps of the restore " + r.Plan.ID + " have failed: " + err.Error()})
-	}
-}
-
 // makeWay stops the old cluster, and leaves the directory ready for the new one.
 func (r *Restore) makeWay(ctx context.Context, files Files) error {
 	// The copy may have taken an hour, during which a colleague may have revoked a key.

@@ -43,11 +43,15 @@ type world struct {
 
 	// isLoading keeps the restored members from being ready until somebody waits for them.
 	isLoading bool
+	// isSlow keeps a member whose loading was interrupted from completing it, however long anybody waits.
+	isSlow bool
 
 	// fuse is the number of actions until the operator and all steps are killed. If it is negative, they never are.
 	fuse int
 	// fatalStep, if set, is a step that reaches no host.
 	fatalStep restoration.Step
+
+	notes []string // what the restores have printed
 }
 
 type machine struct {
@@ -57,6 +61,9 @@ type machine struct {
 
 	down, running, following, holdsShards bool
 	saves                                 int // first backups of a restored cluster
+
+	// unloaded is the data that a member has yet to load after the cluster has formed. It can only get it from its own copy.
+	unloaded string
 }
 
 func newWorld(t *testing.T) *world {
@@ -75,7 +82,7 @@ func (w *world) restore(o restoration.Options) (*restoration.Restore, error) {
 	o.Hosts = w
 	o.Store = store
 	o.Timeout = 1 // The fake members never become ready later.
-	o.Note = func(string) {}
+	o.Note = func(note string) { w.notes = append(w.notes, note) }
 
 	c := restoration.Cluster{List: list, PinsCluster: w.pinned != ""}
 	for _, m := range w.machines {
@@ -116,7 +123,7 @@ func (w *world) bootstrap() {
 		return
 	}
 
-	if a.data() == "" {
+	if a.data() == "" && a.unloaded == "" {
 		if !b.down && a.backup() != b.backup() || w.pinned != "" {
 			w.t.Fatalf("the voters cannot bootstrap from %q and %q with the cluster_id %q", a.backup(), b.backup(), w.pinned)
 		}
@@ -124,7 +131,7 @@ func (w *world) bootstrap() {
 		a.setData(fmt.Sprintf("new%d %s", w.clusters, a.backup()))
 	}
 	for _, m := range w.machines {
-		if m.running && m.data() == "" {
+		if m.running && m.data() == "" && m.unloaded == "" {
 			m.setData(a.data())
 		}
 	}
@@ -193,6 +200,22 @@ func (m *machine) setData(data string) {
 	m.w.writeFile(filepath.Join(m.Disk.DataDir, "groups", "0"), data)
 }
 
+// interruptLoading returns m to the point at which it had created its directories, but not yet read the backup.
+func (m *machine) interruptLoading() {
+	m.unloaded = m.data()
+	m.running = false
+	m.w.check(os.Rename(filepath.Join(m.Disk.DataDir, "groups", "0"), filepath.Join(m.Disk.DataDir, "groups", "incomplete")))
+}
+
+// resumeLoading starts a member whose loading was interrupted. It exits again unless it has its copy of the backup.
+func (m *machine) resumeLoading() {
+	m.running = m.backup() != ""
+	if m.running && !m.w.isSlow {
+		m.setData(m.unloaded)
+		m.unloaded = ""
+	}
+}
+
 func (m *machine) variable(name string) string {
 	variables, err := bundle.Manifest{}.Environment(m.Dir)
 	m.w.check(err)
@@ -225,6 +248,10 @@ func (m *machine) awaited() string { return read(m.Disk.DataDir, "awaited") }
 
 func (m *machine) Check(context.Context, []byte) ([]string, error) { return nil, nil }
 func (m *machine) Await(ctx context.Context) (restoration.Status, error) {
+	if m.unloaded != "" && !m.running {
+		return restoration.Status{}, errors.New("tidald has exited")
+	}
+
 	m.w.isLoading = false
 	return m.Status(ctx), nil
 }
@@ -245,6 +272,11 @@ func (m *machine) Create(ctx context.Context, archive []byte) ([]string, error) 
 
 func (m *machine) Start(context.Context) error {
 	return m.w.act(func() {
+		if m.unloaded != "" {
+			m.resumeLoading()
+			return
+		}
+
 		m.running = true
 		m.w.bootstrap()
 	})

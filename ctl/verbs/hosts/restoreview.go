@@ -189,6 +189,11 @@ func redeleteSource(p restoration.Plan) string {
 	return p.Store + "@" + archive.InHistory(p.Point.Index, p.Point.History).String()
 }
 
+// redeleteCommand returns the command that deletes the users again whom p has brought back.
+func redeleteCommand(p restoration.Plan) string {
+	return "sudo tidalctl backup redelete " + words.Quote(redeleteSource(p))
+}
+
 // restoredNotes returns what is left for the operator to do.
 func restoredNotes(r *restoration.Restore) []string {
 	notes := []string{"backups have resumed"}
@@ -210,7 +215,7 @@ func restoredNotes(r *restoration.Restore) []string {
 	}
 
 	notes = append(notes, "if users were deleted after the target, delete them again before you prune the store; on a host that can read it, run:",
-		"  sudo tidalctl backup redelete "+words.Quote(redeleteSource(r.Plan)))
+		"  "+redeleteCommand(r.Plan))
 
 	// The plan has warned of this too, but perhaps in an earlier run, or to another operator.
 	for _, name := range r.Without {
