@@ -163,6 +163,27 @@ func TestRestore_RepairsAMemberThatIsLeftBehindByTheOthers(t *testing.T) {
 	o.RunAsRoot("db2", "test ! -e /var/lib/tidal.restore-copy && ! grep TIDAL_RESTORE /etc/tidal/tidald.env")
 }
 
+func TestRestore_ResumesBackupsInAStoreThatWasLost(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1"))
+	if o == nil {
+		return
+	}
+
+	o.run("tidalctl init prod db1",
+		"tidalctl keys new backup --roles backup >> prod/api.keys", "tidalctl bundle write", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl collections create books --yes")
+	o.writeBook("saved")
+	o.RunAsRoot("db1", "tidalctl backup enable /backups/orders && tidalctl backup save /srv/offsite")
+	o.RunAsRoot("db1", "systemctl stop tidal-backup-follow && rm -r /backups/orders")
+
+	o.expect("tidalctl hosts restore /srv/offsite --confirm=prod", "backups have resumed")
+	o.writeBook("followed")
+	index := strings.TrimSpace(o.Run(`tidalctl status -o 'template={{.relay_log_len}}'`))
+	o.until(`ssh db1 "sudo tidalctl backup restore /backups/orders@index=`+index+`" && echo covered`, "covered\n")
+	o.RunAsRoot("db1", "systemctl start tidal-backup-save")
+}
+
 // damageCopy makes host lose the files of its copy of the backup, in copies, whenever its member starts. The returned function
 // ends that, and requires that the member has failed halfway, with files in its data directory.
 func (o *operator) damageCopy(host, copies string) (repair func()) {

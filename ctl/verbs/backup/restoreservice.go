@@ -66,9 +66,9 @@ func openMemberService(ctx context.Context, f *kit.Factory) (*memberService, err
 	return &memberService{f: f, unit: unit, disk: disk}, err
 }
 
-// ids returns the service's user and group ids. A unit may specify names or numbers.
-func (s *memberService) ids() (uid, gid int, _ error) {
-	name, group := cmp.Or(s.unit.User, "root"), s.unit.Group
+// idsOf returns the user and group ids of the unit with the given name. A unit may specify names or numbers.
+func idsOf(unitName string, unit systemd.Unit) (uid, gid int, _ error) {
+	name, group := cmp.Or(unit.User, "root"), unit.Group
 	if account, err := user.Lookup(name); err == nil {
 		name = account.Uid
 		group = cmp.Or(group, account.Gid)
@@ -80,7 +80,7 @@ func (s *memberService) ids() (uid, gid int, _ error) {
 	uid, badUser := strconv.Atoi(name)
 	gid, badGroup := strconv.Atoi(cmp.Or(group, name))
 	if badUser != nil || badGroup != nil {
-		return 0, 0, errors.New("the user or group of " + memberUnit + " does not exist")
+		return 0, 0, errors.New("the user or group of " + unitName + " does not exist")
 	}
 	return uid, gid, nil
 }

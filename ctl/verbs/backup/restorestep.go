@@ -57,7 +57,7 @@ func runRestoreStep(ctx context.Context, f *kit.Factory, step restoration.Step, 
 	if err != nil {
 		return restoration.Response{}, err
 	}
-	user, group, err := service.ids()
+	user, group, err := idsOf(memberUnit, service.unit)
 	if err != nil {
 		return restoration.Response{}, err
 	}

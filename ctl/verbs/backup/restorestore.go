@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -191,13 +192,38 @@ func (hostBackups) Save(ctx context.Context, units []string) error {
 		return err
 	}
 
-	save := []string{"backup", "save", variables["BACKUP_STORE"], "--override=" + otherCluster}
+	store := variables["BACKUP_STORE"]
+	if err := giveNewStoreToJobs(ctx, store); err != nil {
+		return err
+	}
+
+	save := []string{"backup", "save", store, "--override=" + otherCluster}
 	save = append(save, strings.Fields(variables["BACKUP_RECIPIENTS"])...)
 	if slices.Contains(units, saveTimer) {
 		save = append(save, "--every="+variables["BACKUP_EVERY"])
 	}
 	_, err = runTidalctl(ctx, nil, save...)
 	return err
+}
+
+// giveNewStoreToJobs makes the backup jobs' user the owner of a directory that is not a store yet, as after the loss of
+// its disk. A backup's files get the owner of their store, so the jobs could not use a store that root has begun.
+func giveNewStoreToJobs(ctx context.Context, store string) error {
+	hasEntry := func(name string) bool { return onDisk(filepath.Join(store, name)) }
+	isEmpty := !slices.ContainsFunc(storeDirs(), hasEntry) && foreignEntry(store) == ""
+	if !filepath.IsAbs(store) || !isEmpty {
+		return nil
+	}
+
+	unit, err := systemd.Show(ctx, saveUnit)
+	if err != nil {
+		return err
+	}
+	user, group, err := idsOf(saveUnit, unit)
+	if err != nil {
+		return err
+	}
+	return giveStore(store, user, group)
 }
 
 // Resume does not run "backup enable", which would also turn on a unit that the operator has turned off.
