@@ -91,3 +91,19 @@ func TestEnded_NamesAMemberWhoseCopyCannotBeReplaced(t *testing.T) {
 	w.rerunEnded("a is now serving")
 	w.expectFinished()
 }
+
+func TestEnded_NamesAHostThatDoesNotRespond(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Await)
+	backupHost := w.machines[0]
+	backupHost.down = true
+
+	w.rerunEnded("no step is completed on a: no route to host")
+
+	backupHost.down = false
+	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeAlreadyRestored)
+	w.expectFinished()
+	if !backupHost.following {
+		t.Error("the backup jobs are still stopped")
+	}
+}

@@ -117,6 +117,10 @@ func (r *Restore) resume(ctx context.Context, c Cluster) error {
 	unread := r.inspect(ctx, r.Plan.Members)
 	if r.reports.hasEnded(r.Plan) {
 		r.HasEnded = true
+		if unread != nil {
+			const advice = "; if that host comes back, rerun the command, because its backup jobs may still be stopped"
+			r.warn("", []string{"no step is completed on " + unread.Error() + advice})
+		}
 		r.Members = r.where(func(m bundle.Member) bool { return r.Phase(m) > Untouched })
 		return nil
 	}
