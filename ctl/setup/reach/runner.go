@@ -177,6 +177,9 @@ func errorOf(result Result, err error) error {
 	detail := lastLines(result.Stderr)
 	if detail == "" {
 		detail = fmt.Sprintf("the command exited with %d", result.Exit)
+		if result.Exit == sshFailed {
+			detail += ", as ssh does when it loses its connection"
+		}
 	}
 
 	// Exit codes of 126 and above come from a shell that could not run the command, from a signal, or from

@@ -228,6 +228,13 @@ func TestRefusalIn(t *testing.T) {
 	}
 }
 
+func TestErrorOf_ExplainsASilentFailureOfSSH(t *testing.T) {
+	err := errorOf(Result{Exit: sshFailed}, nil)
+	if !IsUnreached(err) || !strings.Contains(err.Error(), "loses its connection") {
+		t.Errorf("got %v, want an unreached host and the likely cause", err)
+	}
+}
+
 func TestRemoteCommandAt(t *testing.T) {
 	for line, want := range map[string]string{
 		"ssh root@db1":                   "",
