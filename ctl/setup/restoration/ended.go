@@ -74,3 +74,13 @@ func (r *Restore) awaitLate(ctx context.Context, late []bundle.Member) (serving 
 	}
 	return serving
 }
+
+// warnOfUnread names the hosts in unread, which may be nil. The other hosts cannot tell whether those have finished too.
+func (r *Restore) warnOfUnread(unread error) {
+	if unread == nil {
+		return
+	}
+
+	const advice = "; if that host comes back, rerun the command, because its backup jobs may still be stopped"
+	r.warn("", []string{"no step is completed on " + unread.Error() + advice})
+}

@@ -98,7 +98,10 @@ func TestEnded_NamesAHostThatDoesNotRespond(t *testing.T) {
 	backupHost := w.machines[0]
 	backupHost.down = true
 
-	w.rerunEnded("no step is completed on a: no route to host")
+	// The first rerun finishes the other hosts, so the second one finds no trace of an unfinished restore.
+	for range 2 {
+		w.rerunEnded("no step is completed on a: no route to host")
+	}
 
 	backupHost.down = false
 	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeAlreadyRestored)

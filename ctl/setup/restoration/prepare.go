@@ -3,6 +3,7 @@ package restoration
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -82,6 +83,10 @@ func Prepare(ctx context.Context, c Cluster, o Options) (*Restore, error) {
 	}
 
 	continues, err := r.reports.continues(o)
+	if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Code == CodeAlreadyRestored {
+		r.warnOfUnread(unready)
+	}
+
 	switch {
 	case err != nil:
 		return nil, err
@@ -117,15 +122,13 @@ func (r *Restore) resume(ctx context.Context, c Cluster) error {
 	unread := r.inspect(ctx, r.Plan.Members)
 	if r.reports.hasEnded(r.Plan) {
 		r.HasEnded = true
-		if unread != nil {
-			const advice = "; if that host comes back, rerun the command, because its backup jobs may still be stopped"
-			r.warn("", []string{"no step is completed on " + unread.Error() + advice})
-		}
+		r.warnOfUnread(unread)
 		r.Members = r.where(func(m bundle.Member) bool { return r.Phase(m) > Untouched })
 		return nil
 	}
 
 	if unread != nil {
+		r.warn("", []string{"the restore " + r.Plan.ID + " is unfinished, and the cluster may be down; rerun the command once every host responds"})
 		return refusal(CodeHostNotReady, unread)
 	}
 	if _, err := r.reports.continues(r.Options); err != nil { // There may be more reports now.

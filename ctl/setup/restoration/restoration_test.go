@@ -423,6 +423,17 @@ func TestRestore_ARerunReplacesTheCopyOfAMemberThatFailedHalfway(t *testing.T) {
 	w.expectData("new1 AB")
 }
 
+func TestRestore_SaysThatItIsUnfinishedIfAHostIsDown(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Start)
+	w.machines[0].down = true
+
+	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeHostNotReady)
+	if printed := strings.Join(w.notes, "\n"); !strings.Contains(printed, "is unfinished, and the cluster may be down") {
+		t.Errorf("the runs have printed:\n%s", printed)
+	}
+}
+
 func TestRestore_TheHostsResumeBackupsWithoutTheOperator(t *testing.T) {
 	w := newWorld(t)
 	w.isLoading = true

@@ -50,3 +50,13 @@ func TestRestoreAdvice_RemindsOfDeletedUsersIfTheSummaryWasMissed(t *testing.T) 
 		t.Errorf("got exit %d, and the advice:\n%s", fault.Exit, advice)
 	}
 }
+
+func TestRestoreAdvice_DoesNotPromiseBackupsFromAHostThatHasRebooted(t *testing.T) {
+	t.Parallel()
+	o := &restoreOptions{Source: "/backups/orders"}
+	err := o.unfinished(&restoration.Restore{Stopped: true, ClusterID: "new"}, restoration.HostsError{"a": errors.New("connection lost")})
+
+	if state := ctl.Explain(err, ctl.ImpactDestroy).State; !strings.Contains(state, "unless it reboots first") {
+		t.Errorf("the state is %q", state)
+	}
+}
