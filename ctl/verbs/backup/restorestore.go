@@ -223,7 +223,10 @@ func giveNewStoreToJobs(ctx context.Context, store string) error {
 	if err != nil {
 		return err
 	}
-	return giveStore(store, user, group)
+
+	// A network share may forbid a change of owner, but let everyone write. If it does not, the backup fails next.
+	_ = giveStore(store, user, group)
+	return nil
 }
 
 // Resume does not run "backup enable", which would also turn on a unit that the operator has turned off.
