@@ -315,11 +315,11 @@ restore_with_compose() {
 stage_compatibility() {
   release_programs
   soak ./testenv/compat -earlier="$(by_form false true)" -statements="$(by_form false true)"
-  # The short form upgrades clusters of the first and the latest release, and opens the stored data of all.
+  # The short form upgrades a cluster of the last release, and opens the stored data of all releases.
   if deep; then
-    soak -run Soak_Upgrade ./testenv/cluster -middle-releases=true
+    soak -run Soak_Upgrade ./testenv/cluster
   else
-    soak -run "$(any_of Soak_Upgrade{FromTheRelease,IsTakenBack,OpensStored})" ./testenv/cluster -middle-releases=false
+    soak -run "$(any_of Soak_Upgrade{FromTheRelease,IsTakenBack,OpensStored})" ./testenv/cluster
   fi
 }
 

@@ -19,7 +19,7 @@ permissions:
 concurrency: tidal-drills # Two drills at once could cost a cluster its majority.
 
 env:
-  TIDAL_VERSION: 0.7.0
+  TIDAL_VERSION: 0.8.0
 
 jobs:
   drills:

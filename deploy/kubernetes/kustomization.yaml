@@ -19,4 +19,4 @@ configMapGenerator:
   - name: tidal
     files: [tidal.yaml]
 images:
-  - {name: tidal, newName: ghcr.io/tidaldb/tidal, newTag: 0.7.0}   # use the manifests of the same version
+  - {name: tidal, newName: ghcr.io/tidaldb/tidal, newTag: 0.8.0}   # use the manifests of the same version

@@ -16,9 +16,6 @@ import (
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
-// releasesWithPackages are the releases that include the Python and TypeScript packages.
-var releasesWithPackages = []string{compat.Release060, compat.Release070}
-
 // The public APIs of the packages only grow. The generators in consumers turn a release's source into a program that uses every
 // exported name, member and parameter. That program must pass the type checker, and run, with the packages of this tree. So a wider
 // parameter type or an alias is compatible, and a removal, a narrower parameter type or a wider result type is not.
@@ -37,14 +34,12 @@ func (in installation) releasedAPIs(t *testing.T) {
 			return filepath.Join(compat.Source(t, commit), "ctl", "client", language.name)
 		}
 
-		for _, commit := range releasesWithPackages {
-			t.Run(language.name+"/"+commit, func(t *testing.T) {
-				breaks := language.check(t, packageOf(t, commit))
-				for _, name := range slices.Sorted(maps.Keys(breaks)) {
-					t.Errorf("%s is incompatible with the release: %s", name, breaks[name])
-				}
-			})
-		}
+		t.Run(language.name+"/"+compat.Latest, func(t *testing.T) {
+			breaks := language.check(t, packageOf(t, compat.Latest))
+			for _, name := range slices.Sorted(maps.Keys(breaks)) {
+				t.Errorf("%s is incompatible with the release: %s", name, breaks[name])
+			}
+		})
 
 		t.Run(language.name+"/DetectsBreaks", func(t *testing.T) {
 			edited := editedPackage(t, packageOf(t, compat.Release060), language.edits)

@@ -17,11 +17,7 @@ import (
 // The releases 0.3.0 and 0.4.0 treat the repeated signals of tokens differently from later versions and from each other. Members must
 // have equal states at each step of an upgrade, and afterwards the last opinion holds.
 func TestSoak_UpgradeWithRepeatedSignals(t *testing.T) {
-	releases := []string{compat.Release040}
-	if *middleReleases {
-		releases = append(releases, compat.Release030)
-	}
-	for _, release := range releases {
+	for _, release := range []string{compat.Release030, compat.Release040} {
 		t.Run(release, func(t *testing.T) { upgradeWithRepeatedSignals(t, release) })
 	}
 }

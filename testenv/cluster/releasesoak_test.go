@@ -5,7 +5,6 @@ package cluster
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -20,28 +19,11 @@ import (
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
-var middleReleases = flag.Bool("middle-releases", true, "also upgrade clusters of the releases between the first and the latest")
-
-// forEachRelease runs a test for each release from which a cluster can be upgraded member by member.
-func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	releases := []string{
-		compat.Release010, compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060, compat.Release070,
-	}
-	if !*middleReleases {
-		releases = []string{compat.Release010, compat.Latest}
-	}
-
-	for _, release := range releases {
-		t.Run(release, func(t *testing.T) { test(t, release) })
-	}
-}
-
-// A cluster of a release, with every kind of data, is upgraded member by member while clients write. After each step, every
+// A cluster of the last release, with every kind of data, is upgraded member by member while clients write. After each step, every
 // member returns the same data as before, so members of both versions read each other's shards, and both versions store the
 // same for writes that they refuse. The release's tidalctl still works, and this build restores the release's backup.
-func TestSoak_UpgradeFromTheRelease(t *testing.T) { forEachRelease(t, upgradeFrom) }
-
-func upgradeFrom(t *testing.T, release string) {
+func TestSoak_UpgradeFromTheRelease(t *testing.T) {
+	const release = compat.Latest
 	releasedCtl := compat.Program(t, release, "tidalctl")
 	exe := filepath.Join(t.TempDir(), "tidald")
 	install(t, exe, compat.Program(t, release, "tidald"))

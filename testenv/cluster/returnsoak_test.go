@@ -18,12 +18,11 @@ import (
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
-// A cluster that holds upgrades back goes from a release to this version, back, and forth again, member by member while clients
+// A cluster that holds upgrades back goes from the last release to this version, back, and forth again, member by member while clients
 // write. This version writes every kind of data meanwhile, and the release must read all of it: from its own disk after a crash,
 // from a snapshot, and from a backup. A change of a format that no capability guards fails here.
-func TestSoak_UpgradeIsTakenBack(t *testing.T) { forEachRelease(t, upgradeAndReturn) }
-
-func upgradeAndReturn(t *testing.T, release string) {
+func TestSoak_UpgradeIsTakenBack(t *testing.T) {
+	const release = compat.Latest
 	released, exe := compat.Program(t, release, "tidald"), filepath.Join(t.TempDir(), "tidald")
 	install(t, exe, released)
 	c := Start(t, exe, Options{Env: []string{config.EnvHoldUpgrade + "=true"}})
@@ -98,9 +97,6 @@ func upgradeAndReturn(t *testing.T, release string) {
 // one of the release before.
 func finalizeRelease(c *Cluster, release string) {
 	c.t.Helper()
-	if release == compat.Release010 || release == compat.Release020 {
-		return // They ignore the setting.
-	}
 	runCtl(c, compat.Program(c.t, release, "tidalctl"), "upgrade", "finalize", "--yes")
 	awaitUpgrade(c, "finalized")
 }

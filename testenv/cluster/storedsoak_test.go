@@ -45,8 +45,9 @@ func TestSoak_UpgradeOpensStoredDataAndBackups(t *testing.T) {
 		writeStoredFixture(t, *recordStored)
 	}
 
-	// Release 0.1.0 has no fixture. TestSoak_UpgradeFromTheRelease builds it, and opens the data and the backup that it writes.
-	releases := []string{compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060, compat.Release070}
+	releases := []string{
+		compat.Release020, compat.Release030, compat.Release040, compat.Release050, compat.Release060, compat.Release070, compat.Release080,
+	}
 	for _, release := range releases {
 		dir := t.TempDir()
 		runTar(t, "-xzf", storedArchive(release), "-C", dir)

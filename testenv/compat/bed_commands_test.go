@@ -110,23 +110,22 @@ const importedRows = 30
 // itemFiles are files that a nightly job imports, each into its own collection.
 var itemFiles = []struct {
 	name, flags, content string
-	trait                trait
 }{
 	{name: "table.csv", flags: "--list colours", content: tableAsCSV(time.RFC3339, listWithBars)},
 	{name: "json-lists.csv", flags: "--list colours", content: tableAsCSV(time.DateTime, listAsJSON)},
-	{name: "arrays.csv", flags: "--list colours", trait: importsDatabaseSyntax, content: "id,colours\np1,\"{red,\"\"dark blue\"\"}\"\np2,{}\np4,null\np3,red|blue\n"},
+	{name: "arrays.csv", flags: "--list colours", content: "id,colours\np1,\"{red,\"\"dark blue\"\"}\"\np2,{}\np4,null\np3,red|blue\n"},
 	{name: "brackets.csv", flags: "--list colours", content: "id,colours\np1,\"[red, blue]\"\np2,[sale]|red\np3,red|blue\n"},
 	{
-		name: "local-times.csv", flags: "--time-zone Asia/Tokyo", trait: boundWithoutZone,
+		name: "local-times.csv", flags: "--time-zone Asia/Tokyo",
 		content: tableAsCSV(time.DateTime, func([]string) string { return "" }),
 	},
-	{name: "mongo.ndjson", flags: "--id-column _id.$oid", trait: importsWrappedValues, content: files.MongoExport(importedRows, false)},
+	{name: "mongo.ndjson", flags: "--id-column _id.$oid", content: files.MongoExport(importedRows, false)},
 	{
-		name: "shopify.csv", trait: importsVariants,
+		name:    "shopify.csv",
 		content: "Title,URL handle,SKU,Option1 name,Option1 value,Price\nScarf,scarf,SC-S,Size,S,30\n,scarf,SC-L,,L,32\nCap,cap,CA-1,Size,M,9\n",
 	},
 	{
-		name: "placeholders.csv", trait: importsDatabaseSyntax,
+		name:    "placeholders.csv",
 		content: "id,cost,added,zip\np1,12.50,2025-03-09,01234\np2,N/A,0000-00-00,10115\np3,NULL,NULL,(not set)\n",
 	},
 }
@@ -161,7 +160,7 @@ func (a *author) importFile() {
 		a.inviteUpgrade()
 
 		// The items are compared only if the release takes all rows.
-		a.add(step{text: "tidalctl " + strings.Join(load, " "), traits: []trait{file.trait}, mayBeRefused: true, do: func(s *side) outcome {
+		a.add(step{text: "tidalctl " + strings.Join(load, " "), mayBeRefused: true, do: func(s *side) outcome {
 			loaded := s.run(load...).outcome("result.imported", "result.refused")
 			if loaded.Refusal != "" {
 				return loaded

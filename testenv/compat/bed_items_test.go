@@ -75,9 +75,6 @@ func (a *author) drawBody() string {
 type attribute struct {
 	path string
 	draw func(a *author, row files.Row) any // nil: the item lacks it
-
-	// Each of these is a trait of the steps that do so with the attribute.
-	compared, sorted, descending trait
 }
 
 // maker has the values that need escapes.
@@ -88,14 +85,11 @@ var attributes = []attribute{
 	maker,
 	{path: "colours", draw: func(_ *author, row files.Row) any { return row.Colours }},
 	{path: "cost", draw: drawCost},
-	{path: "rating", draw: drawRating, descending: descendsOverMixedValues},
-	{path: "released", draw: drawDate, sorted: sortsMonths},
+	{path: "rating", draw: drawRating},
+	{path: "released", draw: drawDate},
 	{path: "added", draw: timeAs(time.RFC3339Nano)},
 	{path: "updated", draw: timeAs(time.DateTime)},
-	{
-		path: "logged", draw: timeAs("2006-01-02 15:04:05.999-07", "2006-01-02T15:04:05-0700", time.RFC3339),
-		compared: comparesDatabaseTimes, sorted: comparesDatabaseTimes,
-	},
+	{path: "logged", draw: timeAs("2006-01-02 15:04:05.999-07", "2006-01-02T15:04:05-0700", time.RFC3339)},
 	{path: "in_stock", draw: func(a *author, _ files.Row) any { return a.chance(70) }},
 }
 
@@ -173,7 +167,7 @@ func (a *author) anyAttribute() attribute {
 	if a.chance(80) {
 		return pick(a.Rand, attributes...)
 	}
-	return attribute{path: pick(a.Rand, shapes.All...).Path, descending: descendsOverMixedValues}
+	return attribute{path: pick(a.Rand, shapes.All...).Path}
 }
 
 // anyValue returns the text of a value that an item of the collection has had at a path.

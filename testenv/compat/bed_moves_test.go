@@ -37,7 +37,7 @@ func (a *author) restoreCollection() {
 		return
 	}
 
-	restored := &collection{name: a.newName("restored"), createdAt: c.createdAt, items: c.items[:len(c.items):len(c.items)]}
+	restored := &collection{name: a.newName("restored"), items: c.items[:len(c.items):len(c.items)]}
 	a.collections = append(a.collections, restored)
 	a.addRepeatedCommand(commandOf(restore+" --as "+restored.name, "items", "refused", "sharded"))
 	a.compareCopy(restored, c.name)

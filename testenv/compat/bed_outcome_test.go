@@ -28,9 +28,6 @@ type outcome struct {
 	Order []string `json:"order,omitempty"`
 	// Summary describes the matches, as facets do. It must stay unless there are more matches.
 	Summary any `json:"summary,omitempty"`
-
-	// traits are those of the step that only its result shows.
-	traits []trait
 }
 
 func (o outcome) isEmpty() bool {

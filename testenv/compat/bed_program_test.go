@@ -52,25 +52,12 @@ type step struct {
 	mayBeRefused bool
 	// traits are those of its properties for which bed_permitted_test.go may have a row.
 	traits []trait
-	// about is the collection that the step reads, if any.
-	about *collection
-}
-
-// traitsOf returns the traits of a step, including the one that depends on the time of the upgrade.
-func (p program) traitsOf(i int) []trait {
-	s := p.steps[i]
-	isInNewCollection := s.about != nil && s.about.createdAt >= p.upgradeAt
-	if isInNewCollection && slices.Contains(s.traits, dependsOnAnalysis) {
-		return append(slices.Clone(s.traits), wordsOfNewCollection)
-	}
-	return s.traits
 }
 
 // collection is what the author of a program needs to draw steps that find something. It does not predict any result.
 type collection struct {
-	name      string
-	createdAt int        // the step that has created it, or the collection of which it is a copy
-	items     []document // all that were ever written to it
+	name  string
+	items []document // all that were ever written to it
 }
 
 // author draws a program.

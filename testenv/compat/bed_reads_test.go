@@ -25,7 +25,6 @@ type listing struct {
 	query    url.Values
 	scope    *api.Scope // of a token; nil: the API key is used
 	byOffset bool
-	traits   []trait
 	about    *collection
 }
 
@@ -42,7 +41,7 @@ func (a *author) addListing(l *listing) {
 	if l.scope != nil {
 		text += " with a token for " + l.scope.Filter
 	}
-	a.add(step{text: strings.ReplaceAll(text, "\n", "%0A"), do: l.read, mayBeRefused: true, traits: l.traits, about: l.about})
+	a.add(step{text: strings.ReplaceAll(text, "\n", "%0A"), do: l.read, mayBeRefused: true})
 }
 
 func (s *side) token(scope api.Scope) string {
@@ -109,9 +108,6 @@ func (l *listing) outcome(first document, ids []string) outcome {
 		if count == 0 {
 			o.Fields = nil
 		}
-		if first["dropped_words"] != nil {
-			o.traits = []trait{matchesLackWords}
-		}
 		return o
 	}
 
@@ -166,7 +162,6 @@ func (a *author) drawWords(l *listing) {
 		pick(a.Rand, owners...)+"'s", word+"'s "+other,
 		pick(a.Rand, markupWords...), pick(a.Rand, markupWords...)+" "+word,
 		pick(a.Rand, "kt204dre", "2x4x8", "12v", "台所", "grosse", "List<String>", "help@fernhill.example", "i007")))
-	l.traits = append(l.traits, dependsOnAnalysis)
 	if a.chance(20) {
 		l.query.Set("match", "all")
 	}
@@ -187,7 +182,7 @@ func (a *author) searchTitle() {
 	title := a.anyValue(c, "title")
 	query := url.Values{"collection": {c.name}, "q": {title}, "limit": {"1"}, "require": {"complete"}, "consistency": {"linearizable"}}
 
-	a.add(step{text: fmt.Sprintf("the first result for %q in %s", title, c.name), about: c, do: func(s *side) outcome {
+	a.add(step{text: fmt.Sprintf("the first result for %q in %s", title, c.name), do: func(s *side) outcome {
 		page := s.request(http.MethodGet, "/search?"+query.Encode(), nil)
 		first, _ := valueAt(page.body, "results.attrs.title").([]any)
 		if len(first) == 1 && first[0] == title {
@@ -225,20 +220,14 @@ func (a *author) drawCondition(l *listing) string {
 	if a.chance(15) {
 		attr = maker
 	}
-	var texts []string // of the values so far
 	value := func() string {
 		text := a.anyValue(l.about, attr.path)
 		if _, err := time.Parse(time.RFC3339, text); err == nil && a.chance(40) {
 			text = pick(a.Rand, text[:len(time.DateOnly)], text[:len(time.DateTime)], text[:len("2006-01")])
 		}
-		if hasNoZone(text) {
-			l.traits = append(l.traits, boundWithoutZone)
-		}
-		texts = append(texts, text)
-		return a.quote(l, text)
+		return a.quote(text)
 	}
 
-	l.traits = append(l.traits, attr.compared)
 	name := pick(a.Rand, "", "", "", "-") + attr.path
 	switch a.IntN(8) {
 	case 0:
@@ -246,26 +235,15 @@ func (a *author) drawCondition(l *listing) string {
 	case 1:
 		return name + ":" + value() + "|" + value()
 	case 2:
-		low, high := value(), value()
-
-		// A reversed range is refused, unless a release misreads its escapes. No program means such a range.
-		if slices.Contains(l.traits, escapeOfJSON) && texts[0] > texts[1] {
-			low, high = high, low
-		}
-		return name + ":" + low + ".." + high
+		return name + ":" + value() + ".." + value()
 	case 3, 4:
 		return name + pick(a.Rand, "<", "<=", ">", ">=") + value()
 	}
 	return name + ":" + value()
 }
 
-func hasNoZone(text string) bool {
-	_, err := time.Parse(time.DateTime, strings.Replace(text, "T", " ", 1))
-	return err == nil
-}
-
 // quote writes a value in one of the ways in which programs do.
-func (a *author) quote(l *listing, value string) string {
+func (a *author) quote(value string) string {
 	escape := func(needsEscape func(rune) bool) string {
 		var quoted strings.Builder
 		for _, r := range value {
@@ -276,7 +254,6 @@ func (a *author) quote(l *listing, value string) string {
 		}
 		return `"` + quoted.String() + `"`
 	}
-	minimal := escape(func(rune) bool { return false })
 
 	switch a.IntN(6) {
 	case 0:
@@ -286,13 +263,9 @@ func (a *author) quote(l *listing, value string) string {
 	case 2, 3: // as the functions do that escape all punctuation
 		return escape(func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	case 4:
-		encoded := toJSON(value)
-		if encoded != minimal {
-			l.traits = append(l.traits, escapeOfJSON)
-		}
-		return encoded
+		return toJSON(value)
 	}
-	return minimal
+	return escape(func(rune) bool { return false })
 }
 
 func (a *author) sort() {
@@ -315,10 +288,6 @@ func (a *author) drawSort(l *listing) {
 
 		direction := pick(a.Rand, "asc", "desc")
 		keys = append(keys, attr.path+":"+direction)
-		l.traits = append(l.traits, attr.sorted)
-		if direction == "desc" {
-			l.traits = append(l.traits, attr.descending)
-		}
 	}
 	l.query.Set("sort", strings.Join(keys, ","))
 }

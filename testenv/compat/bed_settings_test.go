@@ -54,7 +54,6 @@ func (a *author) compareSettings(c *collection, formerName string) {
 
 	inLink := a.newListing(c)
 	inLink.query.Set("q", "kilnworks")
-	inLink.traits = []trait{dependsOnAnalysis}
 	a.addListing(inLink)
 	for range 3 {
 		a.searchIn(c)

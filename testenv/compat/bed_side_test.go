@@ -27,7 +27,6 @@ const apiKey = "5f0c1d7e9a3b48c2b6e4f8a1d3c5e7f9"
 // build is the programs of one version.
 type build struct {
 	daemon, ctl string
-	commit      string // empty for this tree
 }
 
 func treeBuild(t *testing.T) build {
@@ -35,7 +34,7 @@ func treeBuild(t *testing.T) build {
 }
 
 func releasedBuild(t *testing.T, commit string) build {
-	return build{daemon: Program(t, commit, "tidald"), ctl: Program(t, commit, "tidalctl"), commit: commit}
+	return build{daemon: Program(t, commit, "tidald"), ctl: Program(t, commit, "tidalctl")}
 }
 
 // side is one of the two runs of a program: a cluster of one member, and the files of its operator.

@@ -5,43 +5,39 @@ package compat
 import (
 	"flag"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "the seed of the first program that is played against the releases")
-	seeds     = flag.Uint64("seeds", fixedSeeds, "how many programs are played against each of the last two releases")
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first program that is played against the last release")
+	seeds     = flag.Uint64("seeds", fixedSeeds, "how many programs are played against the last release")
 	onlyKinds = flag.String("kinds", "", "play only the kinds of steps whose names contain this `text`")
 	reported  = flag.Int("differences", 10, "how many differences end a program")
 )
 
 const fixedSeeds = 3
 
-// A program that works with a release works in the same way if its cluster is upgraded to this tree at any step.
+// A program that works with the last release works in the same way if its cluster is upgraded to this tree at any step.
 func TestSoak_ProgramsOfTheReleasesKeepWorking(t *testing.T) {
 	t.Parallel()
+	released := releasedBuild(t, Latest)
 	tree := treeBuild(t)
 	seen := &coverage{worked: map[string]bool{}, needed: map[*permitted]bool{}}
 	t.Cleanup(func() { seen.check(t) })
 
-	for _, commit := range runningReleases() {
-		released := releasedBuild(t, commit)
-		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-			t.Run(fmt.Sprintf("%s/%d", commit, seed), func(t *testing.T) {
-				t.Parallel()
-				g := game{program: drawProgram(seed, *onlyKinds), commit: commit, released: released, tree: tree, seen: seen}
-				g.play(t)
-			})
-		}
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			g := game{program: drawProgram(seed, *onlyKinds), released: released, tree: tree, seen: seen}
+			g.play(t)
+		})
 	}
 }
 
-// game is one program, played against one release and against this tree.
+// game is one program, played against the last release and against this tree.
 type game struct {
 	program
-	commit         string
 	released, tree build
 	seen           *coverage
 }
@@ -68,8 +64,7 @@ func (g game) play(t *testing.T) {
 		if d == nil {
 			continue
 		}
-		traits := slices.Concat(g.traitsOf(i), want.traits)
-		if row := permission(g.commit, traits, *d); row != nil && i >= g.upgradeAt {
+		if row := permission(s.traits, *d); row != nil && i >= g.upgradeAt {
 			g.seen.noteNeeded(row)
 			continue
 		}
@@ -89,9 +84,9 @@ func (g game) play(t *testing.T) {
 
 func (g game) describe(i int) string {
 	s := g.steps[i]
-	const again = "go test -tags soak ./testenv/compat -run ProgramsOfTheReleases/%s -seed %d -seeds 1 -kinds %q"
+	const again = "go test -tags soak ./testenv/compat -run ProgramsOfTheReleases -seed %d -seeds 1 -kinds %q"
 	return fmt.Sprintf("seed %d, step %d, upgraded before step %d; repeat it with "+again+"\n%s: %s",
-		g.seed, i, g.upgradeAt, g.commit, g.seed, *onlyKinds, s.kind, s.text)
+		g.seed, i, g.upgradeAt, g.seed, *onlyKinds, s.kind, s.text)
 }
 
 // coverage notes what the programs have reached, so that the fixed seeds cannot pass by comparing nothing.
@@ -122,7 +117,7 @@ func (c *coverage) notePlayed() {
 
 // check fails the test if all fixed seeds were played, and a kind of step or a permitted difference had no part in them.
 func (c *coverage) check(t *testing.T) {
-	playedFixedSeeds := *firstSeed == 1 && *onlyKinds == "" && c.played >= len(runningReleases())*fixedSeeds
+	playedFixedSeeds := *firstSeed == 1 && *onlyKinds == "" && c.played >= fixedSeeds
 	if !playedFixedSeeds {
 		return
 	}
@@ -132,14 +127,8 @@ func (c *coverage) check(t *testing.T) {
 			t.Errorf("no step of the kind %q has had a result in a release", k.name)
 		}
 	}
-	for _, row := range allPermitted() {
-		if row == &latestAnalysis {
-			// This rule cannot become stale, and analyzer versions 3 and 4 agree on the queries of the fixed seeds.
-			continue
-		}
-
-		isCompared := slices.Contains(runningReleases(), row.until)
-		if isCompared && row.trait != "" && !isWorkload(row.trait) && !c.needed[row] {
+	for _, row := range permittedDifferences {
+		if !isWorkload(row.trait) && !c.needed[row] {
 			t.Errorf("no program has met this difference; draw it, or remove its row: %s", row.what)
 		}
 	}

@@ -26,7 +26,7 @@ func (a *author) createCollection() {
 
 // createCollectionWith also writes the first items, because an upgrade may give an empty collection the latest analysis.
 func (a *author) createCollectionWith(settings document) {
-	c := &collection{name: a.newName("c"), createdAt: len(a.steps), items: a.drawItems(0, itemsOfCollection)}
+	c := &collection{name: a.newName("c"), items: a.drawItems(0, itemsOfCollection)}
 	a.collections = append(a.collections, c)
 	items := inCollection(c.name, c.items)
 
@@ -123,9 +123,7 @@ func (a *author) searchDuringSync() {
 			return written.outcome()
 		}
 
-		// 0.5.0 sometimes loses the lamps in this race, a bug that 0.6.0 fixed. Its reference result is the one after the sync.
-		hasKnownRace := s.commit == Release050
-		if err != nil || hasKnownRace {
+		if err != nil {
 			page = s.requestAs(token, http.MethodGet, path, nil)
 		}
 		return outcome{Refusal: page.refusal, Detail: page.detail, Matches: slices.Sorted(slices.Values(idsOf(page.body)))}

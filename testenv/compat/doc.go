@@ -1,20 +1,20 @@
-// Package compat checks that programs written against a release keep working (docs/reference/compatibility.md), and builds earlier
-// commits for the tests that upgrade a cluster.
+// Package compat checks that programs written against the last release keep working (docs/reference/compatibility.md), and builds
+// released commits for the tests that upgrade a cluster.
 //
-// The file testdata/COMMIT.txt lists the surface of a release, one fact a line: routes, JSON fields, error codes, exit codes,
+// The file testdata/COMMIT.txt lists the surface of the last release, one fact a line: routes, JSON fields, error codes, exit codes,
 // commands, flags, variables, settings, events and metrics. This tree must have every line. The program in apidiff compares the
-// public Go packages with their source at the release.
+// public Go packages with their source at that release.
 //
 //	go test -tags soak -run Soak ./testenv/compat
 //
-// With -earlier=false, the tests build only the latest release. They still compare the recorded surfaces of all.
+// Every release is built to replay the recorded log. With -earlier=false, only the last one is.
 //
 // Package replay has the log from which every version must compute the same state, and testdata/COMMIT.tar.gz a data directory
 // and backups that the release wrote.
 //
 // # Drawn programs
 //
-// The files bed_*_test.go play a drawn program against each of the last two releases, twice. In one run, the cluster and tidalctl are
+// The files bed_*_test.go play a drawn program against the last release, twice. In one run, the cluster and tidalctl are
 // upgraded to this tree at a drawn step. The test fails if, in that run:
 //
 //   - a request or a command no longer succeeds, or is refused with another code;
@@ -23,9 +23,9 @@
 //   - a title no longer puts its item first;
 //   - an item or a setting has another value, also after a restore, a copy or an import.
 //
-// Only the rows of bed_permitted_test.go permit a difference, and the fixed seeds must meet each row for drawn
-// steps, except the one for the latest analyzer. A new kind of step is a row of kinds in bed_program_test.go, and a function that
-// draws it. To play other seeds, or only some kinds:
+// Only the rows of bed_permitted_test.go permit a difference, and the fixed seeds must meet each row for drawn steps. A row applies
+// to the steps that have its trait. A new kind of step is a row of kinds in bed_program_test.go, and a function that draws it.
+// To play other seeds, or only some kinds:
 //
 //	go test -tags soak -timeout 0 -run ProgramsOfTheReleases ./testenv/compat -seed 100 -seeds 50
 //	go test -tags soak -run ProgramsOfTheReleases ./testenv/compat -kinds settings
@@ -34,20 +34,19 @@
 //
 // # Unchanged requests
 //
-// unchanged_test.go sends the searches and feeds of workloads_test.go before and after an upgrade from each of the last two
-// releases. It fails on lost matches, on added results, and on more than 1.5 times the work,
-// unless bed_permitted_test.go lists the difference.
+// unchanged_test.go sends the searches and feeds of workloads_test.go before and after an upgrade from the last release.
+// It fails on lost matches, on added results, and on more than 1.5 times the work, unless bed_permitted_test.go lists the difference.
 //
 // Work is counted, never timed. By default the test counts allocated bytes. With -statements it also counts the executed statements of the
-// read path, for which it builds each version with coverage counters. With -fail-on-known it fails on the known regressions too:
+// read path, for which it builds each version with coverage counters:
 //
-//	go test -tags soak -v -run UnchangedRequests ./testenv/compat -statements -fail-on-known
+//	go test -tags soak -v -run UnchangedRequests ./testenv/compat -statements
 //
 // # After a release
 //
-// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the lists of releases in testenv/cluster,
-// testenv/clients and deploy/kubernetes/check. Copy replay/version.go to replay/testdata/version-COMMIT.txt, and record its surface
-// and its data:
+// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the lists of releases in testenv/cluster
+// and deploy/kubernetes/check. Empty the table in bed_permitted_test.go, and delete the previous release's surface. Copy
+// replay/version.go to replay/testdata/version-COMMIT.txt, and record the new release's surface and data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT
 //	go test -tags soak -run Soak_UpgradeOpensStored ./testenv/cluster -record COMMIT

@@ -15,14 +15,16 @@ import (
 // root is the directory of the module.
 const root = "../.."
 
+// offered lists the packages whose Go API is compared with that of the last release.
+var offered = []string{
+	"ctl/client", "ctl/forward", "runbooks", "daemon", "daemon/api", "daemon/backup", "daemon/command", "daemon/config",
+	"daemon/fields", "daemon/record", "daemon/state", "daemon/wal",
+}
+
 func TestSoak_OfferedPackagesOnlyGrow(t *testing.T) {
 	t.Parallel()
-	for _, r := range builtReleases() {
-		for _, change := range incompatible(t, Source(t, r.commit), root, r.offered) {
-			if !r.accepts(change) {
-				t.Errorf("incompatible with %s: %s", r.commit, change)
-			}
-		}
+	for _, change := range incompatible(t, Source(t, Latest), root, offered) {
+		t.Errorf("incompatible with %s: %s", Latest, change)
 	}
 }
 

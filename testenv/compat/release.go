@@ -20,9 +20,9 @@ const (
 	Release050 = "fa140e58"
 	Release060 = "857b7a54"
 	Release070 = "867df6b7"
+	Release080 = "c4f670ea"
 
-	Previous = Release060
-	Latest   = Release070
+	Latest = Release080
 )
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's

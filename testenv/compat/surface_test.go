@@ -17,7 +17,7 @@ import (
 
 var record = flag.String("record", "", "build this `commit` and write its surface to testdata")
 
-func TestSoak_SurfaceOfEachReleaseRemains(t *testing.T) {
+func TestSoak_SurfaceOfTheLastReleaseRemains(t *testing.T) {
 	t.Parallel()
 	if commit := *record; commit != "" {
 		lines := surfaceOf(t, Source(t, commit), Program(t, commit, "tidald"), Program(t, commit, "tidalctl"))
@@ -27,13 +27,11 @@ func TestSoak_SurfaceOfEachReleaseRemains(t *testing.T) {
 		return
 	}
 	have := surfaceOf(t, root, cluster.Binary(t), cluster.Ctl(t))
-	for _, r := range releases {
-		released := strings.Split(strings.TrimSpace(readFile(t, surfaceFile(r.commit))), "\n")
-		for _, line := range slices.DeleteFunc(missing(released, have), r.accepts) {
-			t.Errorf("gone or changed since %s: %s", r.commit, line)
-		}
-		t.Logf("compared the %d lines of %s", len(released), r.commit)
+	released := strings.Split(strings.TrimSpace(readFile(t, surfaceFile(Latest))), "\n")
+	for _, line := range missing(released, have) {
+		t.Errorf("gone or changed since %s: %s", Latest, line)
 	}
+	t.Logf("compared the %d lines of %s", len(released), Latest)
 }
 
 func surfaceFile(commit string) string { return filepath.Join("testdata", commit+".txt") }

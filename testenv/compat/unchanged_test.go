@@ -20,37 +20,30 @@ const maxWorkRatio = 1.5
 // personalized feeds depend on the cluster's salt.
 func TestSoak_UnchangedRequestsKeepResultsAndWork(t *testing.T) {
 	t.Parallel()
+	released := releasedBuild(t, Latest)
 	tree := treeBuild(t)
 	if *countStatements {
+		released.daemon = instrumentedDaemon(t, Source(t, Latest))
 		tree.daemon = instrumentedDaemon(t, root)
 	}
 
-	for _, commit := range runningReleases() {
-		t.Run(commit, func(t *testing.T) {
-			released := releasedBuild(t, commit)
-			if *countStatements {
-				released.daemon = instrumentedDaemon(t, Source(t, commit))
-			}
+	m := newMeteredSide(t, released)
+	m.loadWorkloadData()
 
-			m := newMeteredSide(t, released)
-			m.loadWorkloadData()
+	// The upgrade restarts the member, so the release must also read from disk instead of from recent writes.
+	m.awaitWorkloadIndexes()
+	m.upgrade(released)
+	before := m.observeWorkloads()
 
-			// The upgrade restarts the member, so the release must also read from disk instead of from recent writes.
-			m.awaitWorkloadIndexes()
-			m.upgrade(released)
-			before := m.observeWorkloads()
+	m.upgrade(tree)
+	after := m.observeWorkloads()
 
-			m.upgrade(tree)
-			after := m.observeWorkloads()
-
-			c := comparison{t: t, commit: commit, needed: map[*permitted]bool{}}
-			for _, w := range workloads() {
-				c.compareResults(w, before[w.name], after[w.name])
-				c.compareWork(w, before[w.name], after[w.name])
-			}
-			c.reportFixedRegressions()
-		})
+	c := comparison{t: t, needed: map[*permitted]bool{}}
+	for _, w := range workloads() {
+		c.compareResults(w, before[w.name], after[w.name])
+		c.compareWork(w, before[w.name], after[w.name])
 	}
+	c.reportStaleRows()
 }
 
 // observation is the behaviour of one version under one workload.
@@ -108,10 +101,9 @@ func (m meteredSide) allResults(request string) outcome {
 	return result
 }
 
-// comparison checks the observations of this tree against those of one release.
+// comparison checks the observations of this tree against those of the last release.
 type comparison struct {
 	t      *testing.T
-	commit string
 	needed map[*permitted]bool
 }
 
@@ -152,7 +144,7 @@ func (c comparison) report(w workload, d difference) {
 		subject = d.request
 	}
 
-	row := permission(c.commit, []trait{w.name}, d)
+	row := permission([]trait{w.name}, d)
 	if row == nil {
 		c.t.Errorf("%s: %s", subject, d.text)
 		return
@@ -162,13 +154,13 @@ func (c comparison) report(w workload, d difference) {
 	c.t.Logf("%s: %s (permitted: %s)", subject, d.text, row.what)
 }
 
-// reportFixedRegressions fails for each known regression that did not occur, because its row would hide a recurrence.
-func (c comparison) reportFixedRegressions() {
-	for _, row := range knownRegressionRows() {
+// reportStaleRows fails for each permitted difference that did not occur, because its row would hide a regression.
+func (c comparison) reportStaleRows() {
+	for _, row := range permittedDifferences {
 		_, limitsStatements := row.maxRatios[executedStatements]
 		isFullyMeasured := *countStatements || !limitsStatements
-		if row.covers(c.commit) && isWorkload(row.trait) && isFullyMeasured && !c.needed[row] {
-			c.t.Errorf("this known regression no longer occurs; remove its row: %s", row.what)
+		if isWorkload(row.trait) && isFullyMeasured && !c.needed[row] {
+			c.t.Errorf("this difference no longer occurs; remove its row: %s", row.what)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // releases are the commits of the releases, as in testenv/compat.
-var releases = []string{"29bf1a5", "51ffe8d4", "40c2b654", "67a8da56", "fa140e58", "857b7a54", "867df6b7"}
+var releases = []string{"29bf1a5", "51ffe8d4", "40c2b654", "67a8da56", "fa140e58", "857b7a54", "867df6b7", "c4f670ea"}
 
 // The subtests share one control plane, which takes some seconds to start.
 func TestControlPlane(t *testing.T) {
