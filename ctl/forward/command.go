@@ -86,7 +86,8 @@ func (c *command) send(ctx context.Context, changes []api.Change) error {
 		return err
 	}
 	name := filepath.Base(c.argv[0])
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("it did not finish within %s (--request-timeout)", c.timeout))
+	timeout := fmt.Errorf("it did not finish within %s (--request-timeout)", c.timeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, timeout)
 	defer cancel()
 
 	// A small batch fits in the pipe buffer, so the write succeeds even if the program reads nothing. To
@@ -106,7 +107,11 @@ func (c *command) send(ctx context.Context, changes []api.Change) error {
 	_ = r.Close()
 	writer.Wait()
 
-	if err := cmp.Or(runErr, writeErr, readErr); err != nil {
+	if runErr != nil {
+		// A program can have a time limit of its own, and no exit status identifies that.
+		return &overrunError{error: fmt.Errorf("%s: %w", name, runErr), changes: len(changes), timedOut: errors.Is(runErr, timeout)}
+	}
+	if err := cmp.Or(writeErr, readErr); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if unread > 0 {

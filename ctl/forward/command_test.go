@@ -117,3 +117,37 @@ func TestCommand_GetsTextAsItIs(t *testing.T) {
 		t.Errorf("%q (%v), want %q", got, err, want)
 	}
 }
+
+// A program can have a time limit of its own. The batches stay small enough from one batch of the feed to the next.
+func TestCommand_GetsSmallerBatchesAfterFailures(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	target := script(t, CommandOptions{Output: &out}, `n=$(wc -l); echo $n; [ $n -le 2 ] || exit 124`)
+
+	failures := 0
+	first := span(1, 0, 4)
+	first.Failing = func(err error) error {
+		failures++
+		if failures > 5 {
+			return err
+		}
+		return nil
+	}
+	second := span(1, 4, 8)
+	second.Failing = first.Failing
+
+	must(t, Forwarder{Target: target}.Run(t.Context(), stream{batches: []client.Batch{first, second}}))
+	if got, want := strings.Join(strings.Fields(out.String()), " "), "4 4 2 2 2 2"; got != want {
+		t.Errorf("batches of %s, want %s", got, want)
+	}
+}
+
+func TestCommand_GetsHalfTheBatchAfterATimeout(t *testing.T) {
+	t.Parallel()
+	err := script(t, CommandOptions{Timeout: time.Millisecond}, "exec sleep 600").send(t.Context(), someChanges(8))
+
+	var w window
+	if !w.failed(err) || w.limit(8) != 4 {
+		t.Errorf("after %v, the next batch has %d changes, want 4", err, w.limit(8))
+	}
+}

@@ -33,7 +33,7 @@ type Follower interface {
 type Target interface {
 	// take returns how many of the first changes belong in one call of send: at least one.
 	take(changes []api.Change) int
-	// send returns nil once the target has stored the changes.
+	// send returns nil once the target has stored the changes. It returns an *overrunError if fewer changes might succeed.
 	send(ctx context.Context, changes []api.Change) error
 }
 
@@ -111,6 +111,8 @@ func (f Forwarder) run(ctx context.Context, from Follower, begun *bool) error {
 			_ = kept.upkeep(ctx) // the next batch repeats it, and reports a failure
 		}
 	}, Stranded: func(err error) { f.Report("no member can send the newest changes; still trying", err) }}
+
+	var w window
 	return from.Follow(ctx, q, func(b client.Batch) error {
 		*begun = true
 		rest := b.Changes
@@ -127,24 +129,38 @@ func (f Forwarder) run(ctx context.Context, from Follower, begun *bool) error {
 				return err
 			}
 		}
-		return f.deliver(ctx, b, rest)
+		return f.deliver(ctx, b, rest, &w)
 	})
 }
 
-// deliver sends the changes of a batch. The checkpoint may pass those that have arrived, so that a change which the target
-// refuses does not make a restart repeat them.
-func (f Forwarder) deliver(ctx context.Context, b client.Batch, changes []api.Change) error {
+// deliver sends the changes of a batch, in parts that fit in w. The checkpoint may pass those that have arrived, so that a change
+// which the target refuses does not make a restart repeat them.
+func (f Forwarder) deliver(ctx context.Context, b client.Batch, changes []api.Change, w *window) error {
 	accepted := b.Accepted
 	if accepted == nil {
 		accepted = func(int) {}
 	}
 
+	take := func(rest []api.Change) int { return f.Target.take(rest[:w.limit(len(rest))]) }
+
 	for done := 0; done < len(changes); {
-		n := f.Target.take(changes[done:])
+		n := take(changes[done:])
 		err := f.retry(ctx, b, func() error {
 			err := f.Target.send(ctx, changes[done:done+n])
-			if d, divides := f.Target.(divider); divides && err != nil {
-				accepted(done + d.arrived())
+			if err == nil {
+				return nil
+			}
+
+			stored := done
+			if d, divides := f.Target.(divider); divides {
+				stored += d.arrived()
+				accepted(stored)
+			}
+
+			// The smaller batch also waits for the backoff, because the target may still be working on the abandoned one.
+			if w.failed(err) {
+				done = stored
+				n = take(changes[done:])
 			}
 			return err
 		})
@@ -152,6 +168,7 @@ func (f Forwarder) deliver(ctx context.Context, b client.Batch, changes []api.Ch
 			return err
 		}
 
+		w.accepted(n)
 		done += n
 		accepted(done)
 	}

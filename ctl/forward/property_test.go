@@ -92,7 +92,7 @@ func (w *world) webhooks() (start func() Target) {
 	var stored []string
 	w.arrived = func() []string { return stored }
 	answer := func(r *http.Request) (*http.Response, error) {
-		statuses := []int{0, 301, 302, 304, 307, 308, 400, 401, 404, 410, 413, 429, 500, 503}
+		statuses := []int{0, 301, 302, 304, 307, 308, 400, 401, 404, 410, 413, 429, 500, 503, 504}
 		if w.oneIn(2) {
 			statuses = []int{200, 202, 204}
 		}

@@ -180,7 +180,12 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 	}
 	m := w.next
 	err = w.post(ctx, m)
-	hungUp, again := errors.Is(err, errHungUp), w.hangsUp
+
+	// After an overrun, the forwarder shrinks the batch, unless only one change is left.
+	_, overran := errors.AsType[*overrunError](err)
+	leftToForwarder := overran && m.changes > 1
+	hungUp := errors.Is(err, errHungUp) && !leftToForwarder
+	again := w.hangsUp
 	w.hangsUp = hungUp
 	switch {
 	case err == nil:
@@ -252,15 +257,22 @@ func (w *webhook) post(ctx context.Context, m message) error {
 		return err
 	}
 	host := w.name()
+	began := time.Now()
 	resp, err := w.transport.RoundTrip(req)
+	took := time.Since(began)
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case attempt.Err() != nil:
-		return fmt.Errorf("%s did not respond within %s (--request-timeout)", host, w.timeout)
+		err = fmt.Errorf("%s did not respond within %s (--request-timeout)", host, w.timeout)
+		return &overrunError{error: err, changes: m.changes, timedOut: true}
 	case connected.Load():
-		return fmt.Errorf("%s %w (%v)", host, errHungUp, w.withoutHost(rootCause(err)))
+		err = fmt.Errorf("%s %w (%v)", host, errHungUp, w.withoutHost(rootCause(err)))
+		if took >= slowHangUp {
+			return &overrunError{error: err, changes: m.changes}
+		}
+		return err
 	default:
 		return fmt.Errorf("%s: %w", host, w.withoutHost(err))
 	}
@@ -269,7 +281,13 @@ func (w *webhook) post(ctx context.Context, m message) error {
 	// Draining the body allows the connection to be reused, but that is not worth a long wait.
 	defer time.AfterFunc(time.Second, cancel).Stop()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10))
-	return verdict(host, resp.StatusCode, asked)
+
+	err = verdict(host, resp.StatusCode, asked)
+	timedOut := isTimeout(resp.StatusCode)
+	if timedOut || mayBeTimeout(resp.StatusCode, took) {
+		return &overrunError{error: err, changes: m.changes, timedOut: timedOut}
+	}
+	return err
 }
 
 // rootCause returns the innermost error. The outer ones include the local port, which would make each failure
