@@ -121,7 +121,7 @@ type MemberChanged struct {
 	Name   string `json:"name"`
 	ID     string `json:"id"`   // of the member it was about
 	Role   string `json:"role"` // afterwards: voter, learner, non_voter, removed
-	// Index is from which on the change shows; 0: nothing had to change.
+	// Index is from which on the change shows; 0: nothing had to change, or the verb is replace, which appends no entry.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 	// Settled: a majority of the voters has applied it and holds that durably.

@@ -163,12 +163,15 @@ func TestRecover_FromAQuarantinedMemberCrashesAnywhere(t *testing.T) {
 			if x.m.Participating() != nil {
 				t.Fatalf("cut at %d: it takes part", cut)
 			}
-			_, err := x.m.Recover(t.Context(), p)
+			got, err := x.m.Recover(t.Context(), p)
 			if errors.As(err, new(*recovery.StalePlanError)) { // its term has risen
-				_, err = x.m.Recover(t.Context(), x.plan())
+				got, err = x.m.Recover(t.Context(), x.plan())
 			}
 			if err != nil {
 				t.Fatalf("cut at %d: the plan again: %v", cut, err)
+			}
+			if got.Unchanged {
+				t.Errorf("cut at %d: the end of the quarantine is reported as no change: %+v", cut, got)
 			}
 			x.open()
 		}

@@ -143,7 +143,7 @@ func (o Drills) Partition(ctx context.Context, req api.PartitionRequest) (*Start
 	if err != nil {
 		return nil, err
 	}
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		req.OperationID = op.id
 		return o.partition(ctx, req, cuts)
 	})
@@ -188,7 +188,7 @@ func (o Drills) partitionCuts(req api.PartitionRequest) ([]cut, error) {
 }
 
 // partition has every holder of cuts take its faults, all at once.
-func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []cut) (any, error) {
+func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []cut) (outcome, error) {
 	members := o.opts.Self.Known()
 	out := api.Partitioned{DryRun: req.DryRun, ID: req.OperationID, Op: req.OperationID}
 	result := forecast.Of(o.picture(ctx), forecast.Change{Links: linksOf(cuts)})
@@ -200,7 +200,7 @@ func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []
 		c := out.Checks[failed]
 		p := api.NewProblem(api.CodeQuorumAtStake, c.Detail)
 		p.Measured, p.Threshold, p.Unit, p.Checks = c.Measured, c.Threshold, c.Unit, out.Checks
-		return nil, p
+		return outcome{}, p
 	}
 	holders := slices.DeleteFunc(slices.Clone(members), func(m membership.Member) bool {
 		return !slices.ContainsFunc(cuts, func(c cut) bool { return c.holder == m.Name })
@@ -228,9 +228,9 @@ func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []
 		e := out.Errors[0]
 		p := api.NewProblem(e.Code, "no member applied its faults: "+memberErrors(out.Errors))
 		p.Checks = out.Checks
-		return nil, p
+		return outcome{}, p
 	}
-	return out, nil
+	return outcome{result: out}, nil
 }
 
 func memberErrors(errs []api.MemberError) string {
@@ -306,9 +306,12 @@ func (o Drills) Heal(ctx context.Context, req api.HealRequest) (*Started, error)
 	if err != nil {
 		return nil, err
 	}
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		req.OperationID = op.id
-		return o.heal(ctx, req), nil
+		out := o.heal(ctx, req)
+
+		// A member that did not respond may have ended its faults all the same.
+		return outcome{result: out, unchanged: out.OK && len(out.Healed) == 0}, nil
 	})
 }
 

@@ -143,7 +143,7 @@ func (o Membership) ChangeMember(ctx context.Context, verb string, req api.Membe
 		in.request += " id=" + req.ID
 		in.target = chosenID(req)
 	}
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(req.TimeoutMS)*time.Millisecond, ErrTimeout)
 		defer cancel()
 		return o.changeMember(ctx, verb, op.id, req)
@@ -169,10 +169,10 @@ func (o Membership) ask(ctx context.Context, verb string, req api.MemberRequest,
 	return o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{Plan: plan, Prepare: prepare})
 }
 
-func (o Membership) changeMember(ctx context.Context, verb, id string, req api.MemberRequest) (any, error) {
+func (o Membership) changeMember(ctx context.Context, verb, id string, req api.MemberRequest) (outcome, error) {
 	plan := reconfig.Plan{Observed: o.withReportedQueue(o.picture(ctx), req), DryRun: req.DryRun, Override: req.Override}
 	if err := o.checkOverride(ctx, verb, req, plan); err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 
 	var c reconfig.Change
@@ -183,7 +183,7 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 		c, err = o.ask(ctx, verb, req, plan, false)
 	}
 	if err != nil {
-		return nil, o.changeProblem(ctx, verb, req, err)
+		return outcome{}, o.changeProblem(ctx, verb, req, err)
 	}
 
 	_, isRefused := membership.Failed(c.Checks, req.Override...)
@@ -197,7 +197,7 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 	for _, m := range c.Removed {
 		out.Removed = append(out.Removed, api.RemovedMember{ID: m.ID.String(), Role: m.Role.String()})
 	}
-	return out, nil
+	return outcome{result: out, unchanged: !c.Changed}, nil
 }
 
 // checkOverride rejects a request that overrides a check which does not exist or cannot be overridden.

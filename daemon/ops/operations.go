@@ -150,7 +150,7 @@ var operationIDs = regexp.MustCompile(fmt.Sprintf(`^[A-Za-z0-9._-]{1,%d}$`, api.
 // begin starts run for what is intended, or joins the operation that has this id already: it runs, or ran
 // and may have changed something. One that failed without an effect is started again. An operation is on disk before it
 // runs and before any response names it, so it survives a kill.
-func (o *operations) begin(in purpose, run func(ctx context.Context, op *operation) (any, error)) (*operation, error) {
+func (o *operations) begin(in purpose, run func(ctx context.Context, op *operation) (outcome, error)) (*operation, error) {
 	op, joined, err := o.admit(in)
 	if err != nil || joined {
 		return op, err
@@ -198,9 +198,11 @@ func (o *operations) admit(in purpose) (op *operation, joined bool, err error) {
 }
 
 // run carries op out. Its outcome is on disk before any response contains it.
-func (o *operations) run(op *operation, run func(ctx context.Context, op *operation) (any, error)) {
+func (o *operations) run(op *operation, run func(ctx context.Context, op *operation) (outcome, error)) {
 	defer close(op.done)
-	op.result, op.err = run(o.life, op)
+	out, err := run(o.life, op)
+	op.result = out.result
+	op.err = err
 	op.finished = o.now()
 	op.cut = o.life.Err() != nil && op.err != nil && !changedNothing(op.err)
 	op.ended.Store(true)
@@ -334,21 +336,21 @@ func (o *shared) describe(op *operation) (api.Operation, error) {
 }
 
 // begin starts an operation that the API key of ctx has asked for. The operation does not end with ctx.
-func (o *shared) begin(ctx context.Context, in purpose, run func(ctx context.Context, op *operation) (any, error)) (*Started, error) {
+func (o *shared) begin(ctx context.Context, in purpose, run func(ctx context.Context, op *operation) (outcome, error)) (*Started, error) {
 	in.keyName = auth.KeyName(ctx)
 	if old := o.operations.find(in.id); old != nil && !old.running() {
 		o.settle(old)
 	}
-	op, err := o.operations.begin(in, func(ctx context.Context, op *operation) (any, error) {
+	op, err := o.operations.begin(in, func(ctx context.Context, op *operation) (outcome, error) {
 		ctx = auth.WithKeyName(ctx, op.keyName)
 		if op.dry {
 			return run(ctx, op)
 		}
 
 		ended := o.record(ctx, journal.OperationStarted{Op: op.id, Verb: op.verb, Name: op.about})
-		result, err := run(ctx, op)
-		ended(result, err)
-		return result, err
+		out, err := run(ctx, op)
+		ended(out, err)
+		return out, err
 	})
 	if err != nil {
 		return nil, err

@@ -44,7 +44,7 @@ func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Start
 	}
 	s := r.Status()
 	self := o.opts.Member.Status().ID
-	run := func(ctx context.Context, r Replica, target membership.Member, out api.Promoted) (any, error) {
+	run := func(ctx context.Context, r Replica, target membership.Member, out api.Promoted) (outcome, error) {
 		return o.transfer(ctx, r, target, overridden(map[string]bool{api.CheckLinks: req.OverrideLinks, api.CheckDrained: req.OverrideDrained}), out)
 	}
 	switch {
@@ -56,7 +56,7 @@ func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Start
 	}
 	in := plainPurpose(opPromote, req.OperationID, req.Region, req.DryRun)
 	in.target = target.ID
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(req.TimeoutMS)*time.Millisecond, ErrTimeout)
 		defer cancel()
 		out := api.Promoted{Op: op.id, DryRun: req.DryRun, Checks: []api.Check{}, Acked: []string{}, Failed: []string{}}
@@ -69,11 +69,11 @@ var ErrTimeout = errors.New("the request timed out")
 
 // transfer hands leadership to target. Errors are *api.Problem, or those of the replica that say that
 // nothing happened.
-func (o Leadership) transfer(ctx context.Context, r Replica, target membership.Member, override []string, out api.Promoted) (any, error) {
+func (o Leadership) transfer(ctx context.Context, r Replica, target membership.Member, override []string, out api.Promoted) (outcome, error) {
 	start := time.Now()
 	s := r.Status()
 	if s.Leader == target.ID {
-		return o.led(out, target, s.Term), nil // nothing to do
+		return outcome{result: o.led(out, target, s.Term), unchanged: true}, nil
 	}
 
 	picture := sync.OnceValue(func() forecast.Picture { return o.picture(ctx) })
@@ -86,9 +86,9 @@ func (o Leadership) transfer(ctx context.Context, r Replica, target membership.M
 		out.OK = !isRefused
 		out.Leader = new(o.name)
 		out.Term = s.Term
-		return out, nil
+		return outcome{result: out}, nil
 	case isRefused:
-		return nil, refusal(target.Name, out.Checks, failed, o.alternative(s, picture(), target.ID))
+		return outcome{}, refusal(target.Name, out.Checks, failed, o.alternative(s, picture(), target.ID))
 	}
 
 	why := api.Succession{Reason: api.SuccessionCommand, Op: out.Op}
@@ -97,12 +97,12 @@ func (o Leadership) transfer(ctx context.Context, r Replica, target membership.M
 	}
 	h, err := r.TransferLeader(ctx, target.ID, why)
 	if err != nil {
-		return nil, o.transferProblem(target, out.Checks, err)
+		return outcome{}, o.transferProblem(target, out.Checks, err)
 	}
 	out.Transfer = &api.Transfer{TookMS: api.CeilMS(time.Since(start)), WritePauseMS: new(api.CeilMS(h.Pause))}
 	out = o.led(out, target, h.Term)
 	out.Acked, out.Failed = o.confirm(target.ID, h.Term)
-	return out, nil
+	return outcome{result: out}, nil
 }
 
 // led fills in that target leads.
@@ -172,7 +172,7 @@ func (o Leadership) transferProblem(target membership.Member, checks []api.Check
 }
 
 // campaign has this member campaign while there is no leader.
-func (o Leadership) campaign(ctx context.Context, r Replica, self membership.Member, out api.Promoted) (any, error) {
+func (o Leadership) campaign(ctx context.Context, r Replica, self membership.Member, out api.Promoted) (outcome, error) {
 	start := time.Now()
 	s := r.Status()
 	voter := api.Check{Code: api.CheckVoter, OK: slices.Contains(s.Conf.GetVoters(), uint64(self.ID)), Detail: self.Name + " is a voter"}
@@ -182,10 +182,10 @@ func (o Leadership) campaign(ctx context.Context, r Replica, self membership.Mem
 	out.Checks, out.Term = []api.Check{voter}, s.Term
 	if out.DryRun {
 		out.OK = voter.OK
-		return out, nil
+		return outcome{result: out}, nil
 	}
 	if !voter.OK {
-		return nil, refusal(self.Name, out.Checks, voter, "")
+		return outcome{}, refusal(self.Name, out.Checks, voter, "")
 	}
 	for stood := (time.Time{}); ; {
 		if time.Since(stood) >= campaignAgain {
@@ -195,19 +195,19 @@ func (o Leadership) campaign(ctx context.Context, r Replica, self membership.Mem
 		if !beat.Sleep(ctx, verbPoll) {
 			p := api.NewProblem(api.CodeNoLeader, fmt.Sprintf("%s campaigned, and did not get the votes of a majority: %v", self.Name, context.Cause(ctx)))
 			p.Try = "tidalctl status"
-			return nil, p
+			return outcome{}, p
 		}
 		switch s = r.Status(); {
 		case s.State == raft.StateLeader:
 			out.Transfer = &api.Transfer{TookMS: api.CeilMS(time.Since(start))}
 			out = o.led(out, self, s.Term)
 			out.Acked, out.Failed = o.confirm(self.ID, s.Term)
-			return out, nil
+			return outcome{result: out}, nil
 		case s.Leader != 0:
 			leader, _ := o.opts.Member.Roster().Member(s.Leader)
 			p := api.NewProblem(api.CodeOtherLeader, fmt.Sprintf("%s was elected in term %d", cmp.Or(leader.Name, "member "+s.Leader.String()), s.Term))
 			p.Leader = leader.Name
-			return nil, p
+			return outcome{}, p
 		}
 	}
 }

@@ -43,25 +43,25 @@ func (o Outboxes) Reconcile(ctx context.Context, req api.ReconcileRequest) (*Sta
 		return nil, err
 	}
 	in := plainPurpose(opReconcile, req.OperationID, req.Region, req.DryRun)
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		ctx, cancel := context.WithTimeoutCause(ctx, api.ReconcileTimeoutMS*time.Millisecond, ErrTimeout)
 		defer cancel()
 		return o.reconcile(ctx, box, addr, api.Reconciled{Op: op.id, Region: req.Region, DryRun: req.DryRun, Forked: []string{}})
 	})
 }
 
-func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, out api.Reconciled) (any, error) {
+func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, out api.Reconciled) (outcome, error) {
 	if err := o.opts.Cluster.Awake(ctx, out.Region, addr); err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 	there, err := o.exchange(ctx, addr, out.DryRun, box.Snapshot(), box.SnapshotLimit())
 	if err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 	start := time.Now()
 	here, err := box.Merge(there.held, out.DryRun)
 	if err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 	out.LocalElapsedMS, out.RemoteElapsedMS = api.CeilMS(time.Since(start)), api.CeilMS(there.took)
 	out.LocalOpsApplied, out.RemoteOpsApplied = here.Ops, there.ops
@@ -79,7 +79,7 @@ func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, o
 	if out.OK = agree.OK; !out.DryRun {
 		o.opts.Journal.AddFor(auth.KeyName(ctx), journal.Reconciled{Name: out.Region, Here: here.Ops, There: there.ops})
 	}
-	return out, nil
+	return outcome{result: out, unchanged: out.OpsApplied == 0}, nil
 }
 
 // Held returns what this member holds, and how many bytes of it another one may send.

@@ -45,14 +45,14 @@ func (o Repair) Recover(ctx context.Context, p api.RecoverPlan) (api.RecoverAnsw
 	ended := o.record(ctx, journal.OperationStarted{Verb: "recover", Name: o.name})
 	r, err := o.opts.Member.Recover(ctx, plan)
 	if err != nil {
-		ended(nil, err)
+		ended(outcome{}, err)
 		return api.RecoverAnswer{}, err
 	}
 
 	answer := api.RecoverAnswer{
 		Member: o.name, History: r.History.String(), Last: api.EntryRef{Term: r.Last.Term, Index: r.Last.Index}, Index: r.Index, Already: r.Already,
 	}
-	ended(answer, nil)
+	ended(outcome{result: answer, unchanged: r.Unchanged}, nil)
 	return answer, nil
 }
 

@@ -44,14 +44,14 @@ func (o Repair) Reseed(ctx context.Context, req api.ReseedRequest) (*Started, er
 		from = m.ID
 	}
 	in := purpose{verb: opReseed, id: req.OperationID, request: fmt.Sprintf("%s from=%s dry_run=%t", req.Region, req.From, req.DryRun), about: req.Region, dry: req.DryRun}
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) { return o.reseed(ctx, req, from, op) })
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) { return o.reseed(ctx, req, from, op) })
 }
 
-func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.MemberID, op *operation) (any, error) {
+func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.MemberID, op *operation) (outcome, error) {
 	out := api.Reseeded{Op: op.id, Region: req.Region, DryRun: req.DryRun}
 	before, ok := o.dataStatus()
 	if !ok {
-		return nil, member.ErrNotInitialized
+		return outcome{}, member.ErrNotInitialized
 	}
 	out.Checks = o.reseedChecks(ctx, before, req.From)
 
@@ -65,14 +65,14 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 	switch {
 	case req.DryRun:
 		out.OK = !isRefused
-		return out, nil
+		return outcome{result: out}, nil
 	case isRefused:
-		return nil, reseedRefusal(req.Region, out.Checks, failed)
+		return outcome{}, reseedRefusal(req.Region, out.Checks, failed)
 	}
 
 	o.handOver(ctx, result.Successor, op.id)
 	if err := o.opts.Member.Reseed(from); err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 	return o.watchReseed(ctx, op, out, before.Reseeds, time.Duration(req.StallTimeoutMS)*time.Millisecond)
 }
@@ -95,30 +95,30 @@ func (o Repair) handOver(ctx context.Context, successor, op string) {
 
 // resumeReseed continues a reseed that an earlier process of this member began. If none is pending, it is unknown whether
 // it ever was, or has been completed.
-func (o Repair) resumeReseed(ctx context.Context, op *operation) (any, error) {
+func (o Repair) resumeReseed(ctx context.Context, op *operation) (outcome, error) {
 	for {
 		if s, ok := o.dataStatus(); ok {
 			if s.Reseed == nil && s.Reseeds == 0 {
-				return nil, op.cutShort(o.name)
+				return outcome{}, op.cutShort(o.name)
 			}
 			return o.watchReseed(ctx, op, api.Reseeded{Op: op.id, Region: op.about, Checks: []api.Check{}}, 0, api.DefaultStallTimeoutMS*time.Millisecond)
 		}
 		if !beat.Sleep(ctx, reseedPoll) {
-			return nil, op.cutShort(o.name)
+			return outcome{}, op.cutShort(o.name)
 		}
 	}
 }
 
 // watchReseed reports the progress of a pending reseed, and returns when the replica has been replaced
 // since there were before of them, or when nothing has moved for stall.
-func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded, before uint64, stall time.Duration) (any, error) {
+func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded, before uint64, stall time.Duration) (outcome, error) {
 	var last api.Progress
 	var moves movement
 	for moved := time.Now(); ; {
 		s, _ := o.dataStatus()
 		if s.Reseeds > before && s.Reseed == nil && !s.Closed && s.Quarantine == nil {
 			out.OK, out.Index, out.Bytes, out.TookMS = true, s.Replica.Applied, last.Total, api.CeilMS(o.opts.Now().Sub(op.started))
-			return out, nil
+			return outcome{result: out}, nil
 		}
 		now := progress(s, last)
 		if now.Total == 0 {
@@ -135,12 +135,12 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 			}
 			p := api.NewProblem(api.CodeReseedStalled, fmt.Sprintf("%s has been in phase %s for %s without progress: %s", out.Region, now.Phase, stall, now.Detail))
 			p.Try = "tidalctl status"
-			return nil, p
+			return outcome{}, p
 		}
 		if !beat.Sleep(ctx, reseedPoll) {
 			p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("the reseed of %s is still running: %v", out.Region, context.Cause(ctx)))
 			p.Try = "tidalctl ops wait " + op.id
-			return nil, p
+			return outcome{}, p
 		}
 	}
 }
@@ -249,7 +249,7 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 	out := api.Verified{Trust: req.Trust, Members: []api.VerifiedRow{}}
 	roster := o.opts.Member.Roster()
 	var trusted ident.MemberID
-	ended := func(any, error) {} // Without --trust, a check changes nothing.
+	ended := func(outcome, error) {} // Without --trust, a check changes nothing.
 	if req.Trust != "" {
 		m, ok := roster.Named(req.Trust)
 		if !ok {
@@ -261,7 +261,7 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(req.TimeoutMS)*time.Millisecond, ErrTimeout)
 	defer cancel()
 	index, err := o.opts.Member.Check(ctx, trusted)
-	ended(nil, err)
+	ended(outcome{}, err)
 	if err != nil {
 		return out, err
 	}
@@ -322,24 +322,24 @@ func settled(d integrity.Status, index uint64) bool {
 // ClearKept removes the replaced data that quarantines of this member kept.
 func (o Repair) ClearKept(ctx context.Context, req api.ClearRequest) (*Started, error) {
 	in := plainPurpose(opClear, req.OperationID, req.Region, req.DryRun)
-	return o.begin(ctx, in, func(_ context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(_ context.Context, op *operation) (outcome, error) {
 		out := api.Cleared{OK: true, Op: op.id, Region: req.Region, DryRun: req.DryRun, Kept: []api.Kept{}, Checks: []api.Check{}}
 		s, ok := o.dataStatus()
 		if !ok {
-			return nil, member.ErrNotInitialized
+			return outcome{}, member.ErrNotInitialized
 		}
 		kept := s.Kept
 		if !req.DryRun {
 			var err error
 			if kept, err = o.opts.Member.ClearKept(); err != nil {
-				return nil, err
+				return outcome{}, err
 			}
 		}
 		out.Kept = status.KeptOf(kept)
 		for _, k := range out.Kept {
 			out.Bytes += k.Bytes
 		}
-		return out, nil
+		return outcome{result: out, unchanged: len(kept) == 0}, nil
 	})
 }
 
@@ -350,16 +350,17 @@ const resetWithin = 20 * time.Second
 // operation's id.
 func (o Repair) ResetShard(ctx context.Context, req api.ShardResetRequest) (*Started, error) {
 	in := plainPurpose(opReset, req.OperationID, fmt.Sprint(req.Shard), req.DryRun)
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		ctx, cancel := context.WithTimeoutCause(ctx, resetWithin, ErrTimeout)
 		defer cancel()
 		c, err := o.opts.Changes.ResetShard(ctx, req.Shard, req.DryRun)
 		if err != nil {
-			return nil, err
+			return outcome{}, err
 		}
 		if c.Index > 0 {
 			o.awaitCopy(ctx, req.Shard, c.Index)
 		}
-		return api.ShardReset{OK: true, DryRun: req.DryRun, Op: op.id, Shard: req.Shard, Index: c.Index, KeptAfter: c.KeptAfter}, nil
+		out := api.ShardReset{OK: true, DryRun: req.DryRun, Op: op.id, Shard: req.Shard, Index: c.Index, KeptAfter: c.KeptAfter}
+		return outcome{result: out, unchanged: !c.Changed}, nil
 	})
 }

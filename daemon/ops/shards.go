@@ -49,7 +49,7 @@ func (o Repair) reseedCopy(ctx context.Context, req api.ReseedRequest) (*Started
 		return nil, p
 	}
 	in := purpose{verb: opReseed, id: req.OperationID, request: fmt.Sprintf("%s shard=%d dry_run=%t", req.Region, req.Shard, req.DryRun), about: req.Region, dry: req.DryRun}
-	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
+	return o.begin(ctx, in, func(ctx context.Context, op *operation) (outcome, error) {
 		source := api.Check{Code: api.CheckSource, Detail: fmt.Sprintf("no other copy of shard %d responds", req.Shard)}
 		for _, r := range o.opts.Cluster.Reports(ctx) {
 			if r.Local == nil || r.Member.Name == o.name {
@@ -62,18 +62,18 @@ func (o Repair) reseedCopy(ctx context.Context, req api.ReseedRequest) (*Started
 		out := api.Reseeded{OK: source.OK, Op: op.id, Region: req.Region, Shard: req.Shard, DryRun: req.DryRun, Checks: []api.Check{source}}
 		switch {
 		case req.DryRun:
-			return out, nil
+			return outcome{result: out}, nil
 		case !source.OK:
 			p := api.NewProblem(api.CodeNoSource, source.Detail)
 			p.Checks, p.Try = out.Checks, "tidalctl shards"
-			return nil, p
+			return outcome{}, p
 		}
 		return o.refetch(ctx, op, out, time.Duration(req.StallTimeoutMS)*time.Millisecond)
 	})
 }
 
 // refetch has a copy fetched again and reports the progress, until it is replaced or nothing has arrived for stall.
-func (o Repair) refetch(ctx context.Context, op *operation, out api.Reseeded, stall time.Duration) (any, error) {
+func (o Repair) refetch(ctx context.Context, op *operation, out api.Reseeded, stall time.Duration) (outcome, error) {
 	done := o.opts.Copies.Refetch(out.Shard)
 	var arrived int64
 	for moved := time.Now(); time.Since(moved) < stall; {
@@ -81,17 +81,17 @@ func (o Repair) refetch(ctx context.Context, op *operation, out api.Reseeded, st
 		c, _ := copyIn(o.opts.Self.Local(), out.Shard)
 		if replaced {
 			out.Index, out.Bytes, out.TookMS = c.AppliedIndex, c.DiskBytes, api.CeilMS(o.opts.Now().Sub(op.started))
-			return out, nil
+			return outcome{result: out}, nil
 		}
 		if c.Bytes != arrived {
 			arrived, moved = c.Bytes, time.Now()
 		}
 		op.progress.Store(&api.Progress{Phase: "fetch", Step: 1, Of: 1, Bytes: c.Bytes, Total: c.Total})
 		if !beat.Sleep(ctx, reseedPoll) {
-			return nil, op.cutShort(o.name)
+			return outcome{}, op.cutShort(o.name)
 		}
 	}
 	p := api.NewProblem(api.CodeReseedStalled, fmt.Sprintf("no data for shard %d has arrived on %s for %s; see its log", out.Shard, o.name, stall))
 	p.Try = "tidalctl shards"
-	return nil, p
+	return outcome{}, p
 }

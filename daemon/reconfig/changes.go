@@ -40,6 +40,8 @@ type Change struct {
 	Member  membership.Member  // the member that was changed; after a removal, as it was before
 	Checks  []membership.Check // the rules that were checked, in order
 	Settled bool               // a majority of the voters has it on disk; false for a dry run
+	// Changed is set if the request had an effect. That need not be a record: Replace only grants a permission.
+	Changed bool
 	// Removed are the members that a removal takes out, as they were before.
 	Removed []membership.Member
 	// KeptAfter is the index after which a reset shard keeps its writes; 0: it keeps all of them.
@@ -124,7 +126,7 @@ func (c *Coordinator) Remove(ctx context.Context, name string, o RemoveOptions) 
 }
 
 // Replace allows an empty member to join under the name of a lost one. The lost member is removed when the new one
-// becomes a voter. Replace itself changes nothing: its permission is valid while this member leads, for ten minutes
+// becomes a voter. Replace itself appends no record: its permission is valid while this member leads, for ten minutes
 // at most. A member with recent contact is not lost, unless that rule is overridden. Errors:
 // *membership.UnknownMemberError, *membership.UnsafeError.
 func (c *Coordinator) Replace(ctx context.Context, name string, o ReplaceOptions) (Change, error) {
@@ -379,6 +381,7 @@ func (c *Coordinator) BeginReplace(name string, o ReplaceOptions) (*Request, err
 		}
 
 		c.approved.approve(name, v.Now.Add(approvedFor))
+		out.Changed = true
 		return membership.Record{}, errNothingToSettle
 	}})
 }

@@ -127,6 +127,7 @@ func (l *leader) take() {
 			l.requests.again(p.request)
 		} else if p.request != nil {
 			p.request.change.Index = id.Index
+			p.request.change.Changed = true
 			l.settling = append(l.settling, p.request)
 			l.approved.withdraw(p.request.change.Member.Name)
 		}

@@ -62,6 +62,8 @@ type Result struct {
 	Last    ident.EntryID // the last entry of the former history
 	Index   uint64        // of the last entry that the recovery wrote
 	Already bool          // it had been carried out before
+	// Unchanged is set if the call had no effect. A plan that was already carried out can still have a quarantine to end.
+	Unchanged bool
 }
 
 // StalePlanError refuses a plan that does not fit what is here now. Nothing was changed.
@@ -292,7 +294,7 @@ func (r *Recoverer) Recover(ctx context.Context, p Plan) (Result, error) {
 		return Result{}, lifecycle.ErrNoData
 	}
 	if p.done(now) && now.Quarantine == nil {
-		return Result{History: p.History, Last: p.Last, Already: true}, nil
+		return Result{History: p.History, Last: p.Last, Already: true, Unchanged: true}, nil
 	}
 	if err := r.checkLost(ctx, p, now.Roster); err != nil {
 		return Result{}, err
@@ -318,6 +320,16 @@ func (r *Recoverer) Recover(ctx context.Context, p Plan) (Result, error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("recover from member %s: %w", p.Survivor, err)
 	}
+
+	// A repeated plan ends the quarantine that a crash has left behind, but not one that began after the recovery.
+	if out.Already {
+		after, err := r.Extent()
+		out.Unchanged = err == nil && after.Quarantine != nil
+	}
+	if out.Unchanged {
+		return out, nil
+	}
+
 	names := make([]string, 0, len(p.GivesUp))
 	for _, id := range p.GivesUp {
 		names = append(names, now.Roster.NameOf(id))

@@ -148,7 +148,7 @@ func (s *survivor) wantRecovered(p Plan, index uint64) {
 	if x.Roster.History != p.History || !slices.Equal(idsOf(x.Roster), []ident.MemberID{1, 2}) || !slices.Equal(x.Conf.GetVoters(), []uint64{1, 2}) {
 		s.t.Errorf("the roster is %+v with the voters %v, want the members 1 and 2 in history %s", x.Roster, x.Conf.GetVoters(), p.History)
 	}
-	if again, err := s.Recover(s.t.Context(), p); err != nil || !again.Already || s.disk().Last != x.Last {
+	if again, err := s.Recover(s.t.Context(), p); err != nil || !again.Already || !again.Unchanged || s.disk().Last != x.Last {
 		s.t.Errorf("a second Recover() = %+v, %v, want that it changes nothing", again, err)
 	}
 }
@@ -177,6 +177,19 @@ func TestRecover_EndsAQuarantine(t *testing.T) {
 	s := newSurvivor(t)
 	s.maintainer.Quarantine(s.maintainer.Current(), lifecycle.CauseAmnesia, "the disk is an old copy", nil)
 	s.wantRecovered(s.plan(), lastIndex+1)
+}
+
+func TestRecover_RepeatedPlanLeavesALaterQuarantine(t *testing.T) {
+	t.Parallel()
+	s := newSurvivor(t)
+	p := s.plan()
+	s.wantRecovered(p, lastIndex+1)
+	s.maintainer.Quarantine(s.maintainer.Current(), lifecycle.CauseAmnesia, "the disk is an old copy", nil)
+
+	got, err := s.Recover(t.Context(), p)
+	if err != nil || !got.Unchanged || s.disk().Quarantine == nil {
+		t.Errorf("Recover() = %+v, %v, want that it changes nothing", got, err)
+	}
 }
 
 // A copy would leave out new writes with indexes that it has applied already.
