@@ -147,7 +147,7 @@ func (e *Erasures) add(entries []archive.Entry) error {
 func (e *Erasures) addWrite(records *command.Records) {
 	for records.Next() {
 		switch records.Kind() {
-		case command.RecordDeleteUser, command.RecordTimedDeleteUser:
+		case command.RecordDeleteUser, command.RecordTimedDeleteUser, command.RecordDatedDeleteUser:
 			e.addDeletion(records.DeleteUser())
 		case command.RecordBuryUser:
 			e.addDeletion(records.BuryUser().Deletion())

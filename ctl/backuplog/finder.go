@@ -124,7 +124,7 @@ func (f *finder) record(r *command.Records) {
 		if name := r.Delete().Collection; f.lists(r, name) {
 			f.deleted[subject{name, ItemsDeleted}]++
 		}
-	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser, command.RecordDatedDeleteUser:
 		if name := r.DeleteUser().Collection; f.lists(r, name) {
 			f.deleted[subject{name, UsersDeleted}]++
 		}

@@ -67,6 +67,10 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	if !a.facts {
 		o.Warn(withoutFacts)
 	}
+	a.dated, err = p.target.uses(ctx, api.CapabilityDated)
+	if err != nil {
+		return Result{}, err
+	}
 
 	if !stores {
 		o.Warn(withoutWatch)
@@ -150,6 +154,7 @@ type applier struct {
 	warned bool
 	owned  map[string]bool // what this run has passed to setOwned
 	facts  bool            // the input has facts, and the target accepts them
+	dated  bool            // the target accepts dated deletions
 	whole  bool            // the input has sent kindWhole
 	watch  *watch          // nil once the collections are complete, or if the target stores no facts
 
@@ -230,6 +235,12 @@ func (a *applier) prepare(ctx context.Context, l *Line) error {
 	if !a.facts {
 		return nil
 	}
+	// Only an input with facts has the times of its hard negatives, which a dated deletion needs.
+	if a.dated && l.Kind == api.KindDeleteUser {
+		if err := l.keepLaterActivity(); err != nil {
+			return err
+		}
+	}
 	if err := a.guard(ctx, l); err != nil {
 		return err
 	}
@@ -251,9 +262,8 @@ func (a *applier) refused(r load.Refusal) error {
 	switch {
 	case refusedForSalt(r):
 		return saltConflict(restartWithoutHistories)
-	case refusedPurge(r):
-		a.Refused(fmt.Sprintf("the source has removed a deleted user's history from %q, but %s", c.Collection, withoutPurge))
-		return nil
+	case refusedDatedDeletion(r):
+		return errWithoutDatedDeletions
 	case r.Code == api.CodeUnknownCollection:
 		return fmt.Errorf("the collection %q is gone from the target; pass --again to start over", c.Collection)
 	}

@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -17,19 +16,14 @@ import (
 // A snapshot represents a deleted user only by a tombstone, which stops older writes but removes nothing. A merge
 // therefore ends by comparing the target's rows with the input's tombstones.
 //
-// If a hard negative reveals the user's id, the user gets an ordinary deletion, which every release supports and every
-// change feed consumer receives. Any rows from after the original deletion are then written again. Otherwise only the
-// hash is known, and the target has to purge the history itself.
+// Each user with such rows gets one dated deletion, and the target decides what predates it, so applications can keep
+// writing meanwhile. The deletion names the user if a hard negative reveals their id. Otherwise only the hash is known.
 
-// maxNamedUsers limits how many user ids a warning lists.
-const maxNamedUsers = 10
-
-// deletedUser describes the rows that a collection in the target has for a user whom the source has deleted.
+// deletedUser is a user whom the source has deleted, and who has rows in one of the target's collections.
 type deletedUser struct {
 	id       string // empty if the user has no hard negatives
 	deletion api.AppliedDeletion
-	hasOld   bool         // some rows predate the deletion
-	newer    []api.Change // the other rows; only collected if id is set
+	hasOld   bool // some rows predate the deletion
 }
 
 func (u *deletedUser) add(row api.Change) {
@@ -37,26 +31,21 @@ func (u *deletedUser) add(row api.Change) {
 	if row.Kind == api.KindInteraction {
 		at = row.TS
 	}
-
-	switch {
-	case at == nil || !at.After(u.deletion.At):
+	if at == nil || !at.After(u.deletion.At) {
 		u.hasOld = true
-	case u.id != "":
-		u.newer = append(u.newer, row)
 	}
 }
 
-// lines returns the changes that remove the user's old rows from collection.
-func (u *deletedUser) lines(collection string) []api.Change {
+// line returns the change that removes the user's old rows from collection.
+func (u *deletedUser) line(collection string) api.Change {
 	if u.id != "" {
-		deletion := api.Change{Kind: api.KindDeleteUser, Collection: collection, User: u.id, At: &u.deletion.At}
-		return append([]api.Change{deletion}, u.newer...)
+		return api.Change{Kind: api.KindDeleteUser, Collection: collection, User: u.id, At: &u.deletion.At, KeepLater: true}
 	}
 
 	purge := u.deletion
 	purge.Everywhere = false
 	purge.Purge = true
-	return []api.Change{factLine(collection, api.Applied{DeletedUser: &purge})}
+	return factLine(collection, api.Applied{DeletedUser: &purge})
 }
 
 // eraseDeletedUsers removes the users whom the source has deleted from the given collections in the target. It is
@@ -74,9 +63,6 @@ func (a *applier) eraseDeletedUsers(ctx context.Context, collections []string) e
 		users, err := a.findDeletedUsers(ctx, name, deleted)
 		if err == nil {
 			err = a.erase(ctx, name, users)
-		}
-		if err == nil {
-			err = a.warnOfNewerHides(ctx, name, users)
 		}
 		if err != nil {
 			return fmt.Errorf("remove the source's deleted users from %q: %w", name, err)
@@ -185,28 +171,24 @@ func (f *userFinder) visitInteraction(row api.Change) error {
 // erase removes the rows that predate each user's deletion, and reports the outcome.
 func (a *applier) erase(ctx context.Context, collection string, users []*deletedUser) error {
 	var changes []api.Change
-	var count, kept uint64
 	for _, u := range users {
 		if u.hasOld {
-			changes = append(changes, u.lines(collection)...)
-			count++
+			changes = append(changes, u.line(collection))
 		}
 	}
-	if count == 0 {
+	if len(changes) == 0 {
 		return nil
 	}
 
 	job := load.Job{Collection: collection, Feed: true, Patience: a.target.Patience, Refused: func(r load.Refusal) error {
-		if !refusedPurge(r) {
-			return api.NewProblem(r.Code, r.Detail)
+		if refusedDatedDeletion(r) {
+			return errWithoutDatedDeletions
 		}
-		kept++
-		return nil
+		return api.NewProblem(r.Code, r.Detail)
 	}}
 	_, err := load.Run(ctx, a.target.Client, job, func(yield func(load.Line, error) bool) {
 		for _, c := range changes {
 			c.ID = a.checkedAt
-			c.AsOf = 0 // Without as_of, the target applies every line.
 
 			var text bytes.Buffer
 			err := verbatim.Encode(&text, c)
@@ -219,67 +201,38 @@ func (a *applier) erase(ctx context.Context, collection string, users []*deleted
 		return err
 	}
 
-	if count > kept {
-		a.Note(fmt.Sprintf("users who were deleted in the source, and are now deleted from %q: %s", collection, words.Count(count-kept)))
-	}
-	if kept > 0 {
-		a.Warn(fmt.Sprintf("users who were deleted in the source, but still have a history in %q: %s; %s", collection, words.Count(kept), withoutPurge))
-	}
+	count := words.Count(uint64(len(changes)))
+	a.Note(fmt.Sprintf("users who were deleted in the source, and are now deleted from %q: %s", collection, count))
 	return nil
 }
 
-// withoutPurge explains why the target has refused to purge a history.
-const withoutPurge = "the target runs version 0.7.0 or earlier, or has its upgrade on hold, so it can only delete users by id; " +
-	"delete them there too, or finish the upgrade and rerun the command with --again --merge"
+var errWithoutDatedDeletions = errors.New("the target cannot delete a user's earlier activity and keep the rest " +
+	"until its upgrade is finalized; finish the upgrade, and rerun the command with --again --merge")
 
-// refusedPurge reports whether the target refused a line because it cannot purge histories. Earlier releases reject the
-// unknown field as a bad request.
-func refusedPurge(r load.Refusal) bool {
+// refusedDatedDeletion reports whether the target refused a line because it cannot apply dated deletions yet. The last
+// release rejects the unknown field as a bad request.
+func refusedDatedDeletion(r load.Refusal) bool {
 	var c api.Change
-	if json.Unmarshal(r.Text, &c) != nil || len(c.Applied) != 1 || c.Applied[0].DeletedUser == nil {
+	if json.Unmarshal(r.Text, &c) != nil {
 		return false
 	}
+
+	purges := len(c.Applied) == 1 && c.Applied[0].DeletedUser != nil && c.Applied[0].DeletedUser.Purge
 	isUnsupported := r.Code == api.CodeCapabilityMissing || r.Code == api.CodeBadRequest
-	return isUnsupported && c.Applied[0].DeletedUser.Purge
+	return isUnsupported && (c.KeepLater || purges)
 }
 
-// warnOfNewerHides names the deleted users who keep hidden items that the input does not have. The target dates a
-// hidden item by its arrival, so it cannot tell a returning user's from one that an earlier transfer delivered late.
-func (a *applier) warnOfNewerHides(ctx context.Context, collection string, users []*deletedUser) error {
-	type hide struct{ user, item string }
-	isHide := func(c api.Change) bool { return c.Collection == collection && c.Op == api.OpHide }
+// keepLaterActivity turns the deletion of a user into a dated deletion. A copy can lag and a file can be old, so the
+// user may have returned to the target by the time that the line arrives.
+func (l *Line) keepLaterActivity() error {
+	var c api.Change
+	if err := json.Unmarshal(l.Text, &c); err != nil {
+		return fmt.Errorf("read the deletion of a user from %q: %w", l.Collection, err)
+	}
+	c.KeepLater = c.At != nil
 
-	unexplained := map[hide]bool{}
-	for _, u := range users {
-		for _, row := range u.newer {
-			if isHide(row) {
-				unexplained[hide{row.User, row.Item}] = true
-			}
-		}
-	}
-	if len(unexplained) == 0 {
-		return nil
-	}
-
-	err := a.in.scan(ctx, api.KindHardNeg, func(row api.Change) {
-		if isHide(row) {
-			delete(unexplained, hide{row.User, row.Item})
-		}
-	})
-	if err != nil || len(unexplained) == 0 {
-		return err
-	}
-
-	ids := map[string]bool{}
-	for h := range unexplained {
-		ids[h.user] = true
-	}
-	names := quoted(slices.Sorted(maps.Keys(ids))[:min(len(ids), maxNamedUsers)])
-	if more := len(ids) - maxNamedUsers; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-
-	a.Warn(fmt.Sprintf("%q keeps the items that deleted users hid in the target after their deletion in the source: %s; "+
-		"if those came from an older export or a lagging copy, delete these users in the target too", collection, names))
-	return nil
+	var text bytes.Buffer
+	err := verbatim.Encode(&text, c)
+	l.Text = bytes.TrimSpace(text.Bytes())
+	return err
 }

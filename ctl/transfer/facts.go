@@ -62,6 +62,17 @@ func (c *Cluster) supports(ctx context.Context, capability string) (bool, error)
 	return true, nil
 }
 
+// uses reports whether the named capability is active in the cluster. It is not enough that all members support it,
+// because the upgrade may be held.
+func (c *Cluster) uses(ctx context.Context, capability string) (bool, error) {
+	var status api.LocalStatus
+	err := c.retry(ctx, func() (err error) {
+		status, _, err = c.Client.LocalStatus(ctx)
+		return err
+	})
+	return status.Upgrade != nil && slices.Contains(status.Upgrade.Active, capability), err
+}
+
 // storesFacts reports whether the cluster stores facts. It probes with a no-op fact, because only the leader
 // has the answer while the capability is being activated. collection must exist, and the API key must be
 // allowed to write to it.

@@ -85,7 +85,7 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 		return nil, err
 	}
 
-	hasCounts, err := source.countsRepeats(ctx)
+	hasCounts, err := source.uses(ctx, api.CapabilityRepeats)
 	if err != nil {
 		return nil, err
 	}

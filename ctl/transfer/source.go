@@ -75,7 +75,7 @@ type Source struct {
 
 	facts   bool // the result of sendsFacts
 	unhides bool // every member supports the unhides parameter
-	repeats bool // the result of countsRepeats
+	repeats bool // the histories count repeated choices
 }
 
 // UnknownCollectionError reports a selected collection that the source does not have.
@@ -119,7 +119,7 @@ func (s *Source) detectFeatures(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.repeats, err = s.countsRepeats(ctx)
+	s.repeats, err = s.uses(ctx, api.CapabilityRepeats)
 	if err != nil {
 		return err
 	}

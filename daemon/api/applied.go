@@ -12,6 +12,9 @@ const CapabilityApplied = "applied"
 // CapabilityPurge is advertised by members that support AppliedDeletion.Purge, and the unhides parameter of change feeds.
 const CapabilityPurge = "purge"
 
+// CapabilityDated is active in clusters that accept Change.KeepLater.
+const CapabilityDated = "dated"
+
 // Applied is one piece of a collection's deduplication state. A copy of the collection needs this state so
 // that retrying an already applied write against the copy has no effect. Exactly one field is set.
 type Applied struct {

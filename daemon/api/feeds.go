@@ -186,6 +186,8 @@ type Change struct {
 	Schema     *Schema         `json:"schema,omitempty"` // of a collection that was declared or changed
 	// Reweigh says that Schema has another half-life or weight, which earlier signals do not prevent; see PATCH /collections/{name}.
 	Reweigh bool `json:"reweigh,omitempty"`
+	// KeepLater marks the deletion of a user that removes only what the user did up to At.
+	KeepLater bool `json:"keep_later,omitempty"`
 
 	Totals map[string]Total `json:"totals,omitempty"` // by signal
 	Phase  string           `json:"phase,omitempty"`  // of a snapshot: begin or end

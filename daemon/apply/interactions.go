@@ -1,13 +1,11 @@
 package apply
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -238,81 +236,6 @@ func (t *txn) itemsOf(key userKey) (userItems, error) {
 func (t *txn) setItems(key userKey, u userItems) {
 	t.users.set(key, u)
 	t.changedGenerations(key.collection, t.m.interactions.generations[key.collection])
-}
-
-// deleteUser deletes a user's interactions and hard negatives.
-func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
-	c, refused := w.subject(d.Collection, "user", d.User)
-	if refused != nil {
-		return done{refused: refused}, nil
-	}
-	w.batch.NoteDeletion(w.id.Index, max(w.stamp, w.latest))
-	if err := w.buryUser(c, d); err != nil {
-		return done{}, err
-	}
-	if err := w.forgetCounted(c, d.User); err != nil {
-		return done{}, err
-	}
-	if c.Sharded {
-		return done{}, nil
-	}
-	out, err := w.clearUser(c, d)
-	out.void = out.void && !w.m.features.Has(ident.CapErasure)
-	return out, err
-}
-
-// clearUser is deleteUser for an accepted record.
-func (w *writer) clearUser(c *entity.Collection, d command.DeleteUser) (done, error) {
-	had, err := w.deleteHardNegs(c.ID, d.User)
-	if err != nil {
-		return done{}, fmt.Errorf("delete the hard negatives of user %q: %w", d.User, err)
-	}
-	w.erase(entity.HardNegBounds(entity.AppendHardNegPrefix(nil, c.ID, d.User))) // The files may also have keys that an earlier release has deleted.
-	g, ok := w.m.interactions.generations[c.ID]
-	if !ok {
-		return done{void: !had}, nil
-	}
-	if g.Current > 1 {
-		w.erase(entity.InteractionsBounds(c.ID, 0, g.Current-1)) // The files may still have expired generations.
-	}
-	for _, generation := range g.Stored() {
-		key := userKey{c.ID, generation, w.salt().User(d.User)}
-		stored := entity.AppendInteractionsKey(nil, c.ID, generation, key.user)
-		w.erase(stored, append(stored, 0))
-		u, err := w.itemsOf(key)
-		if err != nil {
-			return done{}, err
-		}
-		if u.now != nil {
-			had = true
-			w.setItems(key, userItems{read: true, was: u.was})
-		}
-	}
-	return done{void: !had}, nil
-}
-
-// erase makes the store erase a range of a deleted user's keys from its files.
-func (w *writer) erase(lower, upper []byte) { w.batch.Erase(lower, upper, w.stamp) }
-
-// deleteHardNegs deletes a user's hard negatives, and reports whether there were any.
-func (t *txn) deleteHardNegs(c entity.CollectionID, user string) (had bool, err error) {
-	prefix := entity.AppendHardNegPrefix(nil, c, user)
-	for i := range t.hardNegs.pairs {
-		if p := &t.hardNegs.pairs[i]; !p.value.deleted && bytes.HasPrefix([]byte(p.key), prefix) {
-			p.value, had = hardNeg{was: p.value.was, deleted: true}, true
-		}
-	}
-	view := t.m.store.NewView()
-	defer view.Close()
-	it := view.Iter(entity.HardNegBounds(prefix))
-	defer closing.Into(&err, it)
-	for ok := it.First(); ok; ok = it.Next() {
-		if key := string(it.Key()); !t.hardNegs.has(key) {
-			t.hardNegs.set(key, hardNeg{was: t.pair(it.Key(), it.Value()), deleted: true})
-			had = true
-		}
-	}
-	return had, nil
 }
 
 // commitInteractions writes the changed interactions, and deletes generations as a whole.

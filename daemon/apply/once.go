@@ -72,8 +72,9 @@ func (m *Machine) mayBeOfDeletedUser(r *entity.Receipt) bool {
 	return m.countsOnce(r.Body) && r.FirstUsed <= m.deletedUsers.latest.Millis()
 }
 
-// forgetCounted removes the collection c from the receipts of a user's signals. It deletes each receipt that no other collection needs.
-func (w *writer) forgetCounted(c *entity.Collection, user string) error {
+// forgetCounted removes the collection c from the receipts of the signals that a user sent up to the Unix time until, in
+// milliseconds. It deletes each receipt that no other collection needs.
+func (w *writer) forgetCounted(c *entity.Collection, user string, until int64) error {
 	if !w.m.features.Has(ident.CapOnce) {
 		return nil
 	}
@@ -94,6 +95,10 @@ func (w *writer) forgetCounted(c *entity.Collection, user string) error {
 		}
 
 		for _, p := range all {
+			if p.value.FirstUsed > until {
+				continue
+			}
+
 			rest := p.value.Receipt
 			rest.Scopes = slices.DeleteFunc(slices.Clone(rest.Scopes), func(s entity.Scope) bool { return s.Collection == c.ID })
 

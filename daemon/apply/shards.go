@@ -334,7 +334,7 @@ func (w *writer) effect(r command.Records, anonymous bool) (err error) {
 	case command.RecordEmbedding:
 		e := r.Embedding()
 		return w.embed(schemas[e.Collection], e)
-	case command.RecordHardNeg, command.RecordTimedHardNeg:
+	case command.RecordHardNeg, command.RecordTimedHardNeg, command.RecordDatedHardNeg:
 		h := r.HardNeg()
 		_, err = w.hide(schemas[h.Collection], h)
 	case command.RecordDelete:
@@ -358,7 +358,7 @@ func (w *writer) effect(r command.Records, anonymous bool) (err error) {
 			return errors.New(refused.Detail)
 		}
 		_, err = w.setTotals(c, t.Item, totals)
-	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser, command.RecordDatedDeleteUser:
 		d := r.DeleteUser()
 		_, err = w.clearUser(schemas[d.Collection], d)
 	case command.RecordBuryUser:

@@ -134,7 +134,7 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.item(records.Item())
 	case command.RecordEmbedding:
 		return w.embedding(records.Embedding())
-	case command.RecordHardNeg, command.RecordTimedHardNeg:
+	case command.RecordHardNeg, command.RecordTimedHardNeg, command.RecordDatedHardNeg:
 		return w.hardNeg(records.HardNeg())
 	case command.RecordDelete:
 		return w.deleteItem(records.Delete())
@@ -143,7 +143,9 @@ func (w *writer) change(records *command.Records) (done, error) {
 	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
 		return w.deleteUser(records.DeleteUser())
 	case command.RecordBuryUser:
-		return w.deleteOrBuryUser(records.BuryUser())
+		return w.deleteOrBuryUser(records.BuryUser().Deletion())
+	case command.RecordDatedDeleteUser:
+		return w.deleteOrBuryUser(records.DeleteUser())
 	case command.RecordPurgeHistory:
 		return w.purgeHistory(records.PurgeHistory())
 	case command.RecordIndex, command.RecordSweep:
@@ -503,12 +505,25 @@ func (w *writer) hide(c *entity.Collection, h command.HardNeg) (done, error) {
 		}
 		ok = found
 	}
+
+	exists := ok && !before.deleted
 	last := op
-	if ok && !before.deleted {
+	if exists {
 		last = before.Merge(op)
 	}
+	superseded := last != op
+
+	// A copied hard negative competes with the time of its arrival, because the original times are too coarse to order
+	// two operations. It is then stored with its original time, unless it only repeats a more recent operation.
+	if h.KeepsTime && !superseded {
+		last.Stamp = min(op.Stamp, ident.MakeStamp(max(h.At, 0)))
+		if exists && before.Hidden == last.Hidden {
+			last.Stamp = max(last.Stamp, before.Stamp)
+		}
+	}
+
 	w.hardNegs.set(string(w.key), hardNeg{HardNeg: last, was: before.was})
-	return done{void: last != op}, nil
+	return done{void: superseded}, nil
 }
 
 // hardNeg is a hard negative that is not written to the store yet.

@@ -143,7 +143,7 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 		c.Kind, c.Collection, c.Item, c.Signal, c.User = api.KindSignal, r.Collection, r.Item, r.Type, r.User
 		c.Weight = float64(r.Milli) / entity.MilliPerWeight
 		setTime(&c, r.At)
-	case command.RecordHardNeg, command.RecordTimedHardNeg:
+	case command.RecordHardNeg, command.RecordTimedHardNeg, command.RecordDatedHardNeg:
 		r := records.HardNeg()
 		c.Kind, c.Collection, c.Item, c.User, c.Op = api.KindHardNeg, r.Collection, r.Item, r.User, api.OpUnhide
 		if r.Hide {
@@ -153,9 +153,10 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 	case command.RecordDelete:
 		r := records.Delete()
 		c.Kind, c.Collection, c.Item = api.KindDelete, r.Collection, r.ID
-	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser, command.RecordDatedDeleteUser:
 		r := records.DeleteUser()
 		c.Kind, c.Collection, c.User = api.KindDeleteUser, r.Collection, r.User
+		c.KeepLater = r.KeepsLater
 		setTime(&c, r.At)
 	case command.RecordBuryUser:
 		r := records.BuryUser()

@@ -64,6 +64,10 @@ func drawRecord(t *rapid.T) command.Record {
 		return command.HardNeg{Collection: collection, Item: text("item"), User: text("user"), At: rapid.Int64().Draw(t, "at")}
 	case uint8(command.RecordTimedDeleteUser):
 		return command.DeleteUser{Collection: collection, User: text("user"), At: rapid.Int64().Draw(t, "at"), Everywhere: rapid.Bool().Draw(t, "everywhere")}
+	case uint8(command.RecordDatedHardNeg):
+		return command.HardNeg{Collection: collection, Item: text("item"), User: text("user"), At: rapid.Int64().Draw(t, "at"), KeepsTime: true}
+	case uint8(command.RecordDatedDeleteUser):
+		return command.DeleteUser{Collection: collection, User: text("user"), At: rapid.Int64().Draw(t, "at"), KeepsLater: true}
 	case uint8(command.RecordBuryUser):
 		return command.BuryUser{Collection: collection, User: text("user")}
 	case uint8(command.RecordPurgeHistory):
@@ -573,6 +577,10 @@ func fixtures() map[string][]fixture {
 			{"origin", writes(one(command.Carried{Collection: "films", Fact: command.Origin("movies")}))},
 			{"timed hardneg", writes(one(command.HardNeg{Item: "alien", User: "ripley", Hide: true, At: signal.At}))},
 			{"timed delete user", writes(one(command.DeleteUser{User: "ripley", At: signal.At, Everywhere: true}))},
+		},
+		"payloads-dated.txt": {
+			{"dated delete user", writes(one(command.DeleteUser{Collection: "films", User: "ripley", At: signal.At, KeepsLater: true}))},
+			{"dated hardneg", writes(one(command.HardNeg{Item: "alien", User: "ripley", Hide: true, At: signal.At, KeepsTime: true}))},
 		},
 		"payloads-purge.txt": {
 			{"bury user", writes(one(command.BuryUser{Collection: "films", User: "ripley"}))},

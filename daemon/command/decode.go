@@ -263,7 +263,7 @@ func (r *Records) Record() Record {
 		return r.d.item()
 	case RecordEmbedding:
 		return r.d.embedding()
-	case RecordHardNeg, RecordTimedHardNeg:
+	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
 		return r.d.hardNeg(r.kind)
 	case RecordDelete:
 		return r.d.delete()
@@ -287,7 +287,7 @@ func (r *Records) Record() Record {
 		return r.d.amend()
 	case RecordApplied:
 		return r.d.applied()
-	case RecordDeleteUser, RecordTimedDeleteUser:
+	case RecordDeleteUser, RecordTimedDeleteUser, RecordDatedDeleteUser:
 		return r.d.deleteUser(r.kind)
 	case RecordBuryUser:
 		return r.d.buryUser()
@@ -321,7 +321,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordEmbedding:
 		e := r.Embedding()
 		return e.Collection, e.Item
-	case RecordHardNeg, RecordTimedHardNeg:
+	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
 		h := r.HardNeg()
 		return h.Collection, h.Item
 	case RecordDelete:
@@ -333,7 +333,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordInteraction, RecordTimedInteraction:
 		i := r.Interaction()
 		return i.Collection, i.Item
-	case RecordDeleteUser, RecordTimedDeleteUser:
+	case RecordDeleteUser, RecordTimedDeleteUser, RecordDatedDeleteUser:
 		return r.DeleteUser().Collection, ""
 	case RecordBuryUser:
 		return r.BuryUser().Collection, ""
@@ -401,6 +401,8 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapApplied
 		case RecordBuryUser, RecordPurgeHistory:
 			f.Needs |= ident.CapPurge
+		case RecordDatedDeleteUser, RecordDatedHardNeg:
+			f.Needs |= ident.CapDated
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordDeleteCollection, RecordSweep, RecordExactTotals:
@@ -517,7 +519,7 @@ func (d *decoder) skip(kind RecordKind) {
 		d.item()
 	case RecordEmbedding:
 		d.embedding()
-	case RecordHardNeg, RecordTimedHardNeg:
+	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
 		d.hardNeg(kind)
 	case RecordDelete:
 		d.delete()
@@ -541,7 +543,7 @@ func (d *decoder) skip(kind RecordKind) {
 		d.sweep = max(d.sweep, d.readSweep().Most)
 	case RecordAmend:
 		d.amend()
-	case RecordDeleteUser, RecordTimedDeleteUser:
+	case RecordDeleteUser, RecordTimedDeleteUser, RecordDatedDeleteUser:
 		d.deleteUser(kind)
 	case RecordBuryUser:
 		d.buryUser()
@@ -592,7 +594,8 @@ func (d *decoder) hardNeg(kind RecordKind) HardNeg {
 	default:
 		d.Failf("op %d of a hard negative", op)
 	}
-	if kind == RecordTimedHardNeg {
+	h.KeepsTime = kind == RecordDatedHardNeg
+	if kind != RecordHardNeg {
 		h.At = d.Varint()
 	}
 	if h.kind() != kind { // a record has one encoding
@@ -615,7 +618,8 @@ func (d *decoder) readIndex() Index {
 
 func (d *decoder) deleteUser(kind RecordKind) DeleteUser {
 	u := DeleteUser{Collection: d.collection(), User: d.Alias()}
-	if kind == RecordTimedDeleteUser {
+	u.KeepsLater = kind == RecordDatedDeleteUser
+	if kind != RecordDeleteUser {
 		u.At = d.Varint()
 		u.Everywhere = d.Bool()
 	}

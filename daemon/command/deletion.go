@@ -4,7 +4,7 @@ package command
 // unhide is stored.
 func (k RecordKind) deletes() bool {
 	switch k {
-	case RecordDelete, RecordDeleteUser, RecordTimedDeleteUser, RecordBuryUser, RecordPurgeHistory,
+	case RecordDelete, RecordDeleteUser, RecordTimedDeleteUser, RecordDatedDeleteUser, RecordBuryUser, RecordPurgeHistory,
 		RecordEventTrim, RecordEventForget, RecordOutboxForget, RecordDeleteCollection, RecordSweep:
 		return true
 	}

@@ -113,6 +113,8 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordTimedDeleteUser), "timed_delete_user", ident.CapApplied},
 		{ScopeRecord, uint8(RecordBuryUser), "bury_user", ident.CapPurge},
 		{ScopeRecord, uint8(RecordPurgeHistory), "purge_history", ident.CapPurge},
+		{ScopeRecord, uint8(RecordDatedDeleteUser), "dated_delete_user", ident.CapDated},
+		{ScopeRecord, uint8(RecordDatedHardNeg), "dated_hardneg", ident.CapDated},
 	}
 }
 

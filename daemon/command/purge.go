@@ -24,6 +24,7 @@ type BuryUser struct {
 
 // PurgeHistory applies another cluster's deletion of a user whose id is unknown. It records a tombstone, and
 // removes the user's interactions up to Stamp. Hard negatives are stored by user id, so they need a DeleteUser.
+// Once the capability dated is active, it leaves the tombstone even if the collection is missing.
 //
 //	purge_history 30 | collection | salt 16 | user 16 | stamp u64 |
 type PurgeHistory struct {

@@ -78,8 +78,11 @@ type HardNeg struct {
 	User       string
 	Hide       bool
 	// At is the Unix time in milliseconds at which the original of a restored or copied record was written; 0: the record is new.
-	// It is only compared with the deletions of the user, and needs the capability applied.
+	// It is compared with the deletions of the user, and needs the capability applied.
 	At int64
+	// KeepsTime stores At as the time of the hard negative, so that a deletion that arrives later can tell whether
+	// it came first. It needs the capability dated.
+	KeepsTime bool
 }
 
 // Delete deletes an item with its totals and its embedding, as far as they exist.
@@ -100,6 +103,10 @@ type DeleteUser struct {
 	// These need the capability applied, and determine which later records the tombstone of the user holds back.
 	At         int64 // the Unix time in milliseconds of a deletion that was copied; 0: the stamp of the entry
 	Everywhere bool  // the tombstone holds in all collections, including those that are restored later
+
+	// KeepsLater makes this a dated deletion, which removes only what the user did up to At. It leaves a tombstone even
+	// if the collection is missing, and needs the capability dated.
+	KeepsLater bool
 }
 
 // Collection declares a collection, or changes its schema.
@@ -237,6 +244,9 @@ func (e Embedding) append(b []byte) []byte {
 }
 
 func (h HardNeg) kind() RecordKind {
+	if h.KeepsTime {
+		return RecordDatedHardNeg
+	}
 	if h.At != 0 {
 		return RecordTimedHardNeg
 	}
@@ -248,7 +258,7 @@ func (h HardNeg) append(b []byte) []byte {
 	b = appendText(b, h.Item)
 	b = appendText(b, h.User)
 	b = fields.AppendBool(b, h.Hide)
-	if h.kind() == RecordTimedHardNeg {
+	if h.kind() != RecordHardNeg {
 		b = binary.AppendVarint(b, h.At)
 	}
 	return b
@@ -264,6 +274,9 @@ func (x Index) append(b []byte) []byte {
 }
 
 func (d DeleteUser) kind() RecordKind {
+	if d.KeepsLater {
+		return RecordDatedDeleteUser
+	}
 	if d.At != 0 || d.Everywhere {
 		return RecordTimedDeleteUser
 	}
@@ -273,7 +286,7 @@ func (d DeleteUser) kind() RecordKind {
 func (d DeleteUser) append(b []byte) []byte {
 	b = appendCollection(append(b, byte(d.kind())), d.Collection)
 	b = appendText(b, d.User)
-	if d.kind() == RecordTimedDeleteUser {
+	if d.kind() != RecordDeleteUser {
 		b = fields.AppendBool(binary.AppendVarint(b, d.At), d.Everywhere)
 	}
 	return b

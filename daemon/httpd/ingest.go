@@ -91,6 +91,7 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	st.d.MayDeleteCollections = copies && !r.key.Limited() && s.access.operates(r.Request)
 	st.d.KeepsApplied = copies && s.data.Uses(r.Context(), ident.CapApplied)
 	st.d.Purges = copies && s.data.Uses(r.Context(), ident.CapPurge)
+	st.d.Dated = copies && s.data.Uses(r.Context(), ident.CapDated)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
 
 	read := st.d.Line

@@ -119,13 +119,17 @@ const CapRepeats Capabilities = 1 << 30
 // CapBrowsing covers the parameters distinct, facet_query and snippet, which an older shard would ignore. It changes no stored data.
 const CapBrowsing Capabilities = 1 << 31
 
+// CapDated covers the deletion of a user that keeps their later activity, and copied hard negatives that keep their original time.
+const CapDated Capabilities = 1 << 32
+
 // Supported is what this binary understands.
-const Supported = release080
+const Supported = release090
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing |
+	CapDated
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -138,6 +142,7 @@ const (
 	release060 = release050 | CapAnalyses | CapProse | CapSecrets
 	release070 = release060 | CapRanking
 	release080 = release070 | CapDrains | CapPurge | CapRepeats | CapBrowsing
+	release090 = release080 | CapDated
 )
 
 // UpTo070 is what 0.7.0 supports, and includes what every earlier release does.
@@ -160,8 +165,10 @@ func Withheld(active Capabilities) Capabilities {
 		return Supported &^ release050
 	case release060.Has(active) && active.Has(release060&Eager):
 		return Supported &^ release060
-	case active == 0 || release070.Has(active) && active.Has(release070&Eager):
+	case release070.Has(active) && active.Has(release070&Eager):
 		return Supported &^ release070
+	case active == 0 || release080.Has(active) && active.Has(release080&Eager):
+		return Supported &^ release080
 	}
 	return Eager &^ active
 }
@@ -173,7 +180,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
-	"secrets", "ranking", "drains", "purge", "repeats", "browsing",
+	"secrets", "ranking", "drains", "purge", "repeats", "browsing", "dated",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

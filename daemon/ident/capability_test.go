@@ -16,6 +16,7 @@ func TestCapabilities_OfReleasesAreFrozen(t *testing.T) {
 		{"0.5.0", release050, 0xff7fff},
 		{"0.6.0", release060, 0x7ff7fff},
 		{"0.7.0", release070, 0xfff7fff},
+		{"0.8.0", release080, 0xffff7fff},
 	} {
 		if tc.have != tc.want || !Supported.Has(tc.want) {
 			t.Errorf("%s has %q and this version %q; want %q in both", tc.release, tc.have, Supported, tc.want)

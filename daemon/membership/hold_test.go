@@ -17,6 +17,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		from050 = from040 | ident.CapOnce | ident.CapWork | ident.CapTitles | ident.CapGroups
 		from060 = from050 | ident.CapAnalyses | ident.CapProse | ident.CapSecrets
 		from070 = from060 | ident.CapRanking
+		from080 = from070 | ident.CapDrains | ident.CapPurge | ident.CapRepeats | ident.CapBrowsing
 		holds   = ident.Supported | ident.CapHold
 	)
 	for _, tc := range []struct {
@@ -28,12 +29,13 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		{name: "no member holds", active: from020, other: ident.Supported, due: ident.Eager &^ from020},
 		{name: "from 0.2.0", active: from020, other: holds},
 		{name: "from 0.1.0", active: from010 | ident.CapShards, other: holds, manageHeld: true},
-		{name: "a new cluster", other: holds, due: from070},
+		{name: "a new cluster", other: holds, due: from080},
 		{name: "from 0.3.0", active: from030, other: holds},
 		{name: "from 0.4.0", active: from040, other: holds},
 		{name: "from 0.5.0", active: from050, other: holds},
 		{name: "from 0.6.0", active: from060, other: holds},
 		{name: "from 0.7.0", active: from070, other: holds},
+		{name: "from 0.8.0", active: from080, other: holds},
 		{name: "from a build between two releases", active: from040 | ident.CapOnce | ident.CapWork, other: holds},
 		{name: "finalized", active: ident.Eager, other: holds},
 	} {

@@ -176,7 +176,10 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 		if !has(fields, "collection") {
 			return d.missing("collection")
 		}
-		return d.deletion(kind, fields, at)
+		if kind == api.KindDeleteUser && has(fields, "keep_later") {
+			return d.datedDeletion(fields, at)
+		}
+		return d.deletion(kind, fields, command.DeleteUser{At: at})
 	case api.KindHardNeg:
 		return d.hardNeg(fields, at)
 	case api.KindDeleteCollection:
@@ -210,8 +213,25 @@ func (d *Decoder) originalTime(kind string, fields []field) (int64, error) {
 	return d.time(fields[i])
 }
 
-// deletion adds the deletion of an item, or of a user. at is command.DeleteUser.At.
-func (d *Decoder) deletion(kind string, fields []field, at int64) error {
+// datedDeletion adds the deletion of a user from a line with the field keep_later. at is the line's time.
+func (d *Decoder) datedDeletion(fields []field, at int64) error {
+	i := slices.IndexFunc(fields, func(f field) bool { return f.name == "keep_later" })
+	flag := string(fields[i].value)
+	keepsLater := flag == "true"
+
+	switch {
+	case !keepsLater && flag != "false":
+		return api.BadField("keep_later", "%s is neither true nor false", api.Shortened(flag))
+	case keepsLater && !d.Dated:
+		return api.NewProblem(api.CodeCapabilityMissing, "keep_later needs the dated capability, which the log does not use yet")
+	case keepsLater && at == 0:
+		return d.missing("at")
+	}
+	return d.deletion(api.KindDeleteUser, slices.Delete(fields, i, i+1), command.DeleteUser{At: at, KeepsLater: keepsLater})
+}
+
+// deletion adds the deletion of an item, or of a user. For a user, it completes the record ofUser.
+func (d *Decoder) deletion(kind string, fields []field, ofUser command.DeleteUser) error {
 	names := []string{"item"}
 	if kind == api.KindDeleteUser {
 		names[0] = "user"
@@ -224,7 +244,9 @@ func (d *Decoder) deletion(kind string, fields []field, at int64) error {
 	case err != nil:
 		return err
 	case kind == api.KindDeleteUser:
-		d.Out.Add(command.DeleteUser{Collection: c.collection, User: c.user, At: at})
+		ofUser.Collection = c.collection
+		ofUser.User = c.user
+		d.Out.Add(ofUser)
 	default:
 		d.Out.Add(command.Delete{Collection: c.collection, ID: c.item})
 	}

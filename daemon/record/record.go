@@ -52,6 +52,9 @@ type Decoder struct {
 	KeepsApplied bool
 	// Purges reports that the log uses the purge capability, which lines with api.AppliedDeletion.Purge require.
 	Purges bool
+	// Dated reports that the log uses the dated capability. Change then accepts lines with api.Change.KeepLater, and hard
+	// negatives are stored with their original time.
+	Dated bool
 	// Named is the collection that a record has named last, even if the record was then refused.
 	Named string
 
@@ -198,7 +201,7 @@ func (d *Decoder) add(kind string, fields []field, size int) error {
 	case api.KindHardNeg:
 		return d.hardNeg(fields, 0)
 	case api.KindDelete, api.KindDeleteUser:
-		return d.deletion(kind, fields, 0)
+		return d.deletion(kind, fields, command.DeleteUser{})
 	}
 	return api.BadField("kind", "%q is not one of signal, item, embedding, hardneg, delete or delete_user", api.Shortened(kind))
 }
@@ -329,7 +332,7 @@ func (d *Decoder) floats(f field) ([]byte, error) {
 }
 
 func (d *Decoder) hardNeg(fields []field, at int64) error {
-	h := command.HardNeg{At: at}
+	h := command.HardNeg{At: at, KeepsTime: d.Dated && at != 0}
 	var op, key string
 	for _, f := range fields {
 		var err error

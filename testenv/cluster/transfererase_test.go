@@ -79,7 +79,7 @@ func TestMerge_AppliesTheSourcesUserDeletions(t *testing.T) {
 			for _, line := range merge[:len(merge)-1] {
 				p.exits(ctl.ExitOK, line, "")
 			}
-			p.exits(ctl.ExitOK, merge[len(merge)-1], `after their deletion in the source: "back-in-target";`)
+			p.exits(ctl.ExitOK, merge[len(merge)-1], `are now deleted from "whole"`)
 
 			for _, c := range collections {
 				p.wantUser(p.new, c, "viewer")
@@ -92,6 +92,79 @@ func TestMerge_AppliesTheSourcesUserDeletions(t *testing.T) {
 			p.wantUser(p.new, "parts", "one-collection")
 			p.wantUser(p.new, "whole", "one-collection", "viewed f0001")
 		})
+	}
+}
+
+// The merge must not delete the returned user's rows and write them back, because it would lose those that arrive in between.
+func TestMerge_KeepsWhatAReturnedUserDoesMeanwhile(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	p.userViews(p.old, "whole", "ada", "f0001")
+	p.userMarks(p.old, "whole", "ada", "f0002", "hide")
+	p.exits(ctl.ExitOK, "-c old copy --to new", "is complete")
+	p.must(p.old, "DELETE", "/users/ada?collection=*", "null")
+
+	merged := make(chan struct{})
+	var exit int
+	var printed string
+	go func() {
+		defer close(merged)
+		exit, printed = p.run(t.Context(), nil, "-c old copy --to new --again --merge --yes")
+	}()
+	defer func() { <-merged }()
+
+	const maxViews = 900
+	var want []string
+	for merging := true; merging && len(want) < maxViews; {
+		item := fmt.Sprintf("later%d", len(want))
+		p.userViews(p.new, "whole", "ada", item)
+		want = append(want, item)
+
+		select {
+		case <-merged:
+			merging = false
+		default:
+		}
+	}
+	<-merged
+	if exit != ctl.ExitOK {
+		t.Fatalf("the merge exited with %d: %s", exit, printed)
+	}
+
+	var history api.UserHistory
+	p.new.Until("the history of ada", func() error {
+		return p.new.Get(p.new.Members[0], "/users/ada?consistency=linearizable&limit=1000&collection=whole", &history)
+	})
+	var got []string
+	for _, x := range history.Interactions {
+		got = append(got, x.Item)
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) || len(history.Hidden) > 0 {
+		t.Errorf("ada has %d views and %d hidden items, want only her %d later views", len(got), len(history.Hidden), len(want))
+	}
+}
+
+func TestCopy_ThatLagsKeepsWhatAReturnedUserHasDone(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	p.exits(ctl.ExitOK, "-c old copy --to new", "is complete")
+
+	collections := []string{"parts", "whole"}
+	for _, c := range collections {
+		p.userViews(p.old, c, "ada", "f0001")
+		p.userMarks(p.old, c, "ada", "f0002", "hide")
+	}
+	p.must(p.old, "DELETE", "/users/ada?collection=*", "null")
+	for _, c := range collections {
+		p.userViews(p.new, c, "ada", "f0003")
+		p.userMarks(p.new, c, "ada", "f0004", "hide")
+	}
+
+	p.exits(ctl.ExitOK, "-c old copy --to new", "continuing where an earlier run stopped")
+	for _, c := range collections {
+		p.wantUser(p.new, c, "ada", "viewed f0003", "hid f0004")
 	}
 }
 

@@ -27,3 +27,23 @@ func (s *script) purges() {
 		command.BuryUser{Collection: "missing"},
 		command.PurgeHistory{Collection: "missing", Salt: salt, User: user, Stamp: s.stamp()})
 }
+
+// datedDeletions deletes what a user did up to some time, and keeps the rest.
+func (s *script) datedDeletions() {
+	salt := s.salt()
+	user := salt.User("returned")
+	for _, name := range []string{"plain", "parts"} {
+		deleted := s.now - 2000
+		s.write("activity on both sides of a deletion in "+name,
+			command.Interaction{Collection: name, Item: "i1", Salt: salt, User: user, Observed: deleted - 1000},
+			command.Interaction{Collection: name, Item: "i2", Salt: salt, User: user, Observed: deleted + 1000},
+			command.HardNeg{Collection: name, Item: "i1", User: "returned", Hide: true, At: deleted - 1000, KeepsTime: true},
+			command.HardNeg{Collection: name, Item: "i2", User: "returned", Hide: true, At: deleted + 1000, KeepsTime: true})
+
+		s.write("a dated deletion in "+name, command.DeleteUser{Collection: name, User: "returned", At: deleted, KeepsLater: true})
+	}
+
+	s.keyed("dated deletions from a missing collection",
+		command.DeleteUser{Collection: "missing", User: "returned", At: s.now, KeepsLater: true},
+		command.PurgeHistory{Collection: "missing", Salt: salt, User: salt.User("hashed"), Stamp: s.stamp()})
+}

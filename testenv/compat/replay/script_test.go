@@ -114,6 +114,9 @@ func writeScript(t *testing.T) []Step {
 
 	s.activate("browsing", ident.CapBrowsing)
 
+	s.activate("dated", ident.CapDated)
+	s.datedDeletions()
+
 	return s.steps
 }
 

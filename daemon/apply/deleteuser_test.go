@@ -83,6 +83,9 @@ func TestPurge_RemovesOnlyTheDeletedHistory(t *testing.T) {
 	purge := func(salt entity.Salt, at int64) command.Record {
 		return command.PurgeHistory{Collection: "parts", Salt: salt, User: ada, Stamp: ident.MakeStamp(at)}
 	}
+	dated := func(at int64) command.Record {
+		return command.DeleteUser{Collection: "parts", User: "ada", At: at, KeepsLater: true}
+	}
 
 	for _, tc := range []struct {
 		name    string
@@ -93,6 +96,9 @@ func TestPurge_RemovesOnlyTheDeletedHistory(t *testing.T) {
 		{"a returning user", []command.Record{purge(salt, now-20)}, []string{"b", "c"}},
 		{"another salt", []command.Record{purge(entity.Salt{8}, now-1)}, []string{"a", "b", "c"}},
 		{"a late interaction", []command.Record{purge(salt, now-1), interaction(ada, "a", now-30)}, nil},
+		{"a dated deletion", []command.Record{dated(now - 20)}, []string{"b", "c"}},
+		{"a dated deletion in the same millisecond", []command.Record{dated(now - 10)}, nil},
+		{"a dated deletion and a late interaction", []command.Record{dated(now - 20), interaction(ada, "a", now-30)}, []string{"b", "c"}},
 		{"a deletion by id", []command.Record{command.BuryUser{Collection: "parts", User: "ada"}}, nil},
 	} {
 		for _, sharded := range []bool{false, true} {
@@ -128,26 +134,83 @@ func TestPurge_RemovesOnlyTheDeletedHistory(t *testing.T) {
 	}
 }
 
-func TestBuryUser_HoldsOnceTheCollectionIsRestored(t *testing.T) {
+func TestDatedDeletion_RemovesOnlyEarlierHardNegatives(t *testing.T) {
 	t.Parallel()
 	const user = "zoe@mail.example"
-	g := newCurrentGroup(t)
-	defer g.close()
+	own := command.HardNeg{Collection: "posts", Item: "a", User: user, Hide: true}
+	copied := func(at int64) command.Record {
+		h := own
+		h.At = at
+		h.KeepsTime = true
+		return h
+	}
+	deletion := command.DeleteUser{Collection: "posts", User: user, At: now, KeepsLater: true}
 
-	g.writeAt(t, now+10, command.BuryUser{Collection: "posts", User: user})
-	g.writeAt(t, now+20, declaration("posts"), declaration("pages"))
+	// Every record arrives after the time of the deletion.
+	for name, tc := range map[string]struct {
+		hides []command.Record
+		kept  bool
+	}{
+		"copied from before the deletion":       {[]command.Record{copied(now - 10)}, false},
+		"copied from after the deletion":        {[]command.Record{copied(now + 1)}, true},
+		"written here":                          {[]command.Record{own}, true},
+		"written here, and an older one copied": {[]command.Record{own, copied(now - 10)}, true},
+		"copied, and written here again":        {[]command.Record{copied(now - 10), own}, true},
+	} {
+		for _, sameEntry := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/same entry=%t", name, sameEntry), func(t *testing.T) {
+				g := newCurrentGroup(t)
+				defer g.close()
+				g.writeAt(t, now+10, declaration("posts"))
 
-	for _, tc := range []struct {
-		collection string
-		want       []string
-	}{{"posts", nil}, {"pages", []string{"state", "feed"}}} {
-		hide := command.HardNeg{Collection: tc.collection, Item: "a", User: user, Hide: true, At: now}
-		restored := g.next(payloadAt(ident.MakeStamp(now+30), command.Write{Records: []command.Record{hide}}))
-		if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{restored}}}); err != nil {
-			t.Fatal(err)
+				if sameEntry {
+					g.writeAt(t, now+20, append(slices.Clone(tc.hides), deletion)...)
+				} else {
+					g.writeAt(t, now+20, tc.hides...)
+					g.writeAt(t, now+30, deletion)
+				}
+
+				unrelated := g.next(payloadAt(ident.MakeStamp(now+40), command.Write{Records: []command.Record{declaration("pages")}}))
+				if kept := slices.Contains(g.traces(user, unrelated), "state"); kept != tc.kept {
+					t.Errorf("the hidden item is kept: %t, want %t", kept, tc.kept)
+				}
+			})
 		}
-		if got := g.traces(user, restored); !slices.Equal(got, tc.want) {
-			t.Errorf("after a restore of %s, the user is in %q, want %q", tc.collection, got, tc.want)
-		}
+	}
+}
+
+func TestDeletion_HoldsOnceTheCollectionIsRestored(t *testing.T) {
+	t.Parallel()
+	const user = "zoe@mail.example"
+	salt := entity.Salt{7}
+
+	for name, deletion := range map[string]command.Record{
+		"now":     command.BuryUser{Collection: "posts", User: user},
+		"dated":   command.DeleteUser{Collection: "posts", User: user, At: now + 5, KeepsLater: true},
+		"by hash": command.PurgeHistory{Collection: "posts", Salt: salt, User: salt.User(user), Stamp: ident.MakeStamp(now + 5)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newCurrentGroup(t)
+			defer g.close()
+
+			adoptSalt := command.Interaction{Collection: "pages", Item: "a", Salt: salt, User: salt.User("bob"), Observed: now}
+			g.writeAt(t, now+1, declaration("pages"), adoptSalt)
+			g.writeAt(t, now+10, deletion)
+			g.writeAt(t, now+20, declaration("posts"))
+
+			for _, tc := range []struct {
+				collection string
+				want       []string
+			}{{"posts", nil}, {"pages", []string{"state", "feed"}}} {
+				hide := command.HardNeg{Collection: tc.collection, Item: "a", User: user, Hide: true, At: now}
+				restored := g.next(payloadAt(ident.MakeStamp(now+30), command.Write{Records: []command.Record{hide}}))
+				if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{restored}}}); err != nil {
+					t.Fatal(err)
+				}
+				if got := g.traces(user, restored); !slices.Equal(got, tc.want) {
+					t.Errorf("after a restore of %s, the user is in %q, want %q", tc.collection, got, tc.want)
+				}
+			}
+		})
 	}
 }
