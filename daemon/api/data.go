@@ -301,8 +301,8 @@ type FeedExplanation struct {
 	Neighbours int      `json:"neighbours"` // similar users who interacted with the item
 	Personal   float64  `json:"personal"`
 	Popularity float64  `json:"popularity"`
-	// Count is the number of days on which the user chose the item, if that affects its score. In a personalized feed it is
-	// a factor that Personal and Popularity already include.
+	// Count is the number of days on which the user chose the item, if that affects its score. In a personalized feed,
+	// Personal includes the lift for these repeats.
 	Count int `json:"count,omitempty"`
 	// Rank is only there in a feed of items like others, whose lists are merged by 1 / (10 + rank).
 	Rank *FeedRanks `json:"rank,omitempty"`

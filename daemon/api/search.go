@@ -157,8 +157,8 @@ type SearchExplanation struct {
 	Boost *BoostExplanation `json:"boost,omitempty"`
 	// PersonalFactor is only there with order=personal, if the user has interests or there are similar users.
 	PersonalFactor float64 `json:"personal_factor,omitempty"`
-	// Count is the number of days on which the user chose the item, if there are several. It is a factor that PersonalFactor
-	// already includes.
+	// Count is the number of days on which the user chose the item, if there are several. PersonalFactor includes the lift for
+	// these repeats.
 	Count int `json:"count,omitempty"`
 }
 

@@ -343,10 +343,22 @@ type FeedRequest struct {
 	Boosts []query.Boost
 	Near   *Near // as in a SearchRequest
 
-	shown query.Shown // the items of earlier pages
+	shown   query.Shown // the items of earlier pages
+	dropped int         // the number of first results that precede the page
 	// rules and noWords are as in a query.FeedRequest.
 	rules   query.Rules
 	noWords bool
+}
+
+// mayMix reports whether r reserves positions for unseen items, provided that its user has a history. See query.Mix.
+func (r *FeedRequest) mayMix() bool {
+	isPersonal := r.User != "" && !r.ByScore && !r.Again && len(r.Like) == 0
+	return isPersonal && r.Seen
+}
+
+// positions locates r's results in the whole feed.
+func (r *FeedRequest) positions() query.Positions {
+	return query.Positions{Skipped: r.dropped, Shown: r.shown.Len()}
 }
 
 // exact reports whether the feed must reflect what other users have done up to the index that it is read at.

@@ -69,6 +69,20 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 	return w, nil
 }
 
+// skipAfterMerging makes w drop the cursor's skipped items from the merged list, instead of skipping them in each shard.
+// That is necessary if the merged list does not take each shard's items in that shard's order.
+func (w *window) skipAfterMerging() {
+	if w.shards == nil {
+		return
+	}
+
+	for _, skip := range w.from.skips {
+		w.drop += skip
+	}
+	clear(w.from.skips)
+	w.shards.from = nil
+}
+
 // shown returns the items shown on earlier pages. If there are none it returns the zero value, which members
 // of every version accept.
 func (w window) shown() query.Shown {
@@ -215,8 +229,12 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err != nil {
 		return query.Ranking{}, "", err
 	}
+	if req.mayMix() {
+		w.skipAfterMerging()
+	}
 	limit, skip := w.reads()
 	req.Limit, req.shown = limit, w.shown()
+	req.dropped = w.drop
 	ranking, err := p.feed(req, skip)
 	if err != nil {
 		return ranking, "", err

@@ -191,7 +191,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 			Personal: !req.ByScore, Unseen: !req.Seen, Again: req.Again, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
 			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
-			Distinct: req.Distinct, Boosts: req.Boosts, Rules: req.rules, NoWords: req.noWords,
+			Distinct: req.Distinct, Boosts: req.Boosts, Rules: req.rules, NoWords: req.noWords, Positions: req.positions(),
 		})
 	}
 	out, err := feedShards(x, p.c, req)

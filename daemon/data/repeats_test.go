@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
@@ -187,7 +188,7 @@ func TestRepeats_RankAlikeInShardsAndOnEveryPage(t *testing.T) {
 		want, _ := m.whole(r)
 		for _, x := range want {
 			days := len(all.days(r.User, x.id))
-			if days == 1 && !r.isFeed {
+			if days == 1 {
 				days = 0
 			}
 			if x.count != days {
@@ -233,6 +234,119 @@ func TestRepeats_PutADailyChoiceFirst(t *testing.T) {
 		search.Text = "other park"
 		if page, _ := m.whole(search); page[0].id != "other" {
 			t.Errorf("%+v begins with %+v", search, page[0])
+		}
+	}
+}
+
+// marketWithRegular returns a market in which Ann has bought more items repeatedly than fit on a page, and a few
+// once. Other customers have bought those items and the ones that start with "new".
+func marketWithRegular(t *testing.T) *market {
+	m := newMarket(t, ident.Eager)
+	random := rand.New(rand.NewPCG(4, 0))
+
+	var items, signals []command.Record
+	for i := range 30 {
+		own, unseen := fmt.Sprint("own", i), fmt.Sprint("new", i)
+		items = append(items, itemOf(own, map[string]any{"zone": i % 3, "model": i / 2}))
+		items = append(items, itemOf(unseen, map[string]any{"zone": i % 3, "model": 10 + i/2}))
+
+		for day := range 1 + i%7 {
+			signals = append(signals, viewOf("ann", own, day*minutesPerDay+i))
+		}
+		for range 6 {
+			user := fmt.Sprint("u", random.IntN(12))
+			signals = append(signals, viewOf(user, own, random.IntN(5000)), viewOf(user, unseen, random.IntN(5000)))
+		}
+	}
+	m.write(items...)
+	m.write(signals...)
+	return m
+}
+
+func TestFeedWithSeenItems_ReservesEverySixthPosition(t *testing.T) {
+	t.Parallel()
+	m := marketWithRegular(t)
+
+	for _, r := range []listing{
+		{},
+		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Filter: m.filter("zone:0|1")}}},
+		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Boosts: []query.Boost{{Filter: m.filter("zone:1"), Factor: 0.5}}}}},
+		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Distinct: "model"}}},
+	} {
+		r.isFeed = true
+		r.seen = true
+		r.User = "ann"
+		r.Collection = "whole"
+		whole, _ := m.whole(r)
+		want := resultIDs(whole)
+		for position := 6; position <= 18; position += 6 {
+			if !strings.HasPrefix(want[position-1], "new") {
+				t.Errorf("position %d of %v is not new", position, want)
+			}
+		}
+		if different := slices.Compact(slices.Sorted(slices.Values(want))); len(different) != len(want) {
+			t.Errorf("%v has an item twice", want)
+		}
+
+		// Neither the page size, an offset nor sharding changes the list.
+		for _, r.Collection = range bothCollections {
+			for _, r.Limit = range []int{1, 4, 7, 100} {
+				for _, offset := range []int{0, 5, 8} {
+					r.Page = Page{Offset: offset}
+					if got, _ := m.pages(r, 60); !slices.Equal(resultIDs(got), want[offset:]) {
+						t.Fatalf("%s with limit %d and offset %d has\n%v, want\n%v", r.Collection, r.Limit, offset, resultIDs(got), want[offset:])
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestFeedWithSeenItems_IsDiversifiedAlikeInShards(t *testing.T) {
+	t.Parallel()
+	m := marketWithRegular(t)
+
+	r := listing{isFeed: true, seen: true}
+	r.User = "ann"
+	r.Limit = 8
+	r.Diversity = query.Diversity{Attribute: "zone", Most: 3}
+	r.Collection = "whole"
+	want, _ := m.pages(r, 30)
+	r.Collection = "parts"
+	got, _ := m.pages(r, 30)
+	if len(want) != len(m.attrs) || !slices.Equal(resultIDs(got), resultIDs(want)) {
+		t.Errorf("the shards have\n%v, want all %d items in the order\n%v", resultIDs(got), len(m.attrs), resultIDs(want))
+	}
+}
+
+func TestRepeats_LiftOnlyTheRepeatedItem(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	for _, id := range []string{"once", "twice"} {
+		m.write(itemOf(id, map[string]any{"title": id + " park"}), viewOf("ann", id, 1))
+	}
+
+	// personalParts returns the search factor and the personal part of the feed score of id, in both collections.
+	personalParts := func(id string) (parts []float64) {
+		for _, c := range bothCollections {
+			r := listing{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Collection: c, User: "ann", Personal: true, Text: "park"}}}
+			found, _ := m.whole(r)
+			r.isFeed = true
+			r.seen = true
+			feed, _ := m.whole(r)
+			parts = append(parts, found[slices.Index(resultIDs(found), id)].factor, feed[slices.Index(resultIDs(feed), id)].votes)
+		}
+		return parts
+	}
+	before := personalParts("once")
+
+	m.write(viewOf("ann", "twice", 2*minutesPerDay))
+	if after := personalParts("once"); !slices.Equal(after, before) {
+		t.Errorf("the repeat of another item changed %v to %v", before, after)
+	}
+	for i, part := range personalParts("twice") {
+		if part <= before[i] {
+			t.Errorf("the repeated item has %v, and the other one %v", part, before[i])
 		}
 	}
 }

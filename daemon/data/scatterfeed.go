@@ -59,7 +59,6 @@ func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0
 func findNeighbours(x *scatter, req FeedRequest) (_ *query.FeedRequest, building bool) {
 	common := &query.Common{}
 	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain, Exact: req.exact(), Shards: x.shards, Common: common}
-	r.CountsRepeats = req.rules.CountsRepeats && req.Seen && len(req.Like) == 0
 	for step := range recommend.Steps {
 		var parts []*query.Overlap
 		if step == 0 || common.Liked.Len()+common.Disliked.Len() > 0 {
@@ -91,7 +90,7 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 
 	r.Rules = req.rules
 	r.FeedSwitches = query.FeedSwitchesOf(req.rules)
-	out := recommendShards(x, *r, req, byRating)
+	out := recommendMixed(x, *r, req)
 	if out.Voted == nil || *out.Voted >= query.EnoughVoted {
 		return out
 	}
@@ -101,7 +100,34 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 	if len(r.Resembling) == 0 {
 		return out
 	}
-	return recommendShards(x, *r, req, byRating)
+	return recommendMixed(x, *r, req)
+}
+
+// recommendMixed is like recommendShards for a personalized feed. If that includes seen items, it reserves positions for
+// unseen ones.
+func recommendMixed(x *scatter, r query.FeedRequest, req FeedRequest) query.Ranking {
+	if r.Unseen {
+		return recommendShards(x, r, req, byRating)
+	}
+
+	onlyUnseen := r
+	onlyUnseen.Unseen = true
+	list := req
+	list.Diversity = query.Diversity{} // It applies to the mixed list.
+	for {
+		out := recommendShards(x, r, list, byRating)
+		unseen := recommendShards(x, onlyUnseen, list, byRating)
+		out.Items = query.Mix(out.Items, unseen.Items, req.Distinct, req.positions())
+
+		page, need := query.Select(out.Items, len(out.Items) < list.Limit, req.Limit, req.Diversity)
+		if need == 0 {
+			out.Items = page.Items
+			out.Passed = page.Passed
+			out.Exhausted = page.Exhausted || out.Exhausted && len(page.Items) < req.Limit
+			return out
+		}
+		list.Limit = need
+	}
 }
 
 // recommendShards ranks items across all shards using r, a result of findNeighbours.

@@ -420,7 +420,7 @@ func TestPersonalSearch_KeepsAnExactTitleFirst(t *testing.T) {
 func TestPersonalSearch_KeepsItsFactorsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for features, want := range map[ident.Capabilities]string{
-		ident.Eager:                     "map[exact:7 liked:2.2 own:3]",
+		ident.Eager:                     "map[exact:14 liked:2.2 own:3]",
 		ident.Eager &^ ident.CapRepeats: "map[exact:6.5 liked:6.5 own:3]",
 		ident.Eager &^ ident.CapRepeats &^ ident.CapRanking: "map[exact:5 liked:5 own:1]",
 	} {

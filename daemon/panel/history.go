@@ -74,14 +74,6 @@ type Choice struct {
 // Count returns the number of days on which the user showed interest in the item.
 func (c Choice) Count() int { return max(len(c.Days), 1) }
 
-// HighestCount returns the highest count of any of choices, or 0 if there are none.
-func HighestCount(choices []Choice) (highest int) {
-	for _, c := range choices {
-		highest = max(highest, c.Count())
-	}
-	return highest
-}
-
 // Choices returns all the user's choices, latest first. Unlike Interests, it is not limited to the latest ones.
 func (p *Requester) Choices(countsRepeats bool) (choices []Choice, err error) {
 	var interests entity.Interests

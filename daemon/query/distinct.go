@@ -39,6 +39,24 @@ func (g *grouping) over(first func(limit int) (rank.Ranking, error), ranked func
 	}
 }
 
+// namesOf returns the name of each entry's group. Without a grouping it is the entry's id, which must have been read.
+func (g *grouping) namesOf(entries []rank.Entry) ([]string, error) {
+	names := make([]string, len(entries))
+	for i := range entries {
+		if g == nil {
+			names[i] = entries[i].ID
+			continue
+		}
+
+		name, err := g.collapser.GroupOf(&entries[i])
+		if err != nil {
+			return nil, err
+		}
+		names[i] = name
+	}
+	return names, nil
+}
+
 // within returns the groups in a list that was computed to its full length.
 func (g *grouping) within(list rank.Ranking) (rank.Ranking, error) {
 	if g == nil {

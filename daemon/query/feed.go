@@ -61,6 +61,8 @@ type FeedRequest struct {
 	Distinct Distinct `json:"Distinct,omitempty"` // likewise
 	// Skip is the number of first items that the caller discards. They count towards Limit, and may lack their documents.
 	Skip int `json:"-"`
+	// Positions decides which results are reserved for unseen items, in a personalized feed without Unseen.
+	Positions Positions `json:"-"`
 
 	Rules        Rules `json:"-"`
 	FeedSwitches       // carries Rules to a shard
@@ -147,7 +149,11 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	default:
 		explain = order.affinity.Explain
 	}
-	first := grouping.over(order.first, func() text.Set { return selected.Decided().Set() })
+	ranked := func() text.Set { return selected.Decided().Set() }
+	first := grouping.over(order.first, ranked)
+	if order.firstUnseen != nil {
+		first = mixed(first, grouping.over(order.firstUnseen, ranked), grouping, r.Positions)
+	}
 	page, err := fillPage(r.Limit, r.Diversity, first, func(ranking rank.Ranking, scan int) (present.Page[Ranked], error) {
 		return present.Feed(items, ranking, present.Request{Limit: r.Limit, Skip: r.Skip, Diversity: r.Diversity, Scan: scan}, explain)
 	})
@@ -196,6 +202,8 @@ type feedOrder struct {
 	affinity *rank.Affinity // nil: the panel was not asked
 	building bool           // see Ranking.Building
 	voted    *int           // see Ranking.Voted
+	// firstUnseen is like first, without the items that the user has seen. It is nil unless Mix applies.
+	firstUnseen func(limit int) (rank.Ranking, error)
 }
 
 // orderFeed returns the order that a request asks for. Its affinity must be released, also after an error. words is the index
@@ -256,17 +264,14 @@ func orderAgain(items *corpus.Corpus, selected *selection.Selection, steering *r
 	return feedOrder{name: ByRepeats, first: first}, nil
 }
 
-// favourRepeats makes a feed that includes the user's own items rank them by their counts. Not everyone comes back to
-// the same items, so this applies only once the user has repeated a choice.
+// favourRepeats makes a feed that includes the user's own items lift those that they chose on several days.
 func favourRepeats(affinity *rank.Affinity, requester *panel.Requester, r *FeedRequest) error {
 	if r.Unseen || !r.Rules.CountsRepeats {
 		return nil
 	}
 
 	choices, err := requester.Choices(true)
-	if max(panel.HighestCount(choices), r.Common.highestCount()) > 1 {
-		affinity.Repeat(choices)
-	}
+	affinity.Repeat(choices)
 	return err
 }
 
@@ -303,6 +308,14 @@ func orderForUser(
 	order.name = ByUser
 	order.first = func(limit int) (rank.Ranking, error) {
 		return steering.ForUser(items.Columns, selected.ExceptShown(r.Shown), order.affinity, most, limit)
+	}
+
+	// Positions are those of the whole collection, so a shard leaves them to the member that merges the results.
+	if isShard := r.Common != nil; !isShard && !r.Unseen {
+		unseen := selected.ExceptSeen(requester.Items).ExceptShown(r.Shown)
+		order.firstUnseen = func(limit int) (rank.Ranking, error) {
+			return steering.ForUser(items.Columns, unseen, order.affinity, most, limit)
+		}
 	}
 	return order, err
 }

@@ -15,17 +15,7 @@ type Common struct {
 	Liked    recommend.Neighbours `json:"Liked"`
 	Disliked recommend.Neighbours `json:"Disliked"`
 	Most     entity.Mass          `json:"Most"` // mass of the most popular item
-	// HighestCount is the highest count among the user's choices. It is 0 unless the request counts repeats.
-	HighestCount int `json:"HighestCount,omitempty"`
 	formerCommon
-}
-
-// highestCount returns c.HighestCount, or 0 if c is nil.
-func (c *Common) highestCount() int {
-	if c == nil {
-		return 0
-	}
-	return c.HighestCount
 }
 
 // Overlap is one shard's contribution to a round of building Common.
@@ -35,8 +25,6 @@ type Overlap struct {
 	Disliked recommend.Part  `json:"Disliked"`
 	Building bool            `json:"Building,omitempty"`
 	Most     entity.Mass     `json:"Most"`
-	// HighestCount is the shard's part in Common.HighestCount.
-	HighestCount int `json:"HighestCount,omitempty"`
 	formerOverlap
 }
 
@@ -48,7 +36,6 @@ func (c *Common) Add(shards []*Overlap) {
 		if o.Most.Compare(c.Most) > 0 {
 			c.Most = o.Most
 		}
-		c.HighestCount = max(c.HighestCount, o.HighestCount)
 	}
 	c.Liked.Add(liked...)
 	c.Disliked.Add(disliked...)
@@ -70,23 +57,15 @@ func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overla
 	defer items.Close(&err)
 
 	var q rank.Question
-	var requester *panel.Requester
 	isFirst := r.Common.Liked.Step == 0
 	if r.Common.Liked.Step != 1 { // The sizes of the neighbours do not depend on the request.
-		q, requester, err = questionOf(items, &r)
+		q, err = questionOf(items, &r)
 		if err != nil {
 			return out, err
 		}
 	}
 	if isFirst && r.Explain {
 		q.Name(items)
-	}
-	if isFirst && r.Rules.CountsRepeats {
-		choices, err := requester.Choices(true)
-		if err != nil {
-			return out, err
-		}
-		out.HighestCount = panel.HighestCount(choices)
 	}
 
 	ready, err := panel.Use(view, &c, r.panelOptions(), func(users *recommend.Panel) {
@@ -99,21 +78,19 @@ func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overla
 	return out, err
 }
 
-// questionOf returns the requester, and the question for r.Like or, without it, for the requester.
-func questionOf(items *corpus.Corpus, r *FeedRequest) (rank.Question, *panel.Requester, error) {
+// questionOf returns the question for r.Like or, without it, for r.User.
+func questionOf(items *corpus.Corpus, r *FeedRequest) (rank.Question, error) {
 	requester, err := panel.Read(items.View, items.Schema.ID, r.User)
 	if err != nil {
-		return rank.Question{}, nil, err
+		return rank.Question{}, err
 	}
 	if len(r.Like) > 0 {
-		q, err := askLike(items, requester, r.Like)
-		return q, requester, err
+		return askLike(items, requester, r.Like)
 	}
-	return rank.AskFor(requester, r.Shards, r.Rules), requester, nil
+	return rank.AskFor(requester, r.Shards, r.Rules), nil
 }
 
-// Versions without panels used these fields to compare a sample of users. They are ignored, but their names
-// remain reserved.
+// Earlier releases send these fields. They are ignored, but their names remain reserved.
 type (
 	formerCommon struct {
 		Users []struct {
@@ -127,12 +104,14 @@ type (
 			Sampled int            `json:"Sampled"`
 			Last    entity.User    `json:"Last"`
 		} `json:"Aversion,omitempty"`
+		HighestCount int `json:"HighestCount,omitempty"`
 	}
 	formerOverlap struct {
-		Items    []string       `json:"Items,omitempty"`
-		Users    []byte         `json:"Users,omitempty"`
-		Dislikes int            `json:"Dislikes,omitempty"`
-		Averse   []formerAverse `json:"Averse,omitempty"`
+		Items        []string       `json:"Items,omitempty"`
+		Users        []byte         `json:"Users,omitempty"`
+		Dislikes     int            `json:"Dislikes,omitempty"`
+		Averse       []formerAverse `json:"Averse,omitempty"`
+		HighestCount int            `json:"HighestCount,omitempty"`
 	}
 	formerAverse struct {
 		User  entity.User `json:"User"`

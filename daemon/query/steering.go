@@ -48,8 +48,8 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 	history := rank.History{
 		Items:              requester.Items,
 		BoostsInterests:    r.Rules.BoostsInterests,
+		CountsRepeats:      r.Rules.CountsRepeats,
 		DiscountsWeakVotes: r.Rules.DiscountsWeakVotes,
-		HighestCount:       r.Neighbours.highestCount(),
 	}
 	if r.Rules.BoostsInterests && ready && !index.Schema.NoInteractions {
 		history.Interests, err = requester.Choices(r.Rules.CountsRepeats)
@@ -84,7 +84,7 @@ func (r *SearchRequest) highestFactor() float64 {
 	if !r.Personal {
 		return highestBoost(r.Boosts)
 	}
-	return highestBoost(r.Boosts) * rank.MaxPersonalFactor(r.Neighbours.highestCount())
+	return highestBoost(r.Boosts) * rank.MaxPersonalFactor
 }
 
 // highestBoost returns an upper bound on the product of any item's boosts.

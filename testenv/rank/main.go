@@ -42,6 +42,7 @@ const (
 	splitWordFloor = 1
 	feedFloor      = 0.155
 	thinFeedFloor  = 0.053
+	newItemFloor   = 1
 	vectorFloor    = 0.995
 
 	personalGenreFloor    = 0.095
@@ -50,13 +51,13 @@ const (
 	personalRetailFloor   = 0.34
 	personalDeskDropFloor = 0.18
 	// These floors must stay above the figures for a plain search.
-	personalLaterVisitFloor = 0.39
-	personalBroadVisitFloor = 0.265
+	personalLaterVisitFloor = 0.38
+	personalBroadVisitFloor = 0.25
 )
 
 var (
 	retailFloors   = trafficFloors{feed: 0.135, like: 0.10, withSeen: 0.35, again: 0.355, thinned: 0.13}
-	deskDropFloors = trafficFloors{feed: 0.07, like: 0.06, withSeen: 0.115, again: 0.095, thinned: 0.07}
+	deskDropFloors = trafficFloors{feed: 0.07, like: 0.06, withSeen: 0.11, again: 0.095, thinned: 0.07}
 )
 
 func main() {

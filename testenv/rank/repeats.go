@@ -109,5 +109,24 @@ func (t *table) repeats(e *tidal, site traffic, others *baselines, floors traffi
 		}
 		t.quality(fmt.Sprintf("%s, %s with 100,000 visitors, nDCG@10", task.name, site.name), task.floor, own.gain, compared)
 	}
+	return t.newItems(e, site, trials, chosen)
+}
+
+// newItems measures the share of users whose first page with seen=include has an item that they have never chosen.
+// nDCG cannot show this, because it rewards a page of repeat purchases most.
+func (t *table) newItems(e *tidal, site traffic, trials []trial, chosen map[string]tally) error {
+	offered := 0
+	for _, x := range trials {
+		page, err := e.rank(query.FeedRequest{User: x.user, Personal: true, Limit: listed})
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(page, func(id string) bool { return chosen[x.user][id] == 0 }) {
+			offered++
+		}
+	}
+
+	what := fmt.Sprintf("`seen=include`, %s, share of first pages with a new item", site.name)
+	t.quality(what, newItemFloor, float64(offered)/float64(len(trials)), "")
 	return nil
 }

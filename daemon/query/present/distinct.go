@@ -142,6 +142,12 @@ func (c Collapser) collapse(entries []rank.Entry, limit int) (best []rank.Entry,
 	return best, len(known), c.Corpus.Columns.Err()
 }
 
+// GroupOf returns the name of an entry's group.
+func (c Collapser) GroupOf(x *rank.Entry) (string, error) {
+	name, err := c.appendGroup(nil, x)
+	return string(name), err
+}
+
 // appendGroup appends the result of GroupOf for x's item.
 func (c Collapser) appendGroup(b []byte, x *rank.Entry) ([]byte, error) {
 	if x.Number == 0 { // No column has the item yet.

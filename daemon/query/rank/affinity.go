@@ -13,7 +13,7 @@ type Explanation struct {
 	Neighbours int      `json:"Neighbours"` // similar users who interacted with the item
 	Personal   float64  `json:"Personal"`
 	Popularity float64  `json:"Popularity"`
-	// Count is the number of days on which the user chose the item, if that has affected Personal and Popularity.
+	// Count is the number of days on which the user chose the item, if that has affected Personal.
 	Count int `json:"Count,omitempty"`
 	// Ranks holds the item's 1-based rank in each list that a similar-items feed is fused from, or 0 if it is
 	// not in that list.
@@ -91,9 +91,8 @@ type Affinity struct {
 	resemblingOrder []uint32                // the keys of resembling, roughly best first
 	lead            uint64                  // bonus for items with votes
 
-	// These are empty unless the feed includes the choices of a user who repeats them. See Repeat.
-	choices []panel.Choice
-	counts  map[uint32]int // by item number
+	// counts holds the count of each item that the user chose on several days, by item number. See Repeat.
+	counts map[uint32]int
 }
 
 // Ask runs q against the user panel. On a shard, common holds the neighbours found across all shards.
@@ -126,21 +125,15 @@ func (a *Affinity) Release() {
 	}
 }
 
-// Repeat makes a feed favour the user's own choices. Each gets a full vote on top of the neighbours', and its rating is
-// multiplied by its count.
-func (a *Affinity) Repeat(choices []panel.Choice) {
-	a.choices = choices
-	a.counts = make(map[uint32]int, len(choices))
-	for _, choice := range choices {
-		a.counts[choice.Number] = choice.Count()
-	}
-}
+// Repeat makes a feed favour those of the user's choices that they have repeated.
+func (a *Affinity) Repeat(choices []panel.Choice) { a.counts = repeatedCounts(choices) }
 
-// similarity returns what similar users, its resemblance or the user's own choice add to an item's rating.
-func (a *Affinity) similarity(number uint32) uint64 {
+// similarity returns what similar users, its resemblance or the user's repeats add to an item's rating. boost is the
+// item's Factors.Boost, which matters only if the user has repeated it.
+func (a *Affinity) similarity(number uint32, boost float64) uint64 {
 	score := a.liked.Find(number).Score
 	if count := a.counts[number]; count > 0 { // The user's own choice outweighs any similarity to their dislikes.
-		return (recommend.One + a.lead + score) * uint64(count)
+		return score + weakened(a.lead+repeatLift(count, highestFeedLift), boost)
 	}
 	if score > 0 {
 		score += a.lead
@@ -154,7 +147,7 @@ func (a *Affinity) similarity(number uint32) uint64 {
 func (a *Affinity) Explain(x *Entry) *Explanation {
 	similarity := x.rating
 	if !a.ofGiven {
-		similarity = a.similarity(x.Number)
+		similarity = a.similarity(x.Number, x.Factors.Boost)
 	}
 
 	e := &Explanation{

@@ -11,7 +11,7 @@ import (
 // ForUser returns the top limit selected items for a personalized feed, scored by collaborative filtering and
 // popularity. most is the mass of the most popular item.
 func ForUser(table *columns.Columns, selected *selection.Selection, affinity *Affinity, most entity.Mass, limit int) (Ranking, error) {
-	top, err := first(table, selected, limit, personalOrder{table, affinity, most})
+	top, err := first(table, selected, limit, personalOrder{table, affinity, most, nil})
 	entries := make([]Entry, len(top))
 	for i, x := range top {
 		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: float64(x.rating) / recommend.One, rating: x.rating}
@@ -25,7 +25,7 @@ func (s *Steering) ForUser(table *columns.Columns, selected *selection.Selection
 		return ForUser(table, selected, affinity, most, limit)
 	}
 
-	top, err := s.first(table, selected, limit, personalOrder{table, affinity, most}, byRating)
+	top, err := s.first(table, selected, limit, personalOrder{table, affinity, most, s.boosts}, byRating)
 	entries := make([]Entry, len(top))
 	for i, x := range top {
 		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: x.score, Factors: x.factors, rating: x.rating}
@@ -38,6 +38,7 @@ type personalOrder struct {
 	table    *columns.Columns
 	affinity *Affinity
 	most     entity.Mass
+	boosts   *selection.Boosts // may be nil
 }
 
 // popularity returns what an item's mass adds to its rating.
@@ -99,11 +100,11 @@ func (o personalOrder) walk(l *leaders, patience int) error {
 	return nil
 }
 
-// offerExceptions offers the items that walk's threshold does not cover: the user's own choices, and the content-based
+// offerExceptions offers the items that walk's threshold does not cover: the user's repeated choices, and the content-based
 // recommendations.
 func (o personalOrder) offerExceptions(l *leaders) error {
-	for _, choice := range o.affinity.choices {
-		if err := o.examine(l, choice.Number, nil); err != nil {
+	for number := range o.affinity.counts {
+		if err := o.examine(l, number, nil); err != nil {
 			return err
 		}
 	}
@@ -128,6 +129,24 @@ func (o personalOrder) rate(l *leaders, members text.Set) error {
 	return nil
 }
 
+// ratingOf returns an item's rating, which its boosts then multiply.
+func (o personalOrder) ratingOf(number uint32, mass entity.Mass) uint64 {
+	isRepeated := o.affinity.counts[number] > 0
+	var boost float64
+	if isRepeated && o.boosts != nil {
+		boost, _ = o.boosts.Of(number)
+	}
+
+	rating := o.affinity.similarity(number, boost)
+	switch {
+	case isRepeated:
+		rating += o.popularity(mass)
+	case o.affinity.resembling[number] == nil: // Otherwise a popular item with a faint resemblance would pass the closest ones.
+		rating += o.affinity.disliked.Lower(number, o.popularity(mass))
+	}
+	return rating
+}
+
 // examine offers item number to l if it still exists. place is its popularity ranking entry, or nil if
 // unknown.
 func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) error {
@@ -141,13 +160,7 @@ func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) 
 	} else {
 		x.mass = o.table.Scores.Mass(number)
 	}
-	x.rating = o.affinity.similarity(number)
-	switch count := o.affinity.counts[number]; {
-	case count > 0:
-		x.rating += o.popularity(x.mass) * uint64(count)
-	case o.affinity.resembling[number] == nil: // Otherwise a popular item with a faint resemblance would pass the closest ones.
-		x.rating += o.affinity.disliked.Lower(number, o.popularity(x.mass))
-	}
+	x.rating = o.ratingOf(number, x.mass)
 	if l.dismisses(x) || !l.selected.Has(number) { // Most items end here, before their ids are read.
 		return nil
 	}

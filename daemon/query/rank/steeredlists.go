@@ -39,7 +39,7 @@ func (s *Steering) Nearest(n Neighbourhood, selected *selection.Selection, depth
 	if s.taste != nil {
 		for i := range entries {
 			x := &entries[i]
-			x.Factors.Personal, x.Factors.Count = s.taste.factorOf(x.Number)
+			x.Factors.Personal, x.Factors.Count = s.taste.factorOf(x.Number, x.Factors.Boost)
 			x.Score = multiplied(x.Score, x.Factors.Personal)
 		}
 		slices.SortFunc(entries, compareSteered)

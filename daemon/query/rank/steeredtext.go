@@ -307,7 +307,7 @@ func (r *steeredRelevance) offerTier(items text.Set, cut candidate) error {
 }
 
 // offerClass offers the top of items by text score, all of which have the factors in ceiling. One round is
-// enough unless dislikes lower some of them.
+// enough unless dislikes or a demotion lower their personal factors.
 func (r *steeredRelevance) offerClass(items text.Set, leads bool, ceiling Factors) {
 	const growth = 8
 	for limit := r.places; ; limit *= growth {

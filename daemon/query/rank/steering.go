@@ -16,7 +16,7 @@ type Factors struct {
 	Boost     float64             `json:"Boost,omitempty"` // 0 if the request has no boosts
 	Satisfied selection.Satisfied `json:"Satisfied,omitempty"`
 	Personal  float64             `json:"Personal,omitempty"` // 0 if the search is not personalized
-	// Count is the number of days on which the user chose the item, if that is more than one. Personal includes it.
+	// Count is the number of days on which the user chose the item, if that is more than one. Personal reflects it.
 	Count int `json:"Count,omitempty"`
 	// Deferred means that the factors have not been applied to the score or order. They are applied after
 	// this list is fused with others.
@@ -66,7 +66,7 @@ func (s *Steering) factorsOf(number uint32) (f Factors) {
 	if s.boosts != nil {
 		f.Boost, f.Satisfied = s.boosts.Of(number)
 	}
-	f.Personal, f.Count = s.taste.factorOf(number)
+	f.Personal, f.Count = s.taste.factorOf(number, f.Boost)
 	return f
 }
 

@@ -24,25 +24,27 @@ const (
 	formerVotePercent = 400
 
 	// recentInterestFactor is for the user's latest recommend.MaxGiven interests and any others from the same
-	// moment, such as the rest of an order. olderInterestFactor is for all their earlier interests. Neither applies
-	// once the user has repeated a choice. Each interest then counts as the highest vote, times its count.
+	// moment, such as the rest of an order. olderInterestFactor is for all their earlier interests.
 	recentInterestFactor = 3
 	olderInterestFactor  = 2
+	// habitFactor is the limit that the factor of a repeated interest approaches, starting from recentInterestFactor.
+	// It is twice the factor of the highest vote, because popularity can double the score of a competing item.
+	habitFactor = 2 * (1 + freshVotePercent/100)
 )
 
-// MaxPersonalFactor returns an upper bound on the factors of a user whose choices have counts of at most highestCount.
-// It is that of an exact match that would have the highest factor anyway.
-func MaxPersonalFactor(highestCount int) float64 {
-	highest := (1 + freshVotePercent/100.0) * float64(max(highestCount, 1))
-	return highest * highest
-}
+// MaxPersonalFactor is an upper bound on all personal factors. It is that of an exact match that would have the highest
+// factor anyway.
+const MaxPersonalFactor = habitFactor * habitFactor
 
 // Taste personalizes a search with a user's interests and their neighbours' votes. A nil Taste has no effect.
 type Taste struct {
 	affinity *Affinity
 	percent  uint64 // what the highest vote adds to a factor
-	// highestCount is at least 1. If it is more, the user has repeated a choice.
-	highestCount uint64
+	// exactPoints is the extra factor of exact matches. It bounds every other factor without depending on the user's
+	// counts, which are spread over the shards.
+	exactPoints uint64
+	// interestPoints bounds the points of the interests in this store.
+	interestPoints uint64
 	// own holds the items that the user has seen. The neighbours were chosen because they share these items,
 	// so their votes for them carry no information.
 	own       text.Set
@@ -58,10 +60,8 @@ type History struct {
 	// BoostsInterests selects the rules of ident.CapRanking. Without it, Interests must be empty.
 	BoostsInterests bool
 	Interests       []panel.Choice
-	// DiscountsWeakVotes is as in corpus.Rules.
-	DiscountsWeakVotes bool
-	// HighestCount is the highest count of the user's interests in any shard.
-	HighestCount int
+	// CountsRepeats and DiscountsWeakVotes are as in corpus.Rules.
+	CountsRepeats, DiscountsWeakVotes bool
 }
 
 // TasteOf returns the Taste for query q, given a user's affinity and history.
@@ -71,9 +71,16 @@ func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, histor
 		t.percent = affinity.votePercent(history.DiscountsWeakVotes)
 	}
 
-	// A shard may have applied more signals since it reported its highest count.
-	t.highestCount = uint64(max(history.HighestCount, panel.HighestCount(history.Interests), 1))
-	t.counts = map[uint32]int{}
+	t.counts = repeatedCounts(history.Interests)
+	t.interestPoints = t.pointsFor(recommend.One)
+	for _, count := range t.counts {
+		t.interestPoints = max(t.interestPoints, repeatPoints(count))
+	}
+
+	t.exactPoints = t.pointsFor(recommend.One)
+	if history.CountsRepeats {
+		t.exactPoints = habitFactor * recommend.One
+	}
 
 	for _, number := range history.Items {
 		t.own.Add(number)
@@ -82,9 +89,6 @@ func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, histor
 		t.interests.Add(interest.Number)
 		if interest.At >= affinity.since {
 			t.recent.Add(interest.Number)
-		}
-		if count := interest.Count(); count > 1 {
-			t.counts[interest.Number] = count
 		}
 	}
 
@@ -115,30 +119,31 @@ func (a *Affinity) votePercent(isDiscounted bool) uint64 {
 	return uint64(staleVotePercent + (fresh-staleVotePercent)*a.fresh/max(a.given, 1))
 }
 
-// exactFactor returns the extra factor for the items whose title or id was typed. It equals the highest factor of
-// any other item, so they keep their lead.
-func (t *Taste) exactFactor() float64 { return float64(t.asExact(recommend.One)) / recommend.One }
+// exactFactor returns the extra factor for the items whose title or id was typed. No other item has a higher
+// factor, so they keep their lead.
+func (t *Taste) exactFactor() float64 { return float64(t.exactPoints) / recommend.One }
 
-// asExact multiplies points by exactFactor. Like recommend.One, points are fixed-point, so that all members agree.
-func (t *Taste) asExact(points uint64) uint64 {
-	return points * (100 + t.percent) / 100 * t.highestCount
+// repeatPoints returns the factor for an item that the user chose on count days. Points are in units of
+// 1/recommend.One, so that all members agree on them.
+func repeatPoints(count int) uint64 {
+	return recentInterestFactor*recommend.One + repeatLift(count, (habitFactor-recentInterestFactor)*recommend.One)
 }
 
 // pointsFor returns the factor for an item with the given votes, in units of 1/recommend.One.
 func (t *Taste) pointsFor(votes uint64) uint64 { return recommend.One + votes*t.percent/100 }
 
-// factorOf returns Factors.Personal and Factors.Count of an item.
-func (t *Taste) factorOf(number uint32) (factor float64, count int) {
+// factorOf returns Factors.Personal and Factors.Count of an item with the given Factors.Boost.
+func (t *Taste) factorOf(number uint32, boost float64) (factor float64, count int) {
 	if t == nil {
 		return 0, 0
 	}
 
 	points := uint64(recommend.One)
 	isInterest := t.interests.Has(number)
+	count = t.counts[number]
 	switch {
-	case isInterest && t.highestCount > 1:
-		count = t.counts[number]
-		points = t.pointsFor(recommend.One) * uint64(max(count, 1))
+	case count > 1:
+		points = repeatPoints(count)
 	case t.recent.Has(number):
 		points *= recentInterestFactor
 	case isInterest:
@@ -146,9 +151,11 @@ func (t *Taste) factorOf(number uint32) (factor float64, count int) {
 	case !t.own.Has(number):
 		points = t.pointsFor(t.affinity.liked.Find(number).Score)
 	}
+	points = recommend.One + weakened(points-recommend.One, boost)
 
 	if t.exact.Has(number) {
-		points = t.asExact(points)
+		exact := recommend.One + weakened(t.exactPoints-recommend.One, boost)
+		points = points * exact / recommend.One
 	} else if !isInterest { // The user's own choice outweighs any similarity to their dislikes.
 		points = t.affinity.disliked.Lower(number, points)
 	}
@@ -160,7 +167,7 @@ func (t *Taste) highest() float64 {
 	if t == nil {
 		return 0
 	}
-	return t.atMost(t.pointsFor(recommend.One) * t.highestCount)
+	return t.atMost(t.interestPoints)
 }
 
 // ceiling returns the highest factor that an item with the given votes can have, unless it is one of the user's
@@ -175,7 +182,7 @@ func (t *Taste) ceiling(votes uint64) float64 {
 // atMost returns the factor for points, assuming that their item is an exact match if the query has any.
 func (t *Taste) atMost(points uint64) float64 {
 	if t.exact != nil {
-		points = t.asExact(points)
+		points = points * t.exactPoints / recommend.One
 	}
 	return float64(points) / recommend.One
 }

@@ -143,7 +143,7 @@ export interface WordScore {
 export interface SearchExplanation {
   /** The effect of the boosts on the sum of the other parts. */
   boost?: BoostExplanation;
-  /** With order=personal, the number of days on which the user chose the item, if there are several. It is a factor that personal_factor already includes. */
+  /** With order=personal, the number of days on which the user chose the item, if there are several. personal_factor includes the lift for these repeats. */
   count?: number;
   /** With order=personal, the factor by which personalization multiplied the score. */
   personal_factor?: number;
@@ -269,7 +269,7 @@ export interface FeedExplanation {
   because: Array<string> | null;
   /** The effect of the boosts on the sum of the other parts. */
   boost?: BoostExplanation;
-  /** The number of days on which the user chose the item, if that affects its score. With seen=include, it is a factor that personal and popularity already include. */
+  /** The number of days on which the user chose the item, if that affects its score. With seen=include, personal includes the lift for these repeats. */
   count?: number;
   /** The number of similar users who interacted with the item. */
   neighbours: number;

@@ -163,7 +163,7 @@ class SearchExplanation(TypedDict):
     boost: NotRequired[BoostExplanation]
     """The effect of the boosts on the sum of the other parts."""
     count: NotRequired[int]
-    """With order=personal, the number of days on which the user chose the item, if there are several. It is a factor that personal_factor already includes."""
+    """With order=personal, the number of days on which the user chose the item, if there are several. personal_factor includes the lift for these repeats."""
     personal_factor: NotRequired[float]
     """With order=personal, the factor by which personalization multiplied the score."""
     popularity: float
@@ -296,7 +296,7 @@ class FeedExplanation(TypedDict):
     boost: NotRequired[BoostExplanation]
     """The effect of the boosts on the sum of the other parts."""
     count: NotRequired[int]
-    """The number of days on which the user chose the item, if that affects its score. With seen=include, it is a factor that personal and popularity already include."""
+    """The number of days on which the user chose the item, if that affects its score. With seen=include, personal includes the lift for these repeats."""
     neighbours: int
     """The number of similar users who interacted with the item."""
     personal: float
