@@ -313,6 +313,7 @@ restore_with_compose() {
 }
 
 stage_compatibility() {
+  debian iproute2
   release_programs
   soak ./testenv/compat -earlier="$(by_form false true)" -statements="$(by_form false true)"
   # The short form upgrades a cluster of the last release, and opens the stored data of all releases.

@@ -29,7 +29,7 @@ func TestSoak_UpgradeFromTheRelease(t *testing.T) {
 	install(t, exe, compat.Program(t, release, "tidald"))
 	c := Start(t, exe, Options{})
 	l := NewLedger(c, 4)
-	storeEveryKind(c)
+	storeEveryKind(c, release)
 	var want map[string]string
 	c.Until("the data to be readable", func() (err error) {
 		want, err = readEveryKind(c, c.Members[0])
@@ -106,27 +106,55 @@ const releaseItems = 60
 // releaseCollections maps the collections of storeEveryKind to whether they are sharded.
 var releaseCollections = map[string]bool{"plain": false, "parts": true}
 
+// collectionsOf returns the collections that storeEveryKind fills in a cluster of release.
+func collectionsOf(release string) []string {
+	if release == compat.Prerelease {
+		return []string{"plain"}
+	}
+	return []string{"plain", "parts"}
+}
+
+// viewedBy returns the numbers of the items that a user views in storeEveryKind.
+func viewedBy(user int) (items []int) {
+	for k := 1; k < 9; k++ {
+		items = append(items, user*k%(releaseItems-1))
+	}
+	return items
+}
+
 type jsonObject = map[string]any
 
+// sendOnce sends a write to m until it succeeds. Only a request without an effect is repeated, because signals count.
+func (c *Cluster) sendOnce(m api.DevMember, method, path string, body any) {
+	c.t.Helper()
+	c.Until(method+" "+path, func() error {
+		_, err := c.Do(method, m, path, body, nil)
+		problem, isProblem := errors.AsType[*api.Problem](err)
+		mayHaveEffect := !isProblem || problem.Effect != api.EffectNone
+		if err != nil && mayHaveEffect && method != http.MethodPut {
+			c.t.Fatalf("%s %s: %v", method, path, err)
+		}
+		return err
+	})
+}
+
 // storeEveryKind stores items, embeddings, signals, hard negatives and deletions in a plain and in a sharded collection, and also
-// a write from an outbox, an idempotency key, a named feed with a checkpoint and an event of a fleet.
-func storeEveryKind(c *Cluster) {
+// a write from an outbox, an idempotency key, a named feed with a checkpoint and an event of a fleet. It leaves out the kinds
+// that release does not support.
+func storeEveryKind(c *Cluster, release string) {
 	c.t.Helper()
 	m := c.Member(c.Leader())
 	send := func(method, path string, body any) {
 		c.t.Helper()
-		// Only a request without an effect is repeated, because signals count.
-		c.Until(method+" "+path, func() error {
-			_, err := c.Do(method, m, path, body, nil)
-			if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Effect != api.EffectNone) && method != http.MethodPut {
-				c.t.Fatalf("%s %s: %v", method, path, err)
-			}
-			return err
-		})
+		c.sendOnce(m, method, path, body)
 	}
-	send("PUT", "/feeds/mine", jsonObject{"kinds": []string{"item"}, "prefix": "i"})
+
+	isPrerelease := release == compat.Prerelease
+	if !isPrerelease {
+		send("PUT", "/feeds/mine", jsonObject{"kinds": []string{"item"}, "prefix": "i"})
+	}
 	words := strings.Fields("harbour lantern meadow quartz velvet walnut zephyr café 東京")
-	for name, sharded := range releaseCollections {
+	for _, name := range collectionsOf(release) {
 		var items, embeddings, signals []jsonObject
 		for i := range releaseItems {
 			id := fmt.Sprint("i", i)
@@ -134,22 +162,31 @@ func storeEveryKind(c *Cluster) {
 			embeddings = append(embeddings, jsonObject{"collection": name, "item": id, "vector": []int{i % 3, i % 5, i % 7, 1}})
 		}
 		for user := 1; user < 40; user++ {
-			for k := 1; k < 9; k++ {
-				i := user * k % (releaseItems - 1)
+			for _, i := range viewedBy(user) {
 				signals = append(signals, jsonObject{"collection": name, "item": fmt.Sprint("i", i), "signal": "view", "user": fmt.Sprint("u", user), "weight": 1 + i})
 			}
 		}
-		send("PUT", "/collections/"+name, jsonObject{"sharded": sharded})
+		settings := jsonObject{"sharded": releaseCollections[name]}
+		if isPrerelease { // It has no default settings.
+			settings = jsonObject{"half_life": "168h", "signals": jsonObject{"view": jsonObject{"weight": 1}}}
+		}
+		send("PUT", "/collections/"+name, settings)
 		send("POST", "/items", items)
 		send("POST", "/embeddings", embeddings)
 		send("POST", "/signals", signals)
 		send("POST", "/hardnegs", jsonObject{"collection": name, "user": "u1", "item": "i58", "op": "hide"})
 		send("DELETE", "/items/i59?collection="+name, nil)
-		send("DELETE", "/users/u3?collection="+name, nil)
+		if !isPrerelease {
+			send("DELETE", "/users/u3?collection="+name, nil)
+		}
 	}
 	send("POST", "/signals?ack=local", jsonObject{"collection": "plain", "item": "i1", "signal": "view"})
 	delivered(c, c.Members...)
 	signalOnce(c)
+	if isPrerelease {
+		return
+	}
+
 	var feed api.Feed
 	c.Until("the named feed", func() error { return c.Get(m, "/feeds/mine", &feed) })
 	send("POST", "/feeds/mine/checkpoint", api.Checkpoint{After: feed.Newest, Note: "consumed"})

@@ -52,7 +52,7 @@ func TestSoak_UpgradeIsTakenBack(t *testing.T) {
 		}
 	})
 	awaitUpgrade(c, stateWhenUpgraded)
-	storeEveryKind(c)
+	storeEveryKind(c, release)
 	var want map[string]string
 	c.Until("the data to be readable", func() (err error) {
 		want, err = readEveryKind(c, c.Members[0])

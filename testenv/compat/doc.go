@@ -9,8 +9,22 @@
 //
 // Every release is built to replay the recorded log. With -earlier=false, only the last one is.
 //
-// Package replay has the log from which every version must compute the same state, and testdata/COMMIT.tar.gz a data directory
-// and backups that the release wrote.
+// Package replay has the log from which every version must compute the same state.
+//
+// # Stored data
+//
+// The archives in testdata contain files that each release wrote, if it had the feature:
+//
+//	COMMIT.tar.gz            the data directory of a single member, and its backups
+//	COMMIT-members.tar.gz    the data directories of three members that were killed at different indexes
+//	COMMIT-export.tar.gz     an export
+//	COMMIT-directory.tar.gz  a cluster directory with its bundles, and the files installed on one host
+//
+// The tests in testenv/cluster/stored*_test.go open them with this tree and compare their contents, without building any release:
+//
+//	go test -tags soak -run Soak_UpgradeOpensStored ./testenv/cluster
+//
+// Recording a fixture and opening the three members both use network namespaces, which need Linux and root.
 //
 // # Drawn programs
 //
@@ -44,8 +58,8 @@
 //
 // # After a release
 //
-// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the lists of releases in testenv/cluster
-// and deploy/kubernetes/check. Empty the table in bed_permitted_test.go, and delete the previous release's surface. Copy
+// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the list of releases in
+// deploy/kubernetes/check. Empty the table in bed_permitted_test.go, and delete the previous release's surface. Copy
 // replay/version.go to replay/testdata/version-COMMIT.txt, and record the new release's surface and data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT

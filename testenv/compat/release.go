@@ -7,12 +7,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // The commits of releases.
 const (
+	Prerelease = "92b715f" // the build before 0.1.0 whose data must open too
 	Release010 = "29bf1a5"
 	Release020 = "51ffe8d4"
 	Release030 = "40c2b654"
@@ -24,6 +26,20 @@ const (
 
 	Latest = Release080
 )
+
+// Releases returns the commits of all releases, oldest first.
+func Releases() []string {
+	return []string{Prerelease, Release010, Release020, Release030, Release040, Release050, Release060, Release070, Release080}
+}
+
+// ReleasesSince returns the release first and all later ones.
+func ReleasesSince(first string) []string {
+	all := Releases()
+	return all[slices.Index(all, first):]
+}
+
+// AtLeast reports whether release is the release first or a later one.
+func AtLeast(release, first string) bool { return slices.Contains(ReleasesSince(first), release) }
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's
 // build cache is keyed by the path of a package. The test fails if the clone lacks the commit.

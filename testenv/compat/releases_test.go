@@ -27,7 +27,7 @@ type release struct {
 
 var releases = []release{
 	{
-		commit: "92b715f", phase: "base",
+		commit: Prerelease, phase: "base",
 		otherSubjects: []string{"derived"}, // It has its ranks in another table, from which a newer version moves them.
 	},
 	{commit: Release010, phase: "search"},
