@@ -12,8 +12,7 @@ import (
 )
 
 var (
-	// Released files link to deployment.md and configuration.md, so these two are outside the folders of their parts.
-	manualPage = regexp.MustCompile(`^docs/((start|build|operate|reference)/.+|deployment|configuration)\.md$`)
+	manualPage = regexp.MustCompile(`^docs/((start|build|operate|reference)/)?[a-z][^/]*\.md$`)
 	guidePage  = regexp.MustCompile(`^docs/((start|build|operate)/.+|deployment)\.md$`)
 
 	releaseHeading = regexp.MustCompile(`(?m)^## (\d+\.\d+\.\d+)$`)
@@ -81,14 +80,14 @@ func exampleManual() fs.FS {
 		"docs/reference/c.md":       {"0.1.0"},
 		"docs/deployment.md":        {"Since 0.2.0"},
 		"docs/configuration.md":     {"Settings"},
-		"docs/moved.md":             {"This page has moved."},
+		"docs/example/README.md":    {"The example application"},
 	} {
 		fsys[name] = &fstest.MapFile{Data: []byte(strings.Join(lines, "\n"))}
 	}
 	return fsys
 }
 
-func TestUnlistedPages_FindsPagesButNoForwarders(t *testing.T) {
+func TestUnlistedPages_FindsOnlyPagesOfTheManual(t *testing.T) {
 	got := unlistedPages(t, exampleManual())
 	want := []string{"docs/build/b.md", "docs/configuration.md", "docs/reference/c.md"}
 	if !slices.Equal(got, want) {

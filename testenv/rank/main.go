@@ -52,7 +52,7 @@ const (
 	personalDeskDropFloor = 0.18
 	// These floors must stay above the figures for a plain search.
 	personalLaterVisitFloor = 0.38
-	personalBroadVisitFloor = 0.25
+	personalBroadVisitFloor = 0.255
 )
 
 var (
