@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/moby/sys/mountinfo"
 )
 
 // envHeapLimit is the environment variable that sets the Go runtime's soft memory limit.
@@ -16,7 +17,8 @@ const envHeapLimit = "GOMEMLIMIT"
 // containerLimit returns the lowest memory limit, in bytes, of this process's cgroup and its ancestors. It
 // returns 0 if there is no limit or it cannot be read.
 func containerLimit() (int64, error) {
-	lowest := memoryHigh(os.DirFS("/"))
+	mounts, _ := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup2")) // The search for memory.max reports an error.
+	lowest := memoryHigh(os.DirFS("/"), mounts)
 	hard, err := memlimit.FromCgroup()
 	if errors.Is(err, memlimit.ErrNoLimit) || errors.Is(err, memlimit.ErrNoCgroup) || errors.Is(err, memlimit.ErrCgroupsNotSupported) {
 		err = nil

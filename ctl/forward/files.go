@@ -9,8 +9,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/gofrs/flock"
+
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -36,7 +37,7 @@ type files struct {
 
 	// The remaining fields are valid between open and close.
 	cluster  describer // nil if the Follower is not a describer
-	lock     *os.File
+	lock     *flock.Flock
 	out      *directory
 	begun    bool // a batch has arrived
 	skipping bool // the stream has not passed the end of the files yet
@@ -65,11 +66,8 @@ func (f *files) open(ctx context.Context, feed string, from Follower, report fun
 	if err := os.MkdirAll(f.dir, 0o755); err != nil {
 		return err
 	}
-	lock, err := os.OpenFile(filepath.Join(f.dir, lockFile), os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return err
-	}
-	err = f.await(ctx, lock, feed, id, report)
+	lock := flock.New(filepath.Join(f.dir, lockFile), flock.SetFlag(os.O_CREATE|os.O_RDWR), flock.SetPermissions(0o644))
+	err := f.await(ctx, lock, feed, id, report)
 	if err == nil {
 		f.out, err = openDirectory(f.dir, feed, id, f.now())
 	}
@@ -82,10 +80,10 @@ func (f *files) open(ctx context.Context, feed string, from Follower, report fun
 
 // await blocks until it acquires lock. It fails instead of waiting if the directory belongs to another feed
 // or cluster.
-func (f *files) await(ctx context.Context, lock *os.File, feed, cluster string, report func(string, error)) error {
+func (f *files) await(ctx context.Context, lock *flock.Flock, feed, cluster string, report func(string, error)) error {
 	for first := true; ; first = false {
-		if ok, err := filelock.Try(lock); err != nil {
-			return fmt.Errorf("lock %s: %w", lock.Name(), err)
+		if ok, err := lock.TryLock(); err != nil {
+			return fmt.Errorf("lock %s: %w", lock.Path(), err)
 		} else if ok {
 			return nil
 		}

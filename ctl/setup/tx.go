@@ -158,11 +158,7 @@ func (tx *Tx) deleteLeftovers() (err error) {
 // lock acquires writeLock. It fails if another command has written bundles since Begin, because tx would undo
 // those changes.
 func (tx *Tx) lock() (io.Closer, error) {
-	file, err := os.OpenFile(tx.File(writeLock), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, err
-	}
-
+	file := filelock.New(tx.File(writeLock))
 	locked, err := filelock.Wait(file, 5*time.Second)
 	stored, unreadable := openState(tx.Path)
 	if overtaken := unreadable == nil && stored.Serial > tx.Serial; err == nil && (!locked || overtaken) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tidaldb/tidal/runbooks/faults"
 
-	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
@@ -58,7 +57,7 @@ func NewJournal(dir string, h Header) (*Journal, error) {
 	}
 
 	j := &Journal{Header: h, file: file}
-	if _, err := filelock.Try(file); err != nil { // No other process locks an empty journal.
+	if _, err := tryLock(file); err != nil { // No other process locks an empty journal.
 		return nil, errors.Join(err, j.Remove())
 	}
 	return j, nil
@@ -89,7 +88,7 @@ func (j *Journal) load(match func(Header) bool) bool {
 	if lines.Decode(&first) != nil || first.Header == nil || !match(*first.Header) {
 		return false
 	}
-	if locked, _ := filelock.Try(j.file); !locked {
+	if locked, _ := tryLock(j.file); !locked {
 		return false
 	}
 	if info, err := j.file.Stat(); err != nil || info.Size() == 0 { // Its drill has ended since the header was read.

@@ -12,6 +12,7 @@ require (
 require (
 	github.com/hashicorp/go-cleanhttp v0.5.2 // indirect
 	github.com/hashicorp/go-retryablehttp v0.7.8 // indirect
+	github.com/moby/sys/mountinfo v0.8.0 // indirect
 	github.com/zeebo/blake3 v0.3.0 // indirect
 	go.opentelemetry.io/otel/log v1.47.0 // indirect
 )

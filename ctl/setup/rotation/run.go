@@ -2,10 +2,8 @@ package rotation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -64,19 +62,15 @@ func (e *TimeoutError) Error() string { return e.Lags.String() }
 // Lock locks dir against other rotations and jobs until the result is closed. Callers that make changes must
 // acquire it before Open.
 func Lock(dir *setup.Dir) (io.Closer, error) {
-	file, err := os.OpenFile(dir.File(lockFile), os.O_CREATE|os.O_RDWR, 0o600)
+	lock := filelock.New(dir.File(lockFile))
+	locked, err := lock.TryLock()
 	if err != nil {
 		return nil, err
 	}
-
-	locked, err := filelock.Try(file)
-	if err == nil && !locked {
-		err = &RefusedError{CodeBusy, "another tidalctl rotate is running in " + dir.Path}
+	if !locked {
+		return nil, &RefusedError{CodeBusy, "another tidalctl rotate is running in " + dir.Path}
 	}
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return file, nil
+	return lock, nil
 }
 
 // Run executes steps until the rotation finishes or needs the operator. If the outcome is AwaitingBundles, it

@@ -5,9 +5,12 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 )
 
 // Mounts describes a machine's mounted and configured file systems. It is empty on systems other than Linux.
@@ -20,6 +23,10 @@ type Mounts struct {
 
 // ReadMounts returns the mounts of this machine, as far as this process may read them.
 func ReadMounts() Mounts {
+	if runtime.GOOS != "linux" {
+		return Mounts{}
+	}
+
 	read := func(file string) string {
 		text, _ := os.ReadFile(file) // A missing file only makes the checks less complete.
 		return string(text)
@@ -31,26 +38,26 @@ func ReadMounts() Mounts {
 		units = append(units, read(file))
 	}
 
-	m := ParseMounts(read("/proc/self/mountinfo"), read("/etc/fstab"), units)
+	table, _ := mountinfo.GetMounts(nil) // Without the table, no file system counts as missing.
+	m := newMounts(table, read("/etc/fstab"), units)
 	for i, point := range m.configured {
 		m.configured[i] = RealPath(point)
 	}
 	return m
 }
 
-// ParseMounts parses the contents of /proc/self/mountinfo, /etc/fstab and systemd mount units.
-func ParseMounts(mountinfo, fstab string, units []string) Mounts {
+// newMounts combines the kernel's mount table with the contents of /etc/fstab and of systemd mount units.
+func newMounts(table []*mountinfo.Info, fstab string, units []string) Mounts {
 	var m Mounts
-	entries := parseMountinfo(mountinfo)
-	for _, e := range entries {
-		if strings.Contains(e.root, "/systemd-private-") {
-			m.private = append(m.private, e.point)
+	for _, mount := range table {
+		if strings.Contains(mount.Root, "/systemd-private-") {
+			m.private = append(m.private, mount.Mountpoint)
 		}
-		if e.inMemory {
-			m.volatile = append(m.volatile, e.point)
+		if slices.Contains([]string{"tmpfs", "ramfs", "devtmpfs"}, mount.FSType) {
+			m.volatile = append(m.volatile, mount.Mountpoint)
 		}
-		if !e.bindsItself(entries) {
-			m.mounted = append(m.mounted, e.point)
+		if !bindsItself(mount, table) {
+			m.mounted = append(m.mounted, mount.Mountpoint)
 		}
 	}
 	if len(m.mounted) == 0 { // Nothing shows that a file system is missing.
@@ -73,42 +80,23 @@ func ParseMounts(mountinfo, fstab string, units []string) Mounts {
 
 var whereSetting = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/.*)$`)
 
-// mountEntry is a line of /proc/self/mountinfo.
-type mountEntry struct {
-	id, parent, device string
-	root               string // the directory of the file system that is mounted
-	point              string
-	inMemory           bool
-}
-
-// inMemoryType matches the type of a file system, which follows a field with a single dash.
-var inMemoryType = regexp.MustCompile(` - (tmpfs|ramfs|devtmpfs) `)
-
-func parseMountinfo(text string) (entries []mountEntry) {
-	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) >= 5 {
-			e := mountEntry{id: f[0], parent: f[1], device: f[2], root: unescape(f[3]), point: unescape(f[4])}
-			e.inMemory = inMemoryType.MatchString(line)
-			entries = append(entries, e)
-		}
-	}
-	return entries
-}
-
-// bindsItself reports whether e bind-mounts a directory onto itself. systemd's ReadWritePaths= creates such
+// bindsItself reports whether mount binds a directory onto itself. systemd's ReadWritePaths= creates such
 // mounts, so inside a service a share's mount point is listed even when the share is not mounted.
-func (e mountEntry) bindsItself(all []mountEntry) bool {
-	i := slices.IndexFunc(all, func(other mountEntry) bool { return other.id == e.parent && other.id != e.id })
-	if i < 0 || all[i].device != e.device {
+func bindsItself(mount *mountinfo.Info, table []*mountinfo.Info) bool {
+	i := slices.IndexFunc(table, func(other *mountinfo.Info) bool { return other.ID == mount.Parent && other.ID != mount.ID })
+	if i < 0 {
 		return false
 	}
-	covered := path.Join(all[i].root, strings.TrimPrefix(e.point, all[i].point))
-	return e.root == covered
+
+	parent := table[i]
+	sameDevice := parent.Major == mount.Major && parent.Minor == mount.Minor
+	covered := path.Join(parent.Root, strings.TrimPrefix(mount.Mountpoint, parent.Mountpoint))
+	return sameDevice && mount.Root == covered
 }
 
 var octalEscape = regexp.MustCompile(`\\[0-3][0-7]{2}`)
 
-// unescape decodes the octal escapes that mountinfo and fstab use for spaces.
+// unescape decodes the octal escapes that fstab uses for spaces.
 func unescape(field string) string {
 	return octalEscape.ReplaceAllStringFunc(field, func(escape string) string {
 		value, _ := strconv.ParseUint(escape[1:], 8, 8) // The pattern admits only valid numbers.

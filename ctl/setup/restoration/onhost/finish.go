@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
+	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
 )
@@ -52,11 +52,7 @@ func (h Host) finish(ctx context.Context, request restoration.Request) error {
 
 // resumeBackups saves the first backup and starts the units that plan has stopped, unless that is already done.
 func (h Host) resumeBackups(ctx context.Context, plan restoration.Plan) error {
-	file, err := os.OpenFile(filepath.Join(h.Dir, resumeLock), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return err
-	}
-	lock, err := awaitLock(ctx, file)
+	lock, err := awaitLock(ctx, filelock.New(filepath.Join(h.Dir, resumeLock)))
 	if err != nil {
 		return err
 	}

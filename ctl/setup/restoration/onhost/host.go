@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/gofrs/flock"
+
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
@@ -147,22 +149,19 @@ var errOvertaken = errors.New("another restore has begun on this host in the mea
 
 // lockDir waits for an exclusive lock on dir.
 func lockDir(ctx context.Context, dir string) (io.Closer, error) {
-	file, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	return awaitLock(ctx, file)
+	return awaitLock(ctx, flock.New(dir, flock.SetFlag(os.O_RDONLY)))
 }
 
-// awaitLock waits for an exclusive lock on file, which it closes if that fails.
-func awaitLock(ctx context.Context, file *os.File) (io.Closer, error) {
+// awaitLock acquires lock, waiting until ctx ends. A free lock is acquired even after that, so that an
+// interrupted step can still record its result.
+func awaitLock(ctx context.Context, lock *flock.Flock) (io.Closer, error) {
 	for {
-		locked, err := filelock.Wait(file, time.Second)
+		locked, err := filelock.Wait(lock, time.Second)
 		if locked {
-			return file, nil
+			return lock, nil
 		}
 		if err != nil || ctx.Err() != nil {
-			return nil, errors.Join(err, context.Cause(ctx), file.Close())
+			return nil, errors.Join(err, context.Cause(ctx))
 		}
 	}
 }

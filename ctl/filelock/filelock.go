@@ -1,10 +1,16 @@
+// Package filelock provides file locks that keep two tidalctl processes from working in the same directory or
+// changing the same file.
 package filelock
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/gofrs/flock"
 )
 
 const (
@@ -14,19 +20,22 @@ const (
 	tryEvery   = 10 * time.Millisecond
 )
 
-// Wait is like Try, but keeps retrying for the duration within before it returns false.
-func Wait(file *os.File, within time.Duration) (bool, error) {
-	deadline := time.Now().Add(within)
-	tries := time.NewTicker(tryEvery)
-	defer tries.Stop()
+// New returns an unlocked lock on the file at path. Locking creates the file if it is missing, and opens it for
+// writing, which NFS requires for an exclusive lock.
+func New(path string) *flock.Flock {
+	return flock.New(path, flock.SetFlag(os.O_CREATE|os.O_RDWR))
+}
 
-	for {
-		locked, err := Try(file)
-		if locked || err != nil || time.Now().After(deadline) {
-			return locked, err
-		}
-		<-tries.C
+// Wait acquires lock. It returns false if another process still holds it after the duration within.
+func Wait(lock *flock.Flock, within time.Duration) (bool, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), within)
+	defer cancel()
+
+	locked, err := lock.TryLockContext(ctx, tryEvery)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return false, nil
 	}
+	return locked, err
 }
 
 // Edit calls edit, which reads and replaces the file at path, while excluding any other Edit of that file.
@@ -36,10 +45,7 @@ func Wait(file *os.File, within time.Duration) (bool, error) {
 // the lock, so that a single command still works there.
 func Edit(path string, edit func() error) error {
 	name := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".lock")
-	lock, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return edit()
-	}
+	lock := New(name)
 	defer func() { _ = lock.Close() }() // The file has no content.
 
 	if locked, err := Wait(lock, editWithin); !locked && err == nil {

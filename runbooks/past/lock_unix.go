@@ -1,6 +1,6 @@
 //go:build unix
 
-package filelock
+package past
 
 import (
 	"errors"
@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Try locks file until it is closed or the process exits. It returns false if another process holds the lock.
-func Try(file *os.File) (bool, error) {
+// tryLock locks file until it is closed or the process exits. It returns false if another process holds the lock.
+func tryLock(file *os.File) (bool, error) {
 	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return false, nil
