@@ -1,7 +1,6 @@
 package runbooks
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,10 +9,11 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+	xunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -83,27 +83,15 @@ func decodeText(data []byte) (string, error) {
 	if len(data) > MaxFileBytes {
 		return "", &FileError{Detail: fmt.Sprintf("the file is larger than %d bytes", MaxFileBytes)}
 	}
-	text := string(data)
-	if len(data) >= 2 && len(data)%2 == 0 {
-		big := bytes.HasPrefix(data, []byte("\xfe\xff")) || data[0] == 0
-		if big || bytes.HasPrefix(data, []byte("\xff\xfe")) || data[1] == 0 {
-			units := make([]uint16, len(data)/2)
-			for i := range units {
-				low, high := data[2*i], data[2*i+1]
-				if big {
-					low, high = high, low
-				}
-				units[i] = uint16(high)<<8 | uint16(low)
-			}
-			text = string(utf16.Decode(units))
-		}
-	}
+
+	// Decoding never fails. Invalid bytes are found below, where their line is known.
+	text, _, _ := transform.String(xunicode.BOMOverride(transform.Nop), string(data))
 	text = strings.TrimSuffix(strings.TrimLeft(text, "\ufeff"), "\x1a") // DOS ended a file with Ctrl-Z.
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if !utf8.ValidString(line) || strings.ContainsFunc(line, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
-			return "", &FileError{i + 1, "this is not UTF-8 or UTF-16 text; save the file as UTF-8"}
+		if strings.ContainsRune(line, utf8.RuneError) || strings.ContainsFunc(line, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
+			return "", &FileError{i + 1, "this is not UTF-8 text, or UTF-16 with a byte order mark; save the file as UTF-8"}
 		}
 		if strings.Trim(line, " \t") == "" { // YAML refuses a tab even here.
 			lines[i] = ""

@@ -46,16 +46,16 @@ func TestParseFile_ReadsWhatEditorsSave(t *testing.T) {
 		},
 	}
 	for name, text := range map[string]string{
-		"plain":                 checkout,
-		"byte order mark":       "\ufeff" + checkout,
-		"CRLF":                  strings.ReplaceAll(checkout, "\n", "\r\n"),
-		"CR":                    strings.ReplaceAll(checkout, "\n", "\r"),
-		"UTF-16":                inUTF16("\ufeff"+checkout, false),
-		"UTF-16 without a mark": inUTF16(checkout, true),
-		"markers of documents":  "---\n" + checkout + "---\n",
-		"a line with a tab":     strings.Replace(checkout, "steps:\n", "steps:\n\t\n", 1),
-		"spaces before units":   strings.NewReplacer("30s", "30 s", "1%", "1 %").Replace(checkout),
-		"one condition":         strings.Replace(checkout, `["leader!={leader}"]`, "leader!={leader}", 1),
+		"plain":                checkout,
+		"byte order mark":      "\ufeff" + checkout,
+		"CRLF":                 strings.ReplaceAll(checkout, "\n", "\r\n"),
+		"CR":                   strings.ReplaceAll(checkout, "\n", "\r"),
+		"UTF-16":               inUTF16("\ufeff"+checkout, false),
+		"UTF-16, big-endian":   inUTF16("\ufeff"+checkout, true),
+		"markers of documents": "---\n" + checkout + "---\n",
+		"a line with a tab":    strings.Replace(checkout, "steps:\n", "steps:\n\t\n", 1),
+		"spaces before units":  strings.NewReplacer("30s", "30 s", "1%", "1 %").Replace(checkout),
+		"one condition":        strings.Replace(checkout, `["leader!={leader}"]`, "leader!={leader}", 1),
 	} {
 		if got, err := ParseFile([]byte(text), nil); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, %v", name, got, err)
@@ -97,7 +97,7 @@ func TestParseFile_NamesTheLineAndTheRemedy(t *testing.T) {
 		{"checkout-survives-a-lost-leader", "../up", "line 1: name is"},
 		{"steps:", "local: {members: 8}\nsteps:", "line 6: members is \"8\"; expected a whole number from 1 to 7"},
 		{"30s\n", "30s\n---\nname: other\n", "a second document"},
-		{"dies", "d\xefes", "line 7: this is not UTF-8 or UTF-16 text"},
+		{"dies", "d\xefes", "line 7: this is not UTF-8 text"},
 		{checkout, "```yaml\n" + checkout + "```\n", "line 1: invalid YAML: found character that cannot start any token; remove the lines with ```"},
 		{"name: checkout", "name:\u00a0checkout", "a plain space must follow the colon"},
 		{checkout, "# nothing\n", "the file is empty"},

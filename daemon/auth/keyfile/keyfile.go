@@ -8,7 +8,6 @@ package keyfile
 import (
 	"bytes"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +16,9 @@ import (
 	"os"
 	"regexp"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxBytes is the default file size limit. It fits any certificate bundle, but prevents a wrong path from
@@ -40,10 +41,11 @@ var asciiRun = regexp.MustCompile(`[[:ascii:]]{4}`)
 // treat random bytes as UTF-16 just because they start with a byte order mark.
 func ReadSecret(path string, maxBytes int64) ([]byte, error) {
 	content, err := readBytes(path, maxBytes)
-	if text, ok := fromUTF16(content); ok && !asciiRun.Match(text) {
+	text := Decode(content)
+	if hasUTF16Mark(content) && !asciiRun.Match(text) {
 		return content, err
 	}
-	return Decode(content), err
+	return text, err
 }
 
 // ReadPair is tls.LoadX509KeyPair for the files that Read accepts.
@@ -78,25 +80,17 @@ func readBytes(path string, maxBytes int64) ([]byte, error) {
 
 // Decode converts UTF-16 to UTF-8, and removes a leading byte order mark. It changes nothing else, which suits a password.
 func Decode(content []byte) []byte {
-	if text, ok := fromUTF16(content); ok {
-		content = text
+	// An odd last byte, such as a newline that a Unix tool appended, must not become part of the key.
+	if hasUTF16Mark(content) {
+		content = content[:len(content)-len(content)%2]
 	}
-	return bytes.TrimPrefix(content, []byte(byteOrderMark))
+
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), content) // It replaces invalid input, and never fails.
+	return text
 }
 
-// fromUTF16 converts content to UTF-8 if it starts with a UTF-16 byte order mark.
-func fromUTF16(content []byte) (text []byte, ok bool) {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(content) < 2 || order.Uint16(content) != 0xfeff {
-			continue
-		}
-		units := make([]uint16, len(content)/2)
-		for i := range units {
-			units[i] = order.Uint16(content[2*i:])
-		}
-		return []byte(string(utf16.Decode(units))), true
-	}
-	return nil, false
+func hasUTF16Mark(content []byte) bool {
+	return bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff"))
 }
 
 // unmarkedUTF16 matches ASCII in UTF-16, in either byte order.

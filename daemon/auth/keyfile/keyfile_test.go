@@ -89,3 +89,9 @@ func TestClientKey_TakesTheLineOfKeysNew(t *testing.T) {
 		}
 	}
 }
+
+func TestDecode_IgnoresANewlineAppendedToUTF16(t *testing.T) {
+	if got := string(Decode([]byte("\xff\xfek\x003\x00y\x00\n"))); got != "k3y" {
+		t.Errorf("got %q, want k3y", got)
+	}
+}
