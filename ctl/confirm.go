@@ -76,16 +76,11 @@ func (f *Factory) again(flag string) []string {
 }
 
 // quoteWords returns the words of a command line as a shell needs them, each after a space.
-func quoteWords(list []string) (line string) {
-	for _, word := range list {
-		if name, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(name, "-") {
-			word = name + "=" + words.Quote(value)
-		} else if bare := strings.TrimLeft(word, "-"); bare == word || bare != "" && words.Quote(bare) != bare {
-			word = words.Quote(word)
-		}
-		line += " " + word
+func quoteWords(list []string) string {
+	if len(list) == 0 {
+		return ""
 	}
-	return line
+	return " " + words.Command(list...)
 }
 
 // CanAsk reports whether there is a terminal to ask on.

@@ -21,3 +21,19 @@ func TestQuote_TheShellReadsWhatIsShown(t *testing.T) {
 		}
 	}
 }
+
+func TestCommand_KeepsArgumentsAsText(t *testing.T) {
+	for arg, want := range map[string]string{
+		"--":            "--",
+		"-1.5":          "-1.5",
+		"--filter=a b":  "--filter='a b'",
+		"-red shoes":    "'-red shoes'",
+		"-red shoes=1":  "'-red shoes=1'",
+		"-$(id)=1":      "'-$(id)=1'",
+		"it's a deal!!": `'it'\''s a deal!!'`,
+	} {
+		if got := words.Command("search", arg); got != "search "+want {
+			t.Errorf("%q became %s, want search %s", arg, got, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ package words
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -77,6 +78,9 @@ func Quantity(n float64, unit string) string {
 
 // Quote writes s as one word of a shell. A word with characters that do not print has the form $'...', so that the
 // command which is shown is also the command which runs.
+//
+// Users paste the result into interactive shells. syntax.Quote from mvdan.cc/sh does not suit that, because it
+// leaves ! open to history expansion.
 func Quote(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:=,@+%", r)
@@ -97,6 +101,27 @@ func Quote(s string) string {
 	}
 	return string(word) + "'"
 }
+
+// Command joins args into a shell command line. It quotes each argument like Quote, except that a flag's name
+// stays bare, as in --filter='a b'.
+func Command(args ...string) string {
+	quoted := make([]string, len(args))
+	for i, arg := range args {
+		name, value, hasValue := strings.Cut(arg, "=")
+		switch {
+		case !flagName.MatchString(name):
+			quoted[i] = Quote(arg)
+		case hasValue:
+			quoted[i] = name + "=" + Quote(value)
+		default:
+			quoted[i] = name
+		}
+	}
+	return strings.Join(quoted, " ")
+}
+
+// flagName matches a flag, or a negative number, that needs no quotes.
+var flagName = regexp.MustCompile(`^-[\w./:,@+%-]*$`)
 
 // Compact prints n in at most five characters: 999, 1.8k, 12k, 1.2M.
 func Compact(n uint64) string {

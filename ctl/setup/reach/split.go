@@ -10,6 +10,9 @@ import (
 // split splits command into words. Single and double quotes protect spaces. A backslash is an ordinary
 // character, so that Windows paths work. Error messages are worded to follow the command, as in "has an
 // unterminated quote".
+//
+// These are not a shell's rules, and hosts.json stores commands that rely on them, so a shell parser cannot
+// replace this function.
 func split(command string) ([]string, error) {
 	var words []string
 	var word strings.Builder

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // The commands whose place in a menu depends on the state of the cluster.
@@ -100,7 +101,7 @@ func runs(a tui.Action, command string) bool {
 // questions returns the read-only actions for the named member.
 func questions(name string) []tui.Action {
 	ask := func(title, command string) tui.Action {
-		line := command + " " + joinLine([]string{name})
+		line := command + " " + words.Command(name)
 		return tui.Action{Title: title, About: line, Line: "tidalctl " + line}
 	}
 	return []tui.Action{ask("Show the checks for "+name, why), ask("Show the quarantine on "+name, showQuarantine)}

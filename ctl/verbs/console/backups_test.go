@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 func TestListBackups_FindsTheRecoveryPointBesideDamage(t *testing.T) {
@@ -59,7 +60,7 @@ func TestConsole_UsesTheStoreOfTheContext(t *testing.T) {
 	for _, a := range (&consoleTool{f: f}).Actions("finding", "backup_age", nil, nil) {
 		lines = append(lines, a.Line)
 	}
-	if want := "tidalctl backup save " + joinLine([]string{store}); !slices.Contains(lines, want) {
+	if want := "tidalctl backup save " + words.Command(store); !slices.Contains(lines, want) {
 		t.Errorf("the actions are %q, want %q among them", lines, want)
 	}
 	synctest.Test(t, func(t *testing.T) {

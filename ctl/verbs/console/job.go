@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/tui"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Limits on the command output that the console keeps.
@@ -63,7 +64,7 @@ func (j *consoleJob) Run(ctx context.Context) {
 	if j.changes && ctx.Err() != nil {
 		j.tool.mu.Lock()
 		defer j.tool.mu.Unlock()
-		j.tool.interrupted = slices.Concat(j.tool.interrupted, []string{"tidalctl " + joinLine(j.args)}, j.notes)
+		j.tool.interrupted = slices.Concat(j.tool.interrupted, []string{"tidalctl " + words.Command(j.args...)}, j.notes)
 	}
 }
 

@@ -3,71 +3,48 @@ package console
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"mvdan.cc/sh/v3/shell"
+	"mvdan.cc/sh/v3/syntax"
 )
+
+var errNeedsShell = errors.New("the console does not use a shell; put special characters in single quotes to pass them literally")
 
 // splitLine splits line into words using shell quoting rules. It rejects syntax that only a shell could
 // evaluate, so that a line never means one thing in the console and another in a terminal.
 func splitLine(line string) ([]string, error) {
-	var all []string
-	var word strings.Builder
-	var quote rune // the open quote character, or 0
-	begun, escaped := false, false
-	for _, r := range line {
-		switch {
-		case escaped:
-			if quote == '"' && !strings.ContainsRune("\"\\$`", r) {
-				word.WriteByte('\\')
-			}
-			word.WriteRune(r)
-			escaped = false
-		case quote != 0 && r == quote:
-			quote = 0
-		case quote == '\'':
-			word.WriteRune(r)
-		case r == '\\':
-			begun, escaped = true, true
-		case r == '$' || r == '`' || quote == 0 && (strings.ContainsRune("|&;<>()\n", r) || !begun && (r == '#' || r == '~')):
-			return nil, fmt.Errorf("%q needs a shell, which the console does not use; put it in single quotes to pass it literally", r)
-		case quote != 0:
-			word.WriteRune(r)
-		case r == '\'' || r == '"':
-			begun, quote = true, r
-		case r != ' ' && r != '\t':
-			begun = true
-			word.WriteRune(r)
-		case begun:
-			all, begun = append(all, word.String()), false
-			word.Reset()
+	if strings.ContainsAny(line, "\n\r\x00") {
+		return nil, errors.New("the line contains a control character")
+	}
+
+	// A comment or a trailing backslash swallows what follows it, so an extra word reveals both.
+	extended := line + " ."
+	var last string
+	for word, err := range syntax.NewParser().WordsSeq(strings.NewReader(extended)) {
+		if err != nil {
+			return nil, fmt.Errorf("%w; %w", err, errNeedsShell)
+		}
+		last = extended[word.Pos().Offset():]
+		if last[0] == '~' || slices.ContainsFunc(word.Parts, isExpansion) {
+			return nil, fmt.Errorf("%q needs expansion, but %w", extended[word.Pos().Offset():word.End().Offset()], errNeedsShell)
 		}
 	}
-	switch {
-	case quote != 0:
-		return nil, fmt.Errorf("the closing %c is missing", quote)
-	case escaped:
-		return nil, errors.New("the line ends with a backslash")
-	case begun:
-		all = append(all, word.String())
+	if last != "." {
+		return nil, fmt.Errorf("the line ends with a comment or a backslash, but %w", errNeedsShell)
 	}
-	return all, nil
+
+	return shell.Split(line)
 }
 
-// joinLine is the inverse of splitLine. It quotes as little as it can.
-func joinLine(args []string) string {
-	quoted := make([]string, len(args))
-	for i, arg := range args {
-		rest := strings.TrimLeft(arg, "-")
-		dashes := arg[:len(arg)-len(rest)]
-		switch name, value, has := strings.Cut(rest, "="); {
-		case dashes != "" && rest == "":
-			quoted[i] = arg
-		case dashes != "" && has && words.Quote(name) == name:
-			quoted[i] = dashes + name + "=" + words.Quote(value)
-		default:
-			quoted[i] = dashes + words.Quote(rest)
-		}
+// isExpansion reports whether a shell would replace part, as it does with a variable.
+func isExpansion(part syntax.WordPart) bool {
+	switch part := part.(type) {
+	case *syntax.Lit, *syntax.SglQuoted:
+		return false
+	case *syntax.DblQuoted:
+		return part.Dollar || slices.ContainsFunc(part.Parts, isExpansion)
 	}
-	return strings.Join(quoted, " ")
+	return true
 }

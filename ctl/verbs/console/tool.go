@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // consoleTool runs the console's commands in-process. They have no terminal, so an unconfirmed command
@@ -46,9 +47,9 @@ func (t *consoleTool) Actions(kind, name string, args []string, s *api.Status) [
 		}
 		line := a.Command.CommandPath()
 		if store := t.f.Backups(); line == "tidalctl backup save" && store != "" {
-			line += " " + joinLine([]string{store})
+			line += " " + words.Command(store)
 		} else if a.Args != "" {
-			line += " " + strings.ReplaceAll(strings.TrimLeft(a.Args, " "), "{}", joinLine(args))
+			line += " " + strings.ReplaceAll(strings.TrimLeft(a.Args, " "), "{}", words.Command(args...))
 		}
 		actions = append(actions, tui.Action{Title: strings.ReplaceAll(a.Title, "{}", name), About: strings.TrimPrefix(line, "tidalctl "), Line: line, NotFor: a.NotFor})
 	}
@@ -181,8 +182,8 @@ func (t *consoleTool) Parse(line string) (tui.Command, error) {
 		return tui.Command{}, err
 	}
 	c := tui.Command{
-		Title: strings.TrimSpace(strings.TrimPrefix(in.cmd.CommandPath(), "tidalctl") + " " + joinLine(in.cmd.Flags().Args())),
-		Line:  "tidalctl " + joinLine(in.args),
+		Title: strings.TrimSpace(strings.TrimPrefix(in.cmd.CommandPath(), "tidalctl") + " " + words.Command(in.cmd.Flags().Args()...)),
+		Line:  "tidalctl " + words.Command(in.args...),
 	}
 	impact, _ := ctl.ImpactOf(in.cmd)
 	onlyReads := impact == ctl.ImpactRead && (in.cmd.Flags().Lookup("dry-run") == nil || ctl.ChangingFlag(in.cmd) != "")
@@ -209,7 +210,7 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	case asked == "" && in.cmd.Flags().Lookup("yes") != nil && !isSet(in.cmd, "yes"):
 		args = in.with("--yes")
 	}
-	plan.Line = "tidalctl " + joinLine(args)
+	plan.Line = "tidalctl " + words.Command(args...)
 	if f.Protected() {
 		plan.Names = append(plan.Names, f.Context())
 	} else if f.Context() == "" && t.f.Protected() { // An endpoint that is named in the line may well belong to the cluster on the screen.

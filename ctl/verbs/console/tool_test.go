@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 func TestSplitLine(t *testing.T) {
@@ -26,30 +27,33 @@ func TestSplitLine(t *testing.T) {
 		` why  us-west `:         {"why", "us-west"},
 		`search 'a  b' "c 'd'"`:  {"search", "a  b", "c 'd'"},
 		`a\ b '' "\"\n" '$x' a#`: {"a b", "", `"\n`, "$x", "a#"},
+		`$'a\x09b' 5$ a\\ *`:     {"a\tb", "5$", `a\`, "*"},
 	} {
 		if got, err := splitLine(line); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %q, %v; want %q", line, got, err, want)
 		}
 	}
-	for _, line := range []string{`status | less`, `heal --all; x`, `why $NAME`, `why "$NAME"`, `why 'a`, `why a\`, `backup list ~/b`, `status # x`, `a > b`} {
+	for _, line := range []string{`status | less`, `heal --all; x`, `why $NAME`, `why "$NAME"`, `why 'a`, `why a\`, `backup list ~/b`, `status # x`, `a > b`, "why `id`", `why "$(id)"`, `# .`, "a\nb"} {
 		if got, err := splitLine(line); err == nil {
 			t.Errorf("%s was read as %q", line, got)
 		}
 	}
 }
 
-func FuzzJoinLine(f *testing.F) {
+func FuzzSplitLine(f *testing.F) {
 	f.Add("--exec=ssh {host} 'x'", "")
 	f.Add("--", "-a b=$c")
+	f.Add("-$(id)=1", "a\x1b\xff'\u202e")
 	f.Add("~", "東京 #")
 	f.Fuzz(func(t *testing.T, a, b string) {
 		_, _ = splitLine(a)
 		args := []string{a, b}
-		got, err := splitLine(joinLine(args))
-		// A line with characters that a terminal must not get may be refused, but no line may mean something else.
-		if plain := strings.ToValidUTF8(a+" "+b, "\x00"); err == nil && !slices.Equal(got, args) && !strings.Contains(plain, "\x00") ||
-			err != nil && !strings.ContainsFunc(plain, func(r rune) bool { return r < ' ' || r > '~' }) {
-			t.Errorf("%q became %s, and then %q, %v", args, joinLine(args), got, err)
+		got, err := splitLine(words.Command(args...))
+		if strings.Contains(a+b, "\x00") {
+			t.Skip("no argument can contain a null byte")
+		}
+		if err != nil || !slices.Equal(got, args) {
+			t.Errorf("%q became %s, and then %q, %v", args, words.Command(args...), got, err)
 		}
 	})
 }
@@ -95,7 +99,7 @@ func TestInvocation_AddsFlagsWhereTheyCount(t *testing.T) {
 	for _, line := range []string{"members remove a --override --", "drill run -- x -- y", "drill run --exec -- -- x", "heal --all --dry-run=false --"} {
 		in, err := tool.parse(line)
 		if err == nil {
-			in, err = tool.parse(joinLine(in.with("--dry-run")))
+			in, err = tool.parse(words.Command(in.with("--dry-run")...))
 		}
 		if err != nil || !isSet(in.cmd, "dry-run") {
 			t.Errorf("%s is no dry run as %q: %v", line, in.args, err)

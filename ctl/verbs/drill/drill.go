@@ -186,7 +186,8 @@ func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook
 	return chosen, nil
 }
 
-// quote joins args into a shell command line.
+// quote joins args into a command line for any POSIX sh. An argument may be a script of several lines, which
+// words.Quote and mvdan.cc/sh can only write in Bash's $'...' form.
 func quote(args []string) string {
 	quoted := make([]string, len(args))
 	for i, a := range args {
