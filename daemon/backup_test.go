@@ -113,7 +113,7 @@ func TestBackup_OfShardsBesideWritesIsRestoredAtOneIndex(t *testing.T) {
 	for _, name := range old.names {
 		old.stops[name]()
 	}
-	if p, err := backup.Prune(t.Context(), store, 1, time.Now().Add(48*time.Hour), false); err != nil || len(p.Backups) > 0 {
+	if p, err := (&backup.Pruner{Store: store, Keep: 1}).Prune(t.Context(), time.Now().Add(48*time.Hour)); err != nil || len(p.Backups) > 0 {
 		t.Fatalf("Prune = %+v, %v", p, err)
 	}
 	if _, err := backup.Copy(t.Context(), other, store, b, quiet); err != nil {

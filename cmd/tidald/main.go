@@ -78,7 +78,7 @@ func newRoot() *cobra.Command {
 	root := group("tidald", "Run Tidal, a replicated database for search and recommendations")
 	root.Version = buildinfo.Read(version).Version
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
 	root.SetHelpFunc(printHelp)
 	root.AddCommand(newServe(), newDev(), newReady(), newConfig(), newWAL(), newInspect(), newAdopt(), newRestoreShard(), newVersion(), newDocs())
 	return root

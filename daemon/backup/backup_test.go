@@ -144,7 +144,7 @@ func TestPrune(t *testing.T) {
 		{"more than there are", 9, later, false, 0, 0},
 		{"all but one", 1, later, false, 1, 1},
 	} {
-		p, err := Prune(t.Context(), store, step.keep, step.now, step.dry)
+		p, err := (&Pruner{Store: store, Keep: step.keep, Dry: step.dry}).Prune(t.Context(), step.now)
 		if err != nil || len(p.Backups) != step.backups || p.Files != step.files {
 			t.Errorf("%s: %d backups and %d files, want %d and %d; %v", step.name, len(p.Backups), p.Files, step.backups, step.files, err)
 		}

@@ -65,7 +65,7 @@ func TestDamagedDescription_SparesTheOthers(t *testing.T) {
 			t.Errorf("Find(%q): %v", id, err)
 		}
 	}
-	p, err := Prune(t.Context(), store, 1, time.Now().Add(2*spareNew), false)
+	p, err := (&Pruner{Store: store, Keep: 1}).Prune(t.Context(), time.Now().Add(2*spareNew))
 	if err != nil || len(p.Backups) != 1 || p.Backups[0].ID != old.ID || p.Files != 0 {
 		t.Errorf("%+v, %v", p, err)
 	}
@@ -83,7 +83,7 @@ func TestPrune_RemovesOnlyWhatCommandsWrote(t *testing.T) {
 	for name := range stays {
 		mustPut(t, store, name, "text")
 	}
-	if _, err := Prune(t.Context(), store, 1, time.Now().Add(2*spareNew), false); err != nil {
+	if _, err := (&Pruner{Store: store, Keep: 1}).Prune(t.Context(), time.Now().Add(2*spareNew)); err != nil {
 		t.Error(err)
 	}
 	for name, want := range stays {
@@ -100,7 +100,7 @@ func TestPrune_DoesNotCountABackupThatLacksFiles(t *testing.T) {
 	if err := store.Remove(t.Context(), objectName(mustSave(t, store, 2, f, "2.sst").Files[0].Sum)); err != nil {
 		t.Fatal(err)
 	}
-	if p, err := Prune(t.Context(), store, 1, time.Now(), false); err != nil || len(p.Backups) > 0 {
+	if p, err := (&Pruner{Store: store, Keep: 1}).Prune(t.Context(), time.Now()); err != nil || len(p.Backups) > 0 {
 		t.Errorf("%d backups were removed, %v", len(p.Backups), err)
 	}
 }

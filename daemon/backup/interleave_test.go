@@ -168,7 +168,7 @@ func Interleave(t *testing.T, seed uint64, prefix string, open func(Store) Store
 				var err error
 				switch kind {
 				case 0, 1:
-					_, err = Prune(ctx, open(p), keep, time.Now(), false)
+					_, err = (&Pruner{Store: open(p), Keep: keep}).Prune(ctx, time.Now())
 				case 2:
 					from := open(process{memory: newMemory()})
 					b, err = Save(ctx, from, s, f, time.Now(), quiet)
@@ -197,7 +197,7 @@ func Interleave(t *testing.T, seed uint64, prefix string, open func(Store) Store
 		}
 		<-time.After(2 * spareNew)
 	}
-	_, err := Prune(ctx, sound, 1, time.Now(), false)
+	_, err := (&Pruner{Store: sound, Keep: 1}).Prune(ctx, time.Now())
 	all, listErr := List(ctx, sound)
 	if err := errors.Join(err, listErr); err != nil {
 		t.Fatalf("seed %d: %v", seed, err)

@@ -78,14 +78,14 @@ func TestPartial_NeverPassesForAWholeBackup(t *testing.T) {
 	}
 
 	later := time.Now().Add(2 * spareNew)
-	if p, err := Prune(ctx, store, 1, later, false); err != nil || len(p.Backups) != 1 || p.Backups[0].ID != older.ID {
+	if p, err := (&Pruner{Store: store, Keep: 1}).Prune(ctx, later); err != nil || len(p.Backups) != 1 || p.Backups[0].ID != older.ID {
 		t.Errorf("Prune = %+v, %v; want only the older partial backup removed", p, err)
 	}
 	if damaged, err := Verify(ctx, store, []Backup{whole, newer}, func(Progress) {}); err != nil || len(damaged) > 0 {
 		t.Errorf("after the prune: %v, %v", damaged, err)
 	}
 	saveTwoShards(t, store, 4, false)
-	if p, err := Prune(ctx, store, 1, later, false); err != nil || len(p.Backups) != 2 {
+	if p, err := (&Pruner{Store: store, Keep: 1}).Prune(ctx, later); err != nil || len(p.Backups) != 2 {
 		t.Errorf("Prune = %+v, %v; want the new whole backup to replace both", p, err)
 	}
 }

@@ -1,30 +1,18 @@
 package backup
 
 import (
-	"context"
 	"io/fs"
 	"maps"
 	"os"
 	"regexp"
 	"slices"
-	"time"
 )
 
-// Pruned is what Prune removed.
+// Pruned is what a Pruner removed.
 type Pruned struct {
 	Backups []Backup
 	Files   int
 	Bytes   int64
-}
-
-// Prune removes all but the newest keep backups, any files that no remaining backup or running command needs,
-// and leftovers from killed commands. A backup with missing files does not count towards keep. Prune never
-// removes files less than a day old, other programs' files, corrupt descriptions, or the files that those
-// still refer to. If dry is set, it only reports what it would do.
-//
-// Deprecated: Use Pruner, which can also remove the archived log.
-func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pruned, error) {
-	return (&Pruner{Store: s, Keep: keep, Dry: dry}).Prune(ctx, now)
 }
 
 // expendable returns the backups that are older than the newest keep complete ones, and the files in has that

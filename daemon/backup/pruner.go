@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Pruner removes old backups from a store, as Prune does, together with files that depend on them.
+// Pruner removes old backups from a store, together with files that depend on them.
 type Pruner struct {
 	Store Store
 	Keep  int  // how many of the newest complete backups stay
@@ -29,7 +29,12 @@ type Retention interface {
 	Decide(c Catalog, old []Backup, complete func(Backup) bool) ([]Backup, []Entry)
 }
 
-// Prune removes descriptions before files, so an interruption leaves every remaining backup intact. After an
+// Prune removes all but the newest Keep backups, any files that no remaining backup or running command needs,
+// and leftovers from killed commands. A backup with missing files does not count towards Keep. Prune never
+// removes files less than a day old, other programs' files, corrupt descriptions, or the files that those
+// still refer to.
+//
+// It removes descriptions before files, so an interruption leaves every remaining backup intact. After an
 // error, the result lists what had been removed so far.
 func (p *Pruner) Prune(ctx context.Context, now time.Time) (Pruned, error) {
 	var l *lock

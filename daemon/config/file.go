@@ -272,12 +272,7 @@ func decode(text []byte, ps *problems) *document {
 			detail = parts[2]
 		}
 		if parts := unknownKey.FindStringSubmatch(detail); parts != nil {
-			detail = fmt.Sprintf("unknown key %q", parts[1])
-			if replacement, ok := replacedKeys[parts[1]]; ok {
-				detail += ": use " + replacement
-			} else {
-				detail += suggestKey(parts[1], parts[2])
-			}
+			detail = fmt.Sprintf("unknown key %q", parts[1]) + suggestKey(parts[1], parts[2])
 		}
 		if parts := wrongType.FindStringSubmatch(detail); parts != nil {
 			detail = fmt.Sprintf("%s is not of type %s", cmp.Or(parts[2], "a "+parts[1]), parts[3])

@@ -46,14 +46,9 @@ type derived struct {
 	caches [memory.Kinds]atomic.Value // the results of CacheOf, so that a hit need not take mu
 
 	mu        sync.Mutex
-	values    []keyedDerived    // created on demand; append-only
+	values    []Derived         // created on demand; append-only
 	accounts  []*memory.Account // the caches' memory accounts
 	announced uint64            // the revision of the commit that began last
-}
-
-type keyedDerived struct {
-	key   any
-	value Derived
 }
 
 // Revision identifies the view's contents. It increases with every commit, and is only comparable between
@@ -71,46 +66,19 @@ func CacheOf[T Derived](v *View, kind memory.Kind, create func(account *memory.A
 	if cache, ok := d.caches[kind].Load().(T); ok {
 		return cache, nil
 	}
-	value := d.valueFor(kind, func(_ int64, revision uint64) Derived {
-		account := d.budget.Open(kind)
-		d.accounts = append(d.accounts, account)
-		return create(account, revision)
-	})
-	d.caches[kind].Store(value)
-	return value.(T), nil
-}
 
-// Derived returns the store's Derived value. The first call builds it with create, which receives the budget
-// in bytes and a revision, as described for CacheOf. Derived fails only if v has failed.
-//
-// Deprecated: Use CacheOf. This value's memory does not count towards the budget.
-func (v *View) Derived(create func(budget int64, revision uint64) Derived) (Derived, error) {
-	return v.DerivedFor(nil, create)
-}
-
-// DerivedFor is like Derived, but returns a separate cache for each key. As with context values, key must be
-// comparable and should have a type defined in the caller's package.
-//
-// Deprecated: Use CacheOf. This value's memory does not count towards the budget.
-func (v *View) DerivedFor(key any, create func(budget int64, revision uint64) Derived) (Derived, error) {
-	if v.err != nil {
-		return nil, v.err
-	}
-	return v.s.derived.valueFor(key, create), nil
-}
-
-// valueFor returns the Derived for key. If there is none, it calls create with mu held.
-func (d *derived) valueFor(key any, create func(budget int64, revision uint64) Derived) Derived {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, x := range d.values {
-		if x.key == key {
-			return x.value
-		}
+	if cache, ok := d.caches[kind].Load().(T); ok { // Another reader has just built it.
+		return cache, nil
 	}
-	value := create(d.budget.Limit(), d.announced)
-	d.values = append(d.values, keyedDerived{key, value})
-	return value
+
+	account := d.budget.Open(kind)
+	cache = create(account, d.announced)
+	d.accounts = append(d.accounts, account)
+	d.values = append(d.values, cache)
+	d.caches[kind].Store(cache)
+	return cache, nil
 }
 
 // announce passes a commit's writes to every Derived.
@@ -119,8 +87,8 @@ func (d *derived) announce(revision uint64, writes layer.Writes) {
 	d.announced = revision
 	values := d.values
 	d.mu.Unlock()
-	for _, x := range values {
-		x.value.Committing(revision, writesOf(writes))
+	for _, value := range values {
+		value.Committing(revision, writesOf(writes))
 	}
 }
 

@@ -79,7 +79,7 @@ func TestStore_KeepsBackups(t *testing.T) {
 	if _, err := store.Open(t.Context(), "objects/no"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a file that is not there: %v", err)
 	}
-	if p, err := backup.Prune(t.Context(), store, 1, time.Now(), false); err != nil || len(p.Backups) > 0 {
+	if p, err := (&backup.Pruner{Store: store, Keep: 1}).Prune(t.Context(), time.Now()); err != nil || len(p.Backups) > 0 {
 		t.Errorf("%+v, %v", p, err)
 	}
 }

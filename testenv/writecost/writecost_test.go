@@ -109,10 +109,10 @@ func newSite(t *testing.T) *site {
 	s.check(err)
 
 	view := s.store.NewView()
-	counter, err := view.DerivedFor(t, func(int64, uint64) state.Derived { return &writeCounter{} }) //nolint:staticcheck // It is no cache.
+	// The counter takes the place of the cache of vector codes, which no signal uses.
+	s.written, err = state.CacheOf(view, memory.Codes, func(*memory.Account, uint64) *writeCounter { return &writeCounter{} })
 	s.check(err)
 	s.check(view.Close())
-	s.written = counter.(*writeCounter)
 
 	s.apply(command.EncodeFeature(ident.Eager))
 	var records []command.Record
