@@ -60,8 +60,6 @@ func (tx *Tx) CheckCurrent(members survey.Members) error {
 // Judge returns a *judge.Refusal if the survey result in members and surveyErr shows that the directory is
 // too stale for purpose.
 func (tx *Tx) Judge(purpose judge.Purpose, members survey.Members, surveyErr error) error {
-	tx.NoteReleases(members)
-
 	c := judge.Case{Purpose: purpose, Bundle: tx.Shared().ToJudge(tx.Path), Members: members, SurveyErr: surveyErr}
 	c.Bundle.Imported = tx.record.Imported
 	if refusal := judge.Judge(c); refusal != nil {

@@ -349,7 +349,6 @@ func (r *Refresh) Write() error {
 		return err
 	}
 
-	r.releases = releases{} // The key file comes from the hosts, so they have it already.
 	return r.Publish()
 }
 

@@ -13,9 +13,9 @@ import (
 )
 
 // renewAsReleased renews the certificate of a as 0.4.0 does, and returns it.
-func renewAsReleased(t *testing.T, d *Tx, now time.Time, names ...string) []byte {
+func renewAsReleased(t *testing.T, d *Tx, now time.Time) []byte {
 	t.Helper()
-	text := must(must(d.Authority()).Issue(d.Members[0], now, DefaultLifetime, names...))
+	text := must(must(d.Authority()).Issue(d.Members[0], now, DefaultLifetime))
 	check(t, d.Write(CertificateFile("a"), text))
 	writeAsReleased(t, d)
 	return text
@@ -36,32 +36,20 @@ func expectConflict(t *testing.T, host string, b *bundle.Bundle, want string) {
 	}
 }
 
-func TestPlan_TakesOnlyARenewalFromAnEarlierVersion(t *testing.T) {
+func TestPlan_RefusesABundleWithoutAnEditionOnAHostThatHasOne(t *testing.T) {
 	t.Parallel()
 	d := create(t, nil, "a")
 	firstDay := copyOf(t, d)
 	writeAsReleased(t, firstDay)
 
-	// The operator's tidal.yaml lists the later member, and that of the host does not.
-	later := must(bundle.ParseMember("b"))
-	check(t, errors.Join(d.Add(later, must(d.NewCertificate(later, "", nil, time.Now()))), d.Publish(), d.Publish()))
+	check(t, errors.Join(d.Publish(), d.Publish()))
 	host := t.TempDir()
 	installOn(t, d, "a", host)
 
-	renewAsReleased(t, d, time.Now().Add(time.Minute), "lb.example")
-	in := installOn(t, d, "a", host)
-	if installed := must(bundle.Installed(host)); !slices.Equal(in.Changed, []string{bundle.Certificate}) || installed.Edition != d.Lineage().Edition {
-		t.Errorf("the renewal changes %q, and leaves the edition %q", in.Changed, installed.Edition)
-	}
-
-	// "start" goes on after this one, as it did in that version.
+	// After this refusal, "start" continues with the installed files.
 	expectConflict(t, host, firstDay.readBundle("a"), bundle.CodeOlderBundle)
 
-	renewAsReleased(t, d, time.Now().Add(time.Hour))
-	expectConflict(t, host, d.readBundle("a"), bundle.CodeStaleBundle)
-
-	check(t, d.Write(bundle.PeerKeys, NewPeerKey()))
-	renewAsReleased(t, d, time.Now().Add(time.Hour), "lb.example")
+	renewAsReleased(t, d, time.Now().Add(time.Minute))
 	expectConflict(t, host, d.readBundle("a"), bundle.CodeStaleBundle)
 }
 

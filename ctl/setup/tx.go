@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 // Tx is an open transaction on a cluster directory. Its changes stay in memory until Publish stores them, so a
@@ -26,8 +27,7 @@ type Tx struct {
 	// Dir is the transaction's own view of the directory, which includes its changes.
 	*Dir
 
-	before       credential.Set // the credentials in the last bundles
-	keyFileBytes int            // the size of their key file
+	before credential.Set // the credentials in the last bundles
 
 	// These are the changes that Publish stores.
 	staged       map[string][]byte // the operator's files, by name
@@ -39,7 +39,6 @@ type Tx struct {
 	removed       []string            // see HasRemoved
 	issuers       []*x509.Certificate // see KnowIssuers
 	aside         string              // see Aside
-	releases      releases            // see NoteReleases
 }
 
 // Begin opens a transaction on the cluster directory at path. It returns the same errors as Open.
@@ -55,7 +54,6 @@ func Begin(path string) (*Tx, error) {
 	}
 
 	tx.before = tx.inFiles()
-	tx.keyFileBytes = len(tx.Written(bundle.APIKeys))
 	return tx, nil
 }
 
@@ -80,7 +78,7 @@ func (tx *Tx) Publish() error {
 	}
 	defer func() { _ = lock.Close() }() // The file has no content.
 
-	if err := tx.checkKeyFile(); err != nil {
+	if _, err := auth.ParseKeys(tx.Written(bundle.APIKeys)); err != nil {
 		return fmt.Errorf("%s: %w", tx.File(bundle.APIKeys), err)
 	}
 

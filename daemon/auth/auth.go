@@ -26,8 +26,6 @@ const (
 	// MaxKeyFileBytes limits the file of API keys. It fits about 5,000 keys that are limited to three collections
 	// each, even while all of them are being rotated.
 	MaxKeyFileBytes = 4 << 20
-	// FormerMaxKeyFileBytes is that limit in releases up to 0.7.0.
-	FormerMaxKeyFileBytes = 64 << 10
 )
 
 // FileError refuses a file with secrets or certificates. It contains no secret.

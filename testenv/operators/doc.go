@@ -5,8 +5,7 @@
 // harness reports what tidald would read from their files. Time is simulated, so a history can span years.
 //
 // After each bundle installation, it checks that no revoked credential has come back, that no renewal was
-// undone, and that the command made only requested or announced changes. The operators also keep using
-// scripts and a timer from 0.4.0.
+// undone, and that the command made only requested or announced changes.
 //
 // At the end, the cluster must be in the most recently requested state and must still accept changes.
 //

@@ -161,8 +161,6 @@ func (w *world) steps() map[string]func(home string) {
 
 		"delete a key and rotate": w.deleteAndRotate,
 		"rotate in a script":      w.rotateInAScript,
-		"a timer of 0.4.0 renews": w.renewWithRelease,
-		"write after that timer":  w.writeAfterTimer,
 
 		"add a member":          w.addMember,
 		"remove a member":       w.removeMember,
@@ -420,7 +418,7 @@ func (w *world) someOldBundle(name string) (path string, ok bool) {
 
 func (w *world) replaceMachine(string) {
 	h := w.someHost()
-	if path, ok := w.someOldBundle(h.name); ok && !w.isOfRelease(path) {
+	if path, ok := w.someOldBundle(h.name); ok {
 		wasDown := h.down
 		h.down = true
 		w.newHost(h.name, path)

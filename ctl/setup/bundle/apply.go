@@ -20,9 +20,7 @@ func (in *Installation) Apply(group int) error {
 		return err
 	}
 
-	// Only an archive can lack its certificate, so a host's manifest can use the version that every tidalctl
-	// reads.
-	in.Bundle.Version = versionWhole
+	in.Bundle.Version = version
 	manifest, err := in.Bundle.encode()
 	if err != nil {
 		return err

@@ -48,10 +48,8 @@ func SharedFiles() []string {
 }
 
 const (
-	// versionWhole is the manifest version that every release can read. Unknown fields are ignored.
-	versionWhole = 1
-	// version is the newest manifest version that this program reads. It marks a bundle without a
-	// certificate, which earlier releases must reject because they would overwrite the host's certificate.
+	// version is the manifest version that this program writes, and the newest that it reads. Unknown fields
+	// are ignored.
 	version = 2
 	// maxBytes limits a bundle's decompressed size.
 	maxBytes = 8 << 20
@@ -131,11 +129,7 @@ type Bundle struct {
 
 // Seal fills in Version, Sums and SettingsSum from the files.
 func (b *Bundle) Seal() {
-	b.Version = versionWhole
-	if len(b.Files[Certificate]) == 0 {
-		b.Version = version
-	}
-
+	b.Version = version
 	b.Sums = map[string]string{}
 	for _, name := range Files() {
 		b.Sums[name] = sum(b.Files[name])

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/setup/edition"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 )
 
 // Convert upgrades a manifest without an edition by filling in the fields that later releases write, so that
@@ -26,43 +25,6 @@ func (m *Manifest) Convert() {
 	m.Inferred = true
 	m.Lineage = edition.Lineage{Edition: sum([]byte(sums.String()))[:16], Earlier: m.Serial}
 	m.FormerSettings = m.Sums[Settings]
-}
-
-// inEditionOf relabels a 0.4.0 bundle with host's edition if its only change is a certificate that is no
-// older and has the same names. This lets a renewal timer keep running 0.4.0 without the host losing its
-// rollback protection. Any other bundle is returned unchanged.
-func (b *Bundle) inEditionOf(host *Bundle) *Bundle {
-	if !b.Inferred || host.Inferred || b.Origin != host.Origin || b.Member != host.Member {
-		return b
-	}
-
-	for _, name := range SharedFiles() {
-		sameValues := name == Settings && host.SettingsSum == sum(memberlist.Rest(b.Files[name]))
-		if b.Sums[name] != host.Sums[name] && !sameValues {
-			return b
-		}
-	}
-	if b.Sums[Certificate] != host.Sums[Certificate] && !renews(b.Files[Certificate], host.Files[Certificate]) {
-		return b
-	}
-
-	renewal := host.clone()
-	renewal.Files = b.Files
-	renewal.Sums[Certificate] = b.Sums[Certificate]
-	renewal.Spare = false
-	if b.CreateUntil.Before(renewal.CreateUntil) {
-		renewal.CreateUntil = b.CreateUntil
-	}
-	return renewal
-}
-
-// renews reports whether the certificate in offered is no older than the one in own, and is valid for all its names.
-func renews(offered, own []byte) bool {
-	next, has := leafIn(offered), leafIn(own)
-	if next == nil || has == nil {
-		return false
-	}
-	return !next.NotBefore.Before(has.NotBefore) && len(namesBeyond(own, offered)) == 0
 }
 
 // asWritten returns m without an inferred edition, which a member would report as if it were a real one.

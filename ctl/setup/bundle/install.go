@@ -77,10 +77,6 @@ type host struct {
 // the bundle is refused. With overwrite, the bundle replaces whatever is there, unless that would undo a
 // revocation.
 func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
-	if inUse, err := InUse(dir); err == nil { // readHost reports a directory that cannot be read.
-		b = b.inEditionOf(inUse)
-	}
-
 	in := &Installation{Dir: dir, Bundle: b.clone()}
 	h, err := in.readHost(overwrite)
 	if err != nil {

@@ -60,7 +60,7 @@ func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
 		"harmless, from the old copy": {versioned(t, 9, first.Next(), withoutKey), CodeStaleBundle, ""},
 		"by an earlier version":       {versioned(t, 9, edition.Lineage{}, withKey), CodeStaleBundle, CodeStaleBundle},
 		"a new key by that version":   {versioned(t, 4, edition.Lineage{}, withoutKey+"new read 3\n"), CodeStaleBundle, CodeStaleBundle},
-		"no change by that version":   {versioned(t, 4, edition.Lineage{}, withoutKey), "", ""},
+		"no change by that version":   {versioned(t, 4, edition.Lineage{}, withoutKey), CodeStaleBundle, CodeStaleBundle},
 		"fewer roles by that version": {versioned(t, 4, edition.Lineage{}, "operator read 1\n"), CodeStaleBundle, CodeStaleBundle},
 		"an old one of that version":  {versioned(t, 2, edition.Lineage{}, withKey), CodeOlderBundle, CodeStaleBundle},
 		"on purpose":                  {versioned(t, 4, revoked.Next(), withKey), "", ""},

@@ -55,8 +55,8 @@ func (c Case) host() witness {
 	// A 0.4.0 bundle would erase the host's edition, and with it the protection against later stale bundles.
 	if c.Bundle.Inferred && !h.Inferred {
 		w.excuses = false
-		w.behind = outdated("tidalctl 0.4.0 or earlier wrote " + c.Bundle.Name + ", and it does more than renew the certificate with all its names, " +
-			"so it could undo a change in " + h.Dir + "; upgrade tidalctl where you write bundles")
+		w.behind = outdated("tidalctl 0.4.0 or earlier wrote " + c.Bundle.Name + ", so it could undo a change in " + h.Dir +
+			"; upgrade tidalctl where you write bundles")
 	}
 
 	// After this refusal, "start" continues with the installed files, which would be wrong with --overwrite.

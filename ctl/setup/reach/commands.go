@@ -7,8 +7,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
 
-// This file contains all the commands that run on the hosts. They use only released features, so a host may
-// run an earlier tidalctl.
+// This file contains all the commands that run on the hosts. During an upgrade, a host may still run the
+// previous release's tidalctl, so they use only what that release has.
 
 // Archive returns a tar archive of m's files. If tar fails on one file, such as a broken link, the archive
 // still contains the others.

@@ -172,7 +172,7 @@ type Report struct {
 	Asides []string `json:"asides,omitempty"`
 	// RunsBackups is set if the host has backup jobs to resume.
 	RunsBackups bool `json:"runs_backups"`
-	// Capabilities lists what the host's release supports. It is nil up to 0.7.0.
+	// Capabilities lists what the host's release supports.
 	Capabilities []string `json:"capabilities,omitempty"`
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 const gatewaySecret = "0123456789abcdef0123456789abcdef"
@@ -45,7 +44,6 @@ type fakeCluster struct {
 	publishers  int
 	unreachable bool
 	earlier     bool // the members run a release that reports no edition
-	held        bool // their upgrade is not final
 	installs    int
 
 	// These are the credentials of an application.
@@ -116,14 +114,6 @@ func (c *fakeCluster) Status(context.Context) (s api.Status, _ client.Source, _ 
 	}
 	s.ClusterID = "7f3a9c12"
 	return s, client.Source{}, nil
-}
-
-func (c *fakeCluster) UpgradeStatus(context.Context) (api.LocalStatus, error) {
-	active := ident.Eager
-	if c.held {
-		active &^= ident.CapSecrets
-	}
-	return api.LocalStatus{Upgrade: &api.Upgrade{Active: active.Names()}}, nil
 }
 
 func (c *fakeCluster) Setups(context.Context) (all []client.MemberSetup, err error) {

@@ -12,14 +12,12 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Cluster is the part of *client.Client that a rotation uses.
 type Cluster interface {
 	survey.Cluster
 	FleetStatus(ctx context.Context, q client.FleetQuery) (api.FleetStatus, client.Source, error)
-	UpgradeStatus(ctx context.Context) (api.LocalStatus, error)
 }
 
 // Lag describes a member whose reported credential does not match the directory.
@@ -151,8 +149,9 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 	if r.void {
 		return nil
 	}
-	r.warnOfLimits()
-	r.warnOfUnfinishedUpgrade(ctx, c)
+	if r.state.Kind == Authority && !r.state.Abandoned {
+		r.warnOfLastingTrust()
+	}
 
 	if err := r.checkOthers(); err != nil {
 		return err
@@ -165,33 +164,6 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 		return err
 	}
 	return r.checkCertificates(now)
-}
-
-// warnOfUnfinishedUpgrade warns if the cluster cannot yet deduplicate a write that is retried with a
-// different secret.
-func (r *Rotation) warnOfUnfinishedUpgrade(ctx context.Context, c Cluster) {
-	if r.state.Kind != APIKey {
-		return
-	}
-
-	// Ignore errors here, because unresponsive members are checked separately.
-	s, err := c.UpgradeStatus(ctx)
-	if err == nil && s.Upgrade != nil && !slices.Contains(s.Upgrade.Active, ident.CapSecrets.String()) {
-		r.warn("until the cluster is upgraded and the upgrade is final, a write that a client retries with the other secret counts twice; see tidalctl upgrade status")
-	}
-}
-
-// warnOfLimits warns about anything that the rotation does not achieve or cannot verify.
-func (r *Rotation) warnOfLimits() {
-	if r.state.Kind == Authority && !r.state.Abandoned {
-		r.warnOfLastingTrust()
-	}
-
-	// Releases that report secret usage also report a certificate's start date.
-	silent := r.members.Where(func(m survey.Member) bool { return len(m.Setup.Chain) > 0 && m.Setup.Chain[0].ValidFrom.IsZero() })
-	if r.state.Kind == APIKey && len(silent) > 0 {
-		r.warn("an earlier version runs on " + strings.Join(silent.Names(), ", ") + ", and does not report whether clients still use a secret")
-	}
 }
 
 func (r *Rotation) newCredential() credential.Set {

@@ -125,7 +125,6 @@ const (
 	CodeUnknownKey    = "unknown_key"
 	CodeUnknownName   = "unknown_name"
 	CodeUnwritten     = "unwritten_edit"
-	CodeNotRenewed    = "not_renewed" // Only 0.5.0 returns this code.
 	CodeNotUsed       = "not_used"
 	CodeNoRotation    = "no_rotation"
 	CodeTooLate       = "rotation_too_far"
@@ -281,7 +280,6 @@ func (r *Rotation) write(now time.Time) error {
 	}
 
 	r.tx.NoteCreated(now)
-	r.tx.NoteReleases(r.members)
 	if err := r.tx.Publish(); err != nil {
 		return err
 	}

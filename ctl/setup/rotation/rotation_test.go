@@ -402,19 +402,6 @@ func TestCheckStart_WarnsIfTheOldAuthorityWouldStillCount(t *testing.T) {
 	}
 }
 
-func TestCheckStart_WarnsOfDoubleCountsUntilTheUpgradeIsFinal(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	for _, held := range []bool{false, true} {
-		c.held = held
-		r := must(Open(c.dir(), Request{Kind: APIKey, Key: "gateway"}, time.Now()))
-		check(t, r.CheckStart(t.Context(), c))
-		if warnings := strings.Join(r.Warnings(), "\n"); strings.Contains(warnings, "counts twice") != held {
-			t.Errorf("held %v: the warnings are %q", held, warnings)
-		}
-	}
-}
-
 func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()

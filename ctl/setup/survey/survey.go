@@ -30,7 +30,6 @@ type Member struct {
 	Name, Role         string
 	HTTPAddr, GRPCAddr string
 	IsLeader           bool
-	Supports           []string // the capabilities of its release
 
 	// Setup holds the credentials that the member accepts. Edition is its bundle's edition, or empty if it
 	// did not report one.
@@ -95,7 +94,6 @@ func membersOf(status api.Status, reports []client.MemberSetup) (members Members
 
 		m := Member{Name: r.Name, Role: r.Role, HTTPAddr: r.HTTPAddr, GRPCAddr: r.GRPCAddr, Err: errors.New("it has only just joined")}
 		m.IsLeader = r.IsLeader && status.Leader != nil
-		m.Supports = r.Capabilities
 
 		if i := slices.IndexFunc(reports, func(s client.MemberSetup) bool { return s.Member == r.Name }); i >= 0 {
 			m.Setup, m.Edition = nextSetup(reports[i].SetupReport)

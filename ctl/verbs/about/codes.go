@@ -86,7 +86,6 @@ var commandCodes = []struct{ code, title, try string }{
 	{"not_covered", "The store's backups and log do not cover this point in time", "tidalctl backup list STORE"},
 	{"not_declared", "The topology file does not declare the member, so it can only join", "tidalctl join --seed URL"},
 	{"not_healthy", "The command requires a healthy cluster", "tidalctl status"},
-	{"not_renewed", "The members already use the certificates in --certs", "obtain new certificates and run the command again"},
 	{"not_rolling", "A rolling restart cannot apply this setting, or a member would not start with it", "tidalctl config set --help"},
 	{"not_used", "The cluster is not configured to use this credential file", "tidalctl config show"},
 	{"older_bundle", "A newer bundle is already installed on this host", "use the latest bundle; if you do not have it, refresh the cluster directory from a host and redo your change: tidalctl init NAME --from DIR"},

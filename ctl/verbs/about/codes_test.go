@@ -19,7 +19,7 @@ func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
 		transfer.ConflictSalt, transfer.ConflictSignals, bundle.CodeOtherMember, bundle.CodeOlderBundle, bundle.CodeEditedFile,
 		rotation.CodeUnfinished, rotation.CodeBusy, rotation.CodeMembersDiffer, rotation.CodeUnknownKey,
 		bundle.CodeStaleBundle, bundle.CodeNoCertificate, bundle.CodeFileElsewhere, kit.CodeStaleDirectory, rotation.CodeUnknownName,
-		rotation.CodeUnwritten, rotation.CodeNotRenewed, rotation.CodeNotUsed, rotation.CodeNoRotation, rotation.CodeTooLate,
+		rotation.CodeUnwritten, rotation.CodeNotUsed, rotation.CodeNoRotation, rotation.CodeTooLate,
 		"clock_skew",
 	}
 	for _, r := range verdict.Remedies() {

@@ -50,8 +50,7 @@ func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 to auth.key_file on every member. A file containing just that line also works as a
 --token-file. The command itself stores nothing.
 
-With --collections, the key can use only those collections. Finalize any upgrade before you
-install such a key, because 0.6.0 and earlier reject a key file that contains one.
+With --collections, the key can use only those collections.
 
 If you set up the cluster with "tidalctl init", use "tidalctl keys issue" to generate and
 install a key in one step.`,
@@ -64,9 +63,6 @@ install a key in one step.`,
 			key, err := flags.Key(args[0])
 			if err != nil {
 				return err
-			}
-			if key.Limited() {
-				f.Note("warning: tidald 0.6.0 and earlier do not start with this key in their key file; finalize any upgrade first (see tidalctl upgrade status)")
 			}
 
 			secret := make([]byte, api.MinSigningKeyBytes)

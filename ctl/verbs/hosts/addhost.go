@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/job"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -49,10 +47,11 @@ func (o *addOptions) checkContents(ctx context.Context, j *job.Job) error {
 	}
 	report := response.Report
 
-	if lacking := lackedBy(report, o.requiredCapabilities(ctx)); len(lacking) > 0 {
+	isLacking := func(capability string) bool { return !slices.Contains(report.Capabilities, capability) }
+	if slices.ContainsFunc(o.requiredCapabilities(ctx), isLacking) {
 		return &ctl.RefusedError{
 			Code: "capability_missing", Try: []string{"tidalctl version  # shows the members' version"},
-			Detail: o.Member.Host() + " has an earlier release than the cluster requires (it lacks the capability " + strings.Join(lacking, ", ") + "); install the members' version of Tidal there",
+			Detail: o.Member.Host() + " has an earlier release than the cluster requires; install the members' version of Tidal there",
 		}
 	}
 
@@ -78,15 +77,6 @@ func (o *addOptions) requiredCapabilities(ctx context.Context) []string {
 		return nil
 	}
 	return local.Upgrade.Active
-}
-
-// lackedBy returns the required capabilities that a host is known to lack.
-func lackedBy(host restoration.Report, required []string) []string {
-	supported := host.Capabilities
-	if supported == nil {
-		supported = ident.UpTo070.Names()
-	}
-	return slices.DeleteFunc(slices.Clone(required), func(name string) bool { return slices.Contains(supported, name) })
 }
 
 // withdraw stops the member after its join was refused, and reports whether it is known to be stopped.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -35,7 +33,7 @@ func newIssueCmd(f *kit.Factory) *cobra.Command {
 		Long: `Add an API key on all hosts. Its secret is written to keys/NAME.key in the cluster directory
 and is not printed. If the key already exists with these roles and collections, it keeps its secret.
 No member is restarted. With --collections, the key can use only those collections, which need not
-exist yet. That flag is refused until the upgrade to a version that supports it is finalized.` + jobHelp,
+exist yet.` + jobHelp,
 		Example:           "  tidalctl keys issue gateway --roles read,write\n  tidalctl keys issue blog --roles read,write --collections posts,comments",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -64,12 +62,7 @@ func issueTask(f *kit.Factory, key auth.Principal) *task {
 		effect += ", limited to " + list
 	}
 
-	t.change = func(ctx context.Context, j *job.Job) (string, error) {
-		if key.Limited() {
-			if err := checkSupportsLimitedKeys(ctx, f, j); err != nil {
-				return "", err
-			}
-		}
+	t.change = func(_ context.Context, j *job.Job) (string, error) {
 		return effect, j.IssueKey(key)
 	}
 	t.deliver = func(ctx context.Context, j *job.Job, a *answer) error {
@@ -78,30 +71,6 @@ func issueTask(f *kit.Factory, key auth.Principal) *task {
 		return t.install(ctx, j, a)
 	}
 	return t
-}
-
-// checkSupportsLimitedKeys returns an error if a member runs 0.6.0 or earlier, or could still be downgraded to
-// it. Those releases do not start if their key file has a key that is limited to collections.
-func checkSupportsLimitedKeys(ctx context.Context, f *kit.Factory, j *job.Job) error {
-	c, err := f.ConnectTo(j.Dir)
-	if err != nil {
-		return err
-	}
-	status, err := c.UpgradeStatus(ctx)
-	if err != nil {
-		return fmt.Errorf("check that the members support --collections: %w", err)
-	}
-
-	// Limited keys do not affect the log, so they have no capability of their own. This one is from the same
-	// release.
-	if status.Upgrade != nil && slices.Contains(status.Upgrade.Active, ident.CapRanking.String()) {
-		return nil
-	}
-	return &ctl.RefusedError{
-		Code:   string(api.CodeCapabilityMissing),
-		Detail: "--collections needs every member to be upgraded and the upgrade to be finalized, because 0.6.0 and earlier do not start with such a key",
-		Try:    []string{"tidalctl upgrade status"},
-	}
 }
 
 func newRevokeCmd(f *kit.Factory) *cobra.Command {

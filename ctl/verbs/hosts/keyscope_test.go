@@ -37,16 +37,8 @@ func TestScope_IsValidatedIssuedAndListed(t *testing.T) {
 		l.want(ctl.ExitUsage, "operate applies to the whole cluster", "ann", command+"--roles read,operate --collections posts")
 	}
 	l.want(0, "blog read:a%2Cb,read:c ", "ann", `keys new blog --roles read --collections c,"a,b",c`)
-	l.want(0, "warning: tidald 0.6.0", "ann", "keys new blog --roles read --collections posts")
 
 	const issue = "keys issue blog --roles write,read --collections tags,posts"
-	l.during("held", func() {
-		l.want(ctl.ExitRefused, "upgrade status", "ann", issue)
-		l.want(ctl.ExitRefused, "finalized", "ann", issue+" --dry-run")
-	})
-	l.during("a.stopped b.stopped c.stopped", func() { l.want(ctl.ExitUnreachable, "was not issued", "ann", issue) })
-	l.expectBlogRoles("", "ann/prod", "a")
-
 	l.during("c.down", func() { l.want(ctl.ExitPartial, "--collections posts,tags", "ann", issue) })
 	l.want(0, "keeps its secret", "ann", issue)
 	l.want(ctl.ExitRefused, "key_exists", "ann", "keys issue blog --roles read,write")

@@ -32,7 +32,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -71,7 +70,6 @@ func runOnHost(l *lab, host string, args []string) int {
 //
 //	roster           the names of the members
 //	removed          the names of the members that have a tombstone
-//	held             exists while an upgrade is not finalized
 //	commands         what was run on the hosts
 //	restarts         the members that were restarted
 //	NAME/            the files of a host, which its member reads for each request
@@ -294,11 +292,8 @@ func (l *lab) RoundTrip(r *http.Request) (*http.Response, error) {
 		answer = refuse(api.CodeUnauthorized, http.StatusUnauthorized)
 	case path == "/cluster/status":
 		answer = status
-	case path == "/cluster/status/local" && !l.exists("held"):
-		active := []string{ident.CapSecrets.String(), ident.CapRanking.String()}
-		answer = api.LocalStatus{Roster: &api.Roster{}, Upgrade: &api.Upgrade{Active: active}}
 	case path == "/cluster/status/local":
-		answer = api.LocalStatus{Roster: &api.Roster{}, Upgrade: &api.Upgrade{Waiting: []string{ident.CapRanking.String()}}}
+		answer = api.LocalStatus{Roster: &api.Roster{}}
 	case path == "/cluster/members":
 		answer = members
 	case path == "/cluster/config" && r.URL.Query().Has("check"):

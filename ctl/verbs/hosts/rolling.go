@@ -207,7 +207,7 @@ func drainWarnings(s api.Status) (checks []api.Check) {
 // leave its member down.
 func longestDrain(setups *doctor.Setups) (longest time.Duration) {
 	for _, report := range setups.Reports {
-		drain, _ := time.ParseDuration(report.Settings["http.drain"]) // An earlier release has none.
+		drain, _ := time.ParseDuration(report.Settings["http.drain"]) // A member reports only valid settings.
 		longest = max(longest, drain)
 	}
 	return longest
@@ -279,7 +279,7 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 }
 
 // restartChecks returns doctor's restart checks, or a refusal if one fails and is not overridden. An unknown
-// result is only a warning, because a rolling restart is how members that are too old to report get upgraded.
+// result is only a warning, because the restart may be what repairs a member that cannot report.
 func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
 	var checks []api.Check
 	var refusal *ctl.RefusedError

@@ -166,7 +166,7 @@ func (o *startOptions) isNeeded(ctx context.Context, l *launch) bool {
 	}
 
 	serves := slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		isUp := r.Role == api.RoleVoter && (r.Up == nil || *r.Up) // Earlier versions do not report Up.
+		isUp := r.Up != nil && *r.Up // Only voters have this field.
 		return r.Name == l.Bundle.Member.Name && (isUp || r.Role == api.RoleNonVoter)
 	})
 	return serves && s.Leader != nil && s.Quorum.Voters >= 3

@@ -24,7 +24,7 @@ const (
 )
 
 // UnrecordedError reports that a drain cannot be recorded in this cluster or with this key. Commands then continue without
-// the record, because they worked without it in earlier releases.
+// the record, because a restart may be needed to finish the upgrade or to repair the member.
 type UnrecordedError struct{ Why string }
 
 func (e *UnrecordedError) Error() string {
@@ -57,7 +57,7 @@ func Record(ctx context.Context, c *client.Client, req api.DrainRequest) (*api.D
 	}
 
 	switch refused.Problem.Code {
-	case api.CodeNoRoute, api.CodeCapabilityMissing:
+	case api.CodeCapabilityMissing:
 		return nil, &UnrecordedError{Why: "the cluster has not finished its upgrade to a release that records drains"}
 	case api.CodeNotAllowed:
 		return nil, &UnrecordedError{Why: "the API key lacks the operate role"}
