@@ -4,19 +4,27 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/supervise"
 )
 
-// family is the child processes, one a member. One goroutine a child starts it, waits for it and
-// starts it again; stop ends them and waits for the goroutines.
+// exitConfig is tidald's exit code (EX_CONFIG) for a startup error that an operator must fix.
+const exitConfig = 78
+
+// endedError means that a member exited before the cluster was ready, and will not be restarted.
+type endedError struct {
+	text     string
+	hasCause bool // text includes the cause from the member's log
+}
+
+func (e *endedError) Error() string { return e.text }
+
+// family applies the restart policy of Options to the members' processes, with one goroutine for each member.
 type family struct {
 	opts    Options
 	config  string
@@ -30,7 +38,6 @@ type family struct {
 	mu struct {
 		sync.Mutex
 		members []api.DevMember // PID is of the newest process
-		stopped bool
 	}
 }
 
@@ -40,53 +47,42 @@ func newFamily(o Options, config string, members []api.DevMember, metrics []stri
 	return f
 }
 
-// start starts every child once and returns when all have been started, or the first error.
+// start starts every member. The caller must call stop, even after an error.
 func (f *family) start() error {
-	started := make(chan error)
 	for i := range f.members() {
-		f.done.Go(func() { f.raise(i, started) })
-	}
-	var first error
-	for range f.members() {
-		if err := <-started; err != nil && first == nil {
-			first = err
+		p, err := f.spawn(i)
+		if err != nil {
+			return err
 		}
+		f.done.Go(func() { f.keepAlive(i, p) })
 	}
-	return first
+	return nil
 }
 
 // followLogs returns a function that reads what all members have logged since this call.
 func (f *family) followLogs() func() string {
-	sizes := map[string]int64{}
+	var logs []supervise.Log
 	for _, m := range f.members() {
-		sizes[m.Name] = f.logSize(m.Name)
+		logs = append(logs, supervise.FollowLog(f.logPath(m.Name)))
 	}
-	return func() (logs string) {
-		for _, m := range f.members() {
-			logs += readLog(f.logPath(m.Name), sizes[m.Name])
+	return func() (text string) {
+		for _, log := range logs {
+			text += log.Read()
 		}
-		return logs
+		return text
 	}
 }
 
-// raise keeps child i alive. It owns its thread, because the kernel ends a child with the thread
-// that started it: no child outlives a killed parent.
-func (f *family) raise(i int, started chan<- error) {
-	runtime.LockOSThread()
+// keepAlive restarts member i whenever it exits, until stop is called. p is its first process.
+func (f *family) keepAlive(i int, p *supervise.Process) {
 	name := f.members()[i].Name
-	logged := f.logSize(name)
-	cmd, err := f.spawn(i)
-	started <- err
-	for err == nil {
-		exit := f.wait(cmd)
-		if f.isStopping() {
-			return
-		}
-		why := causeIn(readLog(f.logPath(name), logged))
+	for f.awaitExit(p) {
+		exit := p.State()
+		why := p.Cause()
 		if why != "" {
 			why = ": " + why
 		}
-		if !f.ready.Load() && (!f.opts.Restart || cmd.ProcessState.ExitCode() == exitConfig) {
+		if !f.ready.Load() && (!f.opts.Restart || exit.ExitCode() == exitConfig) {
 			f.fail(&endedError{fmt.Sprintf("%s exited (%s) before it was ready%s", name, exit, why), why != ""})
 			return
 		}
@@ -94,26 +90,25 @@ func (f *family) raise(i int, started chan<- error) {
 			fmt.Fprintf(f.opts.Err, "%s exited (%s)%s\n", name, exit, why)
 			return
 		}
+
 		fmt.Fprintf(f.opts.Err, "%s exited (%s), starting it again in %s%s\n", name, exit, restartDelay, why)
 		select {
 		case <-f.stopping:
 			return
 		case <-time.After(restartDelay):
 		}
-		logged = f.logSize(name)
-		if cmd, err = f.spawn(i); err != nil {
-			f.fail(fmt.Errorf("start %s again: %w", name, err))
+
+		var err error
+		p, err = f.spawn(i)
+		if err != nil {
+			f.fail(err)
+			return
 		}
 	}
 }
 
-func (f *family) spawn(i int) (*exec.Cmd, error) {
+func (f *family) spawn(i int) (*supervise.Process, error) {
 	m := f.members()[i]
-	log, err := os.OpenFile(f.logPath(m.Name), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("open the log of %s: %w", m.Name, err)
-	}
-	defer log.Close() // the child holds its own descriptor
 	args := []string{"serve", "--config", f.config, "--name", m.Name, "--data-dir", m.Dir}
 	if f.opts.Restore != "" {
 		args = append(args, "--restore", f.opts.Restore)
@@ -121,44 +116,34 @@ func (f *family) spawn(i int) (*exec.Cmd, error) {
 	if f.metrics != nil {
 		args = append(args, "--metrics", f.metrics[i])
 	}
-	cmd := exec.Command(f.opts.Exe, args...)
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = childAttr()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.mu.stopped {
-		return nil, context.Canceled
-	}
-	if err := cmd.Start(); err != nil {
+
+	p, err := supervise.Start(supervise.Command{Exe: f.opts.Exe, Args: args, Log: f.logPath(m.Name)})
+	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", m.Name, err)
 	}
-	f.mu.members[i].PID = cmd.Process.Pid
-	return cmd, nil
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.members[i].PID = p.PID()
+	return p, nil
 }
 
-// wait returns how the child ended. A stop that is under way interrupts it, kindly first.
-func (f *family) wait(cmd *exec.Cmd) string {
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+// awaitExit returns true once p has exited on its own. If stop is called first, it stops p and returns false.
+func (f *family) awaitExit(p *supervise.Process) bool {
 	select {
-	case <-ended:
+	case <-p.Exited():
+		return !f.isStopping()
 	case <-f.stopping:
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		select {
-		case <-ended:
-		case <-time.After(stopWithin):
-			_ = cmd.Process.Kill()
-			<-ended
-		}
 	}
-	return cmd.ProcessState.String()
+
+	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
+	defer cancel()
+	_ = p.Stop(ctx) // A member that had to be killed recovers at its next start.
+	return false
 }
 
 // stop ends every child and returns when all have ended.
 func (f *family) stop() {
-	f.mu.Lock()
-	f.mu.stopped = true
-	f.mu.Unlock()
 	close(f.stopping)
 	f.done.Wait()
 }
@@ -180,15 +165,6 @@ func (f *family) members() []api.DevMember {
 
 func (f *family) logPath(name string) string {
 	return filepath.Join(filepath.Dir(f.config), name+".log")
-}
-
-// logSize returns where the output of the member's next process will begin in its log.
-func (f *family) logSize(name string) int64 {
-	info, err := os.Stat(f.logPath(name))
-	if err != nil {
-		return 0
-	}
-	return info.Size()
 }
 
 // lastWords quotes the end of each child's log, for a start that did not work.

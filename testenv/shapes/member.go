@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/daemon/supervise"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 	"github.com/tidaldb/tidal/testenv/process"
@@ -92,7 +92,7 @@ func (m *member) start(b Build, flags ...string) {
 	cmd.Env = append([]string{"HOME=" + m.dir}, m.env...)
 	cmd.Stdout = output
 	cmd.Stderr = output
-	cmd.SysProcAttr = local.Attr()
+	cmd.SysProcAttr = supervise.Attr()
 	m.process, err = process.Start(cmd)
 	m.must(err)
 	m.running = b

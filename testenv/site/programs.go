@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/daemon/supervise"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/process"
 )
@@ -39,7 +39,7 @@ func (s *site) program(name string) string { return filepath.Join(s.programs, na
 func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, s.program(program), args...)
 	cmd.Dir = s.dir
-	cmd.SysProcAttr = local.Attr()
+	cmd.SysProcAttr = supervise.Attr()
 	cmd.Env = []string{
 		"PATH=" + s.programs + ":" + os.Getenv("PATH"),
 		"HOME=" + s.dir,

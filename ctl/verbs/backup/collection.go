@@ -163,10 +163,7 @@ func (r *collectionRestore) locate(ctx context.Context, store backup.Store, aske
 		return err
 	}
 	r.from = transfer.Origin{Collection: r.collection, Cluster: p.Backup.ClusterID, History: p.Backup.History, Target: t.String(), Asked: asked.String()}
-	// A random key keeps other local users away from the data, without exposing the cluster's key to the
-	// temporary member.
-	r.data = local.Backup{Store: store, Plan: p, Target: t, Env: r.f.Env, Within: local.RestoreWithin, Key: rand.Text(),
-		Downloading: r.progress(new(int64))}
+	r.data = local.Backup{Store: store, Plan: p, Target: t, Downloading: r.progress(new(int64))}
 	return nil
 }
 
@@ -175,11 +172,15 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 	p := r.data.Plan
 	r.f.Note(fmt.Sprintf("starting a temporary member with backup %s and %s, %s", p.Backup.Short(), words.Plural(len(p.Segments), "log segment"),
 		words.Bytes(p.Backup.Bytes+p.LogBytes())))
-	member, err := local.Restore(ctx, r.data)
+
+	// A random key keeps other local users away from the data, without exposing the cluster's key to the
+	// temporary member.
+	key := rand.Text()
+	member, err := local.StartCluster(ctx, local.Spec{Env: r.f.Env, Members: 1, Backup: &r.data, Key: key})
 	if err != nil {
 		return nil, nil, r.startError(ctx, err)
 	}
-	c, err := client.New(client.Options{Endpoints: []string{member.Endpoint}, Token: r.data.Key, Wrap: r.f.Observed})
+	c, err := client.New(client.Options{Endpoints: member.Endpoints(), Token: key, Wrap: r.f.Observed})
 	if err == nil {
 		r.f.Note("counting the rows of " + words.Quote(r.collection))
 		source := &transfer.Cluster{Client: c, Patience: r.f.Timeout(0)}

@@ -98,17 +98,13 @@ func (a *localArchive) await(ctx context.Context, t archive.Target) error {
 // Restore implements runbooks.Archive.
 func (a *localArchive) Restore(ctx context.Context, moment time.Time) (*client.Client, error) {
 	a.stopFollower()
-	place := a.store.Path + "@" + archive.Target{Moment: moment}.String()
-	members, stop, err := local.Start(ctx, a.Factory.Env, localNodes, local.RestoreWithin, "--restart", "off", "--restore", place)
+	data := &local.Backup{Store: a.store, Target: archive.Target{Moment: moment}}
+	restored, err := local.StartCluster(ctx, local.Spec{Env: a.Factory.Env, Members: localNodes, Backup: data})
 	if err != nil {
 		return nil, &runbooks.CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
 	}
-	a.stopRestored = stop
-	var endpoints []string
-	for _, m := range members {
-		endpoints = append(endpoints, m.HTTP)
-	}
-	return a.Factory.On(endpoints, a.Factory.IO).Client(0)
+	a.stopRestored = restored.Stop
+	return a.Factory.On(restored.Endpoints(), a.Factory.IO).Client(0)
 }
 
 // restoreCollection implements runbooks.Loss.Restore.

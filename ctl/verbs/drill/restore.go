@@ -75,7 +75,8 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 	if target.NeedsLog() {
 		started.Detail += ", and the log up to " + target.String()
 	}
-	member, err := local.Restore(ctx, local.Backup{Store: store, Plan: l.Plan, Target: target, Env: o.f.Env, Within: within})
+	data := &local.Backup{Store: store, Plan: l.Plan, Target: target, Within: within}
+	member, err := local.StartCluster(ctx, local.Spec{Env: o.f.Env, Members: 1, Backup: data})
 	if err == nil {
 		defer member.Stop()
 	}
@@ -92,11 +93,11 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 	runs.TellResult(o.f, started)
 	report.Verdict, report.Steps = started.Verdict, []runbooks.Result{started}
 	if started.Verdict == runbooks.Pass {
-		c, err := o.f.At(member.Endpoint, 0)
+		c, err := o.f.At(member.Endpoints()[0], 0)
 		if err != nil {
 			return report, err
 		}
-		s := &stage{Shell: runs.Shell{Factory: o.f, Endpoints: []string{member.Endpoint}}, client: c}
+		s := &stage{Shell: runs.Shell{Factory: o.f, Endpoints: member.Endpoints()}, client: c}
 		rest := o.perform(ctx, s, runs.New(o.f, s.Endpoints, c, book, runbooks.Args{Index: max(b.Index, target.Index), Hold: o.Hold}))
 		rest.StartedAt = report.StartedAt
 		rest.Steps = append(report.Steps, rest.Steps...)

@@ -25,8 +25,8 @@ import (
 const (
 	defaultTrials = 1000
 	maxTrials     = 100_000
-	// memberStart is the startup timeout for the temporary member.
-	memberStart = time.Minute
+	// memberTimeout limits each request to the temporary member.
+	memberTimeout = time.Minute
 )
 
 // evaluation holds the options for "evaluate".
@@ -193,12 +193,12 @@ func (v *variant) applyTo(imported api.Schema) error {
 
 // replay runs plan on a fresh temporary member.
 func (e *evaluation) replay(ctx context.Context, plan *evaluate.Plan, schema api.Schema, meter *kit.Meter) ([]evaluate.Outcome, error) {
-	members, stop, err := local.Start(ctx, e.f.Env, 1, memberStart, "--restart", "off")
+	member, err := local.StartCluster(ctx, local.Spec{Env: e.f.Env, Members: 1})
 	if err != nil {
 		return nil, err
 	}
-	defer stop()
-	c, err := client.New(client.Options{Endpoints: []string{members[0].HTTP}, Timeout: memberStart})
+	defer member.Stop()
+	c, err := client.New(client.Options{Endpoints: member.Endpoints(), Timeout: memberTimeout})
 	if err != nil {
 		return nil, err
 	}

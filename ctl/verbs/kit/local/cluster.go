@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/supervise"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
@@ -23,13 +24,18 @@ import (
 // StartWithin is the startup timeout for an empty local cluster or a single member.
 const StartWithin = time.Minute
 
+// membersStarting describes the wait for a local cluster in progress messages.
+const membersStarting = "the temporary members on this machine to start"
+
 // Spec describes a Cluster.
 type Spec struct {
 	Env       func(string) string
 	Members   int // voters, 1 to 7; 0 means 3
 	NonVoters int
-	// Backup, if not nil, provides the initial data. Its Env and Key fields are ignored.
+	// Backup, if not nil, provides the initial data.
 	Backup *Backup
+	// Key, if not empty, is an API key that the members require, so that other local users cannot read the data.
+	Key string
 	// Secure gives the members TLS and an API key; see Cluster.Credentials.
 	Secure bool
 	// DefaultTimeouts uses the production election timeout instead of the short one that tidald dev uses.
@@ -40,7 +46,7 @@ type Spec struct {
 	Supervise bool
 }
 
-// Cluster is a local cluster for fault injection. Its members are child processes that can be killed, paused,
+// Cluster is a temporary cluster on this machine. Its members are child processes that can be killed, paused,
 // wiped and degraded. Its exported methods are safe for concurrent use.
 //
 // Data directories are deleted through root, a directory that the Cluster created itself, so a symbolic link
@@ -49,6 +55,7 @@ type Cluster struct {
 	scratch *scratch
 	root    *os.Root
 	secure  bool
+	key     string         // see Spec.Key
 	probes  http.Transport // for /readyz
 
 	life    context.Context // cancelled by Stop
@@ -65,9 +72,9 @@ type Cluster struct {
 // clusterMember is a member with its current process.
 type clusterMember struct {
 	api.DevMember
-	httpAddr string   // DevMember.HTTP without its scheme
-	flags    []string // extra flags for tidald serve
-	process  *process // nil if the member was killed
+	httpAddr string             // DevMember.HTTP without its scheme
+	flags    []string           // extra flags for tidald serve
+	process  *supervise.Process // nil if the member was killed
 	paused   bool
 
 	starver faults.Starver
@@ -81,11 +88,11 @@ func StartCluster(ctx context.Context, spec Spec) (*Cluster, error) {
 	if _, err := FindTidald(); err != nil { // Fail before starting a long download.
 		return nil, err
 	}
-	s, err := newScratch(spec.Env("TMPDIR"), "tidal-drill-")
+	s, err := newScratch(spec.Env("TMPDIR"), "tidal-local-")
 	if err != nil {
 		return nil, fmt.Errorf("make a directory in $TMPDIR: %w", err)
 	}
-	c := &Cluster{scratch: s, secure: spec.Secure}
+	c := &Cluster{scratch: s, secure: spec.Secure, key: spec.Key}
 	c.life, c.end = context.WithCancel(context.WithoutCancel(ctx))
 	if err := c.begin(ctx, spec); err != nil {
 		c.Stop()
@@ -93,7 +100,7 @@ func StartCluster(ctx context.Context, spec Spec) (*Cluster, error) {
 	}
 	c.helpers.Go(c.tend)
 	if spec.Supervise {
-		c.helpers.Go(c.supervise)
+		c.helpers.Go(c.restartExited)
 	}
 	return c, nil
 }
@@ -115,7 +122,7 @@ func (c *Cluster) begin(ctx context.Context, spec Spec) (err error) {
 		within = cmp.Or(b.Within, RestoreWithin)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("timed out after %s", within))
 	defer cancel()
 	if err := c.startVoters(ctx, spec, restore); err != nil {
 		return err
@@ -152,7 +159,7 @@ func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) er
 	}
 
 	for _, m := range c.members {
-		if err := c.start(ctx, m, flags...); err != nil {
+		if err := c.spawn(m, flags...); err != nil {
 			return err
 		}
 	}
@@ -165,7 +172,7 @@ func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) er
 	for _, m := range c.members {
 		err := Poll(ctx, func() bool { return slices.ContainsFunc(c.members, ended) || isReady(ctx, &c.probes, m.HTTP) })
 		if i := slices.IndexFunc(c.members, ended); i >= 0 {
-			return c.members[i].ended()
+			return exitError(c.members[i].Name, c.members[i].process)
 		}
 		if err != nil {
 			return fmt.Errorf("%s is not ready: %w", m.Name, err)
@@ -221,7 +228,7 @@ func (c *Cluster) Members() (all []api.DevMember) {
 		described := m.DevMember
 		described.PID = 0
 		if m.process != nil {
-			described.PID = m.process.Pid
+			described.PID = m.process.PID()
 		}
 		all = append(all, described)
 	}
@@ -250,11 +257,11 @@ func (c *Cluster) AwaitReady(ctx context.Context, name string) error {
 	if p == nil {
 		return errors.New(name + " was killed")
 	}
-	if err := Poll(ctx, func() bool { return p.hasEnded() || isReady(ctx, &c.probes, m.HTTP) }); err != nil {
+	if err := Poll(ctx, func() bool { return p.HasExited() || isReady(ctx, &c.probes, m.HTTP) }); err != nil {
 		return fmt.Errorf("%s is not ready: %w", name, err)
 	}
-	if p.hasEnded() {
-		return m.ended()
+	if p.HasExited() {
+		return exitError(name, p)
 	}
 	return nil
 }
@@ -278,7 +285,7 @@ func (c *Cluster) Stop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.members {
-		_ = m.end(context.Background(), os.Kill) // If SIGKILL fails, there is nothing else to try.
+		_ = m.kill() // If SIGKILL fails, there is nothing else to try.
 	}
 	for _, block := range c.ports {
 		block.release()

@@ -1,19 +1,19 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/supervise"
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
@@ -79,11 +79,11 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 	switch a {
 	case Kill:
 		m.crashed = false
-		return m.end(ctx, os.Kill)
+		return m.kill()
 	case Revive:
 		return c.start(ctx, m)
 	case Shutdown:
-		return errors.Join(m.resume(), m.end(ctx, syscall.SIGTERM))
+		return errors.Join(m.resume(), m.shutdown(ctx))
 	case Restart:
 		if err := c.do(ctx, Shutdown, m); err != nil {
 			return err
@@ -100,7 +100,7 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 		return m.resume()
 	case Empty:
 		killed := m.process == nil
-		if err := m.end(ctx, os.Kill); err != nil {
+		if err := m.kill(); err != nil {
 			return err
 		}
 		if err := c.root.RemoveAll(m.Name); err != nil || killed {
@@ -130,7 +130,7 @@ func (c *Cluster) Repair(ctx context.Context) error {
 // superviseEvery is how often a supervised cluster restarts members that exited on their own.
 const superviseEvery = 2 * time.Second
 
-func (c *Cluster) supervise() {
+func (c *Cluster) restartExited() {
 	for client.Sleep(c.life, superviseEvery) == nil {
 		c.mu.Lock()
 		for _, m := range c.members {
@@ -157,7 +157,7 @@ func (m *clusterMember) changesWith(a Action) bool {
 	return true
 }
 
-func (m *clusterMember) runs() bool { return m.process != nil && !m.process.hasEnded() }
+func (m *clusterMember) runs() bool { return m.process != nil && !m.process.HasExited() }
 
 func (m *clusterMember) resume() error {
 	paused := m.paused && m.runs()
@@ -168,72 +168,85 @@ func (m *clusterMember) resume() error {
 	return nil
 }
 
-// end sends signal to m's process and waits for it to exit.
-func (m *clusterMember) end(ctx context.Context, signal os.Signal) error {
+// kill kills m's process, if it has one, and waits for it to exit.
+func (m *clusterMember) kill() error {
 	m.starver.Stop()
 	if m.process == nil {
 		return nil
 	}
-	if err := m.process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := m.process.Kill(); err != nil {
 		return err
 	}
-	if signal == os.Kill { // The process will exit regardless, so record the kill even if the drill is interrupted.
-		ctx = context.WithoutCancel(ctx)
-	}
-	ctx, cancel := context.WithTimeout(ctx, StartWithin)
-	defer cancel()
-	if err := Poll(ctx, m.process.hasEnded); err != nil {
-		return errors.Join(err, m.killAfter(ctx, signal))
-	}
-	m.process, m.paused = nil, false
+
+	m.process = nil
+	m.paused = false
 	return nil
 }
 
-// killAfter escalates to SIGKILL after signal has failed to stop the process.
-func (m *clusterMember) killAfter(ctx context.Context, signal os.Signal) error {
-	if signal == os.Kill {
+// shutdown is like kill, but first gives the process StartWithin to exit after SIGTERM.
+func (m *clusterMember) shutdown(ctx context.Context) error {
+	m.starver.Stop()
+	if m.process == nil {
 		return nil
 	}
-	return m.end(ctx, os.Kill)
+
+	ctx, cancel := context.WithTimeout(ctx, StartWithin)
+	defer cancel()
+	return errors.Join(m.process.Stop(ctx), m.kill())
 }
 
 // start starts m if it is not running, and waits until it listens. The process outlives ctx, because an
 // interrupted drill still audits its members.
-func (c *Cluster) start(ctx context.Context, m *clusterMember, flags ...string) error {
+func (c *Cluster) start(ctx context.Context, m *clusterMember) error {
 	if m.runs() {
 		return nil
 	}
-	m.crashed = false
-	m.starver.Stop() // The starver refers to the previous process.
-
-	args := []string{"serve", "--config", c.file(bundle.Settings), "--name", m.Name, "--data-dir", m.Dir}
-	env := []string{"TMPDIR=" + c.scratch.dir, api.EnvThrottleFile + "=" + m.throttleFile()} // Do not inherit another cluster's keys.
-	p, err := startProcess(slices.Concat(args, m.flags, flags), env, m.log(), c.scratch.inherited())
-	if err != nil {
+	if err := c.spawn(m); err != nil {
 		return err
 	}
-	m.process, m.paused = p, false
+
 	ctx, cancel := context.WithTimeout(ctx, StartWithin)
 	defer cancel()
-	err = Poll(ctx, func() bool {
+	err := Poll(ctx, func() bool {
 		conn, err := net.Dial("tcp", m.httpAddr)
 		if err == nil {
 			_ = conn.Close()
 		}
-		return err == nil || p.hasEnded()
+		return err == nil || !m.runs()
 	})
-	if p.hasEnded() {
-		return m.ended()
+	if !m.runs() {
+		return exitError(m.Name, m.process)
 	}
 	return err
 }
 
-// log returns the path of the member's log file.
-func (m *clusterMember) log() string { return m.Dir + ".log" }
+// spawn starts a process for m, with flags in addition to m's own.
+func (c *Cluster) spawn(m *clusterMember, flags ...string) error {
+	m.crashed = false
+	m.starver.Stop() // The starver refers to the previous process.
 
-// ended returns an error for a member that exited on its own, quoting the last line of its log.
-func (m *clusterMember) ended() error {
-	said, _ := os.ReadFile(m.log()) // If the log is unreadable, the error just omits the cause.
-	text := strings.TrimSpace(string(said))
-	return fmt.Errorf("%s has exited: %s", m.Name, text[strings.LastIndexByte(text, '\n')+1:])
+	exe, err := FindTidald()
+	if err != nil {
+		return err
+	}
+
+	args := []string{"serve", "--config", c.file(bundle.Settings), "--name", m.Name, "--data-dir", m.Dir}
+	env := []string{"TMPDIR=" + c.scratch.dir, api.EnvThrottleFile + "=" + m.throttleFile()} // Do not inherit another cluster's keys.
+	if c.key != "" {
+		env = append(env, auth.EnvKey+"="+c.key)
+	}
+
+	p, err := supervise.Start(supervise.Command{Exe: exe, Args: slices.Concat(args, m.flags, flags), Env: env, Files: c.scratch.inherited(), Log: m.Dir + ".log"})
+	if err != nil {
+		return err
+	}
+
+	m.process = p
+	m.paused = false
+	return nil
+}
+
+// exitError returns an error that says why p, the named member's process, has exited on its own.
+func exitError(name string, p *supervise.Process) error {
+	return fmt.Errorf("%s has exited: %s", name, cmp.Or(p.Cause(), p.State().String()))
 }

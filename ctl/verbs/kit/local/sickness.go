@@ -64,8 +64,7 @@ func (c *Cluster) checkDrillsEnabled() error {
 		if _, err := os.Stat(m.throttleFile()); err != nil {
 			return &ctl.RefusedError{
 				Code:   string(api.CodeDrillsDisabled),
-				Detail: "drills are disabled on " + m.Name + ", or its tidald is older than this tidalctl",
-				Try:    []string{"tidald version"},
+				Detail: "drills are disabled on " + m.Name + "",
 			}
 		}
 	}
@@ -160,7 +159,8 @@ func (c *Cluster) disturbProcesses() error {
 		errs = append(errs, c.advanceCrashLoop(c.life, m))
 
 		if c.has(m, faults.Starved) && m.runs() && !m.paused {
-			m.starver.Start(m.process.setPaused)
+			p := m.process
+			m.starver.Start(func(paused bool) { setPaused(p, paused) })
 		} else {
 			m.starver.Stop()
 		}
@@ -187,7 +187,7 @@ func (c *Cluster) advanceCrashLoop(ctx context.Context, m *clusterMember) error 
 	case m.runs() && !m.paused:
 		m.loopDue = now.Add(faults.CrashDownTime)
 		m.crashed = true
-		return m.end(ctx, os.Kill)
+		return m.kill()
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package dev
+package supervise
 
 import (
 	"io"
@@ -9,8 +9,6 @@ import (
 )
 
 const (
-	// exitConfig is tidald's exit code (EX_CONFIG) for a startup error that an operator must fix.
-	exitConfig = 78
 	// logTailBytes is how much of a log's tail is searched for the reason that a member exited. It allows for
 	// long stack traces.
 	logTailBytes = 1 << 20
@@ -18,18 +16,24 @@ const (
 	maxCauseRunes = 600
 )
 
-// endedError means that a member exited before the cluster was ready, and will not be restarted.
-type endedError struct {
-	text     string
-	hasCause bool // text includes the cause from the member's log
+// Log is the part of a log file that was written after a call to FollowLog.
+type Log struct {
+	path string
+	from int64 // the file's size at that time
 }
 
-func (e *endedError) Error() string { return e.text }
+// FollowLog returns a Log that begins at the current end of the file at path, which need not exist yet.
+func FollowLog(path string) Log {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Log{path: path}
+	}
+	return Log{path: path, from: info.Size()}
+}
 
-// readLog returns the tail of the log at path, or "" if it cannot be read. It skips everything before the
-// offset from, where the latest process's output begins.
-func readLog(path string, from int64) string {
-	log, err := os.Open(path)
+// Read returns the last logTailBytes of l, or "" if the file cannot be read.
+func (l Log) Read() string {
+	log, err := os.Open(l.path)
 	if err != nil {
 		return ""
 	}
@@ -38,7 +42,7 @@ func readLog(path string, from int64) string {
 	if err != nil {
 		return ""
 	}
-	tail, err := io.ReadAll(io.NewSectionReader(log, max(from, info.Size()-logTailBytes), logTailBytes))
+	tail, err := io.ReadAll(io.NewSectionReader(log, max(l.from, info.Size()-logTailBytes), logTailBytes))
 	if err != nil {
 		return ""
 	}
