@@ -450,7 +450,6 @@ func (d *Daemon) makeSurface() error {
 	}, d.registry)
 	d.makeFeedRounds(feeds, cluster)
 	feeds.Snapshots = feed.Snapshots{KeepLog: d.member.KeepLogForFeed, Shards: d.data.Shards.Pages}
-	feeds.AllFence = func() bool { return len(d.member.Roster().Lacking(ident.CapFence)) == 0 }
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}
@@ -458,6 +457,7 @@ func (d *Daemon) makeSurface() error {
 		Self: d.self, Cluster: cluster, Data: d.data, Ops: d.ops, Client: d.proxy,
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
+	h.AwaitBaseline = func(ctx context.Context) error { return d.member.AwaitBaseline(ctx, c.Replication.QuorumTimeout) }
 	h.Backups = d.backups
 	h.KeepAlive = c.HTTP.IdleTimeout
 	h.MaxConnections = d.opts.MaxConnections

@@ -271,7 +271,8 @@ type Link struct {
 }
 
 // RowError says why a row did not respond. Codes: timeout, refused, unresolved, wrong_member (another member responds
-// at that address), unauthenticated (it refuses the peer key or the certificate of the observer), tls (no TLS connection), error.
+// at that address), unauthenticated (it refuses the peer key or the certificate of the observer), tls (no TLS connection),
+// too_old (its version cannot run beside that of the observer), error.
 type RowError struct {
 	Code   string `json:"code"`
 	Detail string `json:"detail"`
@@ -281,6 +282,7 @@ type RowError struct {
 const (
 	RowWrongMember     = "wrong_member"
 	RowUnauthenticated = "unauthenticated"
+	RowTooOld          = "too_old"
 )
 
 // Quarantine says why a replica's data must not be served.

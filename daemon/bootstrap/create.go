@@ -68,7 +68,7 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 		return membership.Answer{Detail: err.Error()}
 	}
 	a := membership.Answer{Kind: membership.AnswerInitialised, Name: r.Name, Incarnation: r.Incarnation, Topology: r.TopologyDigest, Genesis: r.Genesis}
-	a.Capabilities = r.Capabilities
+	a.Version, a.Capabilities = r.Version, r.Capabilities
 	switch {
 	case r.Fresh:
 		a.Kind = membership.AnswerFresh

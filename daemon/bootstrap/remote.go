@@ -44,6 +44,9 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 	if !who.Cluster.IsZero() && at.ClusterID != who.Cluster.String() {
 		return JoinResponse{}, fmt.Errorf("it does not belong to cluster %s, which cluster_id specifies", who.Cluster)
 	}
+	if err := ident.CheckPeer(at.Name, at.Version, ident.ParseCapabilities(at.Capabilities)); err != nil {
+		return JoinResponse{}, err
+	}
 	if !who.DryRun {
 		r.found(append(at.Others, at.HTTPAddr, at.GRPCAddr))
 	}
@@ -56,10 +59,6 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 	joined, err := proxy.Ask[api.Joined](ctx, r.client, at.GRPCAddr, ask)
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeRemoved && p.Field == "incarnation" {
 		err = &membership.RemovedError{Name: who.Name, Kept: true}
-	}
-	// An older leader refuses the fields that it does not know, so it never admits a non-voter as a learner.
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeBadRequest && p.Field == "non_voter" {
-		err = fmt.Errorf("the leader runs a version of tidald without non-voters; upgrade every member first (%w)", err)
 	}
 	if err != nil {
 		return JoinResponse{}, err

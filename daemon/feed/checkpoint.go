@@ -67,10 +67,10 @@ func addEpoch(b *command.Builder, name string, p progress) {
 }
 
 // beginEpoch adds the records to b that start a new epoch, and force the named feed's checkpoint to after.
-func (s *Source) beginEpoch(b *command.Builder, l log, name, after string, exists bool) error {
+func beginEpoch(b *command.Builder, l log, name, after string, exists bool) error {
 	epoch, known, err := nextEpoch(l, name)
 	p := progress{Checkpoint: api.Checkpoint{After: after, Epoch: epoch, At: new(time.Now().UTC())}}
-	p.Fenced = (exists || known) && (s.AllFence == nil || s.AllFence())
+	p.Fenced = exists || known
 	addEpoch(b, name, p)
 	add(b, checkpoints, name, p)
 	return err

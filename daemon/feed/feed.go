@@ -51,9 +51,6 @@ type Source struct {
 	Rounds *round.Monitor
 	// KeepFrom returns the first log entry that would stay if only a percentage of the log for feeds were kept. May be nil.
 	KeepFrom func(percent int64) uint64
-	// AllFence reports whether every member has ident.CapFence. If not, a consumer that reads from another member could never
-	// take up a rewound feed, so only those that name their epoch are fenced. nil: all have it.
-	AllFence func() bool
 
 	// Scans gives readers their turns. With nil, every reader scans at once, so what it returns does not depend on a clock.
 	Scans *scan.Scheduler

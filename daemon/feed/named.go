@@ -168,7 +168,7 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 		after = log.end.String()
 	}
 	if after != "" {
-		err = s.beginEpoch(&b, log, name, after, exists)
+		err = beginEpoch(&b, log, name, after, exists)
 	}
 	return b.Bytes(), err
 }

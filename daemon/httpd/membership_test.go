@@ -2,6 +2,7 @@ package httpd_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -86,7 +87,11 @@ func TestClient_JoinSaysWhatASeedIs(t *testing.T) {
 	defer page.Close()
 	var odd membership.Member
 	serveAs(t, &odd, func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"id":"x","grpc_addr":%q}`, odd.GRPCAddr)
+		_ = json.NewEncoder(w).Encode(api.LocalStatus{ID: "x", GRPCAddr: odd.GRPCAddr, Capabilities: ident.Supported.Names()})
+	})
+	var old membership.Member
+	serveAs(t, &old, func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(api.LocalStatus{Name: "b", Version: "0.1.0", GRPCAddr: old.GRPCAddr, Capabilities: ident.CapBase.Names()})
 	})
 	joiner := newProxy("d", nil, nil, n.member)
 	defer joiner.Close()
@@ -95,6 +100,7 @@ func TestClient_JoinSaysWhatASeedIs(t *testing.T) {
 		"http://" + n.addr:       "no_leader: no leader is known in term 3",
 		page.URL:                 "HTTP 404 from something that is not a member",
 		"http://" + odd.HTTPAddr: `member id "x"`,
+		"http://" + old.HTTPAddr: "b runs 0.1.0, and only 0.8.0 or later",
 		"https://" + n.addr:      "no TLS configured",
 		"http://127.0.0.1:1":     "no process is listening there",
 	} {

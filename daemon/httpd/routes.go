@@ -100,6 +100,18 @@ func (rt route) forMembers() bool {
 	return strings.HasPrefix(rt.path, "/internal/") || rt.path == pathExchangeJSON
 }
 
+// needsBaseline reports whether a request with the parameters p reads or writes collections, and so relies on ident.Baseline.
+// Writes with ack=local are exempt. They must succeed without a leader, and the outbox delivers them after the activation.
+func (rt route) needsBaseline(p params) bool {
+	switch rt.class {
+	case inRegion, declareOnLeader:
+		return true
+	case writeOnLeader:
+		return p["ack"] != api.AckLocal
+	}
+	return rt.path == data.PathShards || strings.HasPrefix(rt.path, "/collections/")
+}
+
 // pathExchangeJSON is where members exchange outboxes as JSON documents.
 const pathExchangeJSON = "/cluster/reconcile/snapshot"
 

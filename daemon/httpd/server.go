@@ -80,6 +80,8 @@ type Options struct {
 	// Events is the event hub. Required.
 	Events *events.Hub
 
+	// AwaitBaseline delays a request for data until the member's state has ident.Baseline. nil: no request waits.
+	AwaitBaseline func(context.Context) error
 	// Activate lets the log use capabilities, on the leader. Required for change feeds with consumers.
 	Activate func(context.Context, ident.Capabilities) error
 	// Finalize activates the capabilities that an upgrade holds back, on the leader. Required.
@@ -564,7 +566,14 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		}
 		return s.relay.to(w, req, rt, name, follow)
 	}
-	if name, given := req.params["region"]; rt.class == inRegion && given {
+	name, hasRegion := req.params["region"]
+	isForOther := rt.class == inRegion && hasRegion && name != s.opts.Self.Position().Member
+	if await := s.opts.AwaitBaseline; await != nil && !isForOther && rt.needsBaseline(req.params) {
+		if err := await(r.Context()); err != nil {
+			return err
+		}
+	}
+	if rt.class == inRegion && hasRegion {
 		return s.forward.onMember(w, req, name, rt.handle)
 	}
 	if rt.class == writeOnLeader {

@@ -1,6 +1,11 @@
 package ident
 
-import "strings"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // Capabilities is the set of log-record kinds and formats that a binary understands. A bit is given
 // once and never changes its meaning.
@@ -40,8 +45,8 @@ const CapErasure Capabilities = 1 << 7
 // from the first reset on.
 const CapReset Capabilities = 1 << 8
 
-// CapFence is that a member tells the leader when a consumer takes up a rewound feed. It is never activated, since the log
-// needs nothing new: the leader only looks whether every member has it.
+// CapFence is that a member notifies the leader when a consumer resumes a rewound feed. It is never activated, since the log
+// needs nothing new.
 const CapFence Capabilities = 1 << 9
 
 // CapCopies is the record of an interaction that was copied from another cluster. The log has it from the first such record on.
@@ -122,8 +127,17 @@ const CapBrowsing Capabilities = 1 << 31
 // CapDated covers the deletion of a user that keeps their later activity, and copied hard negatives that keep their original time.
 const CapDated Capabilities = 1 << 32
 
-// Supported is what this binary understands.
-const Supported = release090
+// LastRelease is the only earlier release whose members can run in one cluster with this version.
+const LastRelease = "0.8.0"
+
+// Required is what LastRelease supports. A member refuses a peer that lacks any of these capabilities.
+const Required = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence |
+	CapCopies | CapFinding | CapManage | CapNonVoters | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting | CapOnce | CapWork |
+	CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing
+
+// Supported is what this binary understands. A release that adds capabilities must have an eager one among them, because
+// its activation is what finalizes an upgrade.
+const Supported = Required | CapDated
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -131,46 +145,40 @@ const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | 
 	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing |
 	CapDated
 
-// What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
-// activation is what finalizes an upgrade.
-const (
-	release010 = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk
-	release020 = release010 | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
-	release030 = release020 | CapNotes | CapCatalog
-	release040 = release030 | CapApplied | CapChanges | CapLasting
-	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
-	release060 = release050 | CapAnalyses | CapProse | CapSecrets
-	release070 = release060 | CapRanking
-	release080 = release070 | CapDrains | CapPurge | CapRepeats | CapBrowsing
-	release090 = release080 | CapDated
-)
+// Baseline are the eager capabilities of LastRelease. A leader activates them unconditionally, and a member serves no data until
+// its state has them. Code that handles requests can therefore assume them. Code that applies log entries cannot.
+const Baseline = Eager & Required
 
-// UpTo070 is what 0.7.0 supports, and includes what every earlier release does.
-const UpTo070 = release070
+// UpTo070 is what 0.7.0 supports.
+const UpTo070 = Required &^ (CapDrains | CapPurge | CapRepeats | CapBrowsing)
 
-// Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
-// release is the oldest one that supports the capabilities active, which the log uses already. A new cluster, whose log uses
-// none, counts as one of the last release. A cluster that comes from a build between two releases keeps to what it uses.
+// Withheld returns the capabilities that a log must not use if its members are to be able to return to LastRelease. active are
+// those that it already uses. Nothing is withheld once the upgrade is finalized.
 func Withheld(active Capabilities) Capabilities {
-	switch {
-	case active != 0 && release010.Has(active):
-		return Supported &^ release010 &^ CapFence
-	case active != 0 && release020.Has(active):
-		return Supported &^ release020
-	case active != 0 && release030.Has(active):
-		return Supported &^ release030
-	case active != 0 && release040.Has(active):
-		return Supported &^ release040
-	case release050.Has(active) && active.Has(release050&Eager):
-		return Supported &^ release050
-	case release060.Has(active) && active.Has(release060&Eager):
-		return Supported &^ release060
-	case release070.Has(active) && active.Has(release070&Eager):
-		return Supported &^ release070
-	case active == 0 || release080.Has(active) && active.Has(release080&Eager):
-		return Supported &^ release080
+	if active.Has(Eager) {
+		return 0
 	}
-	return Eager &^ active
+	return Supported &^ Required &^ active
+}
+
+// TooOldError reports a member that runs a version before LastRelease.
+type TooOldError struct {
+	Name    string
+	Version string // empty if unknown
+}
+
+func (e *TooOldError) Error() string {
+	return fmt.Sprintf("%s runs %s, and only %s or later can run beside this version; upgrade all members to %[3]s first, or stop them all and then start the new version",
+		e.Name, cmp.Or(e.Version, "an old version"), LastRelease)
+}
+
+// CheckPeer returns a *TooOldError if the named member, which supports c, cannot run in one cluster with this version. The
+// capabilities decide, because not every build has a version number.
+func CheckPeer(name, version string, c Capabilities) error {
+	if c.Has(Required) {
+		return nil
+	}
+	return &TooOldError{Name: name, Version: version}
 }
 
 // Has reports whether c holds every bit of want.
@@ -196,6 +204,16 @@ func (c Capabilities) Names() []string {
 		}
 	}
 	return names
+}
+
+// ParseCapabilities is the inverse of Names. It ignores unknown names.
+func ParseCapabilities(names []string) (c Capabilities) {
+	for bit, name := range capabilityNames {
+		if slices.Contains(names, name) {
+			c |= 1 << bit
+		}
+	}
+	return c
 }
 
 // String joins Names with commas.

@@ -1,25 +1,42 @@
 package ident
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
-// The programs of a release report these bits, so a new capability never joins one of them.
-func TestCapabilities_OfReleasesAreFrozen(t *testing.T) {
+// What the programs of two releases report.
+const (
+	reportedBy070 Capabilities = 0x0fff7fff
+	reportedBy080 Capabilities = 0xffff7fff
+)
+
+func TestRequired_IsWhatTheLastReleaseReports(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct {
-		release    string
-		have, want Capabilities
-	}{
-		{"0.1.0", release010, 0x00003f},
-		{"0.2.0", release020, 0x003fff},
-		{"0.3.0", release030, 0x017fff},
-		{"0.4.0", release040, 0x0f7fff},
-		{"0.5.0", release050, 0xff7fff},
-		{"0.6.0", release060, 0x7ff7fff},
-		{"0.7.0", release070, 0xfff7fff},
-		{"0.8.0", release080, 0xffff7fff},
-	} {
-		if tc.have != tc.want || !Supported.Has(tc.want) {
-			t.Errorf("%s has %q and this version %q; want %q in both", tc.release, tc.have, Supported, tc.want)
+	if Required != reportedBy080 {
+		t.Errorf("members must support %q, but 0.8.0 reports %q", Required, reportedBy080)
+	}
+}
+
+func TestCheckPeer_RefusesOnlyOlderReleases(t *testing.T) {
+	t.Parallel()
+	for _, c := range []Capabilities{reportedBy080, Supported | CapHold, Supported | 1<<63} {
+		if err := CheckPeer("db2", "dev", c); err != nil {
+			t.Errorf("a peer with %q is refused: %v", c, err)
 		}
+	}
+
+	for _, c := range []Capabilities{0, CapBase, reportedBy070} {
+		err := CheckPeer("db2", "0.7.0", c)
+		if err == nil || !strings.Contains(err.Error(), "db2 runs 0.7.0, and only 0.8.0 or later") {
+			t.Errorf("a peer with %q: %v, want a refusal that names both versions", c, err)
+		}
+	}
+}
+
+func TestParseCapabilities_IgnoresUnknownNames(t *testing.T) {
+	t.Parallel()
+	if got := ParseCapabilities((Supported | 1<<63).Names()); got != Supported {
+		t.Errorf("got %q, want %q", got, Supported)
 	}
 }

@@ -10,52 +10,46 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/replica"
 )
 
-const (
-	// foundersWait is how long a new cluster waits, once it has a leader, for all founding members to report
-	// their capabilities. After that it starts serving as if the missing members lacked them.
-	foundersWait = 10 * time.Second
-	// activationPoll is how often a waiting write checks whether the capabilities are active.
-	activationPoll = 5 * time.Millisecond
-)
+// activationPoll is how often a waiting request checks whether the capabilities are active.
+const activationPoll = 5 * time.Millisecond
 
-// errActivating rejects a write that timed out waiting for the initial capabilities.
-var errActivating = api.NewError(api.CodeNotReady, "the cluster has not activated its capabilities yet; try again in a moment")
+// errActivating rejects a request that timed out waiting for capabilities.
+var errActivating = api.NewError(api.CodeNotReady, "the cluster has not activated its capabilities yet; try again in a moment, or see /readyz for the reason")
 
 // activation tracks whether the eager capabilities that all members support are active in the log. Until they
 // are, the member is not ready and delays writes. Otherwise early items would not be searchable, and early
-// signals would be missing from their users' histories.
+// signals would be missing from their users' histories. Until ident.Baseline is active, the member also delays reads. That concerns
+// a new cluster, and data directories and backups of releases before the last one.
 //
 // Capabilities are activated by a log entry rather than in the genesis record, so that older binaries start
 // from the same state and a restored backup needs no special handling.
 type activation struct {
 	local *Local
 	book  *AddressBook
-	now   func() time.Time
 
-	done  atomic.Bool               // stays set until restart, so that writes only pay for one atomic load
-	since atomic.Pointer[time.Time] // when this member started waiting with a known leader
+	// These stay set until restart, so that a request only pays for one atomic load.
+	done        atomic.Bool
+	hasBaseline atomic.Bool
 }
 
-// active returns the open replica and its active capabilities. It returns false if the replica is closed or
+// active returns the capabilities in the replica's state. It returns false if the replica is closed or
 // has failed, which the replica reports itself.
-func (a *activation) active() (*replica.Replica, ident.Capabilities, bool) {
+func (a *activation) active() (ident.Capabilities, bool) {
 	r, err := a.local.Replica()
 	if err != nil {
-		return nil, 0, false
+		return 0, false
 	}
 	view := r.View()
 	active, err := apply.Features(view)
-	return r, active, errors.Join(err, view.Close()) == nil
+	return active, errors.Join(err, view.Close()) == nil
 }
 
 // Upgrade returns the active capabilities, and this binary's capabilities that are waiting for other members
 // or an operator. It returns nil while the replica is closed.
 func (m *Member) Upgrade() *api.Upgrade {
-	_, active, ok := m.activation.active()
+	active, ok := m.activation.active()
 	if !ok {
 		return nil
 	}
@@ -68,42 +62,65 @@ func (a *activation) pending() bool {
 	if a.done.Load() {
 		return false
 	}
-	r, active, ok := a.active()
+	active, ok := a.active()
 	if !ok {
 		return false
 	}
-	var waited time.Duration
-	if now := a.now(); r.Status().Leader != 0 {
-		a.since.CompareAndSwap(nil, &now)
-		waited = now.Sub(*a.since.Load())
-	}
-	if roster, _ := a.book.appliedRoster(); awaited(roster, active, waited) != 0 {
+
+	if roster, _ := a.book.appliedRoster(); roster.Due(ident.Eager, active) != 0 {
 		return true
 	}
 	a.done.Store(true)
 	return false
 }
 
-// awaited returns the eager capabilities that a member should still wait for, given the active ones and how
-// long it has waited.
-func awaited(r membership.Roster, active ident.Capabilities, waited time.Duration) ident.Capabilities {
-	certain, possible := r.Common(ident.Eager &^ active &^ r.Held(active))
-	if waited < foundersWait {
-		return possible
+// lacksBaseline reports whether the state lacks some of ident.Baseline. It is false while the replica is closed.
+func (a *activation) lacksBaseline() bool {
+	if a.hasBaseline.Load() {
+		return false
 	}
-	return certain
+	active, ok := a.active()
+	if !ok {
+		return false
+	}
+
+	if !active.Has(ident.Baseline) {
+		return true
+	}
+	a.hasBaseline.Store(true)
+	return false
+}
+
+// isBlocked reports whether leader will not activate ident.Baseline, because it runs the last release and is still holding
+// the upgrade to that release.
+func (a *activation) isBlocked(leader ident.MemberID) bool {
+	m, ok := a.book.Roster().Member(leader)
+	holdsOlderUpgrade := ok && m.Capabilities.Has(ident.CapHold) && !m.Capabilities.Has(ident.Supported)
+	return holdsOlderUpgrade && a.lacksBaseline()
 }
 
 // AwaitCapabilities blocks until the eager capabilities that all members support are active. It only has to
 // wait just after bootstrap or at the end of an upgrade. It returns a not_ready error if limit elapses or ctx
 // is cancelled.
 func (m *Member) AwaitCapabilities(ctx context.Context, limit time.Duration) error {
-	if !m.activation.pending() {
+	return waitWhile(ctx, limit, m.activation.pending)
+}
+
+// AwaitBaseline is like AwaitCapabilities, but only waits for ident.Baseline. It never delays a member whose data
+// was written by the last release, so that member still serves reads without a quorum.
+func (m *Member) AwaitBaseline(ctx context.Context, limit time.Duration) error {
+	return waitWhile(ctx, limit, m.activation.lacksBaseline)
+}
+
+// waitWhile polls until pending returns false. It returns errActivating if limit elapses or ctx is cancelled.
+func waitWhile(ctx context.Context, limit time.Duration, pending func() bool) error {
+	if !pending() {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for m.activation.pending() {
+	for pending() {
 		if !beat.Sleep(ctx, activationPoll) {
 			return errActivating
 		}

@@ -36,6 +36,7 @@ type Handler struct {
 	gate      rollback.Gate
 	connected connected
 	met       meetings
+	tooOld    oldPeers
 }
 
 // Hello decides whether the member that says h may open a stream to this one.
@@ -86,6 +87,7 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 	if p.Failure != peer.FailureNone {
 		failure = journal.Detail(string(p.Failure) + ": " + p.Detail)
 	}
+	s.tooOld.note(p)
 	s.contacts.Reached(p.ID, failure, p.Failure == peer.FailureTLS)
 	if p.Connected && p.Hello != nil {
 		s.learn(*p.Hello)

@@ -40,7 +40,8 @@ func initialized(t *testing.T, fs vfs.FS) *Member {
 
 // greets is the hello of the other member.
 func greets(boot, life uint64, groups ...peer.GroupPosition) peer.Hello {
-	return peer.Hello{Cluster: ident.ClusterID{7}, Member: 2, Incarnation: ident.Incarnation{2}, Name: "b", BootEpoch: boot, Life: life, RosterVersion: 1, Groups: groups}
+	return peer.Hello{Cluster: ident.ClusterID{7}, Member: 2, Incarnation: ident.Incarnation{2}, Name: "b", BootEpoch: boot, Life: life, RosterVersion: 1, Groups: groups,
+		Capabilities: ident.Supported}
 }
 
 func at(term, entry, index uint64) peer.GroupPosition {

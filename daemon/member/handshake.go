@@ -89,6 +89,9 @@ func (s *handshakes) check(h peer.Hello) *peer.Refusal {
 	case h.Cluster != id.Cluster:
 		return &peer.Refusal{Reason: peer.ReasonWrongCluster, Detail: fmt.Sprintf("%s belongs to cluster %s, not %s", id.Name, id.Cluster, h.Cluster)}
 	}
+	if err := ident.CheckPeer(h.Name, h.Version, h.Capabilities); err != nil {
+		return &peer.Refusal{Reason: peer.ReasonUpgradeRequired, Detail: err.Error()}
+	}
 	if r := refuseHistory(roster, h); r != nil {
 		_ = s.changes.Removed(h) // the refusal notifies it
 		return r

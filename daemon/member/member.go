@@ -263,7 +263,7 @@ func New(o Options) *Member {
 		Connect: o.Probes.Connect, Distance: o.Distance,
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Journal: o.Journal, Metrics: o.Metrics,
 	})
-	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
+	m.activation = &activation{local: m.Local, book: m.AddressBook}
 	m.indexer = &indexer{leads: m.leadership.Leads, disk: m.space.Now, log: m.log}
 	m.budget = memory.NewBudget(o.DerivedBytes)
 	m.warmer = m.newWarmer()

@@ -40,7 +40,11 @@ type Status struct {
 	MaxDrift    time.Duration     // that their clocks may be off
 	Outbox      outbox.Status     // zero before Start
 	Activating  bool              // the log is about to use capabilities that all members support
-	Ready       bool
+	// Unfinalized is set if the activation is blocked, because the upgrade to the last release is still held.
+	Unfinalized bool
+	// TooOld describes each peer that is refused because of its version.
+	TooOld []string
+	Ready  bool
 	// NotReady says why not, one line a reason; empty when ready.
 	NotReady []string
 	// Warming is set if the member is not ready only because its caches of reads are cold. Data is not nil then.
@@ -93,6 +97,8 @@ func (m *Member) Status() Status {
 		s.Outbox = m.delivery.box.Status()
 	}
 	s.Activating = s.Data != nil && m.activation.pending()
+	s.Unfinalized = s.Activating && m.activation.isBlocked(s.Data.Replica.Leader)
+	s.TooOld = m.handler.tooOld.describe(s.Roster)
 	s.NotReady = append(notReady(s), m.copiesNotReady(s)...)
 	if len(s.NotReady) == 0 {
 		m.ready.Store(true)
@@ -147,8 +153,11 @@ func notReady(s Status) []string {
 	case s.Ready:
 	case r.Leader == 0:
 		why = append(why, "no contact with a leader yet")
+		why = append(why, s.TooOld...)
 	case catchesUp(s):
 		why = append(why, fmt.Sprintf("the replica is catching up: it has applied %d of %d entries", r.Applied, r.LeaderLast))
+	case s.Unfinalized:
+		why = append(why, fmt.Sprintf("the upgrade to %s was never finalized; restart this member with %[1]s, and run tidalctl upgrade finalize", ident.LastRelease))
 	case s.Activating:
 		why = append(why, "the cluster is activating its capabilities")
 	case s.Roster.NameOf(s.ID) == "":

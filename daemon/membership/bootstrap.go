@@ -37,7 +37,9 @@ type Answer struct {
 	Genesis     []byte   // its encoded genesis record; if it is initialised
 	Detail      string   // AnswerNone: why
 
-	Capabilities ident.Capabilities // of its binary; 0: it did not report them
+	// Version and Capabilities describe its binary.
+	Version      string
+	Capabilities ident.Capabilities
 }
 
 // Bootstrap is the input of DecideBootstrap.
@@ -209,6 +211,10 @@ func (b Bootstrap) notFresh(name string, a Answer) string {
 		return "its record of the cluster's creation is unreadable"
 	case a.Incarnation.IsZero() || b.incarnationTaken(name, a.Incarnation):
 		return fmt.Sprintf("another member has the same incarnation %s: was a data directory copied?", a.Incarnation)
+	}
+
+	if err := ident.CheckPeer(name, a.Version, a.Capabilities); err != nil {
+		return err.Error()
 	}
 	return ""
 }

@@ -20,7 +20,7 @@ func declared(names ...string) (d []Declared) {
 func incOf(name string) ident.Incarnation { return inc(name[0] - 'a' + 1) }
 
 func fresh(name string) Answer {
-	return Answer{Kind: AnswerFresh, Name: name, Incarnation: incOf(name), Topology: [32]byte{7}}
+	return Answer{Kind: AnswerFresh, Name: name, Incarnation: incOf(name), Topology: [32]byte{7}, Capabilities: ident.Required}
 }
 
 // abc is the genesis of the three, changed by edit.

@@ -36,7 +36,7 @@ func testView(voters int) View {
 func testMember(id ident.MemberID, role Role) Member {
 	return Member{
 		ID: id, Incarnation: inc(byte(id)), Name: fmt.Sprintf("n%d", id), GRPCAddr: fmt.Sprintf("n%d:1", id), HTTPAddr: fmt.Sprintf("n%d:2", id),
-		Role: role, BootEpoch: 1, Capabilities: ident.CapBase,
+		Role: role, BootEpoch: 1, Capabilities: ident.Required,
 	}
 }
 
@@ -128,7 +128,7 @@ func raftAfter(t interface{ Fatalf(string, ...any) }, conf *pb.ConfState, change
 }
 
 func candidate(name string, incarnation byte) Candidate {
-	return Candidate{Name: name, Incarnation: inc(incarnation), GRPCAddr: name + ":1", HTTPAddr: name + ":2", Capabilities: ident.CapBase}
+	return Candidate{Name: name, Incarnation: inc(incarnation), GRPCAddr: name + ":1", HTTPAddr: name + ":2", Capabilities: ident.Required}
 }
 
 func TestView_Join(t *testing.T) {
@@ -142,7 +142,7 @@ func TestView_Join(t *testing.T) {
 	}{
 		{"a new name", func(*View) {}, candidate("n4", 4), "+n4=4"},
 		{"again", func(*View) {}, candidate("n2", 2), "n2=2 already"},
-		{"again, with other addresses", func(*View) {}, Candidate{Name: "n2", Incarnation: inc(2), GRPCAddr: "else:1", HTTPAddr: "else:2", Capabilities: ident.CapBase}, "n2=2 already"},
+		{"again, with other addresses", func(*View) {}, Candidate{Name: "n2", Incarnation: inc(2), GRPCAddr: "else:1", HTTPAddr: "else:2", Capabilities: ident.Required}, "n2=2 already"},
 		{"no name", func(*View) {}, candidate("", 4), "name has 0 bytes; expected 1 to 255"},
 		{"no incarnation", func(*View) {}, candidate("n4", 0), "incarnation is missing"},
 		{"nowhere", func(*View) {}, Candidate{Name: "n4", Incarnation: inc(4), GRPCAddr: "0.0.0.0:1", HTTPAddr: "n4:2"}, `grpc_addr is "0.0.0.0:1"; expected a host name or address that other members can reach, and a port`},
@@ -174,7 +174,7 @@ func TestView_Join(t *testing.T) {
 			v.down(v.learner("n3"))
 		}, candidate("n3", 9), "+n3=5 -n3=4"},
 		{"a removed name", func(v *View) { v.remove("n4", false) }, candidate("n4", 9), "n4, member 4, was removed; to use its name again, join with --rejoin"},
-		{"a removed name, on purpose", func(v *View) { v.remove("n4", false) }, Candidate{Name: "n4", Incarnation: inc(9), GRPCAddr: "n4:1", HTTPAddr: "n4:2", Capabilities: ident.CapBase, Rejoin: true}, "+n4=5"},
+		{"a removed name, on purpose", func(v *View) { v.remove("n4", false) }, Candidate{Name: "n4", Incarnation: inc(9), GRPCAddr: "n4:1", HTTPAddr: "n4:2", Capabilities: ident.Required, Rejoin: true}, "+n4=5"},
 		{"a removed disk, under another name", func(v *View) { v.remove("n4", false) }, candidate("n5", 4), "this data directory belongs to n4, member 4, which was removed; to join, use an empty directory"},
 		{"an expired name", func(v *View) { v.remove("n4", true) }, candidate("n4", 4), "+n4=5"},
 		{"while a change settles", func(v *View) {
@@ -520,23 +520,23 @@ func TestView_Duty(t *testing.T) {
 		{"nothing", func(*View) {}, ""},
 		{"a new boot", func(v *View) {
 			v.see(2, func(s *Seen) {
-				s.Said = &Said{Incarnation: inc(2), BootEpoch: 2, Capabilities: ident.CapBase, GRPCAddr: "n2:1", HTTPAddr: "n2:2"}
+				s.Said = &Said{Incarnation: inc(2), BootEpoch: 2, Capabilities: ident.Required, GRPCAddr: "n2:1", HTTPAddr: "n2:2"}
 			})
 		}, "said"},
 		{"the same boot", func(v *View) {
 			v.see(2, func(s *Seen) {
-				s.Said = &Said{Incarnation: inc(2), BootEpoch: 1, Capabilities: ident.CapBase, GRPCAddr: "n2:1", HTTPAddr: "n2:2"}
+				s.Said = &Said{Incarnation: inc(2), BootEpoch: 1, Capabilities: ident.Required, GRPCAddr: "n2:1", HTTPAddr: "n2:2"}
 			})
 		}, ""},
 		{"another disk", func(v *View) {
 			v.see(2, func(s *Seen) { s.Said = &Said{Incarnation: inc(9), BootEpoch: 7} })
 		}, ""},
 		{"an older binary does not say where it is", func(v *View) {
-			v.see(2, func(s *Seen) { s.Said = &Said{Incarnation: inc(2), BootEpoch: 1, Capabilities: ident.CapBase} })
+			v.see(2, func(s *Seen) { s.Said = &Said{Incarnation: inc(2), BootEpoch: 1, Capabilities: ident.Required} })
 		}, ""},
 		{"other addresses", func(v *View) {
 			v.see(2, func(s *Seen) {
-				s.Said = &Said{Incarnation: inc(2), BootEpoch: 1, Capabilities: ident.CapBase, GRPCAddr: "moved:1", HTTPAddr: "moved:2"}
+				s.Said = &Said{Incarnation: inc(2), BootEpoch: 1, Capabilities: ident.Required, GRPCAddr: "moved:1", HTTPAddr: "moved:2"}
 			})
 		}, "said"},
 		{"a notice left", func(v *View) {
@@ -636,7 +636,7 @@ func TestView_AnyLife(t *testing.T) {
 			switch rapid.IntRange(0, 6).Draw(t, "act") {
 			case 0, 1:
 				name := fmt.Sprintf("n%d", rapid.IntRange(1, 7).Draw(t, "name"))
-				r, m, err := v.Join(Candidate{Name: name, Incarnation: inc(byte(100 + n)), GRPCAddr: "a:1", HTTPAddr: "a:2", Capabilities: ident.CapBase, Rejoin: true})
+				r, m, err := v.Join(Candidate{Name: name, Incarnation: inc(byte(100 + n)), GRPCAddr: "a:1", HTTPAddr: "a:2", Capabilities: ident.Required, Rejoin: true})
 				if err == nil && !r.Empty() {
 					if _, again := given[m.ID]; again {
 						t.Fatalf("id %d was given before", m.ID)

@@ -10,18 +10,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// upgraded is testView after every member has reported that it supports non-voters.
-func upgraded(voters int) View {
-	v := testView(voters)
-	for i := range v.Roster.Members {
-		v.Roster.Members[i].Capabilities |= ident.CapNonVoters
-	}
-	return v
-}
-
 func edge(incarnation byte) Candidate {
 	c := candidate("edge", incarnation)
-	c.Capabilities, c.NonVoter = ident.CapBase|ident.CapNonVoters, true
+	c.NonVoter = true
 	return c
 }
 
@@ -42,28 +33,20 @@ func (v View) joined(t *testing.T, c Candidate) (View, Member) {
 }
 
 func TestView_JoinOfANonVoterNeedsTheCapability(t *testing.T) {
-	v := upgraded(3)
+	v := testView(3)
 	if r, _, err := v.Join(edge(9)); err != nil || r.Features != ident.CapNonVoters || !r.Prepares || r.Roster.Version != 0 {
 		t.Errorf("the first record: %+v, %v", r, err)
 	}
-	v.Roster.Members[1].Capabilities = ident.CapBase
-	_, _, err := v.Join(edge(9))
-	if e, ok := errors.AsType[*CapabilityMissingError](err); !ok || !slices.Equal(e.Members, []string{"n2"}) {
-		t.Errorf("with an older member: %v", err)
-	}
-	if _, err := v.Demote(v.Roster.Members[2], false); err == nil {
-		t.Error("a member is demoted although n2 could not read the roster")
-	}
 	c := edge(9)
 	c.NonVoter, c.HoldShards = false, true
-	_, _, err = v.Join(c)
+	_, _, err := v.Join(c)
 	if e, ok := errors.AsType[*CandidateError](err); !ok || e.Field != "hold_shards" {
 		t.Errorf("hold_shards alone: %v", err)
 	}
 }
 
 func TestView_NonVoterIsNoDuty(t *testing.T) {
-	v, m := upgraded(3).joined(t, edge(9))
+	v, m := testView(3).joined(t, edge(9))
 	v.Now = v.Now.Add(365 * 24 * time.Hour)
 	v.down(m.ID)
 	if r := v.Duty(); !r.Empty() {
@@ -81,7 +64,7 @@ func TestView_NonVoterIsNoDuty(t *testing.T) {
 func TestView_TheRosterDecidesTheRoleOfANewDisk(t *testing.T) {
 	c := edge(9)
 	c.HoldShards = true
-	v, old := upgraded(3).joined(t, c)
+	v, old := testView(3).joined(t, c)
 	c = edge(10)
 	c.NonVoter = false
 	v, m := v.joined(t, c)
@@ -104,7 +87,7 @@ func TestView_TheRosterDecidesTheRoleOfANewDisk(t *testing.T) {
 func TestView_JoinRepeatedAsANonVoter(t *testing.T) {
 	c := edge(9)
 	c.NonVoter = false
-	v, first := upgraded(3).joined(t, c)
+	v, first := testView(3).joined(t, c)
 	if _, m := v.joined(t, edge(9)); m.ID != first.ID || m.Role != RoleNonVoter {
 		t.Errorf("%+v, and at first %+v", m, first)
 	}
@@ -125,7 +108,7 @@ func TestView_Demotion(t *testing.T) {
 		{"another one is down", 5, []ident.MemberID{2}, GateRest},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			v := upgraded(tc.voters)
+			v := testView(tc.voters)
 			v.Activated = ident.CapNonVoters
 			v.down(tc.down...)
 			m := v.Roster.Members[tc.voters-1]

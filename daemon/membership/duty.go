@@ -134,7 +134,7 @@ func (v View) expireNext() Record {
 
 // activateNext activates the features that every member supports by now.
 func (v View) activateNext() Record {
-	if due := v.Due(); due != 0 {
+	if due := v.Roster.Due(v.Eager, v.Activated); due != 0 {
 		return Record{Features: due, Does: "feature"}
 	}
 	return Record{}

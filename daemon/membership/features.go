@@ -12,9 +12,7 @@ import (
 // CapabilityMissingError refuses a feature that some members do not support.
 type CapabilityMissingError struct {
 	Capabilities ident.Capabilities // the missing ones
-	Members      []string           // the members without them, by id; also those that have not reported any
-	// Unreported says that none of Members has reported its capabilities yet, so they may have them all.
-	Unreported bool
+	Members      []string           // the members without them, by id
 	// Held says that every member has them, and that an upgrade which is not finalized holds them back.
 	Held bool
 }
@@ -26,9 +24,6 @@ func (e *CapabilityMissingError) Error() string {
 	if len(e.Members) == 0 {
 		return fmt.Sprintf("all members have capability %s, but the leader has not activated it yet; try again in a moment", e.Capabilities)
 	}
-	if e.Unreported {
-		return fmt.Sprintf("it is not known yet whether capability %s is supported on %s; try again in a moment", e.Capabilities, strings.Join(e.Members, ", "))
-	}
 	return fmt.Sprintf("capability %s is missing on %s", e.Capabilities, strings.Join(e.Members, ", "))
 }
 
@@ -37,7 +32,7 @@ func (e *CapabilityMissingError) Problem() *api.Problem {
 	p := api.NewProblem(api.CodeCapabilityMissing, e.Error())
 	if e.Held {
 		p.Try = "tidalctl upgrade status"
-	} else if len(e.Members) == 0 || e.Unreported {
+	} else if len(e.Members) == 0 {
 		p.Retryable, p.RetryAfterMS = true, retryAfterMS
 	}
 	return p
@@ -45,10 +40,9 @@ func (e *CapabilityMissingError) Problem() *api.Problem {
 
 // Missing returns the error for a request that needs the features c, which are not among those that the log uses, active.
 func (r Roster) Missing(c, active ident.Capabilities) *CapabilityMissingError {
-	_, possible := r.Common(c)
 	lacking := r.Lacking(c)
 	held := len(lacking) == 0 && c&r.Held(active) != 0
-	return &CapabilityMissingError{Capabilities: c, Members: lacking, Unreported: possible == c, Held: held}
+	return &CapabilityMissingError{Capabilities: c, Members: lacking, Held: held}
 }
 
 // Held returns the capabilities that wait for the upgrade to be finalized, when the log uses active. One member that holds
@@ -60,27 +54,21 @@ func (r Roster) Held(active ident.Capabilities) ident.Capabilities {
 	return ident.Withheld(active)
 }
 
-// Common returns those of the capabilities c that every member supports, and those that no member is known to lack. They
-// differ while a founding member with an older binary has not connected yet. Learners and non-voters that have never
-// connected do not count.
-func (r Roster) Common(c ident.Capabilities) (certain, possible ident.Capabilities) {
-	certain, possible = c, c
+// supports returns the capabilities that m has whenever it takes part. After all members were stopped to skip releases, the
+// roster still lists what they supported before. A member that is down must not block anything for that reason, because it
+// cannot return with a version that lacks ident.Required.
+func (m Member) supports() ident.Capabilities { return m.Capabilities | ident.Required }
+
+// Due returns the capabilities of eager that the leader activates next, when the log uses active: those that every member supports,
+// and that are not held back. They include whatever is missing of ident.Baseline. Each capability is judged alone, so a member
+// that lacks the newest one does not delay the others. Learners and non-voters that have never connected do not count.
+func (r Roster) Due(eager, active ident.Capabilities) ident.Capabilities {
+	due := eager &^ active &^ r.Held(active)
 	for _, m := range r.Members {
-		if m.neverConnected() {
-			continue
-		}
-		certain &= m.Capabilities
-		if reported := m.BootEpoch != 0 || m.Capabilities != ident.CapBase; reported {
-			possible &= m.Capabilities
+		if !m.neverConnected() {
+			due &= m.supports()
 		}
 	}
-	return certain, possible
-}
-
-// Due returns the eager capabilities that every member supports, that the log does not use yet, and that are not held back. Each
-// capability is judged alone, so a member that lacks the newest one does not delay the others.
-func (v View) Due() ident.Capabilities {
-	due, _ := v.Roster.Common(v.Eager &^ v.Activated &^ v.Roster.Held(v.Activated))
 	return due
 }
 
@@ -107,7 +95,7 @@ func (v View) activate(c ident.Capabilities, despiteHold bool) (Record, error) {
 func (r Roster) Lacking(want ident.Capabilities, without ...ident.MemberID) []string {
 	var names []string
 	for _, m := range r.Members {
-		if !m.Capabilities.Has(want) && !m.neverConnected() && !slices.Contains(without, m.ID) {
+		if !m.supports().Has(want) && !m.neverConnected() && !slices.Contains(without, m.ID) {
 			names = append(names, m.Name)
 		}
 	}

@@ -195,6 +195,9 @@ func (r Roster) WouldReplace(c Candidate) bool {
 
 // mayJoin returns why a candidate may not become a member; nil: it may.
 func (v View) mayJoin(c Candidate) error {
+	if err := ident.CheckPeer(c.Name, "", c.Capabilities); err != nil {
+		return &CandidateError{"capabilities", "are too few: " + err.Error()}
+	}
 	if missing := v.Activated &^ c.Capabilities; missing != 0 {
 		return &CapabilityMissingError{Capabilities: missing, Members: []string{c.Name}}
 	}
@@ -264,8 +267,6 @@ func (c Candidate) validate() error {
 		return &CandidateError{"incarnation", "is missing"}
 	case c.HoldShards && !c.NonVoter:
 		return &CandidateError{"hold_shards", "needs non_voter: every voter holds shards"}
-	case c.NonVoter && !c.Capabilities.Has(ident.CapNonVoters):
-		return &CandidateError{"non_voter", "needs the capability " + ident.CapNonVoters.String() + ", which capabilities does not have"}
 	}
 	for _, a := range []struct{ field, addr string }{{"grpc_addr", c.GRPCAddr}, {"http_addr", c.HTTPAddr}} {
 		host, port, err := net.SplitHostPort(a.addr)

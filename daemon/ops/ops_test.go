@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -25,7 +26,7 @@ func (silentB) Do(ctx context.Context, addr string, r *proxy.Request) (*proxy.Re
 	}
 	switch r.URI {
 	case "/cluster/status/local":
-		return opstest.Respond(api.LocalStatus{Name: "c"}, nil)
+		return opstest.Respond(api.LocalStatus{Name: "c", Capabilities: ident.Supported.Names()}, nil)
 	case "/cluster/ops/of-c":
 		return opstest.Respond(api.Operation{Op: "of-c", Member: "c"}, nil)
 	case "/cluster/ops/other":

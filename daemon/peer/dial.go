@@ -64,6 +64,7 @@ const (
 	FailureTLS             Failure = "tls"             // one side refuses the other's certificate, or does not use TLS
 	FailureRefusal         Failure = "refusal"         // it refused the handshake: ConnectError.Refusal
 	FailureWrongMember     Failure = "wrong_member"    // another member, or another cluster, answers there
+	FailureTooOld          Failure = "too_old"         // its version cannot run beside this one: ConnectError.Err is an *ident.TooOldError
 	FailureBroken          Failure = "broken"          // the stream was open and ended
 	FailureFault           Failure = "fault"           // a fault of a drill cuts the way: ConnectError.Err is a *CutError
 	FailureError           Failure = "error"           // anything else

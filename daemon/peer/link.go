@@ -332,6 +332,9 @@ func (l *link) handshake(ctx context.Context, c *Conn) (grpc.BidiStreamingClient
 		}
 		return nil, Hello{}, failed
 	}
+	if err := ident.CheckPeer(hello.Name, hello.Version, hello.Capabilities); err != nil {
+		return nil, Hello{}, &ConnectError{Addr: c.addr, Failure: FailureTooOld, Err: err}
+	}
 
 	header, _ := stream.Header() // It has arrived before the hello.
 	l.net.takeLeads(header)

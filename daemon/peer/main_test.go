@@ -72,7 +72,7 @@ func (h handler) Deliver(from ident.MemberID, g ident.GroupID, msgs []*pb.Messag
 func (m *member) self() Hello {
 	return Hello{Cluster: testCluster, Member: m.id, Incarnation: ident.Incarnation{byte(m.id)}, Name: "m" + m.id.String(),
 		BootEpoch: 3, Groups: []GroupPosition{{Group: 0, LastDurable: ident.EntryID{Term: 2, Index: 17}}, {Group: 5}},
-		RosterVersion: 4, Capabilities: ident.CapBase, Version: "v1.2.3"}
+		RosterVersion: 4, Capabilities: ident.Supported, Version: "v1.2.3"}
 }
 
 // startMember listens on addr and serves; change edits the options.

@@ -24,6 +24,7 @@ var rewrite = flag.Bool("rewrite", false, "write the fixtures again")
 // Frames of released versions must stay readable forever.
 func TestWire_Fixtures(t *testing.T) {
 	hello := (&member{id: 2}).self()
+	hello.Capabilities = ident.CapBase
 	heartbeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: proto.Uint64(1), To: proto.Uint64(2), Term: proto.Uint64(3), Commit: proto.Uint64(9)}
 	for _, tc := range []struct {
 		file  string

@@ -132,7 +132,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 // pace is the time until the next Reconcile, unless Poke is called earlier.
 func (c *Coordinator) pace() time.Duration {
 	led := c.observer.known.Load()
-	if led != nil && led.Due() != 0 {
+	if led != nil && led.Roster.Due(led.Eager, led.Activated) != 0 {
 		return reconcileUrgent
 	}
 	if c.leader.proposed != nil || c.requests.length() > 0 || led != nil && (led.Busy() != nil || len(led.Behind()) > 0) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api/forecast"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 )
 
@@ -37,9 +36,6 @@ func (c *Coordinator) BeginDrain(name string, o DrainOptions) (*Request, error) 
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
 		}
 		out.Member = who
-		if !v.Activated.Has(ident.CapDrains) {
-			return membership.Record{}, v.Roster.Missing(ident.CapDrains, v.Activated)
-		}
 
 		d := o.Drain
 		d.Member = who.ID

@@ -108,9 +108,8 @@ func (b *observer) addLinks(v membership.View) {
 		}
 	}
 
-	for _, m := range v.Roster.AsSaid(v.Seen).Members {
-		// Releases without this capability may not report on their links at all.
-		if m.Role == membership.RoleVoter || !m.Capabilities.Has(ident.CapRanking) {
+	for _, m := range v.Roster.Members {
+		if m.Role == membership.RoleVoter {
 			continue
 		}
 

@@ -215,6 +215,8 @@ func (c *Cluster) ask(ctx context.Context, path, cluster string, r *Report) {
 		r.Empty = true
 		id, err := ident.ParseMemberID(local.ID)
 		r.Former = err == nil && c.self.opts.Member.Roster().Removed(id)
+	case tooOld(local) != nil:
+		r.Err = tooOld(local)
 	default:
 		r.Local = &local
 		if r.Member.ID == "" { // initialized while this member still waits: it knows its own id
@@ -284,4 +286,13 @@ func (c *Cluster) Each(ctx context.Context, members []membership.Member, do func
 	}
 	asked.Wait()
 	return errs
+}
+
+// tooOld returns an error if local comes from a member whose version cannot run beside this one. Such a member takes no part in
+// the cluster, and its report lacks fields that the status relies on.
+func tooOld(local api.LocalStatus) *api.RowError {
+	if err := ident.CheckPeer(local.Name, local.Version, ident.ParseCapabilities(local.Capabilities)); err != nil {
+		return &api.RowError{Code: api.RowTooOld, Detail: err.Error()}
+	}
+	return nil
 }

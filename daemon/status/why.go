@@ -145,6 +145,9 @@ func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, 
 		detail := fmt.Sprintf("%s, member %s, responds at %s", local.Name, cmp.Or(local.ID, "of no cluster"), addr)
 		return api.Why{Error: &api.RowError{Code: "wrong_member", Detail: detail}, Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: detail}}}, nil
 	}
+	if refusal := tooOld(local); refusal != nil {
+		return api.Why{Error: refusal, Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: refusal.Detail}}}, nil
+	}
 	q := api.Question{Question: api.WhyReady, OK: local.Ready, Detail: "it is ready for requests", Checks: []api.Check{}}
 	if !local.Ready {
 		q.Detail = "it is not ready for requests"

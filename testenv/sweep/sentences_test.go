@@ -160,7 +160,7 @@ func TestSentence_BehindAcceptsUnknown(t *testing.T) {
 	do(t, err)
 	defer n.stop()
 	mine := n.Roster().Version
-	stranger := peer.Hello{Cluster: n.dir.Member().Cluster, Member: 9, Incarnation: ident.Incarnation{9}, RosterVersion: mine + 2}
+	stranger := peer.Hello{Cluster: n.dir.Member().Cluster, Member: 9, Incarnation: ident.Incarnation{9}, RosterVersion: mine + 2, Capabilities: ident.Supported}
 	if _, refusal := n.Handler().Hello(stranger); refusal != nil {
 		t.Errorf("a member of a later roster was refused: %v", refusal)
 	}

@@ -125,5 +125,6 @@ var commandCodes = []struct{ code, title, try string }{
 	{"unknown_name", "The name is not in any certificate, or is a member's host name", "leave it out of --drop-name"},
 	{"unwritten_edit", "The credential was edited in the cluster directory, but no bundle includes the edit", "undo the edit, or run tidalctl bundle write and install the bundles"},
 	{"webhook_gone", "The webhook receiver asked for deliveries to stop; the feed still exists", "tidalctl feeds list"},
+	{"upgrade_path", "The cluster cannot be upgraded to this version one member at a time", "tidalctl upgrade status"},
 	{"wrong_member", "The member on this machine does not match --name", "pass the intended member's address with --endpoint"},
 }

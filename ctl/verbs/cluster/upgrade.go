@@ -124,6 +124,7 @@ func upgradeOf(s api.Status, best api.LocalStatus) upgradeAnswer {
 		}
 		m := upgradeMember{Name: row.Name, Reachable: row.Reachable, Version: row.Version}
 		m.TooOld = row.Quarantine != nil && row.Quarantine.Cause == "upgrade_required"
+		m.TooOld = m.TooOld || row.Error != nil && row.Error.Code == api.RowTooOld
 		holds := slices.Contains(slices.Concat(has, row.Capabilities), api.CapabilityHold)
 		a.Held = a.Held || holds && len(a.Waiting) > 0
 		if row.Reachable {

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -31,6 +32,11 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 
 	_, noDirectory := f.SetupDir("")
 	facts := upgradeFacts{status: a.status, version: f.Build.Version, capabilities: ident.Supported.Names(), hasDirectory: noDirectory == nil}
+	var reported *api.Upgrade
+	if len(a.Active) > 0 {
+		reported = &a.Upgrade
+	}
+	facts.obstacle = drift.UpgradeObstacle(a.status, reported)
 	if facts.hasDirectory || isHostWithBundle(f) {
 		facts.oldBundles = membersWithOldBundles(ctx, c, a.status)
 	}

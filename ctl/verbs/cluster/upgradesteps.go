@@ -36,6 +36,8 @@ type upgradeFacts struct {
 	capabilities []string
 	// hasDirectory is set if the context has a cluster directory.
 	hasDirectory bool
+	// obstacle is the result of drift.UpgradeObstacle.
+	obstacle string
 
 	oldBundles  []string // members whose bundle was written by 0.4.0
 	oldAnalysis []string // collections with an older analyzer version
@@ -46,6 +48,12 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 	steps := []upgradeStep{}
 	add := func(code, command, format string, args ...any) {
 		steps = append(steps, upgradeStep{Code: code, Detail: fmt.Sprintf(format, args...), Command: command})
+	}
+
+	// The other steps do not apply until this one is done, and a rolling restart would be refused.
+	if facts.obstacle != "" {
+		add("upgrade_path", "", "%s", facts.obstacle)
+		return steps
 	}
 
 	if silent := a.named(func(m upgradeMember) bool { return !m.Reachable }); silent != "" {

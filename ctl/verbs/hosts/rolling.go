@@ -75,7 +75,9 @@ but at least 35s, so that it outlasts the drain of a command that was killed.
 Before it begins, it runs three of doctor's checks: that each member could start with its current
 files (restart_fails), that all members can open new connections to each other (connections_fail),
 and that their files agree on the settings that must match (settings_differ). If your restart command
-itself fixes the problem, skip that check with --override.
+itself fixes the problem, skip that check with --override. It also checks that the members run at
+least the previous release, and that the upgrade to that release was finalized (upgrade_path).
+Override this check if the restart does not install the new version.
 
 Exit 0: all members were restarted. 1: a member failed to restart or did not come back in time (2m, or
 --timeout); the message shows which. 6: the cluster is not healthy or a check failed; nothing
@@ -92,8 +94,8 @@ changed.`,
 				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh -t {host} sudo systemctl restart tidald'")
 			}
 			for _, check := range o.Override {
-				if !slices.Contains(doctor.RestartGates(), check) {
-					return kit.BadArgument(fmt.Sprintf("--override: %q is not one of %s", check, strings.Join(doctor.RestartGates(), ", ")))
+				if !slices.Contains(overridable(), check) {
+					return kit.BadArgument(fmt.Sprintf("--override: %q is not one of %s", check, strings.Join(overridable(), ", ")))
 				}
 			}
 			return runRolling(cmd.Context(), o)
@@ -103,8 +105,8 @@ changed.`,
 	cmd.Flags().StringVar(&o.Version, "expect-version", "", "`version` that each member must run after its restart")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the steps and change nothing")
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails (repeatable): "+strings.Join(doctor.RestartGates(), ", "))
-	kit.FlagWords(cmd, "override", doctor.RestartGates()...)
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails (repeatable): "+strings.Join(overridable(), ", "))
+	kit.FlagWords(cmd, "override", overridable()...)
 	return cmd
 }
 
@@ -121,6 +123,11 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	s, _, err := c.Status(ctx)
 	if err != nil {
 		return ctl.Failed(notDone, err)
+	}
+	if !slices.Contains(o.Override, checkUpgradePath) {
+		if err := checkUpgrade(ctx, c, s); err != nil {
+			return ctl.Failed(notDone, err)
+		}
 	}
 	setups := o.f.ReadSetups(ctx, c, s)
 	args := runbooks.Args{Restart: runs.FillIn(o.Exec), Version: o.Version, Down: longestDrain(setups)}

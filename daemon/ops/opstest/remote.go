@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
@@ -20,7 +21,11 @@ func (s Statuses) Do(ctx context.Context, addr string, r *proxy.Request) (*proxy
 		return nil, errors.New("this test answers only for the status")
 	}
 	if f, ok := s[addr]; ok {
-		return Respond(f())
+		local, err := f()
+		if local.Capabilities == nil {
+			local.Capabilities = ident.Supported.Names()
+		}
+		return Respond(local, err)
 	}
 	<-ctx.Done()
 	return nil, ctx.Err()

@@ -1,0 +1,36 @@
+package drift
+
+import (
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// UpgradeObstacle explains why the cluster in s cannot be upgraded to this version one member at a time. It returns ""
+// if it can. upgrade describes the cluster's capabilities, and is nil if no member has reported them.
+func UpgradeObstacle(s api.Status, upgrade *api.Upgrade) string {
+	runsLastRelease := false
+	for _, r := range s.Regions {
+		if r.Error != nil && r.Error.Code == api.RowTooOld {
+			return r.Error.Detail
+		}
+		if !r.Reachable || r.Version == nil {
+			continue
+		}
+
+		supported := ident.ParseCapabilities(r.Capabilities)
+		if err := ident.CheckPeer(r.Name, *r.Version, supported); err != nil {
+			return err.Error()
+		}
+		runsLastRelease = runsLastRelease || !supported.Has(ident.Supported)
+	}
+
+	// A leader of this version activates the baseline despite a hold, but a leader of the last release does not.
+	lacksBaseline := upgrade != nil && !ident.ParseCapabilities(upgrade.Active).Has(ident.Baseline)
+	if runsLastRelease && lacksBaseline {
+		return fmt.Sprintf("the upgrade to %s was never finalized, so a member with a later version would not become ready; "+
+			"run tidalctl upgrade finalize while all members run %[1]s", ident.LastRelease)
+	}
+	return ""
+}
