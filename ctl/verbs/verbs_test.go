@@ -302,7 +302,7 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"drill with a time without a zone", dead, "drill run restore --backup /nonexistent@2026-12-25T14:02:59", 64, "a timestamp with a time zone"},
 		{"drill that needs a command", dead, "drill run all --yes", 64, "rolling-restart needs --exec"},
 		{"restart without a command", dead, "rolling restart --yes", 64, "--exec is required"},
-		{"restart of an unhealthy cluster", fixture("degraded"), "rolling restart --yes --exec true --timeout 10ms", 6, "not_healthy"},
+		{"restart of an unhealthy cluster", fixture("degraded"), "rolling restart --yes --exec true --timeout 10ms --override upgrade_path", 6, "not_healthy"},
 		{"holds", fixture("ok"), "wait --for=healthy", 0, ""},
 		{"does not hold", fixture("degraded"), "wait --for=healthy --timeout=1ms", 124, "[timeout: timeout]"},
 		{"bad environment", func(*testing.T) string { return "localhost:9501" }, "status", 78, "TIDALCTL_ENDPOINTS"},
