@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"math"
 	"net/http"
-	"strconv"
 	"sync"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -14,7 +15,8 @@ import (
 
 // This file is a fast JSON encoder for feed and search results, whose output is identical to writeJSON's.
 // Package json would validate every byte of the attributes, which are already stored in canonical form, and
-// that costs more than finding the items.
+// that costs more than finding the items. A jsontext.Encoder validates them too, and needs 5 to 10 times the CPU
+// time for a page.
 
 // maxPooledBytes is the largest buffer that is returned to the pool, so that rare large responses do not pin
 // memory. A larger page is sent in chunks of about this size, to avoid holding it in memory twice.
@@ -114,7 +116,7 @@ func (a *answer) result(id string, score float64, attrs []byte) bool {
 		return false
 	}
 	b := append(append(a.AvailableBuffer(), `{"id":"`...), id...)
-	b = appendScore(append(b, `","score":`...), score)
+	b = jsontext.AppendFloat(append(b, `","score":`...), score, 64)
 	a.Write(append(b, `,"attrs":`...))
 	a.Write(attrs)
 	a.WriteByte('}')
@@ -127,17 +129,7 @@ func (a *answer) addDistance(metres *float64) {
 		return
 	}
 	a.Truncate(a.Len() - len("}"))
-	a.Write(append(appendScore(append(a.AvailableBuffer(), `,"distance":`...), *metres), '}'))
-}
-
-// appendScore appends a finite number as JavaScript writes it.
-func appendScore(b []byte, score float64) []byte {
-	if size := math.Abs(score); size == 0 || 1e-6 <= size && size < 1e21 {
-		return strconv.AppendFloat(b, score, 'f', -1, 64)
-	}
-	b = strconv.AppendFloat(b, score, 'e', -1, 64)
-	if last := len(b) - 1; string(b[last-3:last]) == "e-0" { // strconv pads the exponent
-		return append(b[:last-1], b[last])
-	}
-	return b
+	b := append(a.AvailableBuffer(), `,"distance":`...)
+	b = jsontext.AppendFloat(b, *metres, 64)
+	a.Write(append(b, '}'))
 }
