@@ -164,6 +164,7 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			s.Future.add(row, f.Columns[Time])
 		} else if n := s.Events + s.Refused; isProbe(n) {
 			s.addAliases(n, f.lastCells(), e, f.has(Time))
+			s.probeMisreadings(n, f.reader.Misreadings(f.lastCells()))
 		}
 		if f.has(Time) && !e.at.After(now) {
 			s.addTime(e.at)

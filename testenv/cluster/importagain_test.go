@@ -40,6 +40,21 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 		signals(0, text, "", "skipped 2")
 		i.views("flags", "a", 2)
 	})
+	try("encoding", func(i *importing, signals importText) {
+		// The first rows, by which the file is recognized, read differently in Windows-1250.
+		const text = "user,item\nPawe\xb3,a\nMicha\xb3,b\n"
+		signals(0, text, "--encoding windows-1252")
+		signals(ctl.ExitRefused, text, "--encoding windows-1250", differs, "--encoding windows-1252")
+		signals(ctl.ExitRefused, "user,item\nPaweł,a\nMichał,b\n", "", differs)
+		signals(0, text+"Ewa,c\n", "--encoding windows-1252", "imported 1 signal into", "skipped 2")
+		i.views("encoding", "a", 1)
+	})
+	try("misencoded", func(i *importing, signals importText) {
+		// The invalid byte lies beyond the reader's look-ahead of 4 MiB.
+		start := "user,item,note\n" + strings.Repeat("u,a,"+strings.Repeat("x", 1000)+"\n", 5000)
+		signals(ctl.ExitUsage, start+"Pawe\xb3,b,\n", "", "line 5002", "--encoding windows-1252")
+		i.views("misencoded", "a", 0)
+	})
 	try("untyped", func(i *importing, signals importText) {
 		// Naming the column refuses the first rows, by which the file would be recognized.
 		const text = "user,item,feedback_type\nu,a,\nu,b,\nu,c,view\nv,c,like\n"

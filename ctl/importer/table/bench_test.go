@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -30,7 +31,11 @@ var endlessFiles = []struct{ name, head, row string }{
 
 func openEndless(t testing.TB, head, row string) *Reader {
 	t.Helper()
-	r, err := Open(io.MultiReader(strings.NewReader(head), &repeating{text: strings.Repeat(row, 1000)}), "f", Options{})
+	var opts Options
+	if !utf8.ValidString(row) {
+		opts.Encoding = "windows-1252"
+	}
+	r, err := Open(io.MultiReader(strings.NewReader(head), &repeating{text: strings.Repeat(row, 1000)}), "f", opts)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,7 +80,6 @@ func (s *splitter) skipPadding(b []byte, i int) int {
 type delimited struct {
 	window
 	splitter
-	charset *charset
 	opts    *Options
 	header  []string // The header cells as written, or nil.
 	columns []*column
@@ -118,18 +117,12 @@ func (d *delimited) scan() (record, error) {
 		}
 	}
 	d.advance(afterLineEnd(b, end))
-	raw, converted, err := d.charset.decode(line, b[:end], b)
-	if err != nil {
-		return record{}, err
-	}
+	raw := b[:end]
 	if multiline && d.enclosesRows(raw) {
 		problem = "a quoted cell encloses lines that look like rows; remove the stray quotes at its ends, or pass --quote none if all quotes are text"
 	}
 	if problem != "" {
 		return record{}, refuse(line, raw, problem)
-	}
-	if converted {
-		d.split(raw)
 	}
 	for i := range d.cells {
 		d.cells[i].removeGuards(d.opts.Unguard)

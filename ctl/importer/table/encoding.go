@@ -2,13 +2,12 @@ package table
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
@@ -19,11 +18,11 @@ import (
 	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
 )
 
 const (
 	nameUTF8      = "utf-8"
-	nameWestern   = "windows-1252"
 	byteOrderMark = "\xef\xbb\xbf"
 )
 
@@ -77,8 +76,7 @@ func encodingNamed(name string) (encoding.Encoding, error) {
 		"shift_jis, euc-jp, gbk, gb18030, big5, euc-kr, koi8-r, cp850 or macintosh, or convert the file to UTF-8 with iconv", name)
 }
 
-// markedEncoding detects the encoding from a byte order mark or, for UTF-16, from the zero bytes in ASCII
-// characters. It returns "" if neither is present.
+// markedEncoding returns the encoding that head's byte order mark declares, or "" if it has none.
 func markedEncoding(head []byte) string {
 	for _, m := range [][2]string{
 		{byteOrderMark, nameUTF8}, {"\xff\xfe\x00\x00", "utf-32le"}, {"\x00\x00\xfe\xff", "utf-32be"},
@@ -88,137 +86,91 @@ func markedEncoding(head []byte) string {
 			return m[1]
 		}
 	}
-	var zeros [2]int
-	for i, c := range head {
-		if c == 0 {
-			zeros[i%2]++
-		}
-	}
-	switch least := max(2, len(head)/16); {
-	case zeros[1] >= least && zeros[1] > 8*zeros[0]:
-		return "utf-16le"
-	case zeros[0] >= least && zeros[0] > 8*zeros[1]:
-		return "utf-16be"
-	}
 	return ""
 }
 
-// charset converts rows to UTF-8. A file with no declared encoding is assumed to be UTF-8 or Windows-1252.
-// Both are supersets of ASCII, so rows can be split either way, and detection can wait until the first
-// non-ASCII byte.
+// charset is the encoding in which a file is read.
 type charset struct {
-	name    string // Empty until decided.
-	western bool   // Each row must be converted from Windows-1252.
-	buf     []byte
+	encoding.Encoding
+	name   string
+	marked bool // A byte order mark declares it, so --encoding has no effect.
 }
 
-// declaredCharset wraps in with a decoder for the named encoding or, if name is empty, for the one that
-// markedEncoding detects.
-func declaredCharset(in io.Reader, head []byte, name string) (io.Reader, *charset, error) {
-	if name == "" {
-		name = markedEncoding(head)
-	}
-	if name == "" {
-		return in, &charset{}, nil
-	}
+// charsetOf returns the charset of a file that begins with head. As in browsers, a byte order mark overrides
+// the declared encoding. The default is UTF-8.
+func charsetOf(head []byte, declared string) (charset, error) {
+	name := cmp.Or(declared, nameUTF8)
 	e, err := encodingNamed(name)
-	markedAsUTF8 := bytes.HasPrefix(head, []byte("\ufeff")) // As in browsers, the byte order mark overrides the declared encoding.
-	if err != nil || e == unicode.UTF8 || markedAsUTF8 {
-		return in, &charset{name: nameUTF8}, err
+	marked := markedEncoding(head)
+	if marked != "" && err == nil {
+		name = marked
+		e, err = encodingNamed(name)
 	}
-	return e.NewDecoder().Reader(in), &charset{name: strings.ToLower(name)}, nil
+	if e == unicode.UTF8 {
+		name = nameUTF8
+	}
+	return charset{Encoding: e, name: strings.ToLower(name), marked: marked != ""}, err
 }
 
-// contradicts reports whether a declared legacy encoding is probably wrong, because head is valid UTF-8 and
-// contains non-ASCII characters.
-func (c *charset) contradicts(head []byte) bool {
-	if c.name == "" || strings.HasPrefix(c.name, "utf") {
-		return false
-	}
+// isLegacy reports whether c is not a Unicode encoding.
+func (c charset) isLegacy() bool { return !strings.HasPrefix(c.name, "utf") }
 
-	// The head may end within a character.
-	if len(head) >= sniffSize {
-		head = bytes.TrimRightFunc(head, func(r rune) bool { return r == utf8.RuneError })
+// decode returns in as UTF-8. Invalid UTF-8 fails with encoding.ErrInvalidUTF8, whereas the invalid bytes of
+// other encodings become U+FFFD.
+func (c charset) decode(in io.Reader) io.Reader {
+	if c.name == nameUTF8 {
+		return transform.NewReader(in, encoding.UTF8Validator)
 	}
-	return utf8.Valid(head) && !isASCII(head)
+	return c.NewDecoder().Reader(in)
 }
 
-// decide detects the encoding if it is still unknown and b contains non-ASCII bytes.
-func (c *charset) decide(b []byte) error {
-	if c.name != "" {
-		return nil
-	}
-	var valid, invalid int
-	for rest := b; len(rest) > 0; {
-		if !utf8.FullRune(rest) && len(b) > MaxRow {
-			break // The window ends within a character.
-		}
-		r, size := utf8.DecodeRune(rest)
-		if size > 1 {
-			valid++
-		} else if r == utf8.RuneError {
-			invalid++
-		}
-		rest = rest[size:]
-	}
+// EncodingError reports that a file is not valid in the encoding in which it is read. Unlike a RowError, it
+// ends the import, because other rows may be valid by chance and yet be garbled.
+type EncodingError struct {
+	line    int
+	charset charset
+}
 
+func (e *EncodingError) Error() string {
 	switch {
-	case valid+invalid == 0:
-	case valid >= invalid:
-		c.name = nameUTF8
-	case !looksWestern(b):
-		return errors.New("the text is not UTF-8 and does not look like Windows-1252; specify its encoding with --encoding, such as " +
-			"shift_jis (Japanese), gb18030 or big5 (Chinese), euc-kr (Korean), windows-1251 (Cyrillic) or windows-1252")
-	default:
-		c.name, c.western = nameWestern, true
+	case e.charset.marked:
+		return fmt.Sprintf("line %d: the text is not valid UTF-8; correct the line, or remove the file's byte order mark and "+
+			"name its encoding, such as --encoding windows-1252", e.line)
+	case e.charset.isLegacy():
+		return fmt.Sprintf("line %d: the text is not valid %s; correct the line, or check --encoding", e.line, e.charset.name)
 	}
-	return nil
+	return fmt.Sprintf("line %d: the text is not valid UTF-8; correct the line, or name the file's encoding, such as --encoding windows-1252 "+
+		"(Western European), windows-1250 (Central European), windows-1251 (Cyrillic), windows-1254 (Turkish) or shift_jis (Japanese)", e.line)
 }
 
-// decode returns row as UTF-8, and whether it had to be converted. ahead is the buffered input starting at
-// row, and is used to detect the encoding.
-func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bool, err error) {
-	if isASCII(row) {
-		return row, false, nil
-	}
-	if err := c.decide(ahead); err != nil {
-		return nil, false, fmt.Errorf("line %d: %w", line, err)
-	}
-
-	// Decoders replace invalid bytes with U+FFFD. That indicates an error only in legacy encodings, since a
-	// Unicode file may really contain it.
-	isLegacy := !c.western && !strings.HasPrefix(c.name, "utf")
-	if isLegacy && bytes.Contains(row, []byte("\ufffd")) {
-		return nil, false, refuse(line, row, "the row is not valid "+c.name+"; correct it, or check --encoding")
+// Misreadings returns the other forms that cells, a row of the file, may have had in an import that read the
+// file as Windows-1252.
+func (r *Reader) Misreadings(cells []string) (rows [][]string) {
+	var originals []encoding.Encoding
+	switch {
+	case r.charset.isLegacy():
+		originals = append(originals, r.charset)
+	case r.opts.Earlier["encoding"] != "":
+		// The file may have been converted since, from one of the encodings that pass for Windows-1252.
+		originals = append(originals, charmap.Windows1250, charmap.Windows1254, charmap.Windows1257, charmap.ISO8859_2)
 	}
 
-	valid := utf8.Valid(row)
-	if !c.western && valid {
-		return row, false, nil
+	for _, original := range originals {
+		misread := transform.Chain(encoding.ReplaceUnsupported(original.NewEncoder()), charmap.Windows1252.NewDecoder())
+		row := make([]string, len(cells))
+		for i, cell := range cells {
+			text, _, _ := transform.String(misread, cell) // Both steps replace what they cannot convert.
+			row[i] = strings.TrimSpace(text)
+		}
+		if !slices.Equal(row, cells) {
+			rows = append(rows, row)
+		}
 	}
-	// Windows-1252 text such as É’ can be valid UTF-8 by chance, but then does not decode to Latin letters
-	// or punctuation.
-	if c.western && valid && bytes.ContainsFunc(row, func(r rune) bool { return r >= 0xa0 && r < 0x180 || r >= 0x2000 }) {
-		return nil, false, refuse(line, row, "the row is UTF-8, but other rows are Windows-1252; choose one with --encoding")
-	}
-	c.buf = appendWestern(c.buf[:0], row)
-	if !c.western {
-		return nil, false, refuse(line, c.buf, "the row is not valid UTF-8; correct it, or specify the file's encoding with --encoding")
-	}
-	return c.buf, true, nil
-}
-
-func isASCII(b []byte) bool {
-	var all byte
-	for _, c := range b {
-		all |= c
-	}
-	return all < utf8.RuneSelf
+	return rows
 }
 
 // isBinary reports whether b has too many control characters to be text.
 func isBinary(b []byte) bool {
-	b = b[:min(len(b), sniffSize)]
 	controls := 0
 	for _, c := range b {
 		if c == 0 || c > 1 && c < '\t' || c > '\r' && c < 0x1a { // 0x01 and 0x1f serve as delimiters.

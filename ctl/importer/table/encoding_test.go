@@ -32,7 +32,7 @@ func TestReader_ReadsEastAsianTextOnlyWithItsEncoding(t *testing.T) {
 	for _, e := range eastAsian {
 		for title := range strings.FieldsSeq(e.titles) {
 			file := encoded(t, e.encoding, "id|title\r\n1|"+title+"\r\n")
-			cases = append(cases, fileCase{name: title, file: file, want: rows("failed f: …--encoding…")})
+			cases = append(cases, fileCase{name: title, file: file, want: rows("failed f: line 2: …--encoding…")})
 			for name := range strings.FieldsSeq(e.names) {
 				marked := "\ufeffid|title\n1|" + title + "\n" // like the file with the refused rows
 				cases = append(cases, fileCase{name: name + " beside a mark", file: marked, opts: Options{Encoding: name}, want: rows(`id=1 title="` + title + `"`)})
@@ -43,29 +43,59 @@ func TestReader_ReadsEastAsianTextOnlyWithItsEncoding(t *testing.T) {
 	check(t, cases)
 }
 
-func TestReader_ReadsWesternTextWithoutAFlag(t *testing.T) {
+func TestReader_ReadsLatinTextOnlyWithItsEncoding(t *testing.T) {
 	var cases []fileCase
-	for _, title := range []string{
-		"Müller", "Größe", "Öl", "AÇÃO", "Télévision", "l’été", "«\u00a0Ça\u00a0»", "¿Qué?", "Hämeenpää", "McDonald’s", "“Up”",
-		"at 20°C", "for 5\u00a0€", "€€", "££", "•••", "a ½ m²", "Intel®Core™", "cm×cm", "a – b", "hljóðþema",
-	} {
-		file := encoded(t, charmap.Windows1252, "id,title\n1,"+title+"\n")
-		cases = append(cases, fileCase{name: title, file: file, want: rows(`id=1 title="` + title + `"`)})
+	for name, title := range map[string]string{"windows-1250": "Masło", "iso-8859-2": "Dvořák", "windows-1252": "Zoë €", "windows-1254": "Işık"} {
+		e, err := encodingNamed(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range []string{"id,title\r\n1,%s\r\n", "id,title\r1,%s", "\n" + `{"id":1,"title":"%s"}`, "[\n" + `{"id":1,"title":"%s"}]`} {
+			file := encoded(t, e, fmt.Sprintf(text, title))
+			refusal := rows("failed f: line 2: the text is not valid UTF-8; …--encoding windows-1252…")
+			cases = append(cases,
+				fileCase{name: name, file: file, opts: Options{Encoding: name}, want: rows(`id=1 title="` + title + `"`)},
+				fileCase{name: name + " without the flag", file: file, want: refusal},
+				fileCase{name: name + " in gzip", file: packed(t, file), want: refusal},
+				fileCase{name: name + " after a UTF-8 mark", file: byteOrderMark + file, want: refusal},
+			)
+		}
 	}
 	check(t, cases)
 }
 
-// A file that is still being written can end within a character. Its last row must not be imported in that form.
-func TestReader_RefusesRowsWithInvalidBytes(t *testing.T) {
+func TestReader_ReadsUTF16ByItsMarkOrName(t *testing.T) {
+	const text = "id,title\n1,Masło \ufffd\n"
+	marked := encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text)
+	unmarked := encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text)
+	want := rows("id=1 title=\"Masło \ufffd\"")
+	check(t, []fileCase{
+		{name: "the mark overrides the flag", file: marked, opts: Options{Encoding: "windows-1252"}, want: want},
+		{name: "named", file: unmarked, opts: Options{Encoding: "utf-16le"}, want: want},
+		{name: "neither", file: unmarked, want: rows("failed f: line 1: …--encoding utf-16le")},
+	})
+}
+
+func TestReader_FailsAtAnInvalidByteBeyondTheLookAhead(t *testing.T) {
+	start := "id,title\r\n" + strings.Repeat("1,"+strings.Repeat("a", 1000)+"\r\n", windowSize/1000+1)
+	checkEnds(t, []fileCase{
+		{name: "valid", file: start + "2,Zoë €\n", want: rows(`id=2 title="Zoë €"`)},
+		{name: "Windows-1250", file: start + "2,Mas\xb3o\n", want: rows("failed f: line 4197: the text is not valid UTF-8…")},
+		{name: "cut within a character", file: start + "2,Zo\xc3", want: rows("failed f: line 4197: the text is not valid UTF-8…")},
+		{name: "named", file: start + "2,\x8e", opts: Options{Encoding: "sjis"}, want: rows("failed f: line 4197: the text is not valid sjis…")},
+	})
+}
+
+func TestReader_FailsAtBytesThatTheNamedEncodingLacks(t *testing.T) {
 	var cases []fileCase
 	for _, e := range eastAsian {
 		name := strings.Fields(e.names)[0]
 		whole := encoded(t, e.encoding, "山")
 		cases = append(cases, fileCase{
 			name: name,
-			file: "id,title\n1," + whole[:1] + "\n2," + whole + "\n3," + whole[:1],
+			file: "id,title\n1," + whole + "\n2," + whole[:1] + "\n3," + whole,
 			opts: Options{Encoding: name},
-			want: rows("refused line 2: the row is not valid "+strings.ToLower(name)+"…", `id=2 title="山"`, "refused line 4: …--encoding"),
+			want: rows("failed f: line 3: the text is not valid " + strings.ToLower(name) + "; …--encoding"),
 		})
 	}
 	check(t, cases)

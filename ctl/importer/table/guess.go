@@ -3,7 +3,6 @@ package table
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // Guess is a decision about how to interpret a file, which could come out differently for another file.
@@ -33,8 +32,8 @@ func (r *Reader) orderGuess(c *column) Guess {
 
 // Guesses returns the decisions that affect the values read so far.
 func (r *Reader) Guesses() (guesses []Guess) {
-	if name := r.charset.name; name != "" && !strings.HasPrefix(name, "utf") {
-		guesses = append(guesses, Guess{"encoding", "", name, r.opts.Encoding != ""})
+	if r.charset.isLegacy() {
+		guesses = append(guesses, Guess{"encoding", "", r.charset.name, true})
 	}
 	for _, c := range r.columns {
 		e := &c.seen

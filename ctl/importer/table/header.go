@@ -194,7 +194,7 @@ func (r *Reader) openDelimited(w window) error {
 	case head.line == 0:
 		return errEmpty
 	}
-	d := &delimited{window: w, splitter: splitter{delimiter: delimiter, dialect: dialectOf(r.opts.Quote, r.opts.Escape)}, charset: r.charset, opts: &r.opts}
+	d := &delimited{window: w, splitter: splitter{delimiter: delimiter, dialect: dialectOf(r.opts.Quote, r.opts.Escape)}, opts: &r.opts}
 	r.desc.Quote, r.desc.Escape = r.opts.Quote, r.opts.Escape
 	r.source, r.delimiter = d, delimiter
 	r.desc.Format, r.desc.Delimiter = "csv", string(delimiter)

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"golang.org/x/text/encoding"
 )
 
-// sniffSize is the number of leading bytes used to detect the file format and encoding.
+// sniffSize is the number of leading bytes used to detect the file format.
 const sniffSize = 4096
 
 func sniff(in io.Reader) (*bufio.Reader, []byte, error) {
@@ -107,6 +109,7 @@ var errLookAheadEnds = errors.New("end of the look-ahead")
 // window is a buffer over the input that always holds a whole row, so the scanners work on slices and can back up.
 type window struct {
 	in      io.Reader // Nil after the end of the input.
+	charset charset   // The encoding that in converts from.
 	buf     []byte
 	pos     int
 	line    int  // The line number at pos.
@@ -148,11 +151,26 @@ func (w *window) fill() error {
 		if errors.Is(err, io.EOF) {
 			w.in, w.buf = nil, withoutEndMark(w.buf)
 			break
+		} else if errors.Is(err, encoding.ErrInvalidUTF8) {
+			return w.invalidAt(len(w.buf))
 		} else if err != nil {
 			return explainReadError(err)
 		}
 	}
+
+	// U+FFFD indicates invalid bytes only in a legacy encoding, since a Unicode file may really contain it.
+	if w.charset.isLegacy() {
+		if i := bytes.Index(w.buf, []byte("\ufffd")); i >= 0 {
+			return w.invalidAt(i)
+		}
+	}
 	return nil
+}
+
+// invalidAt returns the error for invalid text at w.buf[i].
+func (w window) invalidAt(i int) error {
+	w.advance(i - w.pos)
+	return &EncodingError{line: w.line, charset: w.charset}
 }
 
 // withoutEndMark strips the trailing Ctrl-Z characters that old Windows programs use as an end-of-file marker

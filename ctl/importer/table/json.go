@@ -27,7 +27,6 @@ const (
 // objects reads the records of a JSON or NDJSON file.
 type objects struct {
 	window
-	charset *charset
 	framing framing
 	wrapped int    // The number of objects around the array.
 	array   string // The path of a wrapped array that was detected, not named by the user.
@@ -69,7 +68,7 @@ func jsonBelowText(b []byte) error {
 
 // openJSON finds the framing and leaves the source at the first row.
 func (r *Reader) openJSON(w window) error {
-	o := &objects{window: w, charset: r.charset, columns: map[string]*column{}, input: new(bytes.Buffer)}
+	o := &objects{window: w, columns: map[string]*column{}, input: new(bytes.Buffer)}
 	o.decoder = jsontext.NewDecoder(o.input)
 	r.source, r.desc.Format = o, "json"
 	b, err := o.skip(jsonSpace)
@@ -285,14 +284,10 @@ func (o *objects) read(b []byte) (record, error) {
 		}
 		row = row[:end]
 	}
-	raw, _, err := o.charset.decode(line, row, b)
-	if err != nil {
-		return record{}, err
+	if err := o.members(row); err != nil {
+		return record{}, refuse(line, row, "the row is not a valid JSON object: "+strings.TrimPrefix(err.Error(), "jsontext: "))
 	}
-	if err := o.members(raw); err != nil {
-		return record{}, refuse(line, raw, "the row is not a valid JSON object: "+strings.TrimPrefix(err.Error(), "jsontext: "))
-	}
-	return record{line: line, raw: raw, cells: o.cells}, nil
+	return record{line: line, raw: row, cells: o.cells}, nil
 }
 
 // members validates an object and reads its members into o.cells.

@@ -13,7 +13,7 @@ import (
 type Options struct {
 	Format    string // --format: csv, tsv, json or ndjson.
 	Delimiter string // --delimiter: one ASCII character, or "tab".
-	Encoding  string // --encoding: for example utf-8, utf-16le or windows-1252.
+	Encoding  string // --encoding: such as windows-1252. The default is UTF-8, and a byte order mark overrides it.
 	Quote     string // --quote: double, single or none.
 	Escape    string // --escape: backslash or none.
 

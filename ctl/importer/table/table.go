@@ -8,7 +8,6 @@ package table
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -66,7 +65,7 @@ type Reader struct {
 	name      string
 	opts      Options
 	desc      Description // Without the columns and their notes, which SetType can change.
-	charset   *charset
+	charset   charset
 	delimiter byte // Zero for JSON.
 	source    source
 	columns   []*column
@@ -108,27 +107,20 @@ func (r *Reader) open(in io.Reader) error {
 		return err
 	}
 	r.desc.Gzip = packed
-	in, r.charset, err = declaredCharset(in, head, r.opts.Encoding)
+	r.charset, err = charsetOf(head, r.opts.Encoding)
 	if err != nil {
 		return err
 	}
-	if r.charset.contradicts(head) {
-		r.desc.Notes = append(r.desc.Notes, fmt.Sprintf("the file begins with valid UTF-8, which --encoding %s garbles; leave the flag out "+
-			"unless the first rows look right", r.opts.Encoding))
+	if text, _ := r.charset.NewDecoder().Bytes(head); isBinary(text) { // The decoder replaces invalid bytes, and never fails.
+		return fmt.Errorf("line 1: the file is not text in %s; use CSV, TSV, JSON or NDJSON, or name its encoding, such as --encoding utf-16le", r.charset.name)
 	}
 
-	w := window{in: in, line: 1}
+	w := window{in: r.charset.decode(in), charset: r.charset, line: 1}
 	if err := w.fill(); err != nil {
 		return err
 	}
 	b := bytes.TrimPrefix(w.buf, []byte(byteOrderMark))
 	w.advance(len(w.buf) - len(b))
-	if isBinary(b) {
-		return errors.New("the file is not text; use CSV, TSV, JSON or NDJSON, or check --encoding")
-	}
-	if err := r.charset.decide(b); err != nil {
-		return err
-	}
 	if strings.HasSuffix(r.opts.Format, "json") || r.opts.Format == "" && r.opts.Delimiter == "" && beginsJSON(b) {
 		err = r.openJSON(w)
 	} else {
@@ -195,11 +187,10 @@ func (r *Reader) note(format string, args ...any) {
 	r.desc.Notes = append(r.desc.Notes, fmt.Sprintf(format, args...))
 }
 
-// Describe returns the file's format and columns. If the file starts with pure ASCII, the reported encoding
-// may change as more is read.
+// Describe returns the file's format and columns.
 func (r *Reader) Describe() Description {
 	d := r.desc
-	d.Encoding, d.Columns, d.Notes = cmp.Or(r.charset.name, nameUTF8), []Column{}, slices.Clone(d.Notes)
+	d.Encoding, d.Columns, d.Notes = r.charset.name, []Column{}, slices.Clone(d.Notes)
 	for _, c := range r.columns {
 		if slices.Contains(r.derived, c) {
 			d.Notes = append(d.Notes, c.notes(&r.opts)...)

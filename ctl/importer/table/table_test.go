@@ -12,7 +12,6 @@ import (
 	"testing/iotest"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 )
@@ -132,43 +131,41 @@ func savedForms(t testing.TB) map[string]string {
 	)
 	pretty := strings.NewReplacer("{", "{\n  ", `,"`, ",\n  \"", `":`, `": `, "}", "\n}").Replace
 	return map[string]string{
-		"clean":                clean,
-		"no last line ending":  strings.TrimSpace(clean),
-		"byte order mark":      byteOrderMark + clean,
-		"CRLF":                 strings.ReplaceAll(clean, "\n", "\r\n"),
-		"CR":                   strings.ReplaceAll(clean, "\n", "\r"),
-		"UTF-16LE":             encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), clean),
-		"UTF-16BE, unmarked":   encoded(t, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), clean),
-		"UTF-32":               encoded(t, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), clean),
-		"Windows-1252":         encoded(t, charmap.Windows1252, semicolons),
-		"gzip":                 packed(t, header+first) + packed(t, second),
-		"semicolons":           semicolons,
-		"sep line":             "sep=;\r\n" + semicolons,
-		"thousands points":     strings.Replace(semicolons, "1200,5", "1.200,50", 1),
-		"thousands spaces":     strings.Replace(semicolons, "1200,5", "1\u202f200,5", 1),
-		"thousands commas":     strings.Replace(clean, "1200.5", `"1,200.50"`, 1),
-		"tabs":                 strings.ReplaceAll(semicolons, ";", "\t"),
-		"bars":                 strings.ReplaceAll(semicolons, ";", " | "),
-		"title":                "Catalogue, spring\n\n" + clean,
-		"titles with commas":   "Catalogue, spring\nBerlin, 2025\nPrices, net\n" + semicolons,
-		"padded metadata":      "Catalogue,,,,\nExported:,2025-04-03,,,\nReport ID,17,,,\n,,,,\n" + clean,
-		"comments":             "# Exported today, by hand\n" + header + first + "# A remark\n" + second,
-		"empty rows":           "\n\n" + header + "\n" + first + ",,,,\n  \n" + second + "\n,,,\n",
-		"empty columns":        ",id,title,,price,code,new,\n,1,\"Café, noir\",,1200.5,007,true,\n,2,1941,,3,010,false,\n",
-		"trailing delimiters":  header + strings.ReplaceAll(first+second, "\n", ",\n"),
-		"ruler":                header + "---,---,---,---,---\n" + first + second,
-		"padding":              " id , title,price ,code,new\n 1 , \"Café, noir\" , 1200.5, 007 ,true \n2,\t1941,3\u00a0,010,false\n",
-		"all quoted":           `"id","title","price","code","new"` + "\n" + `"1","Café, noir","1200.5","007","true"` + "\n" + second,
-		"capitals":             "ID,Title,PRICE,Code,New\n1,\"Café, noir\",1.2005E+03,007,TRUE\n2,1941,3.0,010,False\n",
-		"concatenated":         byteOrderMark + header + first + byteOrderMark + header + second,
-		"NDJSON":               a + "\n" + b,
-		"NDJSON from Windows":  byteOrderMark + a + "\r\n\r\n" + b + "\r\n\r\n",
-		"NDJSON, Windows-1252": encoded(t, charmap.Windows1252, a+"\n"+b),
-		"array":                "[" + a + "," + b + "]",
-		"indented array":       "[\n" + pretty(a) + ",\n" + pretty(b) + ",\n]\n",
-		"appended arrays":      "[" + a + "]\n[" + b + "]\n",
-		"output of jq":         pretty(a) + "\n" + pretty(b) + "\n",
-		"wrapped":              `{"tags":["x"],"data":{"items":[` + a + "," + b + `],"next":"]"},"count":2}`,
+		"clean":               clean,
+		"no last line ending": strings.TrimSpace(clean),
+		"byte order mark":     byteOrderMark + clean,
+		"CRLF":                strings.ReplaceAll(clean, "\n", "\r\n"),
+		"CR":                  strings.ReplaceAll(clean, "\n", "\r"),
+		"UTF-16LE":            encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), clean),
+		"UTF-16BE":            encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), clean),
+		"UTF-32":              encoded(t, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), clean),
+		"gzip":                packed(t, header+first) + packed(t, second),
+		"semicolons":          semicolons,
+		"sep line":            "sep=;\r\n" + semicolons,
+		"thousands points":    strings.Replace(semicolons, "1200,5", "1.200,50", 1),
+		"thousands spaces":    strings.Replace(semicolons, "1200,5", "1\u202f200,5", 1),
+		"thousands commas":    strings.Replace(clean, "1200.5", `"1,200.50"`, 1),
+		"tabs":                strings.ReplaceAll(semicolons, ";", "\t"),
+		"bars":                strings.ReplaceAll(semicolons, ";", " | "),
+		"title":               "Catalogue, spring\n\n" + clean,
+		"titles with commas":  "Catalogue, spring\nBerlin, 2025\nPrices, net\n" + semicolons,
+		"padded metadata":     "Catalogue,,,,\nExported:,2025-04-03,,,\nReport ID,17,,,\n,,,,\n" + clean,
+		"comments":            "# Exported today, by hand\n" + header + first + "# A remark\n" + second,
+		"empty rows":          "\n\n" + header + "\n" + first + ",,,,\n  \n" + second + "\n,,,\n",
+		"empty columns":       ",id,title,,price,code,new,\n,1,\"Café, noir\",,1200.5,007,true,\n,2,1941,,3,010,false,\n",
+		"trailing delimiters": header + strings.ReplaceAll(first+second, "\n", ",\n"),
+		"ruler":               header + "---,---,---,---,---\n" + first + second,
+		"padding":             " id , title,price ,code,new\n 1 , \"Café, noir\" , 1200.5, 007 ,true \n2,\t1941,3\u00a0,010,false\n",
+		"all quoted":          `"id","title","price","code","new"` + "\n" + `"1","Café, noir","1200.5","007","true"` + "\n" + second,
+		"capitals":            "ID,Title,PRICE,Code,New\n1,\"Café, noir\",1.2005E+03,007,TRUE\n2,1941,3.0,010,False\n",
+		"concatenated":        byteOrderMark + header + first + byteOrderMark + header + second,
+		"NDJSON":              a + "\n" + b,
+		"NDJSON from Windows": byteOrderMark + a + "\r\n\r\n" + b + "\r\n\r\n",
+		"array":               "[" + a + "," + b + "]",
+		"indented array":      "[\n" + pretty(a) + ",\n" + pretty(b) + ",\n]\n",
+		"appended arrays":     "[" + a + "]\n[" + b + "]\n",
+		"output of jq":        pretty(a) + "\n" + pretty(b) + "\n",
+		"wrapped":             `{"tags":["x"],"data":{"items":[` + a + "," + b + `],"next":"]"},"count":2}`,
 	}
 }
 
@@ -189,27 +186,12 @@ func TestOpen_NamesWhatItCannotRead(t *testing.T) {
 		{name: "zip", file: "PK\x03\x04\x14\x00items.csv", want: rows("failed f: the file is a zip archive…")},
 		{name: "Parquet in gzip", file: packed(t, "PAR1\x15\x04"), want: rows("failed f: the file is a Parquet file…")},
 		{name: "a column named PAR1", file: "PAR1,id\na,1\n", want: rows(`par1="a" id=1`)},
-		{name: "binary", file: "\x00\x00\x00\x00\x02\x03abc", want: rows("failed f: the file is not text…")},
+		{name: "binary", file: "\x00\x00\x00\x00\x02\x03abc", want: rows("failed f: line 1: the file is not text…")},
 		{name: "cut gzip", file: whole[:len(whole)-6], want: rows("failed f: the file is cut off…")},
 		{name: "unknown column", file: "id\n1\n", opts: Options{Lists: rows("tags")}, want: rows(`failed f: --list: there is no column "tags" among ["id"]`)},
 		{name: "two types", file: "id\n1\n", opts: Options{Text: rows("id"), Numbers: rows("ID")}, want: rows(`failed f: --number: another flag…`)},
 		{name: "bad option", opts: Options{DateOrder: "dym"}, want: rows(`failed --date-order "dym" is unknown…`)},
 		{name: "bad delimiter", opts: Options{Delimiter: "::"}, want: rows(`failed --delimiter "::" must be…`)},
-	})
-}
-
-func TestReader_Encodings(t *testing.T) {
-	ascii := "id,title\n" + strings.Repeat("1,"+strings.Repeat("a", 1000)+"\n", windowSize/1000+1)
-	russian := encoded(t, charmap.Windows1251, "2,Привет\n")
-	checkEnds(t, []fileCase{
-		{name: "late Windows-1252", file: ascii + "2,Zo\xeb \x80\n", want: rows(`id=2 title="Zoë €"`)},
-		{name: "late UTF-8", file: ascii + "2,Zoë €\n", want: rows(`id=2 title="Zoë €"`)},
-		{name: "late Cyrillic", file: ascii + russian, want: rows("failed f: line 4197: …--encoding…")},
-		{name: "Cyrillic", file: "id,title\n" + russian, want: rows("failed f: …--encoding…")},
-		{name: "named", file: "id,title\n" + russian, opts: Options{Encoding: "CP1251"}, want: rows(`id=2 title="Привет"`)},
-		{name: "Windows-1252 that is valid UTF-8", file: "id,title\n1,\xe9\xe0 \xe8\n2,CAF\xc9\x92S\n", want: rows(`id=2 title="CAFÉ’S"`)},
-		{name: "a bad row in UTF-8", file: "id,title\n1,é\n2,\xe9\n3,ü\n", want: rows("refused line 3: the row is not valid UTF-8…", `id=3 title="ü"`)},
-		{name: "UTF-8 in Windows-1252", file: "id,title\n1,\xe9t\xe9\n2,é\n", want: rows(`id=1 title="été"`, "refused line 3: the row is UTF-8…")},
 	})
 }
 
@@ -241,7 +223,7 @@ func TestReader_ReportsAFailedRead(t *testing.T) {
 }
 
 func TestReader_KeepsLinesAndRawText(t *testing.T) {
-	r, err := Open(iotest.OneByteReader(strings.NewReader("Title\r\n\r\nid;T\r\n1;\"\xe9\r\nb\"\r\n\r\n2; c\r\n")), "f", Options{})
+	r, err := Open(iotest.OneByteReader(strings.NewReader("Title\r\n\r\nid;T\r\n1;\"\xe9\r\nb\"\r\n\r\n2; c\r\n")), "f", Options{Encoding: "windows-1252"})
 	if err != nil {
 		t.Fatal(err)
 	}

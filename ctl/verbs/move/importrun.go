@@ -437,7 +437,15 @@ func (r *importRun) withRemedy(err error) error {
 	if e, ok := errors.AsType[*importer.ColumnError](err); ok {
 		return kit.BadArgument(r.in.name + ": " + e.Detail)
 	}
+	if _, ok := errors.AsType[*tabular.EncodingError](err); ok {
+		return kit.BadArgument(err.Error())
+	}
 	if _, differs := errors.AsType[*load.DiffersError](err); differs {
+		// The earlier encoding is no remedy for a file that has been converted to Unicode since.
+		earlier, current := r.choices.Earlier["encoding"], r.file.Form().Encoding
+		if earlier != "" && earlier != current && !strings.HasPrefix(current, "utf") {
+			err = fmt.Errorf("%w; earlier files were read with --encoding %s", err, words.Quote(earlier))
+		}
 		return sourceDiffers(err)
 	}
 	e, ok := errors.AsType[*importer.HalfLifeError](err)

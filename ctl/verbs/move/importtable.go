@@ -127,7 +127,7 @@ func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 	flags.StringVar(&t.form.Delimiter, "delimiter", "", "the delimiter character, or tab (default: detected)")
 	flags.StringVar(&t.form.Quote, "quote", "", "the quoting style: double, single, or none to treat quotes as text (default: double)")
 	flags.StringVar(&t.form.Escape, "escape", "", `backslash if cells have escapes such as \" and \n, or none (default: none)`)
-	flags.StringVar(&t.form.Encoding, "encoding", "", "the character encoding, such as utf-16le, windows-1252, shift_jis or gbk (default: detected)")
+	flags.StringVar(&t.form.Encoding, "encoding", "", "the character encoding, such as windows-1252, windows-1250 or shift_jis, of a file without a byte order mark (default: utf-8)")
 	flags.StringVar(&t.form.Decimal, "decimal", "", `the decimal mark, "." or "," (default: detected)`)
 	flags.IntVar(&t.form.HeaderLine, "header-line", 0, "the line number of the header row (default: detected)")
 	flags.StringSliceVar(&t.form.Header, "header", nil, "comma-separated column names, for a file with no header row")
