@@ -82,8 +82,8 @@ type SearchRequest struct {
 // SearchAnswer is the body of GET and POST /search.
 type SearchAnswer struct {
 	Results []SearchItem `json:"results"`
-	// Matches is how many items contain every word but the small ones or, if there is none, those of the best item; null: not known,
-	// which happens only with a range on a sharded collection while a member lacks the capability finding. With a vector, it is the length of the list.
+	// Matches is how many items contain every word but the small ones or, if there is none, those of the best item.
+	// With a vector, it is the length of the list.
 	Matches *int `json:"matches"`
 	// Groups is the number of groups among the matches. It is only there with distinct.
 	Groups *int `json:"groups,omitempty"`

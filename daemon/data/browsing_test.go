@@ -3,7 +3,6 @@ package data
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -16,7 +15,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter/geo"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -365,24 +363,6 @@ func TestSnippet_IsVisibleText(t *testing.T) {
 		r.Snippets = []query.SnippetRequest{{Attribute: "body", Words: tc.words}}
 		if found := m.search(r); len(found.Results) != 1 || found.Results[0].Snippets["body"].Text != tc.want {
 			t.Errorf("%q in %q: %+v, want %q", tc.typed, tc.body, found.Results, tc.want)
-		}
-	}
-}
-
-func TestBrowsing_IsRefusedUntilAllMembersSupportIt(t *testing.T) {
-	t.Parallel()
-	m := newMarket(t, ident.Eager&^ident.CapBrowsing)
-	for _, r := range []listing{
-		{isFeed: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Distinct: "a"}}},
-		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Distinct: "a"}}},
-		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{FacetQuery: query.FacetQuery{Attribute: "a"}}}},
-		{SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Snippets: []query.SnippetRequest{{Attribute: "a", Words: 1}}}}},
-	} {
-		for _, r.Collection = range bothCollections {
-			_, _, _, err := m.read(r)
-			if _, isRefused := errors.AsType[*membership.CapabilityMissingError](err); !isRefused {
-				t.Errorf("%+v: %v", r, err)
-			}
 		}
 	}
 }

@@ -27,11 +27,6 @@ const (
 // errBuilding aborts an exact feed while a user panel is being built.
 var errBuilding = errors.New("the panel of users is being built")
 
-// mayBuild reports whether all parts will eventually have their panels. They will not if a shard is on an
-// older member. The read then succeeds anyway: it has considered all items, and clients must keep working
-// during an upgrade.
-func (p *partSet) mayBuild() bool { return p.shards == nil || !p.shards.former }
-
 // copiesBehindError wraps a *ShardUnavailableError for shards whose replicas appear healthy, and so may still
 // catch up to index.
 type copiesBehindError struct {
@@ -89,14 +84,10 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 		}
 
 		if changed, ok := errors.AsType[*settingsChangedError](err); ok {
-			switch {
-			case patience.lasts(changed) && sleepBefore(ctx, began, pause):
-				pause = min(2*pause, lastIndexPoll)
-			case how.partial && !how.onlyChecked:
-				how.onlyChecked = true
-			default:
+			if !patience.lasts(changed) || !sleepBefore(ctx, began, pause) {
 				return ref, missing, changed.error
 			}
+			pause = min(2*pause, lastIndexPoll)
 			continue
 		}
 

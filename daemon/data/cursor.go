@@ -22,7 +22,7 @@ import (
 // The hashes are sorted and their deltas are Rice-coded, so 999 of them take fewer than 4,000 characters.
 const (
 	skipCursorVersion  = 1
-	shownCursorVersion = 3 // needs ident.CapLasting, because any member may get the next request
+	shownCursorVersion = 3
 	cursorHeader       = 1 + 8
 	// maxPosition ensures that a position plus a limit fits in a 32-bit int.
 	maxPosition = math.MaxInt32 / 2

@@ -223,7 +223,7 @@ func (d *Data) written(res replica.Result) proxy.Written {
 	return out
 }
 
-// features is apply.Features through the cache of records, because each search and feed asks.
+// features is apply.Features through the cache of records, because many writes ask.
 func features(view *state.View) (ident.Capabilities, error) {
 	record, ok, err := columns.Get(view, entity.FeaturesKey())
 	if !ok {
@@ -345,8 +345,7 @@ type FeedRequest struct {
 
 	shown   query.Shown // the items of earlier pages
 	dropped int         // the number of first results that precede the page
-	// rules and noWords are as in a query.FeedRequest.
-	rules   query.Rules
+	// noWords is as in a query.FeedRequest.
 	noWords bool
 }
 
@@ -372,17 +371,8 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	if len(req.Sort) > 0 {
 		return d.sortedFeed(ctx, req)
 	}
-	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, partial: !req.Complete, current: req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	if len(req.Boosts) > 0 || req.Near != nil {
-		how.shardsNeed = capSteering
-	}
-	if req.Again {
-		how.needs = ident.CapRepeats
-	}
-	if req.Distinct != "" {
-		how.needs |= ident.CapBrowsing
-	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
 	out.Degraded = out.Degraded || len(missing) > 0 || ref.stale
@@ -460,9 +450,6 @@ func itemAnswer(it query.Details) api.ItemAnswer {
 }
 
 func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
-	if p.older != nil && (req.Filter.Extended() || len(req.Without) > 0) {
-		return p.older
-	}
 	circle, err := p.locate(req.Near)
 	if err != nil {
 		return err
@@ -488,7 +475,7 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if err != nil {
 		return err
 	}
-	if feed.Building && req.exact() && p.mayBuild() {
+	if feed.Building && req.exact() {
 		return errBuilding
 	}
 	out.Next = next

@@ -13,10 +13,10 @@ import (
 )
 
 // describedItems returns a replicated and a sharded collection with one item for each description.
-func describedItems(t *testing.T, features ident.Capabilities, language string, descriptions []string) *pair {
+func describedItems(t *testing.T, language string, descriptions []string) *pair {
 	x := newTwins(t, 3)
 	t.Cleanup(x.close)
-	x.entry(command.EncodeFeature(features))
+	x.entry(command.EncodeFeature(ident.Eager))
 
 	schema := entity.DefaultCollection().Schema
 	schema.Search = &entity.Search{Language: language}
@@ -36,15 +36,13 @@ func describedItems(t *testing.T, features ident.Capabilities, language string, 
 	return pairOf(x)
 }
 
-// A 0.6.0 member may hold a shard until ident.CapRanking is active, so all members keep its rules until then.
 func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	type results struct{ before, after int }
 	for _, tc := range []struct {
 		language     string
 		descriptions []string
-		want         map[string]results
+		want         map[string]int
 	}{
 		{
 			language: "english",
@@ -52,8 +50,8 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 				slices.Repeat([]string{"a blood pressure gauge"}, 101),
 				"like star wars", "<b>Star</b> Wars", "a star is in STAR\nWARS",
 				"a star on the wall", "water for a star", "add to your list", "un Café Crème"),
-			want: map[string]results{
-				"starwa": {5, 3}, "toy": {1, 0}, "cafecre": {1, 1}, "bloodpres": {101, 101}, "bloodga": {101, 0},
+			want: map[string]int{
+				"starwa": 3, "toy": 0, "cafecre": 1, "bloodpres": 101, "bloodga": 0,
 			},
 		},
 		{
@@ -61,8 +59,8 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			descriptions: slices.Concat(
 				slices.Repeat([]string{"like star wars", "a star on the wall"}, 150),
 				[]string{"a tea pot", "a tv stand", "see the matrix", "a can opener", "you can dim it", "candle"}),
-			want: map[string]results{
-				"starwa": {300, 150}, "teapo": {1, 1}, "tvst": {1, 1}, "thematr": {1, 1}, "canopen": {1, 1}, "cand": {2, 1},
+			want: map[string]int{
+				"starwa": 150, "teapo": 1, "tvst": 1, "thematr": 1, "canopen": 1, "cand": 1,
 			},
 		},
 		{
@@ -71,7 +69,7 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			descriptions: slices.Concat(
 				slices.Repeat([]string{"a five star cotton shirt, machine washable"}, 2500),
 				slices.Repeat([]string{"star wars poster"}, 150)),
-			want: map[string]results{"starwa": {400, 150}},
+			want: map[string]int{"starwa": 150},
 		},
 		{
 			// Beyond the limit on reads, the items that rank first are the ones checked.
@@ -79,7 +77,7 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			descriptions: slices.Concat(
 				slices.Repeat([]string{"a five star cotton shirt, machine washable"}, 5100),
 				slices.Repeat([]string{"star wars poster"}, 150)),
-			want: map[string]results{"starwa": {400, 150}},
+			want: map[string]int{"starwa": 150},
 		},
 		{
 			language: "english",
@@ -87,9 +85,9 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 				"this study", "compared with", "hear the bell", "une École Normale", "Caf&eacute; noir",
 				"new\nrain coat", "rain - coat", "rain on a train coat", "чайная ложка", "ложка чайная",
 			},
-			want: map[string]results{
-				"thisstu": {1, 1}, "comparedwi": {1, 1}, "hearth": {1, 0}, "ecolenor": {1, 1}, "cafenoi": {1, 1},
-				"raincoa": {3, 2}, "чайнаялож": {2, 1},
+			want: map[string]int{
+				"thisstu": 1, "comparedwi": 1, "hearth": 0, "ecolenor": 1, "cafenoi": 1,
+				"raincoa": 2, "чайнаялож": 1,
 			},
 		},
 		{
@@ -98,36 +96,35 @@ func TestSearch_ExpandsWordsAlikeInShards(t *testing.T) {
 			descriptions: slices.Concat(
 				slices.Repeat([]string{"crème et tarte brûlée", "площадь красная"}, 390),
 				slices.Repeat([]string{"crème brûlée", "красная площадь"}, 10)),
-			want: map[string]results{"cremebru": {400, 10}, "краснаяпло": {400, 10}},
+			want: map[string]int{"cremebru": 10, "краснаяпло": 10},
 		},
 		{
 			// A sample with a fixed stride would see only the posters.
 			language:     "english",
 			descriptions: slices.Repeat([]string{"star wars poster", "star on wall"}, 320),
-			want:         map[string]results{"starwa": {400, 320}},
+			want:         map[string]int{"starwa": 320},
 		},
 		{
 			// These are sampled. The results fill the page.
 			language:     "english",
 			descriptions: slices.Repeat([]string{"star wars poster"}, 2001),
-			want:         map[string]results{"starwa": {400, 400}, "starpo": {400, 0}, "starpost": {400, 0}},
+			want:         map[string]int{"starwa": 400, "starpo": 0, "starpost": 0},
 		},
 		{
 			language:     "turkish",
 			descriptions: []string{"telefon", "telefonlar", "cep telefonu", "ÇANTA", "çantalar", "masa", "masalar", "masal"},
-			want:         map[string]results{"telefonlar": {1, 3}, "telefon ": {2, 3}, "cantalar": {1, 2}, "masa ": {1, 2}},
+			want:         map[string]int{"telefonlar": 3, "telefon ": 3, "cantalar": 2, "masa ": 2},
 		},
 		{
 			language:     "hungarian",
 			descriptions: []string{"kabát", "kabátok", "ablak", "ablakok"},
-			want:         map[string]results{"kabát ": {1, 2}, "kabátok": {1, 2}, "ablak ": {1, 2}, "ablakok": {1, 2}},
+			want:         map[string]int{"kabát ": 2, "kabátok": 2, "ablak ": 2, "ablakok": 2},
 		},
 	} {
-		held := describedItems(t, ident.Eager&^ident.CapRanking, tc.language, tc.descriptions)
-		upgraded := describedItems(t, ident.Eager, tc.language, tc.descriptions)
+		p := describedItems(t, tc.language, tc.descriptions)
 		for text, want := range tc.want {
-			if got := (results{held.countAlike(t, text), upgraded.countAlike(t, text)}); got != want {
-				t.Errorf("%q has %+v results, want %+v", text, got, want)
+			if got := p.countAlike(t, text); got != want {
+				t.Errorf("%q has %d results, want %d", text, got, want)
 			}
 		}
 	}

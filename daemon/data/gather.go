@@ -103,12 +103,12 @@ func (g *gathering) unsettled() []ShardTop {
 func (g *gathering) receive(parts []ShardPart) []ShardTop {
 	for _, part := range parts {
 		best, ok := g.got[part.Shard]
-		usable := part.Failed == "" && part.answers(g.q) && !part.predates(&g.q) || part.Refused != nil
+		usable := part.Failed == "" || part.Refused != nil
 		better := !ok || !g.settled(part.Shard) && part.Applied > best.Applied
 		if usable && better {
 			g.got[part.Shard] = part
 		}
-		if !usable && (part.OtherSettings || part.Failed == "" && part.predates(&g.q)) {
+		if !usable && part.OtherSettings {
 			g.declined = withShard(g.declined, part.Shard)
 		}
 	}
@@ -151,7 +151,7 @@ func (s *Shards) ask(ctx context.Context, m membership.Member, q ShardQuery) (pa
 	if m.Name == s.data.name {
 		parts = s.Read(ctx, q)
 	} else {
-		parts, err = proxy.Ask[[]ShardPart](ctx, s.Remote, m.GRPCAddr, proxy.Post(s.data.opts.Member.Status().Cluster.String(), PathShards, q))
+		parts, err = proxy.Ask[[]ShardPart](ctx, s.Remote, m.GRPCAddr, proxy.Post(s.data.opts.Member.Status().Cluster.String(), PathShards, withSwitches(q)))
 	}
 
 	if err != nil {

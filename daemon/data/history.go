@@ -54,7 +54,7 @@ func historyPage(req HistoryRequest, all query.History, skip int, after string) 
 		}
 		shown := api.UserInteraction{Item: x.Item, Means: cmp.Or(x.Meaning.Name(), api.MeansInterest)}
 		shown.Count = x.Count
-		if x.Meaning == entity.Interest { // A shard on an earlier release reports no count.
+		if x.Meaning == entity.Interest { // An interest that was stored without its days has no count.
 			shown.Count = max(x.Count, 1)
 		}
 		if x.At != 0 {

@@ -103,7 +103,7 @@ type ListRequest struct {
 // exactly once. With IDs, only the last page can be short. It returns a *ShardUnavailableError if a shard
 // does not respond.
 func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
-	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, queued: len(req.IDs) == 0}
+	how := plan{collection: req.Collection, Read: req.Read, queued: len(req.IDs) == 0}
 	ref, _, err = d.readParts(ctx, how, func(p partSet) (err error) {
 		out, err = listItems(p.c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
 			return p.pages(req.Selection, keys, limit)

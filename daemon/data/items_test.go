@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// Members of an earlier version ignore the selection. The list is still complete, and each request reads a bounded part.
+// A page may contain unselected items, which here are most of them. The list is still complete, and each request reads a bounded part.
 func TestListItems_SelectsAmongUnselectedShards(t *testing.T) {
 	t.Parallel()
 	var shards [3][]change.Pair

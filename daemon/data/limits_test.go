@@ -22,16 +22,16 @@ func jsonBytes(t *testing.T, v any) int {
 	return len(b)
 }
 
-// The response of a member that holds all shards fits into the 8 MiB that an older member receives, also if it has a great many
+// The response of a member that holds all shards fits into 8 MiB, also if it has a great many
 // small items, as the scan for diversity asks for.
 func TestLimits_ShardPartsFit(t *testing.T) {
 	t.Parallel()
-	const olderLimit = 8 << 20
+	const responseLimit = 8 << 20
 	for _, attrs := range []int{2, 1000, api.MaxItemBytes} {
 		hit := query.Hit{Ranked: query.Ranked{ID: "an-item", Score: math.Pi, Version: 1e12, Created: 1e12, Attrs: make([]byte, attrs)}}
 		hits, _ := fit(slices.Repeat([]query.Hit{hit}, 50*api.MaxFeedLimit), 0, partBytes/shard.MaxCount, foundBytes)
-		if size := shard.MaxCount * jsonBytes(t, ShardPart{Found: &query.SearchResult{Hits: hits}}); size > olderLimit {
-			t.Errorf("the response with attributes of %d bytes has %d bytes, limit %d", attrs, size, olderLimit)
+		if size := shard.MaxCount * jsonBytes(t, ShardPart{Found: &query.SearchResult{Hits: hits}}); size > responseLimit {
+			t.Errorf("the response with attributes of %d bytes has %d bytes, limit %d", attrs, size, responseLimit)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 		return nil, noPlace(p.c.Name, near)
 	}
 
-	p.origin = originOf(near.Point, used, p.rules.OrdersPlaces)
+	p.origin = originOf(near.Point, used)
 	if near.Radius == nil {
 		return nil, nil
 	}
@@ -51,17 +51,13 @@ func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 }
 
 // originOf returns the origin at point for items whose locations are in places, in order of precedence.
-//
-// Unless all members support fallbacks, it merges the places into one, so an item's nearest location counts.
-// It then uses secondary places only if there are no others, to agree with members that do not detect them.
-func originOf(point geo.Point, places []filter.NamedPlace, supportsFallbacks bool) *filter.Origin {
+func originOf(point geo.Point, places []filter.NamedPlace) *filter.Origin {
 	origin := &filter.Origin{Point: point}
 	for i, named := range places {
-		switch {
-		case i > 0 && supportsFallbacks:
+		if i == 0 {
+			origin.Place = named.Place
+		} else {
 			origin.Fallbacks = append(origin.Fallbacks, named.Place)
-		case named.Secondary == places[0].Secondary:
-			origin.Place = append(origin.Place, named.Place...)
 		}
 	}
 	return origin

@@ -251,24 +251,17 @@ func TestNear_UsesEachItemsFirstPlace(t *testing.T) {
 		records = append(records, command.Item{ID: id, Attrs: []byte(attrs)})
 	}
 
-	for _, tc := range []struct {
-		features    ident.Capabilities
-		all, within string
-	}{
-		{ident.Eager, "[text invalid geojson capitals stray pair nowhere]", "[text invalid geojson]"},
-		{ident.Eager &^ ident.CapRanking, "[stray text invalid pair capitals geojson nowhere]", "[stray text invalid]"},
-	} {
-		m := newMarket(t, tc.features)
-		m.write(records...)
-		for radius, want := range map[*geo.Distance]string{nil: tc.all, new(geo.Metres(400_000)): tc.within} {
-			r := listing{}
-			r.Near = &Near{Radius: radius}
-			r.Sort = query.Sort{query.Closest}
-			r.Limit = 2
-			for _, r.Collection = range bothCollections {
-				if got, _ := m.pages(r, len(records)); fmt.Sprint(resultIDs(got)) != want {
-					t.Errorf("%s with %s: %v, want %s", r.Collection, tc.features, resultIDs(got), want)
-				}
+	const all, within = "[text invalid geojson capitals stray pair nowhere]", "[text invalid geojson]"
+	m := newMarket(t, ident.Eager)
+	m.write(records...)
+	for radius, want := range map[*geo.Distance]string{nil: all, new(geo.Metres(400_000)): within} {
+		r := listing{}
+		r.Near = &Near{Radius: radius}
+		r.Sort = query.Sort{query.Closest}
+		r.Limit = 2
+		for _, r.Collection = range bothCollections {
+			if got, _ := m.pages(r, len(records)); fmt.Sprint(resultIDs(got)) != want {
+				t.Errorf("%s: %v, want %s", r.Collection, resultIDs(got), want)
 			}
 		}
 	}
@@ -311,23 +304,5 @@ func TestNear_BreaksTiesBySort(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-func TestNear_RefusesTieBreakersWhileAShardMayMisreadThem(t *testing.T) {
-	t.Parallel()
-	m := newMarket(t, ident.Eager&^ident.CapRanking)
-	m.write(itemOf("a", map[string]any{"lat": 1, "lon": 2}))
-
-	r := listing{}
-	r.Near = &Near{}
-	r.Sort = query.Sort{query.Closest, {Attribute: "pay"}}
-	r.Collection = "whole"
-	if got, _ := m.whole(r); len(got) != 1 {
-		t.Errorf("the replicated collection returns %v", got)
-	}
-	r.Collection = "parts"
-	if _, _, _, err := m.read(r); err == nil || api.ProblemOf(err).Code != api.CodeCapabilityMissing {
-		t.Errorf("the sharded collection returns %v", err)
 	}
 }

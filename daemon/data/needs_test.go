@@ -216,9 +216,9 @@ func TestIgnored_NeedsEveryShardAndNoFurtherRound(t *testing.T) {
 	}
 
 	for name, edit := range map[string]func(*ShardPart){
-		"of an earlier release": func(p *ShardPart) { p.Survey = nil },
-		"that fails":            func(p *ShardPart) { *p = ShardPart{Shard: p.Shard, Failed: "down"} },
-		"that is behind":        func(p *ShardPart) { p.Applied = 1 },
+		"that has no survey": func(p *ShardPart) { p.Survey = nil },
+		"that fails":         func(p *ShardPart) { *p = ShardPart{Shard: p.Shard, Failed: "down"} },
+		"that is behind":     func(p *ShardPart) { p.Applied = 1 },
 	} {
 		m.entry.Shards.Remote = &editedHolder{pair: m.pair, edit: func(p *ShardPart) {
 			if p.Shard == 2 {

@@ -12,11 +12,10 @@ type hit struct {
 	tie tie
 }
 
-// tie orders hits with equal text scores by phrase proximity and then by age. The creation order within one
+// tie orders hits with equal text scores by age. The creation order within one
 // log entry is not comparable across shards, so ids break those ties. An import or copy creates items in id
 // order, regardless of entry boundaries.
 type tie struct {
-	words   uint8
 	created uint64
 	id      string
 	place   int // position in the shard's list
@@ -24,7 +23,6 @@ type tie struct {
 
 func (t tie) compare(other tie) int {
 	return cmp.Or(
-		cmp.Compare(other.words, t.words),
 		cmp.Compare(t.created, other.created),
 		cmp.Compare(t.id, other.id),
 		cmp.Compare(t.place, other.place),
@@ -35,7 +33,7 @@ func (t tie) compare(other tie) int {
 // age. The merge must preserve each shard's order, or results would depend on page boundaries, so h's
 // tie-breaker is clamped to sort after a tied predecessor.
 func appendHit(list []hit, h query.Hit) []hit {
-	t := tie{words: h.Order, created: h.Created, id: h.ID}
+	t := tie{created: h.Created, id: h.ID}
 	if len(list) > 0 {
 		last := list[len(list)-1]
 		tied := last.Score == h.Score && last.Factors.Compare(h.Factors) == 0 && leads(last.Hit) == leads(h)

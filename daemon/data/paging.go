@@ -50,7 +50,7 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 			return w, err
 		}
 	}
-	if p.lasting && w.from.counts == nil && w.from.mayRemember(page.Offset) {
+	if w.from.counts == nil && w.from.mayRemember(page.Offset) {
 		w.from.counts = make([]int, parts)
 	}
 	if w.shards != nil {
@@ -83,8 +83,8 @@ func (w *window) skipAfterMerging() {
 	w.shards.from = nil
 }
 
-// shown returns the items shown on earlier pages. If there are none it returns the zero value, which members
-// of every version accept.
+// shown returns the items shown on earlier pages. If there are none it returns the zero value, which shard
+// queries omit.
 func (w window) shown() query.Shown {
 	if w.from.shown.Len() == 0 {
 		return query.Shown{}
@@ -320,13 +320,7 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 		compare = byDistance(r.Sort[0].Origin, r.Sort[1:])
 	}
 	out := searchList(x, r, func(a, b hit) int {
-		// Falling back to the best items can mix full and partial matches, which are ordered by Words instead.
-		if a.Full != b.Full && !r.Rules.FallsBackToBest {
-			if a.Full {
-				return -1
-			}
-			return 1
-		}
+		// Falling back to the best items can mix full and partial matches, so the grade decides.
 		if a.Words != b.Words {
 			return b.Words - a.Words
 		}

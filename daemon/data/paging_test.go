@@ -62,23 +62,17 @@ func stock(x *twins, n int, random *rand.Rand) (all []product) {
 	return all
 }
 
-// sortedByScan returns the ids that a sorted search must find.
+// sortedByScan returns the ids that a sorted search must find, or none if no item has all its words.
 func sortedByScan(all []product, r query.SearchRequest, minYear int) (ids []string) {
 	words := strings.Fields(r.Text)
-	var full, some []product
+	var full []product
 	for _, p := range all {
 		if p.year < minYear || slices.Contains(r.Without, p.id) {
 			continue
 		}
-		switch lacking := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return strings.Contains(p.title, w) }); {
-		case len(lacking) == 0:
+		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(p.title, w) }) {
 			full = append(full, p)
-		case len(lacking) < len(words):
-			some = append(some, p)
 		}
-	}
-	if len(full) == 0 {
-		full = some
 	}
 	place := func(p product, k query.SortKey) int {
 		values := map[string][]int{"price": p.prices, "year": {p.year}, "": {int(p.created)}}[k.Attribute]
@@ -102,11 +96,10 @@ func sortedByScan(all []product, r query.SearchRequest, minYear int) (ids []stri
 	return ids
 }
 
-// checkPages compares the pages of a list, by cursor and from an offset, with the list as one page, which it returns. A full first
-// page of a diverse list always has a cursor.
-func checkPages(t *rapid.T, items int, diverse bool, read func(p Page, limit int) (ids []string, next string)) []string {
+// checkPages compares the pages of a list, by cursor and from an offset, with the list as one page, which it returns.
+func checkPages(t *rapid.T, items int, read func(p Page, limit int) (ids []string, next string)) []string {
 	whole, next := read(Page{}, items)
-	if (next != "") != (diverse && len(whole) == items) {
+	if next != "" {
 		t.Fatalf("the whole list of %d items has a cursor", len(whole))
 	}
 	p := Page{Offset: rapid.SampledFrom([]int{0, 0, 1, items / 2, items + 1}).Draw(t, "offset")}
@@ -117,9 +110,8 @@ func checkPages(t *rapid.T, items int, diverse bool, read func(p Page, limit int
 		if !slices.Equal(got, want[:min(limit, len(want))]) {
 			t.Fatalf("with %d of %d items left, the page is\n%v\nwant\n%v", len(want), len(whole), got, want[:min(limit, len(want))])
 		}
-		open := diverse && p.Offset == 0 && p.Next == "" && len(got) == limit
 		want = want[len(got):]
-		if (next == "") != (len(want) == 0 && !open) {
+		if (next == "") != (len(want) == 0) {
 			t.Fatalf("%d items are left, and the cursor is %q", len(want), next)
 		}
 		p = (Page{Next: next})
@@ -176,19 +168,12 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				}
 			}
 			feed := FeedRequest{Filter: r.Filter, Without: r.Without}
-			if r.Sort == nil && n < 100 {
-				switch rapid.IntRange(0, 3).Draw(t, "variant") {
-				case 1:
-					r.Vector, feed.Like = floats(1, 0, 1), []string{"p0"}
-				case 2:
-					r.Diversity = query.Diversity{Attribute: "year", Most: 3}
-					feed.Diversity = r.Diversity
-				}
+			if r.Sort == nil && n < 100 && rapid.IntRange(0, 3).Draw(t, "variant") == 1 {
+				r.Vector, feed.Like = floats(1, 0, 1), []string{"p0"}
 			}
-			// With the capability, the diversity holds for each page instead of the list, see TestPages_AreTheBestOfTheRest.
-			remembers := r.Diversity == query.Diversity{} && rapid.Bool().Draw(t, "remembers")
+			want := sortedByScan(all, r, minYear)
 			for _, sharded := range []bool{false, true} {
-				found := checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
+				found := checkPages(t, n, func(p Page, limit int) ([]string, string) {
 					r := r
 					var d *scatter
 					search := func(r query.SearchRequest) (query.SearchResult, error) { return querytest.Search(whole, r) }
@@ -199,21 +184,25 @@ func TestPages_AreTheWholeList(t *testing.T) {
 							return searchShards(d, r), nil
 						}
 					}
-					found, next, err := (&partSet{shards: d, lasting: remembers}).searchPage(p, r, search)
+					found, next, err := (&partSet{shards: d}).searchPage(p, r, search)
 					if err != nil {
 						t.Fatal(err)
 					}
 					return idsOfPage(t, itemsOf(found.Hits), r.Without), next
 				})
-				if want := sortedByScan(all, r, minYear); r.Sort != nil && !slices.Equal(found, want) {
+				// TestSearch_DescribesTheItemsWithTheWordsOfTheBest models a relaxed search. Here, shards must agree with it.
+				if isRelaxed := want == nil && len(strings.Fields(r.Text)) > 1; isRelaxed && !sharded {
+					want = found
+				}
+				if r.Sort != nil && !slices.Equal(found, want) {
 					t.Fatalf("sharded %v: the sorted list is\n%v\nwant\n%v", sharded, found, want)
 				}
-				checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
+				checkPages(t, n, func(p Page, limit int) ([]string, string) {
 					req := feed
 					req.Page, req.Limit = p, limit
-					from := partSet{c: *x.schemas(whole)["whole"], view: whole, lasting: remembers}
+					from := partSet{c: *x.schemas(whole)["whole"], view: whole}
 					if sharded {
-						from = partSet{c: c, shards: over(), lasting: remembers}
+						from = partSet{c: c, shards: over()}
 					}
 					ranking, next, err := from.feedPage(req)
 					if err != nil {

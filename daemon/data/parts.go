@@ -11,8 +11,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -23,17 +21,12 @@ import (
 type plan struct {
 	collection string
 	Read
-	filter     filter.Filter      // the request's filter
-	waiting    outbox.Pending     // pending ack=local writes to include; see Data.waiting
-	needs      ident.Capabilities // required for any collection
-	shardsNeed ident.Capabilities // required if the collection is sharded
-	partial    bool               // the result may omit shards and unindexed items
-	current    bool               // a shard without an up-to-date replica counts as missing
-	awaited    uint64             // with current: the index that a replica must reach; 0 means this member's applied index
-	queued     bool               // charge the read to its request's budget; see Data.inTurn
+	waiting outbox.Pending // pending ack=local writes to include; see Data.waiting
+	partial bool           // the result may omit shards and unindexed items
+	current bool           // a shard without an up-to-date replica counts as missing
+	awaited uint64         // with current: the index that a replica must reach; 0 means this member's applied index
+	queued  bool           // charge the read to its request's budget; see Data.inTurn
 
-	// onlyChecked leaves out the shards whose settings could not be confirmed; see ShardQuery.onlyChecked.
-	onlyChecked bool
 }
 
 // partSet represents the stores that hold a collection's items during one read. A replicated collection has a
@@ -43,10 +36,6 @@ type partSet struct {
 	c     entity.Collection
 	now   int64 // log time, in Unix milliseconds
 	scope Scope
-	// lasting is set if the log uses ident.CapLasting, so all members support its cursors and shard queries.
-	lasting bool
-	// rules holds the search and feed behaviour that all members support.
-	rules query.Rules
 	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
 	ignored []string
 	// needs holds the request's needs. See expect.
@@ -61,53 +50,23 @@ type partSet struct {
 	pending query.Pending
 
 	shards *scatter // nil if the collection is replicated
-	// older is the error for queries that need ident.CapFinding while a member without it may hold a shard,
-	// because that member would misinterpret them. It is nil otherwise, and always for a replicated
-	// collection.
-	older error
 }
 
 // readParts waits for the state that how requires, looks up the collection, and calls run with its parts. It
-// returns the shards that did not respond. Its errors include *query.NoCollectionError and
-// *membership.CapabilityMissingError.
+// returns the shards that did not respond. Its errors include *query.NoCollectionError.
 func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error) (ref Reflected, missing []api.UnavailableShard, err error) {
 	var p partSet
 	if how.Scope != nil {
 		p.scope = *how.Scope
 	}
 	var placement shard.Placement
-	if how.filter.HasGroups() || p.scope.Items.HasGroups() {
-		// Any member may get the next request, and earlier releases misread some filter groups as attribute
-		// names.
-		how.needs |= ident.CapGroups
-	}
 	open := func(view *state.View, now int64) (err error) {
-		if how.needs != 0 {
-			if err := d.checkFeatures(view, how.needs); err != nil {
-				return err
-			}
-		}
-		used, err := features(view)
-		if err != nil {
-			return err
-		}
 		p.now = now
-		p.lasting = used.Has(ident.CapLasting)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
 		}
-		p.rules = query.RulesOf(used, p.c.Sharded)
 		if p.c.Sharded { // Query the shards later, so that no view is held across network calls.
-			p.older = d.checkFeatures(view, ident.CapFinding)
-			if _, missing := errors.AsType[*membership.CapabilityMissingError](p.older); p.older != nil && !missing {
-				return p.older
-			}
-			if how.shardsNeed != 0 {
-				if err := d.checkFeatures(view, how.shardsNeed); err != nil {
-					return err
-				}
-			}
 			placement, err = apply.Placement(view)
 			return err
 		}
@@ -135,11 +94,10 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	p.shards = d.Shards.over(ctx, placement, common)
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
 	p.shards.common.Shows = p.scope.Attributes
-	p.shards.common.onlyChecked = how.onlyChecked
 
 	err = run(p)
-	if err == nil {
-		err = p.shards.confirmSettings(ctx, &p.c, ref.AppliedIndex, how.current)
+	if err == nil && how.current {
+		err = p.shards.confirmSettings()
 	}
 	if absent, ok := errors.AsType[*query.NoItemError](err); ok && p.shards.stale() { // The replica may not have the item yet.
 		err = &ShardUnavailableError{Shards: d.Shards.unavailable(placement, []int{p.shards.shardOf(absent.ID)})}
@@ -181,7 +139,6 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 // feed returns a feed's top items. The first skip items may lack their documents, since the caller discards
 // them.
 func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
-	req.rules = p.rules
 	req.noWords = p.scope.hidesTexts(&p.c)
 
 	x := p.shards
@@ -191,7 +148,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 			Personal: !req.ByScore, Unseen: !req.Seen, Again: req.Again, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
 			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
-			Distinct: req.Distinct, Boosts: req.Boosts, Rules: req.rules, NoWords: req.noWords, Positions: req.positions(),
+			Distinct: req.Distinct, Boosts: req.Boosts, NoWords: req.noWords, Positions: req.positions(),
 		})
 	}
 	out, err := feedShards(x, p.c, req)
@@ -212,9 +169,7 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 		}
 	}
 	r.Filter, r.Scope = slices.Concat(p.scope.Items, r.Filter), p.scope.ofIndex()
-	if p.rules.SortsByKind {
-		r.Sort = r.Sort.In(&p.c)
-	}
+	r.Sort = r.Sort.In(&p.c)
 	r.Personal = r.Personal && r.User != "" && r.Limit > 0
 	if p.shards == nil {
 		r.Now = p.now

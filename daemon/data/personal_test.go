@@ -200,8 +200,6 @@ func TestFeedShards_WithoutAPanel(t *testing.T) {
 	}{
 		"it is built":                     {overlap: query.Overlap{Building: true}},
 		"it is built, and the read waits": {overlap: query.Overlap{Building: true}, request: FeedRequest{Read: Read{MinIndex: 1}}, waits: true},
-		"an earlier version":              {request: FeedRequest{Read: Read{MinIndex: 1}}},
-		"an earlier version, complete":    {request: FeedRequest{Complete: true}},
 	} {
 		s := newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart {
 			got := readAll(t, parts, c, q)

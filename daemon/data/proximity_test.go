@@ -17,11 +17,11 @@ import (
 )
 
 // jobBoard returns collections with more matches than the order of the words can raise. Few items have "part time", and many "full time".
-func jobBoard(t *testing.T, shards int, features ident.Capabilities) *pair {
+func jobBoard(t *testing.T, shards int) *pair {
 	const posts = 300
 	x := newTwins(t, shards)
 	t.Cleanup(x.close)
-	x.entry(command.EncodeFeature(features))
+	x.entry(command.EncodeFeature(ident.Eager))
 	x.write(func(c string) command.Record {
 		return command.Collection{Name: c, Schema: entity.DefaultCollection().Schema, Sharded: c == "parts"}
 	})
@@ -83,7 +83,7 @@ func TestSearch_RaisesPhrasesAlikeInShardsAndOnAnyPage(t *testing.T) {
 	const results = 130
 	byScore := query.Sort{{Attribute: "open"}, {Attribute: api.SortByScore, Descending: true}}
 	for _, shards := range []int{2, 5} {
-		p := jobBoard(t, shards, ident.Eager)
+		p := jobBoard(t, shards)
 		for _, r := range []query.SearchRequest{
 			{Text: "part time"}, {Text: "full time"}, {Text: "part time team"}, {Text: "zebra part time"}, {Text: "on time"},
 			{Text: "week en"}, {Text: "night shifts week en", Sort: query.Sort{{Attribute: "open"}}}, {Text: "part time", Sort: byScore},
@@ -104,17 +104,14 @@ func TestSearch_RaisesPhrasesAlikeInShardsAndOnAnyPage(t *testing.T) {
 	}
 }
 
-// A member of release 0.5.0 may serve the next page or hold a shard until the capability is active, so no member raises an item before.
-func TestSearch_RaisesPhrasesOnceAllMembersDo(t *testing.T) {
+func TestSearch_RaisesPhrases(t *testing.T) {
 	t.Parallel()
-	for features, raises := range map[ident.Capabilities]bool{ident.Eager: true, ident.Eager &^ ident.CapAnalyses: false} {
-		p := jobBoard(t, 2, features)
-		for _, collection := range []string{"whole", "parts"} {
-			first := p.search(t, query.SearchRequest{Collection: collection, Text: "part time", Limit: 3}).Results
-			lacksPhrase := func(item api.SearchItem) bool { return !strings.Contains(string(item.Attrs), "part time") }
-			if got := !slices.ContainsFunc(first, lacksPhrase); got != raises {
-				t.Errorf("%s with the capabilities %v: the first results have the phrase: %t, want %t", collection, features, got, raises)
-			}
+	p := jobBoard(t, 2)
+	for _, collection := range []string{"whole", "parts"} {
+		first := p.search(t, query.SearchRequest{Collection: collection, Text: "part time", Limit: 3}).Results
+		lacksPhrase := func(item api.SearchItem) bool { return !strings.Contains(string(item.Attrs), "part time") }
+		if len(first) != 3 || slices.ContainsFunc(first, lacksPhrase) {
+			t.Errorf("%s: the first results are %v, want three with the phrase", collection, first)
 		}
 	}
 }

@@ -33,63 +33,11 @@ func (p *pair) search(t rapid.TB, r query.SearchRequest) api.SearchAnswer {
 	return out
 }
 
-func drawStock(t *rapid.T) (*pair, []product) { return drawStockWith(t, ident.Eager) }
-
-func drawStockWith(t *rapid.T, features ident.Capabilities) (*pair, []product) {
+func drawStock(t *rapid.T) (*pair, []product) {
 	x := newTwins(t, rapid.IntRange(1, 3).Draw(t, "shards"))
 	t.Cleanup(x.close)
-	x.entry(command.EncodeFeature(features))
+	x.entry(command.EncodeFeature(ident.Eager))
 	return pairOf(x), stock(x, rapid.SampledFrom([]int{6, 15, 30}).Draw(t, "items"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)))
-}
-
-// withMostWords returns the products that have the most of the words, and how many those are.
-func withMostWords(all []product, words []string) (best []product, most int) {
-	for _, p := range all {
-		n := len(slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.Contains(p.title, w) }))
-		if n > most {
-			best, most = nil, n
-		}
-		if n == most && n > 0 {
-			best = append(best, p)
-		}
-	}
-	return best, most
-}
-
-// Members of earlier releases choose the matches so, and may hold shards until the capability is active.
-func TestSearch_DescribesTheItemsWithTheMostWordsInShardsOfEarlierReleases(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
-		p, all := drawStockWith(t, ident.Eager&^(ident.CapTitles|ident.CapProse))
-		for range 5 {
-			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
-			minYear := rapid.SampledFrom([]int{0, 2002, 2003}).Draw(t, "year")
-			_, unfiltered := withMostWords(all, words)
-			best, most := withMostWords(slices.DeleteFunc(slices.Clone(all), func(p product) bool { return p.year < minYear }), words)
-			slices.SortFunc(best, func(a, b product) int { return cmp.Or(a.year-b.year, cmp.Compare(a.id, b.id)) })
-
-			var sorted, dropped []string
-			matches, years := 0, map[string]int{}
-			for _, x := range best {
-				sorted = append(sorted, x.id)
-				if most == unfiltered { // Otherwise the filter would raise the count.
-					matches++
-					years[fmt.Sprint(x.year)]++
-				}
-			}
-			for _, w := range words {
-				if slices.ContainsFunc(best, func(x product) bool { return !strings.Contains(x.title, w) }) {
-					dropped = append(dropped, w)
-				}
-			}
-
-			r := query.SearchRequest{Text: strings.Join(words, " "), Limit: 100, Facets: []string{"year"}}
-			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
-			r.Collection = "parts"
-			p.checkDescription(t, r, description{matches, sorted, dropped, years})
-		}
-	})
 }
 
 // description is what a response should say about its matches.
@@ -112,7 +60,7 @@ func (p *pair) checkDescription(t *rapid.T, r query.SearchRequest, want descript
 		if !counted || !slices.Equal(got.DroppedWords, want.dropped) || r.Sort != nil && !slices.Equal(ids, want.sorted) {
 			t.Fatalf("%s by %v: %d and %d matches %v, facet %v, dropped %q\nwant %+v", r.Collection, r.Sort, *got.Matches, got.PartialMatches, ids, got.Facets, got.DroppedWords, want)
 		}
-		if r.Rules.WeighsShardWords && slices.ContainsFunc(ids[:want.matches], func(id string) bool { return !slices.Contains(want.sorted, id) }) {
+		if slices.ContainsFunc(ids[:want.matches], func(id string) bool { return !slices.Contains(want.sorted, id) }) {
 			t.Fatalf("%s by %v: the results %v do not begin with the matches %v", r.Collection, r.Sort, ids, want.sorted)
 		}
 	}
@@ -143,15 +91,25 @@ func withWordsOfTheBest(some, all []product, words []string, scores map[string]i
 	})
 }
 
-// unrefined returns the explained hits for a text, to whose scores the order of the words has added nothing.
-func (p *pair) unrefined(t *rapid.T, typed string) []query.Hit {
+// textScores returns the sum of each item's scores for words. It searches each word beside one that no item has, so that
+// neither phrase proximity nor a whole title adds anything.
+func (p *pair) textScores(t *rapid.T, words []string) map[string]int {
 	whole, _, done := p.x.views()
 	defer done()
-	found, err := querytest.Search(whole, query.SearchRequest{Collection: "whole", Text: typed, Limit: 100, Explain: true})
-	if err != nil {
-		t.Fatal(err)
+
+	scores := map[string]int{}
+	for _, word := range words {
+		found, err := querytest.Search(whole, query.SearchRequest{Collection: "whole", Text: word + " zzz", Limit: 100, Explain: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, h := range found.Hits {
+			for _, w := range h.Explanation.Words {
+				scores[h.ID] += int(math.Round(w.Score * text.ScoreUnit))
+			}
+		}
 	}
-	return found.Hits
+	return scores
 }
 
 func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
@@ -161,12 +119,7 @@ func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
 		p, all := drawStock(t)
 		for range 5 {
 			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
-			scores := map[string]int{}
-			for _, h := range p.unrefined(t, strings.Join(words, " ")) {
-				for _, w := range h.Explanation.Words {
-					scores[h.ID] += int(math.Round(w.Score * text.ScoreUnit))
-				}
-			}
+			scores := p.textScores(t, words)
 
 			minYear := rapid.SampledFrom([]int{0, 2002, 2003}).Draw(t, "year")
 			selected := slices.DeleteFunc(slices.Clone(all), func(p product) bool { return p.year < minYear })
@@ -190,7 +143,7 @@ func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
 				}
 			}
 
-			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}, Rules: query.Rules{WeighsShardWords: true}}
+			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}}
 			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
 			for _, r.Collection = range []string{"whole", "parts"} {
 				p.checkDescription(t, r, want)

@@ -3,7 +3,6 @@ package data
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -15,7 +14,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
@@ -103,13 +101,6 @@ func TestRepeats_StartAtOneWithTheCapability(t *testing.T) {
 	again := func(c string) listing {
 		return listing{isFeed: true, again: true, seen: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Collection: c, User: "u", Limit: 5}}}
 	}
-	for _, c := range bothCollections {
-		_, _, _, err := m.read(again(c))
-		if _, isRefused := errors.AsType[*membership.CapabilityMissingError](err); !isRefused {
-			t.Errorf("order=again in %s without the capability: %v", c, err)
-		}
-	}
-
 	m.x.entry(command.EncodeFeature(ident.CapRepeats))
 	m.write(viewOf("u", "p", minutesPerDay))
 	for _, c := range bothCollections {

@@ -31,7 +31,6 @@ type scatter struct {
 	behind  map[int]uint64 // how many items of each shard are not indexed yet
 	refused *api.Problem   // what is wrong with the request
 	failed  error          // why the budget of the request permits no further round
-	former  bool           // a shard has responded that runs a version without panels of users
 	from    []int          // how many items of each shard's list precede the page; nil: none
 
 	agreement agreement
@@ -52,12 +51,10 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
 		q.CollectionID = common.CollectionID
 		q.Version = common.Version
-		q.created = common.created
 
 		// The caller sets these on x after over has returned.
 		q.Scope = x.common.Scope
 		q.Shows = x.common.Shows
-		q.onlyChecked = x.common.onlyChecked
 
 		if x.stale() {
 			q.Hope = x.applied // The result is behind already, and a wait in each round would exceed the deadline.
@@ -72,7 +69,9 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 		for number, part := range got {
 			servedBy[number] = part.holder
 			size += part.bytes()
-			x.agreement.note(&q, &part)
+			if part.OtherSettings {
+				x.agreement.differing = withShard(x.agreement.differing, number)
+			}
 		}
 		if err := cmp.Or(context.Cause(ctx), budget.Of(ctx).Hold(ctx, size)); err != nil {
 			x.failed = err
@@ -293,8 +292,7 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 // of all shards. The best items by text and by vector are merged last. It finds what a replicated collection with the items of
 // the responding shards finds.
 func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
-	r.Switches = query.SwitchesOf(r.Rules)
-	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole, Weighted: r.Weighted, Refined: r.Refined, Precise: r.Precise})
+	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole})
 	if x.checkIndexed() != nil { // The read will wait, and search again.
 		return query.SearchResult{}
 	}
@@ -471,11 +469,8 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 			all.Truncated.Add(s.Truncated...)
 			all.Groups.Add(s.Groups)
 		} else {
-			all.Partial += max(s.Matches, 0) + s.Partial
+			all.Partial += s.Matches + s.Partial
 		}
-	}
-	if slices.ContainsFunc(shards, func(s query.SearchResult) bool { return s.Matches < 0 }) {
-		all.Matches = -1
 	}
 	for i := range all.Corrections {
 		all.Corrections[i].Distinct()

@@ -250,7 +250,6 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			r := query.SearchRequest{
 				Collection: "whole", Now: noon, Text: words("text", 3), Explain: rapid.Bool().Draw(t, "explain"),
 				Limit: rapid.SampledFrom([]int{0, 1, 3, 100}).Draw(t, "limit"), User: rapid.SampledFrom([]string{"", "u"}).Draw(t, "user"),
-				Rules: query.Switches{Stepwise: rapid.Bool().Draw(t, "stepwise"), Weighted: true, Refined: rapid.IntRange(0, 3).Draw(t, "refined") < 3}.DecodeRules(),
 			}
 			if typo := rapid.SampledFrom([]string{"", "", "godfahter", "alein", "hea", "zzz", "runni", "darknight", "?", "heat wa", "god m", "darkni"}).Draw(t, "typo"); typo != "" {
 				r.Text = strings.TrimSpace(r.Text + " " + typo)
@@ -299,7 +298,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 // shown returns what users see of a result.
 func shown(t *rapid.T, r query.SearchResult) string {
 	for i := range r.Hits {
-		r.Hits[i].Created, r.Hits[i].Full, r.Hits[i].Leads, r.Hits[i].Order = 0, false, false, 0
+		r.Hits[i].Created, r.Hits[i].Full, r.Hits[i].Leads = 0, false, false
 	}
 	for i := range r.Corrections {
 		r.Corrections[i].Since = nil

@@ -49,8 +49,7 @@ func againShards(x *scatter, req FeedRequest) query.Ranking {
 	return out
 }
 
-// hasInteractions reports whether c's shards store user histories, which implies that all members support
-// ShardQuery.Overlap.
+// hasInteractions reports whether c's shards store user histories.
 func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0 && !c.NoInteractions }
 
 // findNeighbours runs package recommend's steps on all shards, and returns the request that ranks their items
@@ -67,8 +66,7 @@ func findNeighbours(x *scatter, req FeedRequest) (_ *query.FeedRequest, building
 				parts = append(parts, got[number].Overlap)
 			}
 		}
-		if i := slices.IndexFunc(parts, func(o *query.Overlap) bool { return o.Liked == nil }); i >= 0 {
-			x.former = !parts[i].Building
+		if slices.ContainsFunc(parts, func(o *query.Overlap) bool { return o.Liked == nil }) {
 			return nil, true
 		}
 		common.Add(parts)
@@ -88,8 +86,6 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 		return query.Ranking{Building: building}
 	}
 
-	r.Rules = req.rules
-	r.FeedSwitches = query.FeedSwitchesOf(req.rules)
 	out := recommendMixed(x, *r, req)
 	if out.Voted == nil || *out.Voted >= query.EnoughVoted {
 		return out
@@ -212,11 +208,7 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen}
 	r.Common = &common
 	r.Boosts = req.Boosts
-	if req.rules.PrefersTitles {
-		words = query.Telling(words, len(req.Like), common.Stats)
-	} else {
-		words = query.Rarest(words, common.Stats)
-	}
+	words = query.Telling(words, len(req.Like), common.Stats)
 	var byUsers *query.FeedRequest
 	var building bool
 	if interactions {

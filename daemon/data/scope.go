@@ -45,7 +45,7 @@ func (p *partSet) inScope(ids []string) (map[string]bool, error) {
 	if p.shards != nil {
 		p.shards.from = nil // The page cursor does not apply to this lookup.
 	}
-	found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Attribute: filter.ID, Values: ids}}, Limit: len(ids), Rules: p.rules})
+	found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Attribute: filter.ID, Values: ids}}, Limit: len(ids)})
 	have := map[string]bool{}
 	for _, h := range found.Hits {
 		have[h.ID] = true

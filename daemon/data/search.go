@@ -2,14 +2,11 @@ package data
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -38,41 +35,16 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 }
 
 func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAnswer, ref Reflected, err error) {
-	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, partial: !req.Complete, current: req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	if req.Sort.Trending() {
-		how.needs = ident.CapFinding // before that, rows keep no recent signals
-	}
-	if req.Distinct != "" || req.FacetQuery != (query.FacetQuery{}) || len(req.Snippets) > 0 {
-		how.needs |= ident.CapBrowsing
-	}
-	if req.AllWords || len(req.Bounds) > 0 {
-		how.shardsNeed = ident.CapCatalog // an older member would ignore them
-	}
-	if req.Sort.HasScore() {
-		how.shardsNeed |= ident.CapLasting
-	}
-	if slices.ContainsFunc(req.Sort, func(k query.SortKey) bool { return k.Literal }) {
-		how.shardsNeed |= ident.CapGroups
-	}
-	if req.Steers() || req.Near != nil {
-		how.shardsNeed |= capSteering
-	}
-	if req.Sort.Closest() && len(req.Sort) > 1 {
-		how.shardsNeed |= ident.CapRanking
-	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}
 		r := req.SearchRequest
 		if err := p.steer(&r, req.Near, req.Read); err != nil {
 			return err
 		}
-		r.Rules = p.rules
 		r.CountsGroups = r.Distinct != "" && !req.isFeed
-		literal, err := parseText(&r, p.older)
-		if err != nil {
-			return err
-		}
+		r.SetInput(r.Text) // Only the coordinator parses the syntax, so shards cannot interpret it differently.
 		search := p.search
 		if req.Selectable {
 			search = selectable(search)
@@ -82,13 +54,13 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if err != nil {
 			return err
 		}
-		if found.Building && req.Read.isExact(req.Complete) && p.mayBuild() {
+		if found.Building && req.Read.isExact(req.Complete) {
 			return errBuilding
 		}
 		out.Next = next
-		out.Degraded = literal || found.Building
+		out.Degraded = found.Building
 		out.Ignored = append(p.ignored, req.ignored(&p.c, found.Hits)...)
-		out.DroppedWords = found.Relaxed.Words(&p.c, r.Input(&p.c))
+		out.DroppedWords = found.Relaxed.Words(&p.c, r.Input())
 		if req.isFeed && found.Whole {
 			found.Unindexed = 0
 		}
@@ -96,15 +68,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if req.Explain {
 			explainFactors(out.Results, found.Hits, r.Boosts)
 		}
-		if p.view == nil {
-			return nil
-		}
-		// Without the capability there is no index, so the result lacks every item.
-		err = d.checkFeatures(p.view, ident.CapSearch)
-		if _, missing := errors.AsType[*membership.CapabilityMissingError](err); missing && !req.Complete {
-			out.Degraded, err = true, nil
-		}
-		return err
+		return nil
 	})
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
 	out.Degraded = out.Degraded || len(missing) > 0 || ref.stale
@@ -181,9 +145,8 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 		}
 	}
 	out.PartialMatches, out.Bounds, out.Truncated = found.Partial, found.Bounds, found.Truncated
-	if out.Exhausted = found.Exhausted; found.Matches >= 0 {
-		out.Matches = &found.Matches
-	}
+	out.Exhausted = found.Exhausted
+	out.Matches = &found.Matches
 	for _, c := range found.Corrections {
 		if out.Corrections == nil {
 			out.Corrections = map[string][]string{}

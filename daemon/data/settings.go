@@ -1,7 +1,6 @@
 package data
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -27,11 +26,8 @@ var (
 	errHiddenWords     = errors.New("this member's settings or index may search attributes that the token may not see")
 )
 
-// The reasons of a ShardUnavailableError. A list of shards follows each.
-const (
-	reasonOtherSettings = "a recent change to the collection has not reached both this member and"
-	reasonUnconfirmed   = "this member cannot confirm the collection's settings with the leader, which it must do to read an earlier release's"
-)
+// reasonOtherSettings is a reason of a ShardUnavailableError. A list of shards follows it.
+const reasonOtherSettings = "a recent change to the collection has not reached both this member and"
 
 func sameReason(shards map[int]bool, reason string) map[int]string {
 	reasons := map[int]string{}
@@ -49,15 +45,12 @@ func (q *ShardQuery) readsWords() bool {
 	return hasText || searchesWords || resemblesWords || len(q.Terms) > 0 || len(q.Traits) > 0
 }
 
-// mayLeakWords reports whether other settings than the coordinator's could make q reveal a hidden attribute.
-func (q *ShardQuery) mayLeakWords() bool { return q.Scope.SomeAttributes && q.readsWords() }
-
-// checkSettings returns an error if a holder must not serve q. own is the holder's record of the collection, indexed is
-// the shard replica's, and applied is the replica's log index. differs reports that q can be served, but that its
-// words are interpreted under other settings than the coordinator's.
-func checkSettings(q *ShardQuery, own, indexed *entity.Collection, applied uint64) (differs bool, err error) {
-	if q.CollectionID == 0 {
-		return false, checkUnversioned(q, own, indexed, applied)
+// checkSettings returns an error if a holder must not serve q. own is the holder's record of the collection, and indexed is
+// the shard replica's. differs reports that q can be served, but that its words are interpreted under other settings
+// than the coordinator's.
+func checkSettings(q *ShardQuery, own, indexed *entity.Collection) (differs bool, err error) {
+	if isSnapshot := q.Range != nil && q.CollectionID == 0; isSnapshot {
+		return false, nil
 	}
 
 	// A replica that still has the predecessor is merely behind. Keys contain the id, so it returns no items.
@@ -78,20 +71,6 @@ func checkSettings(q *ShardQuery, own, indexed *entity.Collection, applied uint6
 	return own.Version != q.Version || indexed.Version != q.Version, nil
 }
 
-// checkUnversioned is checkSettings for a coordinator that runs 0.7.0 or earlier, which does not say what the token may
-// see. It has checked the settings as of the index q.Hope, so those must be the ones in use here.
-func checkUnversioned(q *ShardQuery, own, indexed *entity.Collection, applied uint64) error {
-	if !q.mayLeakWords() {
-		return nil
-	}
-
-	unchangedSinceHope := own.Version <= q.Hope && q.Hope <= applied
-	if !unchangedSinceHope || indexed.Version != own.Version {
-		return errHiddenWords
-	}
-	return nil
-}
-
 // indexedWith returns the record of own's name that a shard replica has stored along with its index. A replica without
 // one has none of the collection's items, so own is returned instead.
 func indexedWith(replica *state.View, own *entity.Collection) (*entity.Collection, error) {
@@ -102,35 +81,10 @@ func indexedWith(replica *state.View, own *entity.Collection) (*entity.Collectio
 	return &indexed, err
 }
 
-// predates reports whether p comes from a holder that does not check settings, and from a replica that is too old for
-// q. Such a replica may have the collection's predecessor, or words of an attribute that is no longer searched.
-func (p *ShardPart) predates(q *ShardQuery) bool {
-	if p.Checked {
-		return false
-	}
-	return p.Applied < q.created || q.mayLeakWords() && (q.onlyChecked || p.Applied < q.Version)
-}
-
 // agreement records, over all rounds of a read, how far the shards' settings are known to be the coordinator's.
 type agreement struct {
 	differing map[int]bool // shards that have used other settings
 	declined  map[int]bool // shards of which a replica was unusable because of its settings
-
-	// The remaining fields describe the parts of holders that run 0.7.0 or earlier, and so check nothing.
-	unchecked    map[int]bool
-	newest       uint64 // the highest index that one of those parts reflects
-	mayLeakWords bool
-}
-
-func (a *agreement) note(q *ShardQuery, part *ShardPart) {
-	switch {
-	case part.OtherSettings:
-		a.differing = withShard(a.differing, part.Shard)
-	case !part.Checked && q.CollectionID != 0:
-		a.unchecked = withShard(a.unchecked, part.Shard)
-		a.newest = max(a.newest, part.Applied)
-		a.mayLeakWords = a.mayLeakWords || q.mayLeakWords()
-	}
 }
 
 func withShard(shards map[int]bool, number int) map[int]bool {
@@ -146,52 +100,21 @@ func withShard(shards map[int]bool, number int) map[int]bool {
 type settingsChangedError struct {
 	error
 	version uint64
-	// isCutOff is set if the leader did not respond, so that repeating the read is unlikely to help.
-	isCutOff bool
 }
 
 func (e *settingsChangedError) Unwrap() error { return e.error }
 
-// confirmSettings returns a *settingsChangedError if the result of s must not be used. applied is the index at which
-// the coordinator has read c. complete is set if the result must reflect a single version of the collection.
-func (s *scatter) confirmSettings(ctx context.Context, c *entity.Collection, applied uint64, complete bool) error {
-	unavailable := func(shards map[int]bool, reason string) error {
-		described := s.owner.unavailable(s.placement, slices.Sorted(maps.Keys(shards)))
-		cause := &ShardUnavailableError{Shards: described, reasons: sameReason(shards, reason)}
-		return &settingsChangedError{error: cause, version: c.Version, isCutOff: reason == reasonUnconfirmed}
-	}
-
-	a := &s.agreement
-	if complete && len(a.differing) > 0 {
-		return unavailable(a.differing, reasonOtherSettings)
-	}
-
-	mayHaveSuccessor := complete && a.newest > applied
-	if !a.mayLeakWords && !mayHaveSuccessor {
+// confirmSettings returns a *settingsChangedError if a shard has used other settings than the coordinator. A complete
+// read must reflect a single version of the collection, so it cannot use such a result.
+func (s *scatter) confirmSettings() error {
+	differing := s.agreement.differing
+	if len(differing) == 0 {
 		return nil
 	}
 
-	// The holders have responded before this linearizable read begins, so they cannot have seen a change that it misses.
-	ctx, cancel := context.WithTimeout(ctx, s.owner.deadline(s.placement))
-	defer cancel()
-	latest, err := s.owner.data.latestCollection(ctx, c.Name)
-	_, isDeleted := errors.AsType[*query.NoCollectionError](err)
-	switch {
-	case err != nil && !isDeleted:
-		return unavailable(a.unchecked, reasonUnconfirmed)
-	case latest.ID != c.ID || a.mayLeakWords && latest.Version != c.Version:
-		return unavailable(a.unchecked, reasonOtherSettings)
-	}
-	return nil
-}
-
-// latestCollection returns the record of a collection as of a linearizable read.
-func (d *Data) latestCollection(ctx context.Context, name string) (c entity.Collection, err error) {
-	_, err = d.read(ctx, Read{Linearizable: true}, func(view *state.View, _ int64) error {
-		c, err = query.Collection(view, name)
-		return err
-	})
-	return c, err
+	shards := s.owner.unavailable(s.placement, slices.Sorted(maps.Keys(differing)))
+	cause := &ShardUnavailableError{Shards: shards, reasons: sameReason(differing, reasonOtherSettings)}
+	return &settingsChangedError{error: cause, version: s.common.Version}
 }
 
 // settingsPatience decides how long a read is repeated after a *settingsChangedError.
@@ -207,5 +130,5 @@ func (p *settingsPatience) lasts(e *settingsChangedError) bool {
 		p.version = e.version
 		p.since = time.Now()
 	}
-	return !e.isCutOff && time.Since(p.since) < settingsWait
+	return time.Since(p.since) < settingsWait
 }

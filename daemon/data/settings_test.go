@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
 )
@@ -31,7 +32,8 @@ func TestCheckSettings(t *testing.T) {
 	scoped := ShardQuery{CollectionID: 2, Version: 20, Words: new("lamp"), Scope: token, Shows: []string{"title"}}
 	idsOnly := ShardQuery{CollectionID: 2, Version: 20, Words: new("lamp"), Scope: token}
 	listing := ShardQuery{CollectionID: 2, Version: 20, Search: &query.SearchRequest{}, Scope: token, Shows: []string{"title"}}
-	released := ShardQuery{Hope: 25, Words: new("lamp"), Scope: token}
+	unnamed := ShardQuery{Words: new("lamp"), Scope: token}
+	snapshot := ShardQuery{Range: &change.Range{}}
 
 	for name, tc := range map[string]struct {
 		q            ShardQuery
@@ -52,18 +54,13 @@ func TestCheckSettings(t *testing.T) {
 		"the holder has the predecessor":       {q: plain, own: predecessor, indexed: predecessor, err: errOtherCollection},
 		"only the replica has the successor":   {q: plain, own: current, indexed: successor, err: errOtherCollection},
 		"only the replica has the predecessor": {q: scoped, own: current, indexed: predecessor},
-		"0.7.0 has seen the settings":          {q: released, own: current, indexed: current},
-		"0.7.0 has missed a change":            {q: released, own: widened, indexed: widened, err: errHiddenWords},
-		"0.7.0 meets an outdated index":        {q: released, own: current, indexed: formerlyWide, err: errHiddenWords},
+		"a query without the id":               {q: unnamed, own: current, indexed: current, err: errOtherCollection},
+		"a snapshot, whose keys have the id":   {q: snapshot, own: current, indexed: current},
 	} {
-		differs, err := checkSettings(&tc.q, &tc.own, &tc.indexed, 40)
+		differs, err := checkSettings(&tc.q, &tc.own, &tc.indexed)
 		if differs != tc.differs || !errors.Is(err, tc.err) {
 			t.Errorf("%s: got %t, %v; want %t, %v", name, differs, err, tc.differs, tc.err)
 		}
-	}
-
-	if _, err := checkSettings(&released, &current, &current, released.Hope-1); !errors.Is(err, errHiddenWords) {
-		t.Errorf("a replica that is behind a coordinator of 0.7.0: %v", err)
 	}
 }
 
@@ -85,32 +82,6 @@ func TestShardQuery_ReadsWords(t *testing.T) {
 	} {
 		if got := tc.q.readsWords(); got != tc.want {
 			t.Errorf("%s: got %t, want %t", name, got, tc.want)
-		}
-	}
-}
-
-func TestShardPart_OfAnEarlierReleaseMustReflectTheSettings(t *testing.T) {
-	t.Parallel()
-	plain := ShardQuery{CollectionID: 2, created: 10, Version: 20, Words: new("lamp")}
-	scoped := plain
-	scoped.Scope.SomeAttributes = true
-	unconfirmed := scoped
-	unconfirmed.onlyChecked = true
-
-	for name, tc := range map[string]struct {
-		q    ShardQuery
-		part ShardPart
-		want bool
-	}{
-		"before the creation":              {plain, ShardPart{Applied: 9}, true},
-		"before the change":                {plain, ShardPart{Applied: 19}, false},
-		"before the change, with a token":  {scoped, ShardPart{Applied: 19}, true},
-		"after the change, with a token":   {scoped, ShardPart{Applied: 20}, false},
-		"the leader has not confirmed it":  {unconfirmed, ShardPart{Applied: 20}, true},
-		"a holder that has checked itself": {scoped, ShardPart{Applied: 9, Checked: true}, false},
-	} {
-		if got := tc.part.predates(&tc.q); got != tc.want {
-			t.Errorf("%s: predates is %t, want %t", name, got, tc.want)
 		}
 	}
 }

@@ -38,7 +38,7 @@ const (
 
 	// shardsReady is how long the first sharded collection waits for copies of all shards.
 	shardsReady = 3 * time.Second
-	// partBytes bounds the items in the response of a member. They grow by a third in JSON, and an older member receives 8 MiB.
+	// partBytes bounds the items in the response of a member. They grow by a third in JSON.
 	partBytes = 4 << 20
 	// hitBytes is about what an item takes in that response beside its id, its attributes and its explanation.
 	hitBytes = 256
@@ -112,7 +112,8 @@ func (e *ShardUnavailableError) Problem() *api.Problem {
 }
 
 // ShardQuery is what one member reads of the shards that another one holds: one of the fields from Item on. Members exchange
-// it and ShardPart as JSON: the names of their fields, and of those within, never change. The fixtures in testdata hold them.
+// it and ShardPart as JSON: the names of their fields, and of those within, must stay compatible with the previous release.
+// The fixtures in testdata hold them.
 type ShardQuery struct {
 	Collection string     `json:"collection"`
 	Least      uint64     `json:"least"` // index that the copies must reflect
@@ -123,15 +124,11 @@ type ShardQuery struct {
 	Scope query.Scope `json:"scope,omitzero"`
 
 	// CollectionID and Version identify the coordinator's collection and settings; see checkSettings. They are 0 in the
-	// queries of 0.7.0 and earlier, and in those for a snapshot's Range, whose keys contain the id.
+	// queries for a snapshot's Range, whose keys contain the id.
 	CollectionID entity.CollectionID `json:"collection_id,omitempty"`
 	Version      uint64              `json:"version,omitempty"`
 	// Shows lists the attributes that the token may see, if Scope.SomeAttributes is set.
 	Shows []string `json:"shows,omitempty"`
-
-	// Only the coordinator needs these.
-	created     uint64 // entity.Collection.Created
-	onlyChecked bool   // a holder that does not check settings must not serve a read that may leak words
 
 	Item   string               `json:"item,omitempty"`
 	Feed   *query.FeedRequest   `json:"feed,omitempty"`
@@ -140,11 +137,8 @@ type ShardQuery struct {
 	Traits []string             `json:"traits,omitempty"` // items that others are to be like
 	Search *query.SearchRequest `json:"search,omitempty"`
 
-	// Whole, Weighted, Refined and Precise belong to Words, and are as in a query.SearchRequest and its Switches.
-	Whole    string `json:"whole,omitempty"`
-	Weighted bool   `json:"weighted,omitempty"`
-	Refined  bool   `json:"refined,omitempty"`
-	Precise  bool   `json:"precise,omitempty"`
+	// Whole belongs to Words, and is as in a query.SearchRequest.
+	Whole string `json:"whole,omitempty"`
 
 	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
 
@@ -152,7 +146,7 @@ type ShardQuery struct {
 	Size   bool `json:"size,omitempty"`   // asks for the disk space of the collection
 
 	Range *change.Range `json:"range,omitempty"` // of keys, for the snapshot of a change feed
-	// Select lets a shard skip pairs of Range, which has items. An older member ignores it, so the caller must select, too.
+	// Select lets a shard skip pairs of Range, which has items. The caller must select too; see Selection.read.
 	Select *Selection `json:"select,omitempty"`
 
 	History *query.HistoryRequest `json:"history,omitempty"`
@@ -160,7 +154,7 @@ type ShardQuery struct {
 	Places   filter.Place           `json:"places,omitempty"`   // spellings, of which the shard returns those that its items use
 	Resemble *query.ResembleRequest `json:"resemble,omitempty"` // a step towards the items that resemble the interests of a user
 
-	// Needs belongs to Feed and Search, and asks for a survey besides. An older member ignores it.
+	// Needs belongs to Feed and Search, and asks for a survey besides.
 	Needs []query.Need `json:"needs,omitempty"`
 }
 
@@ -182,15 +176,9 @@ type ShardPart struct {
 	Failed  string       `json:"failed,omitempty"`  // why it was not read; empty: it was
 	Refused *api.Problem `json:"refused,omitempty"` // what is wrong with the request
 	Applied uint64       `json:"applied"`           // index that it reflects
-	Scoped  bool         `json:"scoped,omitempty"`  // the query had a Scope, which an older member ignores
 
-	// Checked confirms that the holder has applied checkSettings, which 0.7.0 and earlier do not. OtherSettings
-	// reports a difference, which is also why the part has failed if it has.
-	Checked       bool `json:"checked,omitempty"`
+	// OtherSettings reports that the holder's settings differ from the coordinator's. If the part has failed, that is why.
 	OtherSettings bool `json:"other_settings,omitempty"`
-
-	// Steered confirms ShardQuery.steers. This version relies on capSteering instead, but earlier members refuse a part without it.
-	Steered bool `json:"steered,omitempty"`
 
 	// Cut says that there are other items, although these are less than asked for: the response would have been too large.
 	Cut bool `json:"cut,omitempty"`
@@ -209,15 +197,9 @@ type ShardPart struct {
 	Resemble   *query.ResemblePart `json:"resemble,omitempty"`
 	Survey     *query.Survey       `json:"survey,omitempty"` // absent: the shard may meet any need
 
-	holder ident.MemberID // that returned the part; the receiver sets it
-}
+	confirmations
 
-// answers reports whether p has what q asks for: an older binary may not know that.
-func (p *ShardPart) answers(q ShardQuery) bool {
-	return (q.Feed == nil || p.Feed != nil) && (q.Words == nil && q.Terms == nil || p.Statistics != nil) &&
-		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil) &&
-		(q.Range == nil || p.Page != nil) && (!q.Latest || p.Latest != nil) && (q.History == nil || p.History != nil) &&
-		(q.Places == nil || p.Spellings != nil) && (q.Resemble == nil || p.Resemble != nil) && p.Scoped != q.Scope.IsZero()
+	holder ident.MemberID // that returned the part; the receiver sets it
 }
 
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
@@ -262,7 +244,6 @@ func (s *Shards) query(c entity.Collection, read Read, ref Reflected) ShardQuery
 	q := ShardQuery{Collection: c.Name, Least: max(read.MinIndex, ref.fresh), Hope: ref.AppliedIndex, Now: s.data.opts.LogTime().UnixMilli()}
 	q.CollectionID = c.ID
 	q.Version = c.Version
-	q.created = c.Created
 
 	if read.Linearizable {
 		q.Least = ref.AppliedIndex
@@ -403,13 +384,14 @@ func (s *Shards) read(view *state.View, q ShardQuery, top ShardTop) (out ShardPa
 	if err != nil {
 		return out, err
 	}
-	differs, err := checkSettings(&q, &c, indexed, view.Position().Applied.Index)
+	differs, err := checkSettings(&q, &c, indexed)
 	if err != nil {
 		return out, err
 	}
 
 	out, err = readShard(view, c, q, top, partBytes/len(q.Tops))
-	out.Checked, out.OtherSettings = true, differs
+	out.OtherSettings = differs
+	out.confirmations = confirmationsFor(&q)
 	return out, err
 }
 
@@ -483,11 +465,10 @@ func pointerTo[T any](result T, err error) (*T, error) { return &result, err }
 
 // readShard reads what q asks for in a view of one shard. The items have at most room bytes.
 func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop, room int) (out ShardPart, err error) {
-	out.Applied, out.Scoped, out.Steered = view.Position().Applied.Index, !q.Scope.IsZero(), q.steers()
+	out.Applied = view.Position().Applied.Index
 	switch {
 	case q.Feed != nil:
 		r := *q.Feed
-		r.Rules = r.DecodeRules()
 		r.Limit, r.Skip, r.Scope = top.Skip+top.Limit, top.Skip, q.Scope
 		out.Feed, err = pointerTo(query.FeedOf(view, c, r))
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
@@ -499,7 +480,6 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Page, err = pointerTo(change.ReadPage(view, *q.Range, top.Limit, room/4)) // JSON is larger
 	case q.Overlap != nil:
 		r := *q.Overlap
-		r.Rules = r.DecodeRules()
 		r.Scope = q.Scope
 		out.Overlap, err = pointerTo(query.OverlapOf(view, c, r))
 	case q.Places != nil:
@@ -511,16 +491,13 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Latest:
 		out.Latest, err = pointerTo(query.LatestOf(view, c))
 	case q.Words != nil:
-		switches := query.Switches{Weighted: q.Weighted, Refined: q.Refined, Precise: q.Precise}
-		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Rules: switches.DecodeRules()}
-		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, r.Input(&c)))
+		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, query.Input{Text: *q.Words, Whole: q.Whole}))
 	case q.Terms != nil:
 		out.Statistics, err = pointerTo(query.CountsOf(view, c, q.Scope, q.Terms))
 	case q.Traits != nil:
 		out.Traits, err = pointerTo(query.TraitsOf(view, c, q.Scope, q.Traits))
 	case q.Search != nil:
 		r := *q.Search
-		r.Rules = r.DecodeRules()
 		r.Limit, r.Skip, r.Scope = top.Skip+top.Limit, top.Skip, q.Scope
 		out.Found, err = pointerTo(query.SearchOf(view, c, r))
 		out.Found.Hits, out.Cut = fit(out.Found.Hits, top.Skip, room, foundBytes)

@@ -16,9 +16,9 @@ import (
 )
 
 // shardMessages maps the fixtures of each message of a shard read to its type. A fixture is a message as a release encodes
-// it, with every field set. Fixtures never change: a new field gets a new file.
+// it, with every field set. A new field gets a new file, and a field may go once the previous release ignores it.
 var shardMessages = map[string]reflect.Type{
-	"testdata/shard-query-*.json": reflect.TypeFor[ShardQuery](),
+	"testdata/shard-query-*.json": reflect.TypeFor[switchedQuery](),
 	"testdata/shard-part-*.json":  reflect.TypeFor[ShardPart](),
 }
 

@@ -89,7 +89,7 @@ func (s *scatter) bytes() *uint64 {
 	if tops := s.responding(s.all(0)); len(tops) > 0 {
 		for _, part := range s.read(ShardQuery{Size: true, Tops: tops}) {
 			if part.Bytes == nil {
-				return nil // The member runs an older release.
+				return nil // The holder has refused the query.
 			}
 			sum += *part.Bytes
 		}

@@ -6,18 +6,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 )
-
-// capSteering is the capability that boosting, geo search and personalized search require in a sharded
-// collection. A shard on an earlier release would ignore them.
-const capSteering = ident.CapAnalyses
-
-// steers reports whether q requires capSteering.
-func (q *ShardQuery) steers() bool {
-	return q.Places != nil || q.Search != nil && q.Search.Steers() || q.Feed != nil && q.Feed.Steers()
-}
 
 // hasScore reports whether sorting by keys depends on scores.
 func hasScore(keys query.Sort) bool { return len(keys) == 0 || keys.HasScore() || keys.Trending() }
@@ -53,14 +43,14 @@ func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (bu
 		return false
 	}
 
-	asFeed := FeedRequest{User: r.User, Seen: true, Complete: r.ExactPanel, Read: Read{MinIndex: r.PanelIndex}, rules: r.Rules}
+	asFeed := FeedRequest{User: r.User, Seen: true, Complete: r.ExactPanel, Read: Read{MinIndex: r.PanelIndex}}
 	found, building := findNeighbours(x, asFeed)
 	if found == nil {
 		return building
 	}
 
 	hasNeighbours := found.Common.Liked.Len()+found.Common.Disliked.Len() > 0
-	hasInterests := r.Rules.BoostsInterests && len(found.Common.Liked.Weights) > 0
+	hasInterests := len(found.Common.Liked.Weights) > 0
 	if hasNeighbours || hasInterests {
 		r.Personal, r.ExactPanel = true, found.Exact
 		r.Neighbours, r.Shards = found.Common, found.Shards

@@ -416,31 +416,25 @@ func TestPersonalSearch_KeepsAnExactTitleFirst(t *testing.T) {
 	}
 }
 
-// Until all shards know the new factors, each must use those of the earlier release.
-func TestPersonalSearch_KeepsItsFactorsDuringAnUpgrade(t *testing.T) {
+func TestPersonalSearch_HasFactorsForExactMatchesVotesAndInterests(t *testing.T) {
 	t.Parallel()
-	for features, want := range map[ident.Capabilities]string{
-		ident.Eager:                     "map[exact:14 liked:2.2 own:3]",
-		ident.Eager &^ ident.CapRepeats: "map[exact:6.5 liked:6.5 own:3]",
-		ident.Eager &^ ident.CapRepeats &^ ident.CapRanking: "map[exact:5 liked:5 own:1]",
-	} {
-		m := newMarket(t, features)
-		for id, title := range map[string]string{"exact": "Lamp", "liked": "Camping Lamp", "own": "Desk Lamp"} {
-			m.write(itemOf(id, map[string]any{"title": title}))
-		}
-		m.write(viewOf("ada", "own", 1), viewOf("bob", "own", 2), viewOf("bob", "liked", 3))
+	const want = "map[exact:14 liked:2.2 own:3]"
+	m := newMarket(t, ident.Eager)
+	for id, title := range map[string]string{"exact": "Lamp", "liked": "Camping Lamp", "own": "Desk Lamp"} {
+		m.write(itemOf(id, map[string]any{"title": title}))
+	}
+	m.write(viewOf("ada", "own", 1), viewOf("bob", "own", 2), viewOf("bob", "liked", 3))
 
-		for _, collection := range bothCollections {
-			r := listing{}
-			r.Collection, r.User, r.Text, r.Personal = collection, "ada", "Lamp", true
-			results, _ := m.whole(r)
-			factors := map[string]float64{}
-			for _, x := range results {
-				factors[x.id] = x.factor
-			}
-			if fmt.Sprint(factors) != want {
-				t.Errorf("%s with %s: the factors are %v, want %s", collection, features, factors, want)
-			}
+	for _, collection := range bothCollections {
+		r := listing{}
+		r.Collection, r.User, r.Text, r.Personal = collection, "ada", "Lamp", true
+		results, _ := m.whole(r)
+		factors := map[string]float64{}
+		for _, x := range results {
+			factors[x.id] = x.factor
+		}
+		if fmt.Sprint(factors) != want {
+			t.Errorf("%s: the factors are %v, want %s", collection, factors, want)
 		}
 	}
 }
@@ -460,22 +454,20 @@ func TestPersonalSearch_BoostsTheUsersOwnInterests(t *testing.T) {
 	records = append(records, itemOf("favourite", map[string]any{"about": "a very tall oak desk light"}), viewOf("ada", "favourite", 9))
 	records = append(records, viewOf("ada", "lamp0", 2), dislike)
 
-	for features, factor := range map[ident.Capabilities]float64{ident.Eager: olderInterestFactor, ident.Eager &^ ident.CapRanking: 1} {
-		m := newMarket(t, features)
-		m.write(records...)
-		for _, collection := range bothCollections {
-			r := listing{}
-			r.Collection, r.User, r.Text = collection, "ada", "light"
-			plain, _ := m.whole(r)
+	m := newMarket(t, ident.Eager)
+	m.write(records...)
+	for _, collection := range bothCollections {
+		r := listing{}
+		r.Collection, r.User, r.Text = collection, "ada", "light"
+		plain, _ := m.whole(r)
 
-			r.Personal, r.Limit = true, 3
-			m.checkSteered(r, plain, func(id string) float64 {
-				if id == "favourite" {
-					return factor
-				}
-				return 1
-			})
-		}
+		r.Personal, r.Limit = true, 3
+		m.checkSteered(r, plain, func(id string) float64 {
+			if id == "favourite" {
+				return olderInterestFactor
+			}
+			return 1
+		})
 	}
 }
 
@@ -517,19 +509,15 @@ func TestPersonalSearch_WeighsVotesByTheShareOfFreshInterests(t *testing.T) {
 	t.Parallel()
 	const week = 7 * 24 * 60
 	for _, tc := range []struct {
-		features   ident.Capabilities
 		minutesAgo []int // of ada's interests
 		want       float64
 	}{
-		{ident.UpTo070 & ident.Eager, []int{1, 2}, 6.5},
-		{ident.UpTo070 & ident.Eager, []int{1, week}, 5.25},
-		{ident.UpTo070 & ident.Eager, []int{week, week + 1}, 4},
 		// One neighbour with two shared items keeps a third of the vote.
-		{ident.Eager, []int{1, 2}, 1 + 6.0/3},
-		{ident.Eager, []int{1, week}, 1 + 4.5/3},
-		{ident.Eager, []int{week, week + 1}, 1 + 3.0/3},
+		{[]int{1, 2}, 1 + 6.0/3},
+		{[]int{1, week}, 1 + 4.5/3},
+		{[]int{week, week + 1}, 1 + 3.0/3},
 	} {
-		m := newMarket(t, tc.features)
+		m := newMarket(t, ident.Eager)
 		m.write(itemOf("liked", map[string]any{"title": "Camping Lamp"}), viewOf("bob", "liked", 0))
 		for i, minutesAgo := range tc.minutesAgo {
 			id := fmt.Sprint("tent", i)
@@ -543,49 +531,5 @@ func TestPersonalSearch_WeighsVotesByTheShareOfFreshInterests(t *testing.T) {
 				t.Errorf("%s, interests from %v minutes ago: %+v, want the factor %g", collection, tc.minutesAgo, got, tc.want)
 			}
 		}
-	}
-}
-
-// During an upgrade, a shard would ignore the new fields. A replicated collection needs no other member.
-func TestSteering_IsRefusedWhileAShardMayIgnoreIt(t *testing.T) {
-	t.Parallel()
-	m := newMarket(t, ident.Eager&^capSteering&^ident.CapProse)
-	m.write(itemOf("a", map[string]any{"lat": 1, "lon": 2, "title": "oak lamp"}), viewOf("ada", "a", 1))
-
-	boosts := []query.Boost{{Filter: m.filter("lat:1"), Factor: 2}}
-	for name, r := range map[string]listing{
-		"boosted search":  {SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Text: "oak lamp", Boosts: boosts}}},
-		"boosted feed":    {isFeed: true, SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Boosts: boosts}}},
-		"personal search": {SearchRequest: SearchRequest{SearchRequest: query.SearchRequest{Text: "lamp", User: "ada", Personal: true}}},
-		"search nearby":   {SearchRequest: SearchRequest{Near: &Near{}}},
-		"feed nearby":     {isFeed: true, SearchRequest: SearchRequest{Near: &Near{}}},
-	} {
-		r.Collection, r.Limit = "whole", 1
-		if page, _, _, err := m.read(r); err != nil || len(page) != 1 {
-			t.Errorf("a replicated %s: %v, %v", name, page, err)
-		}
-		r.Collection = "parts"
-		if _, _, _, err := m.read(r); err == nil || api.ProblemOf(err).Code != api.CodeCapabilityMissing {
-			t.Errorf("a sharded %s: %v", name, err)
-		}
-	}
-}
-
-func TestSteering_IsConfirmedByShardsWithoutBeingRequired(t *testing.T) {
-	t.Parallel()
-	m := newMarket(t, ident.Eager)
-	m.write(itemOf("a", map[string]any{"lat": 1, "lon": 2}))
-	m.entry.Shards.Remote = &editedHolder{pair: m.pair, edit: func(p *ShardPart) {
-		if !p.Steered {
-			t.Errorf("an earlier member would refuse the part %+v", p)
-		}
-		p.Steered = false
-	}}
-
-	r := listing{isFeed: true}
-	r.Collection, r.Near = "parts", &Near{}
-	r.Boosts = []query.Boost{{Filter: m.filter("lat:1"), Factor: 2}}
-	if page, _ := m.whole(r); len(page) != 1 || page[0].factor != 2 {
-		t.Errorf("the feed is %+v", page)
 	}
 }

@@ -165,7 +165,7 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 				return searchShards(d, r), nil
 			}
 		}
-		found, next, err := (&partSet{shards: d, lasting: true}).searchPage(p, r, search)
+		found, next, err := (&partSet{shards: d}).searchPage(p, r, search)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -194,7 +194,7 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 		if got, _ := read(sharded, Page{}, limit); !slices.EqualFunc(got, hits[:min(limit, len(hits))], same) {
 			t.Fatalf("sharded %v: the first %d are %+v, want %+v", sharded, limit, got, hits[:min(limit, len(hits))])
 		}
-		got := checkPages(t, len(all), false, func(p Page, limit int) ([]string, string) {
+		got := checkPages(t, len(all), func(p Page, limit int) ([]string, string) {
 			page, next := read(sharded, p, limit)
 			return idsOfPage(t, itemsOf(page), r.Without), next
 		})

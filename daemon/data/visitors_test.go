@@ -26,8 +26,8 @@ func professionOf(id string) string {
 }
 
 // newJobBoard has advertisements in which each company repeats its own rare words. Jobs for electricians are the popular ones.
-func newJobBoard(t *testing.T, features ident.Capabilities) *market {
-	m, rng := newMarket(t, features), rand.New(rand.NewPCG(9, 10))
+func newJobBoard(t *testing.T) *market {
+	m, rng := newMarket(t, ident.Eager), rand.New(rand.NewPCG(9, 10))
 	var records []command.Record
 	for n := range jobs {
 		var words []string
@@ -57,7 +57,7 @@ func feedOf(collection, user string, limit int) listing {
 func TestFeed_OfAFirstVisitorResemblesTheirInterests(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	m := newJobBoard(t, ident.Eager)
+	m := newJobBoard(t)
 	m.write(viewOf("ada", "job0", 2), viewOf("ada", "job1", 1), viewOf("bob", "job0", 9), viewOf("bob", "job5", 8))
 
 	for _, collection := range bothCollections {
@@ -93,33 +93,33 @@ func TestFeed_OfAFirstVisitorResemblesTheirInterests(t *testing.T) {
 	}
 }
 
-func TestFeed_ThatItsNeighboursFillIsAsWithoutResemblance(t *testing.T) {
+func TestFeed_ThatItsNeighboursFillHasNoResemblingItems(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	present, former := newJobBoard(t, ident.Eager), newJobBoard(t, ident.Eager&^ident.CapAnalyses)
+	m := newJobBoard(t)
 	records := []command.Record{viewOf("ada", "job1", 1), viewOf("bob", "job1", 2), viewOf("eve", "job2", 1)}
+	voted := map[string]bool{}
 	for n := range query.EnoughVoted {
+		voted[jobID(8*n+3)] = true
 		records = append(records, viewOf("bob", jobID(8*n+3), 3+n))
 	}
-	present.write(records...)
-	former.write(records...)
+	m.write(records...)
 
 	for _, collection := range bothCollections {
 		for user, isFilled := range map[string]bool{"ada": true, "eve": false} {
-			got, _ := present.pages(feedOf(collection, user, 30), 2)
-			want, _ := former.pages(feedOf(collection, user, 30), 2)
-			if slices.Equal(resultIDs(got), resultIDs(want)) != isFilled {
-				t.Errorf("%s: the feed of %s is %v, and %v during an upgrade", collection, user, resultIDs(got), resultIDs(want))
+			got, _ := m.pages(feedOf(collection, user, 30), 2)
+			resembles := func(x result) bool { return len(x.because) > 0 && !voted[x.id] }
+			if slices.ContainsFunc(got, resembles) == isFilled {
+				t.Errorf("%s: the feed of %s is %+v", collection, user, got)
 			}
 		}
 
 		// Items that other users have liked count for nothing here, so only the words decide.
 		like := listing{isFeed: true, like: []string{"job4"}}
 		like.Collection, like.Limit = collection, 10
-		got, _ := present.pages(like, 1)
-		before, _ := former.pages(like, 1)
-		if countOf(got, "Chef") != 10 || countOf(before, "Chef") > 3 {
-			t.Errorf("%s: like a chef are %v, and %v during an upgrade", collection, resultIDs(got), resultIDs(before))
+		got, _ := m.pages(like, 1)
+		if countOf(got, "Chef") != 10 {
+			t.Errorf("%s: like a chef are %v", collection, resultIDs(got))
 		}
 	}
 }
@@ -150,26 +150,24 @@ func TestFeed_IsAColdStartByItsScopeAndNotByItsFilter(t *testing.T) {
 	}
 
 	const withoutVotes = "number:180.."
-	for _, features := range []ident.Capabilities{ident.Eager, ident.Eager &^ ident.CapRanking} {
-		m := newJobBoard(t, features)
-		m.write(records...)
-		check := func(name string, r listing, wantsNurses bool) {
-			if got, _ := m.pages(r, 1); countOf(got, "Nurse") > 0 != wantsNurses {
-				t.Errorf("%s with %v: the %s feed is %v", r.Collection, features, name, resultIDs(got))
-			}
+	m := newJobBoard(t)
+	m.write(records...)
+	check := func(name string, r listing, wantsNurses bool) {
+		if got, _ := m.pages(r, 1); countOf(got, "Nurse") > 0 != wantsNurses {
+			t.Errorf("%s: the %s feed is %v", r.Collection, name, resultIDs(got))
 		}
+	}
 
-		for _, collection := range bothCollections {
-			filtered := feedOf(collection, "ada", 5)
-			filtered.Filter = m.filter(withoutVotes)
-			check("established user's", filtered, !features.Has(ident.CapRanking))
-			filtered.User = "eve"
-			check("visitor's", filtered, true)
+	for _, collection := range bothCollections {
+		filtered := feedOf(collection, "ada", 5)
+		filtered.Filter = m.filter(withoutVotes)
+		check("established user's", filtered, false)
+		filtered.User = "eve"
+		check("visitor's", filtered, true)
 
-			scoped := feedOf(collection, "ada", 5)
-			scoped.Read.Scope = m.scope("number:1|185|191|193|199|207|215|223")
-			check("scoped", scoped, true)
-		}
+		scoped := feedOf(collection, "ada", 5)
+		scoped.Read.Scope = m.scope("number:1|185|191|193|199|207|215|223")
+		check("scoped", scoped, true)
 	}
 }
 
@@ -190,18 +188,19 @@ func TestFeed_OfAFirstVisitorKeepsItsBestItemsWhenPruned(t *testing.T) {
 	}
 	records = append(records, viewOf("ada", jobID(0), 1))
 
-	pruned, full := newMarket(t, ident.Eager), newMarket(t, ident.Eager&^ident.CapRanking)
-	pruned.write(records...)
-	full.write(records...)
+	m := newMarket(t, ident.Eager)
+	m.write(records...)
 
+	// Shards rescore all candidates exactly, so they show what the replicated collection must find with its estimates.
+	feeds := map[string][]string{}
 	for _, collection := range bothCollections {
 		// The boosted item is too far away to be a candidate without its boost.
 		r := feedOf(collection, "ada", 10)
-		r.Boosts = []query.Boost{{Filter: pruned.filter("number:170"), Factor: 10}}
-		got, _ := pruned.pages(r, 1)
-		want, _ := full.pages(r, 1)
-		if got[0].id != jobID(170) || !slices.Equal(resultIDs(got), resultIDs(want)) {
-			t.Errorf("%s: the feed is %v, want %v", collection, resultIDs(got), resultIDs(want))
-		}
+		r.Boosts = []query.Boost{{Filter: m.filter("number:170"), Factor: 10}}
+		got, _ := m.pages(r, 1)
+		feeds[collection] = resultIDs(got)
+	}
+	if got, want := feeds["whole"], feeds["parts"]; got[0] != jobID(170) || !slices.Equal(got, want) {
+		t.Errorf("the feed is %v, want %v, starting with the boosted item", got, want)
 	}
 }

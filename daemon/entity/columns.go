@@ -24,11 +24,6 @@ func IsColumnBlock(key []byte) bool { return len(key) > 0 && key[0] == tableColu
 // IsColumnBounds reports whether key is a column bounds key.
 func IsColumnBounds(key []byte) bool { return len(key) > 0 && key[0] == tableColumnBounds }
 
-// ColumnRanges returns the key ranges of c's columns.
-func ColumnRanges(c CollectionID) []KeyRange {
-	return rangesOf(c, tableColumnBlocks, tableColumnBounds)
-}
-
 // ColumnStatusKey returns the key of the record that tracks which columns are complete.
 func ColumnStatusKey() []byte { return []byte{tableColumnStatus} }
 

@@ -85,7 +85,7 @@ func (c Condition) Indexed() bool {
 	return c.plain() && !slices.ContainsFunc(c.Values, func(v string) bool { return len(Forms(v)) > 1 })
 }
 
-// plain reports whether c only lists values that every release looks up in the index.
+// plain reports whether c only lists values of the kind that the index stores.
 func (c Condition) plain() bool {
 	return len(c.Ranges) == 0 && !c.extended() && !slices.ContainsFunc(c.Values, func(v string) bool {
 		x := value.Read(v)
@@ -93,16 +93,8 @@ func (c Condition) plain() bool {
 	})
 }
 
-// Ranged reports whether f has a condition that no release looks up in the index, such as a range.
-func (f Filter) Ranged() bool {
-	return slices.ContainsFunc(f, func(c Condition) bool { return !c.plain() })
-}
-
-// Extended reports whether a member without ident.CapFinding would take f for another filter.
-func (f Filter) Extended() bool { return slices.ContainsFunc(f, Condition.extended) }
-
+// extended reports whether c uses an operator, a path or a value that the index has no terms for.
 func (c Condition) extended() bool {
 	return c.Any || c.IsGroup() || c.Within != nil || c.Attribute == ID || strings.Contains(c.Attribute, ".") || len(Key(c.Attribute)) > entity.MaxIDBytes ||
-		slices.ContainsFunc(c.Values, func(v string) bool { return len(Key(v)) > entity.MaxValueBytes }) ||
-		slices.ContainsFunc(c.Ranges, func(r Range) bool { return r.Above || r.Below })
+		slices.ContainsFunc(c.Values, func(v string) bool { return len(Key(v)) > entity.MaxValueBytes })
 }

@@ -85,16 +85,19 @@ func TestParse_SaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestFilter_SaysWhatPostingsAndOlderMembersCannotDecide(t *testing.T) {
+func TestCondition_SaysWhatPostingsCannotDecide(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string][2]bool{
-		"a:b|1,-c:d": {false, false}, "a:1..2": {true, false}, "a>=1": {true, false}, "a:2024-01-01T00:00:00Z": {true, false},
-		"a>1": {true, true}, "a:*": {true, true}, "id:a": {true, true}, "a.b:c": {true, true}, "a:" + long: {true, true}, long + ":a": {true, true},
-		`a:"` + strings.Repeat(`\"`, 65) + `"`: {true, true},
+	for text, want := range map[string]bool{
+		"a:b|c": true, "-c:d": true, "a:1..2": false, "a>=1": false, "a:2024-01-01T00:00:00Z": false,
+		"a>1": false, "a:*": false, "id:a": false, "a.b:c": false, "a:" + long: false, long + ":a": false,
+		`a:"` + strings.Repeat(`\"`, 65) + `"`: false,
 	} {
 		f, err := filter.Parse(text)
-		if got := [2]bool{f.Ranged(), f.Extended()}; err != nil || got != want {
-			t.Errorf("%s: ranged and extended are %v, want %v; error %v", text, got, want, err)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if got := f[0].Indexed(); got != want {
+			t.Errorf("%s: indexed is %t, want %t", text, got, want)
 		}
 	}
 }

@@ -15,9 +15,6 @@ func (c Condition) HasElement() bool {
 	return len(c.Element) > 0 || slices.ContainsFunc(c.Either, Condition.HasElement)
 }
 
-// HasGroups reports whether f contains groups, which a member without ident.CapGroups would misinterpret.
-func (f Filter) HasGroups() bool { return slices.ContainsFunc(f, Condition.IsGroup) }
-
 // Flat returns the conditions in c.Element as conditions on the whole item, such as variants.size:L for variants{size:L}.
 func (c Condition) Flat() Filter {
 	flat := slices.Clone(c.Element)

@@ -29,8 +29,7 @@ type Place []Spelling
 type Origin struct {
 	Point geo.Point `json:"Point"`
 	Place Place     `json:"Place"`
-	// Fallbacks are tried in order for an item without a location in Place, until one has a location. On a
-	// shard they require ident.CapRanking.
+	// Fallbacks are tried in order for an item without a location in Place, until one has a location.
 	Fallbacks []Place `json:"Fallbacks,omitempty"`
 }
 
@@ -44,8 +43,6 @@ type Circle struct {
 type NamedPlace struct {
 	Name  string
 	Place Place
-	// Secondary marks a usual place that members without ident.CapRanking do not detect.
-	Secondary bool
 }
 
 // usualPairs lists common names for latitude and longitude attributes.
@@ -68,9 +65,7 @@ func UsualPlaces() (all []NamedPlace) {
 		all = append(all, PlaceNamed([]string{path}))
 	}
 	for _, paths := range secondaryPlaces {
-		named := PlaceNamed(paths)
-		named.Secondary = true
-		all = append(all, named)
+		all = append(all, PlaceNamed(paths))
 	}
 	return all
 }

@@ -67,7 +67,7 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 // Choice is an item in a user's retained history that they showed interest in, and have not disliked since.
 type Choice struct {
 	Given
-	// Days holds the days of their interest. It is nil if repeats are not counted.
+	// Days holds the days of their interest.
 	Days entity.Interests
 }
 
@@ -75,17 +75,14 @@ type Choice struct {
 func (c Choice) Count() int { return max(len(c.Days), 1) }
 
 // Choices returns all the user's choices, latest first. Unlike Interests, it is not limited to the latest ones.
-func (p *Requester) Choices(countsRepeats bool) (choices []Choice, err error) {
-	var interests entity.Interests
-	if countsRepeats {
-		interests, err = entity.ReadInterests(p.records...)
-		if err != nil {
-			return nil, fmt.Errorf("read the repeats of a user: %w", err)
-		}
+func (p *Requester) Choices() ([]Choice, error) {
+	interests, err := entity.ReadInterests(p.records...)
+	if err != nil {
+		return nil, fmt.Errorf("read the repeats of a user: %w", err)
 	}
 
 	interactions, _ := p.history.appendLatest(nil, entity.Interest, len(p.history)*entity.MaxInteractions)
-	choices = make([]Choice, 0, len(interactions))
+	choices := make([]Choice, 0, len(interactions))
 	for _, x := range interactions {
 		n, err := p.number(x.Item)
 		if err != nil {

@@ -9,8 +9,8 @@
 // scores are computed is an argument; the package reads no clock. For the same view and time every member
 // returns the same order, because items are ordered by exact masses, not by the floats computed from them.
 //
-// Requests and results travel between members as JSON when a collection is sharded, also between members of different
-// releases. Their JSON names never change; package data has the fixtures.
+// Requests and results travel between members as JSON when a collection is sharded, also between members of this release
+// and the previous one. Package data has the fixtures that protect their JSON names.
 //
 // Callers: data, also for the parts of a scattered query. The package never writes.
 package query

@@ -28,13 +28,13 @@ type FeedRequest struct {
 	Personal bool `json:"Personal"`
 	// Like orders items by how well they go with these, which must exist. It has Precedence over Personal.
 	Like []string `json:"Like"`
-	// Again lists only the items that User has chosen. It cannot be combined with Like or Unseen, and needs ident.CapRepeats.
+	// Again lists only the items that User has chosen. It cannot be combined with Like or Unseen.
 	Again bool `json:"Again,omitempty"`
 	// Unseen leaves out the items that User has interacted with.
 	Unseen  bool          `json:"Unseen"`
 	Filter  filter.Filter `json:"Filter"`
 	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
-	// Boosts multiply the scores. In a shard, they need ident.CapAnalyses.
+	// Boosts multiply the scores.
 	Boosts []Boost `json:"Boosts,omitempty"`
 	// NoWords keeps the words of items out of cold-start recommendations, because the scope hides attributes that are searched.
 	NoWords bool `json:"-"`
@@ -46,7 +46,7 @@ type FeedRequest struct {
 	Exact bool `json:"Exact,omitempty"`
 	// MinIndex makes the panel of a replicated collection reflect the log up to this index.
 	MinIndex uint64 `json:"-"`
-	// Shards is the number of shards of the collection; 0: it is replicated, or the member that asks has no panels.
+	// Shards is the number of shards of the collection; 0: it is replicated.
 	Shards int `json:"Shards,omitempty"`
 	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.
 	Common *Common `json:"Common,omitempty"`
@@ -63,9 +63,6 @@ type FeedRequest struct {
 	Skip int `json:"-"`
 	// Positions decides which results are reserved for unseen items, in a personalized feed without Unseen.
 	Positions Positions `json:"-"`
-
-	Rules        Rules `json:"-"`
-	FeedSwitches       // carries Rules to a shard
 }
 
 // Order is what the order of a feed depends on.
@@ -98,8 +95,6 @@ type Ranking struct {
 	Building bool `json:"Building,omitempty"`
 	// Voted is how many eligible items of a shard the neighbours have voted for, up to EnoughVoted; nil: they were not counted.
 	Voted *int `json:"Voted,omitempty"`
-	// Best is what the shards of versions without panels return.
-	Best uint64 `json:"Best,omitempty"`
 }
 
 // FeedOf returns the first items that a view has of c, at most Limit, without those that the user hides and those that
@@ -250,7 +245,7 @@ func orderAgain(items *corpus.Corpus, selected *selection.Selection, steering *r
 	if err != nil {
 		return feedOrder{}, err
 	}
-	choices, err := requester.Choices(true)
+	choices, err := requester.Choices()
 	if err != nil {
 		return feedOrder{}, err
 	}
@@ -266,11 +261,11 @@ func orderAgain(items *corpus.Corpus, selected *selection.Selection, steering *r
 
 // favourRepeats makes a feed that includes the user's own items lift those that they chose on several days.
 func favourRepeats(affinity *rank.Affinity, requester *panel.Requester, r *FeedRequest) error {
-	if r.Unseen || !r.Rules.CountsRepeats {
+	if r.Unseen {
 		return nil
 	}
 
-	choices, err := requester.Choices(true)
+	choices, err := requester.Choices()
 	affinity.Repeat(choices)
 	return err
 }
@@ -279,7 +274,7 @@ func favourRepeats(affinity *rank.Affinity, requester *panel.Requester, r *FeedR
 func orderForUser(
 	items *corpus.Corpus, selected *selection.Selection, steering *rank.Steering, requester *panel.Requester, r *FeedRequest,
 ) (feedOrder, error) {
-	order, err := askPanel(items, rank.AskFor(requester, r.Shards, r.Rules), r)
+	order, err := askPanel(items, rank.AskFor(requester, r.Shards), r)
 	if err != nil || order.building && r.Common == nil {
 		return order, err
 	}
@@ -288,7 +283,7 @@ func orderForUser(
 		return order, err
 	}
 
-	if r.Rules.FillsColdStart && !order.building {
+	if !order.building {
 		unseen, err := votable(items, selected, requester, r)
 		if err != nil {
 			return order, err
@@ -323,12 +318,9 @@ func orderForUser(
 // askPanel returns an order with the affinity for a question.
 func askPanel(items *corpus.Corpus, q rank.Question, r *FeedRequest) (order feedOrder, err error) {
 	var common *rank.Neighbours
-	switch {
-	case r.Common != nil && r.Shards == 0: // The member that asks has no panels.
-		return feedOrder{affinity: &rank.Affinity{}}, nil
-	case r.Common != nil:
+	if r.Common != nil {
 		common = &rank.Neighbours{Liked: &r.Common.Liked, Disliked: &r.Common.Disliked}
-	case r.Explain:
+	} else if r.Explain {
 		q.Name(items)
 	}
 

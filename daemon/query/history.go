@@ -28,7 +28,7 @@ type Interaction struct {
 	Item    string         `json:"item"`
 	At      int64          `json:"at"` // Unix milliseconds, or 0 if unknown
 	Meaning entity.Meaning `json:"meaning"`
-	// Count is the number of days on which the user showed interest in the item. Members of 0.7.0 and earlier omit it.
+	// Count is the number of days on which the user showed interest in the item.
 	Count int `json:"count,omitempty"`
 }
 

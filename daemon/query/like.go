@@ -41,7 +41,7 @@ func orderLike(
 			return steering.ByUsers(items, selected, order.affinity, min(r.Limit, FusedItems))
 		})
 	} else {
-		given := rank.Given{IDs: r.Like, Numbers: q.Liked.Own, ByTitles: r.Rules.PrefersTitles}
+		given := rank.Given{IDs: r.Like, Numbers: q.Liked.Own}
 		ranking, err = steering.Like(words, selected, order.affinity, given, Examined(r.Limit, r.Diversity, r.Distinct, r.Shown))
 	}
 	order.name = ByLikeness
@@ -166,10 +166,7 @@ func Given(ids []string, parts []Traits) (words []AlikeWord, vectors [][]byte, e
 	return rank.Frequent(most, titles), vectors, nil
 }
 
-// Rarest returns the rarest of words that others have, too, the rarest one first.
-func Rarest(words []AlikeWord, s text.Stats) []AlikeWord { return rank.Rarest(words, s) }
-
-// Telling is Rarest for the words of so many given items, but lets their titles lead.
+// Telling selects the words by which to find similar items, giving priority to titles. given is the number of seed items.
 func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
 	return rank.Telling(words, given, s)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -65,7 +66,7 @@ func TestRarest_LeavesOutCommonWordsOnlyInALargeCollection(t *testing.T) {
 		for _, items := range slices.Backward(c.items) {
 			words = append(words, query.AlikeWord{Items: items})
 		}
-		got := query.Rarest(words, text.Stats{Items: 3_000_000, Length: 36_000_000})
+		got := rank.Rarest(words, text.Stats{Items: 3_000_000, Length: 36_000_000})
 		if len(got) != c.want || got[len(got)-1].Items != c.items[c.want-1] {
 			t.Errorf("of words in %v items, %v are compared, want the first %d", c.items, got, c.want)
 		}

@@ -16,14 +16,6 @@ type chosen struct {
 // scores: if no item contains all words, the best item determines which words are required. w is the window
 // for the relevance order.
 func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err error) {
-	switch s.mode.fallback {
-	case toAnyWord:
-		return chosen{Matches: found.WithAnyWord()}, nil
-	case toMostWords:
-		out.Matches, err = found.WithMostWords(s.AllWords)
-		return out, err
-	}
-
 	out.Matches = found
 	if found.Complete > 0 {
 		out.Matches = found.WithAllWords()

@@ -13,7 +13,6 @@ import (
 type (
 	Observation = corpus.Observation
 	Pending     = corpus.Pending
-	Rules       = corpus.Rules
 	Scope       = corpus.Scope
 
 	DictionaryTerm    = interpret.Term

@@ -15,17 +15,15 @@ type Common struct {
 	Liked    recommend.Neighbours `json:"Liked"`
 	Disliked recommend.Neighbours `json:"Disliked"`
 	Most     entity.Mass          `json:"Most"` // mass of the most popular item
-	formerCommon
 }
 
 // Overlap is one shard's contribution to a round of building Common.
 type Overlap struct {
-	// Liked is nil if the shard has no panel: it is being built, or the member has an earlier version.
+	// Liked is nil while the shard's panel is being built, which Building then reports.
 	Liked    *recommend.Part `json:"Liked,omitempty"`
 	Disliked recommend.Part  `json:"Disliked"`
 	Building bool            `json:"Building,omitempty"`
 	Most     entity.Mass     `json:"Most"`
-	formerOverlap
 }
 
 // Add completes a round by merging the contributions of all shards, each of which must have a panel.
@@ -47,12 +45,8 @@ func (c *Common) Personal() bool {
 	return len(c.Liked.Weights) > 0 || len(c.Disliked.Weights) > 0
 }
 
-// OverlapOf returns a shard replica's contribution to the next round of r.Common. A request from an older
-// member gets an empty result, as if the user had no items in this shard.
+// OverlapOf returns a shard replica's contribution to the next round of r.Common, which must not be nil.
 func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overlap, err error) {
-	if r.Shards == 0 || r.Common == nil {
-		return out, nil
-	}
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)
 
@@ -87,34 +81,5 @@ func questionOf(items *corpus.Corpus, r *FeedRequest) (rank.Question, error) {
 	if len(r.Like) > 0 {
 		return askLike(items, requester, r.Like)
 	}
-	return rank.AskFor(requester, r.Shards, r.Rules), nil
+	return rank.AskFor(requester, r.Shards), nil
 }
-
-// Earlier releases send these fields. They are ignored, but their names remain reserved.
-type (
-	formerCommon struct {
-		Users []struct {
-			User       entity.User `json:"User"`
-			Similarity uint64      `json:"Similarity"`
-		} `json:"Users,omitempty"`
-		Last     *entity.User `json:"Last,omitempty"`
-		Best     uint64       `json:"Best,omitempty"`
-		Aversion *struct {
-			Users   []formerAverse `json:"Users"`
-			Sampled int            `json:"Sampled"`
-			Last    entity.User    `json:"Last"`
-		} `json:"Aversion,omitempty"`
-		HighestCount int `json:"HighestCount,omitempty"`
-	}
-	formerOverlap struct {
-		Items        []string       `json:"Items,omitempty"`
-		Users        []byte         `json:"Users,omitempty"`
-		Dislikes     int            `json:"Dislikes,omitempty"`
-		Averse       []formerAverse `json:"Averse,omitempty"`
-		HighestCount int            `json:"HighestCount,omitempty"`
-	}
-	formerAverse struct {
-		User  entity.User `json:"User"`
-		Items uint64      `json:"Items"`
-	}
-)

@@ -211,11 +211,12 @@ func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 		id     string
 		rating uint64
 		mass   entity.Mass
+		isSeen bool
 	}
 	var all []item
 	for i, m := range w.masses {
 		n := uint32(i + 1)
-		x := item{itemName(n), scores[n], m}
+		x := item{itemName(n), scores[n], m, slices.Contains(own, n)}
 		if order == query.ByUser {
 			x.rating += m.Share(most) * 600_000 >> 32
 		}
@@ -226,8 +227,13 @@ func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 	slices.SortFunc(all, func(a, b item) int {
 		return cmp.Or(cmp.Compare(b.rating, a.rating), b.mass.Compare(a.mass), cmp.Compare(a.id, b.id))
 	})
-	for _, x := range all[:min(len(all), r.Limit)] {
-		ids = append(ids, x.id)
+	for len(all) > 0 && len(ids) < r.Limit {
+		next := 0
+		if isReserved := order == query.ByUser && len(ids)%6 == 5; isReserved {
+			next = max(slices.IndexFunc(all, func(x item) bool { return !x.isSeen }), 0)
+		}
+		ids = append(ids, all[next].id)
+		all = slices.Delete(all, next, next+1)
 	}
 	return ids, order
 }
@@ -260,6 +266,8 @@ func TestFeed_PersonalIsTheFrontOfAFullSort(t *testing.T) {
 		r := query.FeedRequest{Collection: "default", Now: now, User: userName(0), Unseen: rapid.Bool().Draw(t, "unseen"), Personal: rapid.Bool().Draw(t, "personal"), Explain: true}
 		if n := number.Draw(t, "like"); rapid.Bool().Draw(t, "likes") && !w.gone[n] {
 			r.Like = []string{itemName(n)}
+		} else if r.Personal {
+			clear(w.places) // The model has no cold start, which would recommend items by their embeddings.
 		}
 		for _, n := range rapid.SliceOfN(number, 0, 5).Draw(t, "exclude") {
 			r.Without = append(r.Without, itemName(n))
@@ -298,12 +306,13 @@ func TestFeed_Explains(t *testing.T) {
 		if err != nil || len(feed.Items) != 3 {
 			t.Fatalf("feed %+v, %v", feed, err)
 		}
-		first, last := feed.Items[0], feed.Items[1]
-		if e := first.Explanation; first.ID != itemName(4) || e.Neighbours != 2 || !slices.Equal(e.Because, []string{itemName(3), itemName(1), itemName(2)}) || e.Popularity != 0 {
-			t.Errorf("first %q because of %+v", first.ID, e)
+		// Two neighbours are too little evidence to outweigh the most popular item.
+		popular, voted := feed.Items[0], feed.Items[1]
+		if e := voted.Explanation; voted.ID != itemName(4) || e.Neighbours != 2 || !slices.Equal(e.Because, []string{itemName(3), itemName(1), itemName(2)}) || e.Popularity != 0 {
+			t.Errorf("second %q because of %+v", voted.ID, e)
 		}
-		if e := last.Explanation; last.ID != itemName(6) || e.Neighbours != 0 || e.Because != nil || e.Personal != 0 || last.Score != 0.6 {
-			t.Errorf("second %q with %g because of %+v", last.ID, last.Score, e)
+		if e := popular.Explanation; popular.ID != itemName(6) || e.Neighbours != 0 || e.Because != nil || e.Personal != 0 || popular.Score != 0.6 {
+			t.Errorf("first %q with %g because of %+v", popular.ID, popular.Score, e)
 		}
 		r.Like = []string{"nothing"}
 		if _, err := querytest.Feed(view, r); err == nil {

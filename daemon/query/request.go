@@ -11,8 +11,7 @@ import (
 )
 
 // SearchRequest requests the items in a collection that match a query and a filter. Round holds the
-// inter-shard protocol state, and Switches carries Rules to a shard. In JSON,
-// all three form one object.
+// inter-shard protocol state. In JSON, both form one object.
 type SearchRequest struct {
 	Collection string `json:"Collection"`
 
@@ -44,7 +43,7 @@ type SearchRequest struct {
 	// Sort replaces ordering by score. With Text, it returns only the items counted in Matches. It cannot be
 	// combined with Vector or Diversity.
 	Sort Sort `json:"Sort,omitempty"`
-	// Boosts multiply the scores, if the order has any. In a shard, they and Personal need ident.CapAnalyses.
+	// Boosts multiply the scores, if the order has any.
 	Boosts []Boost `json:"Boosts,omitempty"`
 	// Personal personalizes the scores for User with collaborative filtering. It cannot be combined with
 	// Sort.
@@ -57,13 +56,13 @@ type SearchRequest struct {
 	// It cannot be combined with Diversity.
 	Skip int `json:"-"`
 	// Shown holds the items from earlier pages. They are excluded from the hits, but count for everything
-	// else. On a shard it requires ident.CapLasting.
+	// else.
 	Shown      Shown     `json:"Shown,omitzero"`
 	Diversity  Diversity `json:"Diversity"`
 	Facets     []string  `json:"Facets"` // attributes
 	FacetLimit int       `json:"-"`      // values per facet; defaults to api.DefaultFacetLimit
 	// Distinct returns only the best item of each group, and Shown then holds groups. CountsGroups also asks for their
-	// number. In a shard, these two, FacetQuery and Snippets need ident.CapBrowsing.
+	// number.
 	Distinct     Distinct         `json:"Distinct,omitempty"`
 	CountsGroups bool             `json:"CountsGroups,omitempty"`
 	FacetQuery   FacetQuery       `json:"FacetQuery,omitzero"`
@@ -86,10 +85,7 @@ type SearchRequest struct {
 	ExactPanel bool   `json:"ExactPanel,omitempty"`
 	PanelIndex uint64 `json:"-"`
 
-	Rules Rules `json:"-"`
-
 	Round
-	Switches
 }
 
 // SetInput parses the user's input into r.Text, r.Phrases and r.Whole.
@@ -100,6 +96,9 @@ func (r *SearchRequest) SetInput(typed string) {
 		r.Whole = typed
 	}
 }
+
+// Input returns the part of r that decides which terms match its words.
+func (r *SearchRequest) Input() Input { return Input{Text: r.Text, Whole: r.Whole} }
 
 // HasWords reports whether r may find or exclude items by their words.
 func (r *SearchRequest) HasWords() bool {
@@ -131,7 +130,7 @@ type SearchResult struct {
 	Hits []Hit `json:"Hits"`
 	// Matches is the number of items that contain all words other than stop words. If there are none, it
 	// counts the items with the same words as the best item, or with more words. With a vector, it is the
-	// length of the list. It is -1 if a member without ident.CapFinding searched a shard with a range filter.
+	// length of the list.
 	Matches int `json:"Matches"`
 	// Partial is the number of partial matches, which are listed in addition to Matches.
 	Partial int        `json:"Partial,omitempty"`

@@ -26,8 +26,6 @@ type ResembleRequest struct {
 	Without []string      `json:"Without,omitempty"`
 	Boosts  []Boost       `json:"Boosts,omitempty"`
 	NoWords bool          `json:"NoWords,omitempty"` // as in a FeedRequest
-	// Prunes is Rules.PrunesColdStart. It does not affect shards.
-	Prunes bool `json:"-"`
 
 	Probes []rank.Probe `json:"Probes,omitempty"` // for each interest
 	Stats  text.Stats   `json:"Stats,omitzero"`   // across all stores
@@ -78,11 +76,10 @@ func FindResembling(stores Stores, r ResembleRequest) ([]Resemblance, error) {
 	if err != nil || !slices.ContainsFunc(r.Probes, isUseful) {
 		return nil, err
 	}
-	if r.Prunes {
-		r.Boosts = strongBoosts(r.Boosts)
-		for i := range r.Probes {
-			r.Probes[i].Words = rank.Decisive(r.Probes[i].Words)
-		}
+
+	r.Boosts = strongBoosts(r.Boosts)
+	for i := range r.Probes {
+		r.Probes[i].Words = rank.Decisive(r.Probes[i].Words)
 	}
 
 	parts, err = stores.Resemble(r)
@@ -235,7 +232,7 @@ func (s oneStore) similar(r ResembleRequest) ([]rank.Similar, error) {
 
 	// Shards rescore all candidates, so that their lists can be merged.
 	rescored := 0
-	if r.Prunes && !s.index.Schema.Sharded {
+	if !s.index.Schema.Sharded {
 		rescored = rank.RescoredItems / len(r.Probes)
 	}
 
@@ -251,13 +248,13 @@ func (s oneStore) similar(r ResembleRequest) ([]rank.Similar, error) {
 
 // ResembleRequest returns the first request needed to compute r.Resembling.
 func (r *FeedRequest) ResembleRequest() ResembleRequest {
-	return ResembleRequest{User: r.User, Filter: r.Filter, Without: r.Without, Boosts: r.Boosts, NoWords: r.NoWords, Prunes: r.Rules.PrunesColdStart}
+	return ResembleRequest{User: r.User, Filter: r.Filter, Without: r.Without, Boosts: r.Boosts, NoWords: r.NoWords}
 }
 
 // votable returns the items whose votes decide whether r is a cold start. A narrow filter leaves few votes even
 // for an established user, so it is ignored. The scope is not, because items outside it must have no effect.
 func votable(items *corpus.Corpus, selected *selection.Selection, requester *panel.Requester, r *FeedRequest) (*selection.Selection, error) {
-	if r.Rules.CountsAllVotes && len(r.Filter) > 0 {
+	if len(r.Filter) > 0 {
 		inScope, err := selection.Lazily(items, selection.Conditions{Filter: r.Scope.Filter, Without: r.Without, User: r.User, Pending: r.Pending.Hides})
 		if err != nil {
 			return nil, err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -19,11 +18,10 @@ import (
 type scriptRequest struct {
 	query.SearchRequest
 
-	like       []string
-	byScore    bool
-	asShard    bool
-	unweighted bool
-	showTerms  bool
+	like      []string
+	byScore   bool
+	asShard   bool
+	showTerms bool
 }
 
 // parseRequest reads a line of a script: what a user types, and after each " | " an option such as limit=3. The text "-" is empty.
@@ -32,14 +30,11 @@ type scriptRequest struct {
 //	scope=FILTER   the filter of a token
 //	shown=IDS      the items of earlier pages
 //	skip=N         the number of first hits that the caller discards
-//	any            counts the items with any word as matches, as releases without steps do
 //	shard          searches as the only shard of a collection would: with the statistics and the best items of earlier rounds
-//	unweighted     counts the items with the most words as matches, as shards do beside members of earlier releases
-//	unrefined      searches as members do beside those of release 0.5.0
 //	quiet          does not print the terms
 func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 	parts := strings.Split(line, " | ")
-	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Rules: query.LatestRules()}, showTerms: true}
+	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now}, showTerms: true}
 	if parts[0] != "-" {
 		r.SetInput(parts[0])
 	}
@@ -55,7 +50,7 @@ func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 func (r *scriptRequest) set(t *testing.T, name, value string) {
 	switches := map[string]*bool{
 		"explain": &r.Explain, "complete": &r.Complete, "all": &r.AllWords, "notypos": &r.NoTypos, "unseen": &r.Unseen,
-		"byscore": &r.byScore, "shard": &r.asShard, "unweighted": &r.unweighted,
+		"byscore": &r.byScore, "shard": &r.asShard,
 	}
 	numbers := map[string]*int{"limit": &r.Limit, "skip": &r.Skip, "depth": &r.Depth, "facet_limit": &r.FacetLimit}
 	lists := map[string]*[]string{"facets": &r.Facets, "bounds": &r.Bounds, "highlight": &r.Highlight, "exclude": &r.Without, "like": &r.like}
@@ -85,10 +80,6 @@ func (r *scriptRequest) set(t *testing.T, name, value string) {
 		r.Diversity = query.Diversity{Attribute: attribute, Most: parseInt(t, most)}
 	case name == "sort":
 		r.Sort = parseSort(value).In(new(entity.DefaultCollection()))
-	case name == "any":
-		r.Rules.FallsBackToBest = false
-	case name == "unrefined":
-		r.Rules = query.RulesOf(ident.Supported&^ident.CapAnalyses, false)
 	case name == "quiet":
 		r.showTerms = false
 	default:
@@ -135,8 +126,7 @@ func (r *scriptRequest) printSearch(g *group) string {
 		if err != nil {
 			return err
 		}
-		c.Sharded = r.unweighted
-		own, err := query.StatisticsOf(view, c, r.Scope, r.Input(&c))
+		own, err := query.StatisticsOf(view, c, r.Scope, r.Input())
 		if err != nil {
 			return err
 		}
@@ -162,7 +152,7 @@ func (r *scriptRequest) printSearch(g *group) string {
 		if r.showTerms {
 			p.terms(common.Words)
 		}
-		p.counts(&found, found.Relaxed.Words(&c, r.Input(&c)))
+		p.counts(&found, found.Relaxed.Words(&c, r.Input()))
 		p.description(&found)
 		for _, hit := range found.Hits[min(r.Skip, len(found.Hits)):] {
 			p.hit(hit, found.Words > 0)
@@ -236,9 +226,6 @@ func (p *report) hit(h query.Hit, hasWords bool) {
 	if hasWords && !h.Full {
 		line += " (partial)"
 	}
-	if h.Order > 0 {
-		line += fmt.Sprint(" order ", h.Order)
-	}
 	p.line("%s", line)
 
 	if e := h.Explanation; e != nil {
@@ -269,7 +256,6 @@ func (r *scriptRequest) printFeed(g *group) string {
 		feed, err := query.FeedOf(view, c, query.FeedRequest{
 			Limit: r.Limit, Now: now, User: r.User, Diversity: r.Diversity, Personal: !r.byScore, Like: r.like, Unseen: r.Unseen,
 			Filter: r.Filter, Explain: r.Explain, Complete: r.Complete, Exact: true, Without: r.Without, Shown: r.Shown, Scope: r.Scope, Skip: r.Skip,
-			Rules: r.Rules,
 		})
 		if err != nil {
 			return err

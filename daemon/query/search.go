@@ -74,7 +74,6 @@ func openIndex(items *corpus.Corpus, scope Scope, common *Statistics) (index *co
 // to the next one.
 type search struct {
 	*SearchRequest
-	mode     mode
 	index    *corpus.Index
 	query    *interpret.Query
 	steering *rank.Steering // nil: nothing multiplies the scores
@@ -82,8 +81,7 @@ type search struct {
 }
 
 func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err error) {
-	mode := modeOf(r, index.Schema)
-	typed := interpret.Request{Input: mode.input, Phrases: r.Phrases, NoTypos: r.NoTypos, AllWords: r.AllWords}
+	typed := interpret.Request{Input: r.Input(), Phrases: r.Phrases, NoTypos: r.NoTypos, AllWords: r.AllWords}
 	if r.inShard() {
 		typed.Chosen = r.Common.Words
 	}
@@ -98,7 +96,7 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 		return out, err
 	}
 
-	s := search{SearchRequest: r, mode: mode, index: index, query: q, steering: steering.Steering}
+	s := search{SearchRequest: r, index: index, query: q, steering: steering.Steering}
 	s.grouping = groupingOf(index.Corpus, r.Distinct, &r.Shown)
 	switch kindOf(r, len(q.Words) > 0) {
 	case kindByLikeWords:

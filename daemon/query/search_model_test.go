@@ -66,32 +66,8 @@ func (f *film) weights(s entity.Search) (map[string]text.Weight, text.Weight) {
 	return weights, text.MakeWeight(1, length)
 }
 
-// orderPoints counts the words of a search that follow their predecessor in one text of a film, and again those that do so
-// directly. matched has the terms that each word matches.
-func (f *film) orderPoints(s entity.Search, matched []map[string]uint64) (points int) {
-	for i := 1; i < len(matched); i++ {
-		best := 0
-		for _, name := range []string{"title", "plot"} {
-			if fieldWeight(s, name) == 0 {
-				continue
-			}
-			follows := 0 // the points of word i at the next place
-			for _, term := range text.NewAnalyzer(s.Language).Terms(f.attrs[name].(string)) {
-				if matched[i][term] > 0 {
-					best = max(best, follows)
-				}
-				follows = min(follows, 1)
-				if matched[i-1][term] > 0 {
-					follows = 2
-				}
-			}
-		}
-		points += best
-	}
-	return points
-}
-
-// proximityPoints is orderPoints for a refined search, with 1, 4 or 5 points for each word after the first.
+// proximityPoints gives each word of a search 1 point if it follows its predecessor in one text of a film, 4 if it does so
+// directly, and 5 if both are also spelled as typed. matched has the terms that each word matches.
 func (f *film) proximityPoints(s entity.Search, typed string, matched []map[string]uint64) (points uint64) {
 	var words, terms []string
 	for word, term := range text.NewAnalyzer(s.Language).Terms(typed) {
@@ -177,11 +153,9 @@ type scoredFilm struct {
 
 // naiveSearch is what a search asks of the model.
 type naiveSearch struct {
-	text     string
-	stepwise bool
-	refined  bool
-	sees     func(*film) bool // its user has not hidden the film
-	selects  func(*film) bool // the film passes its filter
+	text    string
+	sees    func(*film) bool // its user has not hidden the film
+	selects func(*film) bool // the film passes its filter
 }
 
 // naiveTerms returns the terms that a word matches, with their shares of the score in thousandths.
@@ -305,37 +279,25 @@ func naive(films map[string]*film, s entity.Search, search naiveSearch) (order [
 	all = slices.DeleteFunc(all, func(f *scoredFilm) bool { return f.words == 0 || !search.sees(f.film) })
 
 	// The filter has no say in which words count.
-	needed := []uint{allWords}
-	if search.stepwise {
-		needed = bestWords(all, allWords)
-	}
+	needed := bestWords(all, allWords)
 	all = slices.DeleteFunc(all, func(f *scoredFilm) bool { return !search.selects(f.film) })
 	for _, f := range all {
 		f.isMatch = slices.ContainsFunc(needed, func(words uint) bool {
-			hasMore := search.refined && bits.OnesCount(f.words) > bits.OnesCount(words)
+			hasMore := bits.OnesCount(f.words) > bits.OnesCount(words)
 			return f.words&words == words || hasMore
 		})
 		if f.isMatch {
 			matches++
 		}
 	}
-	if matches == 0 && !search.stepwise {
-		matches = len(all)
-	}
 
 	addPopularity(all, films, s)
-	if search.refined {
-		addProximity(all, s, search.text, matched, allWords)
-	}
+	addProximity(all, s, search.text, matched, allWords)
 	slices.SortFunc(all, func(x, y *scoredFilm) int {
 		if x.isMatch != y.isMatch {
 			return map[bool]int{true: -1, false: 1}[x.isMatch]
 		}
-		byOrder := 0
-		if !search.refined {
-			byOrder = cmp.Compare(y.orderPoints(s, matched), x.orderPoints(s, matched))
-		}
-		return cmp.Or(cmp.Compare(y.score, x.score), byOrder, cmp.Compare(x.number, y.number))
+		return cmp.Or(cmp.Compare(y.score, x.score), cmp.Compare(x.number, y.number))
 	})
 	for _, f := range all {
 		order = append(order, f.id)
@@ -409,9 +371,6 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 			if r.Text == "" {
 				continue
 			}
-			stepwise := rapid.Bool().Draw(t, "stepwise")
-			refined := rapid.IntRange(0, 3).Draw(t, "refined") < 3
-			r.Rules = query.Switches{Stepwise: stepwise, Refined: refined}.DecodeRules()
 			always := func(*film) bool { return true }
 			sees, selects := always, always
 			switch rapid.IntRange(0, 3).Draw(t, "selection") {
@@ -426,7 +385,7 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 			}
 			got := g.search(r)
 			got.Settle()
-			want, matches := naive(films, settings, naiveSearch{text: r.Text, stepwise: stepwise, refined: refined, sees: sees, selects: selects})
+			want, matches := naive(films, settings, naiveSearch{text: r.Text, sees: sees, selects: selects})
 			want = want[:min(len(want), r.Limit)]
 			if !slices.Equal(ids(got), want) || got.Matches != matches {
 				t.Fatalf("search for %q with %+v finds %v, %d matches, want %v, %d", r.Text, r.Filter, ids(got), got.Matches, want, matches)

@@ -39,20 +39,15 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 
 	var ready bool
 	options := panel.Options{Shards: r.Shards, Exact: r.ExactPanel, MinIndex: r.PanelIndex}
-	out.affinity, ready, err = rank.Ask(index.Corpus, rank.AskFor(requester, r.Shards, r.Rules), options, common)
+	out.affinity, ready, err = rank.Ask(index.Corpus, rank.AskFor(requester, r.Shards), options, common)
 	out.building = !ready
 	if err != nil {
 		return out, err
 	}
 
-	history := rank.History{
-		Items:              requester.Items,
-		BoostsInterests:    r.Rules.BoostsInterests,
-		CountsRepeats:      r.Rules.CountsRepeats,
-		DiscountsWeakVotes: r.Rules.DiscountsWeakVotes,
-	}
-	if r.Rules.BoostsInterests && ready && !index.Schema.NoInteractions {
-		history.Interests, err = requester.Choices(r.Rules.CountsRepeats)
+	history := rank.History{Items: requester.Items}
+	if ready && !index.Schema.NoInteractions {
+		history.Interests, err = requester.Choices()
 		if err != nil {
 			return out, err
 		}
@@ -96,14 +91,8 @@ func highestBoost(boosts []Boost) float64 {
 	return highest
 }
 
-// Steers reports whether a member without ident.CapAnalyses would ignore a part of r that decides its result.
-func (r *SearchRequest) Steers() bool {
-	return len(r.Boosts) > 0 || r.Personal || r.Sort.Closest() || r.Filter.HasCircle()
-}
-
-// Steers reports whether r uses boosts or a radius filter, which a member without ident.CapAnalyses would
-// ignore.
-func (r *FeedRequest) Steers() bool { return len(r.Boosts) > 0 || r.Filter.HasCircle() }
+// Steers reports whether r has boosts or personalization, which multiply its scores.
+func (r *SearchRequest) Steers() bool { return len(r.Boosts) > 0 || r.Personal }
 
 // Examined returns how many of a fused list's top items r's result can depend on.
 func (r *SearchRequest) Examined() int {

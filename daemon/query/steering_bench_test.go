@@ -73,7 +73,7 @@ func BenchmarkSteering(b *testing.B) {
 	search := func(personal bool, boosts []query.Boost) func(*rand.Rand) {
 		return func(rng *rand.Rand) {
 			r := typedIn(words.text(rng, 1+rng.IntN(2)))
-			r.Limit, r.Rules = 20, query.LatestRules()
+			r.Limit = 20
 			r.User, r.Personal, r.Boosts = userName(rng.IntN(steeredUsers)), personal, boosts
 			g.search(r)
 		}
@@ -98,10 +98,10 @@ func BenchmarkSteering(b *testing.B) {
 		{"rare", []query.Boost{boost("stock", "false", 0.1), boost("brand", "70", 100)}},
 	} {
 		measure("popular/"+c.name, feed(query.FeedRequest{Boosts: c.boosts}))
-		measure("feed/"+c.name, feed(query.FeedRequest{Personal: true, Rules: query.LatestRules(), Boosts: c.boosts}))
+		measure("feed/"+c.name, feed(query.FeedRequest{Personal: true, Boosts: c.boosts}))
 		measure("search/"+c.name, search(false, c.boosts))
 	}
 	measure("search/personal", search(true, nil))
 	measure("feed/unrefined", feed(query.FeedRequest{Personal: true}))
-	measure("feed/first", feed(query.FeedRequest{Personal: true, Rules: query.LatestRules(), User: "first"}))
+	measure("feed/first", feed(query.FeedRequest{Personal: true, User: "first"}))
 }

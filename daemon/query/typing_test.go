@@ -11,7 +11,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/testenv"
 )
 
 // compounds are words that people write together or apart, each in its parts. Some begin like others, and the stems of some are shorter
@@ -65,7 +64,7 @@ func keystrokes(text string) (all []string) {
 }
 
 func typedRequest(text string) query.SearchRequest {
-	r := query.SearchRequest{Limit: 100, Rules: query.LatestRules()}
+	r := query.SearchRequest{Limit: 100}
 	r.SetInput(text)
 	return r
 }
@@ -87,26 +86,6 @@ func TestTyping_NoKeystrokeLosesAnItemThatTheWholeTextFinds(t *testing.T) {
 						t.Fatalf("%s matches %q, but not %q", want.Attrs, text, typed)
 					}
 				}
-			}
-		}
-	})
-}
-
-func TestTyping_KeepsTheMatchesOfEarlierReleases(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
-		g, texts := drawTyping(t)
-		for _, typed := range keystrokes(rapid.SampledFrom([]string{"", "quiz ", "zzz "}).Draw(t, "before") + texts[0] + " " + texts[1]) {
-			r := typedRequest(typed)
-			r.Sort = query.Sort{{Attribute: "title"}}
-			got := ids(g.search(r))
-			r.Rules = query.RulesOf(ident.Supported&^ident.CapAnalyses, false)
-			former := ids(g.search(r))
-
-			kept := slices.DeleteFunc(slices.Clone(got), func(id string) bool { return !slices.Contains(former, id) })
-			if !slices.Equal(kept, former) {
-				t.Fatalf("%q matched %v, and matches %v", typed, former, got)
 			}
 		}
 	})

@@ -20,7 +20,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -166,7 +165,7 @@ func BenchmarkSearch_Words(b *testing.B) {
 					g.apply()
 				}
 				request := typedIn(kind.text())
-				request.Limit, request.Rules = 20, query.LatestRules()
+				request.Limit = 20
 				g.search(request)
 			}
 			b.ReportMetric((processorMicros()-before)/float64(b.N), "cpu-µs/op")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/bits"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -14,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// modelNeighbours takes the first two steps as release 0.5.0 did.
+// modelNeighbours takes the first two steps with plain loops.
 func modelNeighbours(p *Panel, request Request) *Neighbours {
 	matches := p.Step(request, &Neighbours{}).Matches
 	slices.SortStableFunc(matches, func(a, b Match) int { return cmp.Compare(b.At, a.At) })
@@ -56,11 +57,12 @@ func modelNeighbours(p *Panel, request Request) *Neighbours {
 	return n
 }
 
-// modelRank is Panel.Rank with the arithmetic of release 0.5.0, operation for operation. Members of that release rank the shards of
+// modelRank is Panel.Rank with plain loops and the same arithmetic. Members of the previous release rank the shards of
 // one feed beside members of this one, so the scores must be equal to the last digit.
 func modelRank(p *Panel, request Request, n *Neighbours) []Scored {
 	tallies := map[uint32]Scored{}
 	items := map[uint32]uint32{}
+	evidence := map[uint32]int{}
 	for i, size := range n.Sizes {
 		v := n.at(i)
 		strength := float64(v.overlap) * (1 << 32) / math.Sqrt(float64(max(size, 1)))
@@ -78,6 +80,7 @@ func modelRank(p *Panel, request Request, n *Neighbours) []Scored {
 			vote := uint64(int64(strength / math.Sqrt(math.Sqrt(float64(day+apart))*float64(day+age))))
 			tallies[number] = Scored{Number: number, Score: tallies[number].Score + vote, Users: tallies[number].Users + 1}
 			items[number] = x.Item
+			evidence[number] += bits.OnesCount32(v.shared)
 		}
 	}
 
@@ -91,7 +94,12 @@ func modelRank(p *Panel, request Request, n *Neighbours) []Scored {
 		}
 	}
 	for i, x := range all {
-		all[i].Score = uint64(int64(min(float64(int64(x.Score))/float64(best), 1) * One))
+		share := min(float64(int64(x.Score))/float64(best), 1)
+		if !request.Like {
+			shared := min(evidence[x.Number], math.MaxUint8)
+			share *= float64(shared) / float64(shared+evenEvidence)
+		}
+		all[i].Score = uint64(int64(share * One))
 	}
 	slices.SortFunc(all, func(a, b Scored) int { return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Number, b.Number)) })
 	return all

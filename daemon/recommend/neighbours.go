@@ -25,13 +25,11 @@ type Request struct {
 	// Requester, if not nil, is excluded from the neighbours.
 	Requester *User
 	// Like requests items related to the given ones, regardless of time. Otherwise recent interests count
-	// more.
+	// more, and scores that rest on few neighbours with little in common with the request count less.
 	Like bool
 	// Own lists the item numbers to ignore when finding the highest score, because the requester already has
 	// them.
 	Own []uint32
-	// DiscountsWeakVotes lowers the scores that rest on few neighbours with little in common with the request.
-	DiscountsWeakVotes bool
 }
 
 // Given is a seed item in a Request.

@@ -96,7 +96,7 @@ func (p *Panel) Rank(request Request, n *Neighbours) *Ranking {
 
 	r.score(p, request, n)
 	best := float64(max(n.Best, r.best, 1))
-	r.scale(p, best, request.DiscountsWeakVotes)
+	r.scale(p, best, !request.Like)
 	return r
 }
 

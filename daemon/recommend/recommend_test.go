@@ -55,6 +55,7 @@ func requestOf(h History, like bool) Request {
 
 // plainScores computes the formulas of the manual without an index. It also returns the part of each given item in each score.
 func plainScores(users []History, r Request) (scores map[uint32]float64, parts map[uint32]map[int]float64) {
+	evidence := map[uint32]int{} // the given items that the voters of an item share with the request
 	type user struct {
 		History
 		overlap, anchor float64
@@ -100,6 +101,7 @@ func plainScores(users []History, r Request) (scores map[uint32]float64, parts m
 				vote *= math.Pow(1+latest-t, -0.5)
 			}
 			scores[x.Item] += rarity(x.Item) * vote
+			evidence[x.Item] += len(u.weights)
 			if parts[x.Item] == nil {
 				parts[x.Item] = map[int]float64{}
 			}
@@ -116,6 +118,10 @@ func plainScores(users []History, r Request) (scores map[uint32]float64, parts m
 	}
 	for item, score := range scores {
 		scores[item] = min(score/best, 1)
+		if !r.Like {
+			shared := float64(min(evidence[item], math.MaxUint8))
+			scores[item] *= shared / (shared + evenEvidence)
+		}
 	}
 	return scores, parts
 }
@@ -211,7 +217,7 @@ func TestSteps_EqualOnePanel(t *testing.T) {
 func TestRank_NamesAnAliasByItsNumber(t *testing.T) {
 	t.Parallel()
 	p := panelOf(Limits{Entries: 100, Least: 2}, []History{{User: 1, Items: []Interest{{5, today}, {FirstAlias + 3, today}, {FirstAlias + 900, today}}}})
-	request := Request{Given: []Given{{Item: 5}}, Own: []uint32{5}}
+	request := Request{Given: []Given{{Item: 5}}, Own: []uint32{5}, Like: true}
 	if r := p.Rank(request, &Neighbours{}); r.Len() != 1 {
 		t.Errorf("before the items exist: %v", slices.Collect(r.All()))
 	}

@@ -41,14 +41,3 @@ func TestImports_TidalctlHasNoPebbleRaftOrGRPC(t *testing.T) {
 		}
 	}
 }
-
-func TestImports_PackageColdStaysUnused(t *testing.T) {
-	const cold = "daemon/cold"
-	for _, p := range packages(t) {
-		for _, f := range p.files {
-			if p.path != cold && slices.Contains(f.ours(), cold) {
-				t.Errorf("%s imports %s, which is deprecated; use package slices", f.name, cold)
-			}
-		}
-	}
-}

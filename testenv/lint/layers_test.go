@@ -9,7 +9,7 @@ import (
 // layers is the import table: a package imports only packages of lower layers. A child package that has no row is in
 // the layer of its parent (see layerOf). Any other package needs a row.
 var layers = map[string]int{
-	"daemon/ident": 0, "daemon/fields": 0, "daemon/schema": 0, "daemon/api": 0, "daemon/durable": 0, "daemon/beat": 0, "daemon/cold": 0, "daemon/closing": 0, "daemon/metric": 0, "daemon/nice": 0, "daemon/reach": 0, "daemon/supervise": 0, "daemon/text": 0, "daemon/accept": 1,
+	"daemon/ident": 0, "daemon/fields": 0, "daemon/schema": 0, "daemon/api": 0, "daemon/durable": 0, "daemon/beat": 0, "daemon/closing": 0, "daemon/metric": 0, "daemon/nice": 0, "daemon/reach": 0, "daemon/supervise": 0, "daemon/text": 0, "daemon/accept": 1,
 	"daemon/config": 1, "daemon/backup": 1, "daemon/backup/s3": 2, "daemon/backup/crypt": 2, "daemon/auth": 1, "daemon/entity": 1, "daemon/membership": 1, "daemon/datadir": 1, "daemon/wal": 1, "daemon/state": 1, "daemon/recommend": 1, "daemon/vector": 1, "daemon/journal": 1, "daemon/logtime": 1, "daemon/space": 1,
 	"daemon/command": 2, "daemon/record": 3, "daemon/peer": 2, "daemon/peer/peerpb": 1, "daemon/proxy": 5, "daemon/proxy/proxypb": 1, "daemon/snapshot": 4, "daemon/postings": 2, "daemon/filter": 2, "daemon/panel": 2, "daemon/query": 3,
 	"daemon/apply": 3, "daemon/consensus": 3, "daemon/rollback": 3, "daemon/outbox": 4, "daemon/shard": 2, "daemon/change": 3,

@@ -181,7 +181,6 @@ func (t *tidal) ask(r query.SearchRequest) (ids []string, matches int, err error
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	r.Collection = command.DefaultCollection
-	r.Rules = query.LatestRules()
 	found, err := querytest.Search(view, r)
 	for _, h := range found.Hits {
 		ids = append(ids, h.ID)
@@ -199,7 +198,6 @@ func (t *tidal) rank(r query.FeedRequest) (ids []string, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	r.Collection, r.Now, r.Exact = command.DefaultCollection, now, true
-	r.Rules = query.LatestRules()
 	found, err := querytest.Feed(view, r)
 	for ; found.Building && err == nil; found, err = querytest.Feed(view, r) {
 		time.Sleep(10 * time.Millisecond)

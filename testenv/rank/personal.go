@@ -152,7 +152,6 @@ func (t *tidal) searchFor(user, text string, personal bool) (ids []string, err e
 	defer func() { err = errors.Join(err, view.Close()) }()
 
 	r := query.SearchRequest{Collection: command.DefaultCollection, User: user, Personal: personal, ExactPanel: true, Limit: searchPage}
-	r.Rules = query.LatestRules()
 	r.SetInput(text)
 	found, err := querytest.Search(view, r)
 	for ; found.Building && err == nil; found, err = querytest.Search(view, r) {

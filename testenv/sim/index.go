@@ -59,7 +59,6 @@ func foldSearches(h uint64, view *state.View, collection string) (uint64, error)
 		if r.Collection = collection; r.Limit == 0 {
 			r.Limit = 20
 		}
-		r.Rules = query.LatestRules()
 		found, err := querytest.Search(view, r)
 		if _, other := errors.AsType[*query.DimensionError](err); other {
 			continue // the first embedding of this run had another dimension

@@ -112,16 +112,6 @@ func (b *Block) Bytes() int {
 	return 8*len(b.referring) + tailsBytes + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*(cap(b.short)+cap(b.sorted)) + cap(b.text)
 }
 
-// FindTimes corrects the abbreviations in a block that Status.Current does not cover. Earlier releases
-// treated dates and non-RFC 3339 timestamps as plain strings.
-func (b *Block) FindTimes() {
-	for code, short := range b.short {
-		if textsLikeTimes.Low <= short && short <= textsLikeTimes.High {
-			b.short[code] = value.Abbreviate(b.Value(uint32(code)))
-		}
-	}
-}
-
 // decodeBlock decodes record into a Block that is ready for queries.
 func decodeBlock(record []byte) (*Block, error) {
 	b := &Block{}
@@ -133,7 +123,7 @@ func decodeBlock(record []byte) (*Block, error) {
 }
 
 // placeVagueDates fills b.sorted if b contains vague dates, which are stored with string abbreviations so
-// that every release can read them. It also detects the same timestamps as FindTimes.
+// that every release can read them.
 func (b *Block) placeVagueDates() {
 	for code, short := range b.short {
 		if !short.MayBeVagueDate() {

@@ -30,17 +30,6 @@ func (b Bounds) union(other Bounds) Bounds {
 	return Bounds{min(b.Low, other.Low), max(b.High, other.High)}
 }
 
-// textsLikeTimes covers the strings that start with a digit.
-var textsLikeTimes = Bounds{value.AbbreviateText("0"), value.AbbreviateText(":")}
-
-// WithTimes widens b to cover any timestamps that Block.FindTimes may find in the block.
-func (b Bounds) WithTimes() Bounds {
-	if b.High < textsLikeTimes.Low || textsLikeTimes.High < b.Low {
-		return b
-	}
-	return b.union(Bounds{value.KindTime.Lowest(), value.KindTime.Highest()})
-}
-
 // GroupBlocks is the number of consecutive blocks whose bounds share a record. A block's bounds are the union
 // of its entries, so a write can widen them without reading the record.
 //

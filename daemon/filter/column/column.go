@@ -30,7 +30,6 @@
 package column
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 
@@ -60,9 +59,6 @@ var (
 	// Layouts records which of an item's values belong to which of its objects. Its values are not JSON.
 	Layouts = ID{15: 7}
 )
-
-// lastID sorts after every other ID.
-var lastID = ID(bytes.Repeat([]byte{0xff}, len(ID{})))
 
 // Of returns the ID of the column that holds the values at path, as defined by filter.Values.
 func Of(path string) ID { return ofKey(filter.Key(path)) }

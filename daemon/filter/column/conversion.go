@@ -8,13 +8,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Unconverted returns the next block that an earlier release left without current columns, or false if there
+// Unconverted returns the next block that an earlier release left without usable columns, or false if there
 // is none.
 func (w *Writer) Unconverted() (c entity.CollectionID, block uint32, ok bool) {
-	for id, p := range w.status.unconverted {
+	for id, stored := range w.status.unconverted {
 		// Pick the lowest block number, so that small collections do not wait behind large ones.
-		if !ok || p.current < block || p.current == block && id < c {
-			c, block, ok = id, p.current, true
+		if !ok || stored < block || stored == block && id < c {
+			c, block, ok = id, stored, true
 		}
 	}
 	return c, block, ok
@@ -78,7 +78,7 @@ func (b *builder) createAll(view *state.View, to *changedPlace, items *Bits) err
 // collection has been deleted. REQUIRES: the Writer has no other changes.
 func (w *Writer) Convert(x *Conversion) error {
 	changes, c := x.changes, x.changes.collection
-	if w.status.Current(c) != changes.block {
+	if w.status.Stored(c) != changes.block {
 		return nil
 	}
 	var missed missedChanges
@@ -101,7 +101,7 @@ func (w *Writer) Convert(x *Conversion) error {
 	if x.last && !missed.later {
 		current = AllBlocks
 	}
-	w.status.set(c, progress{max(w.status.Stored(c), current), current})
+	w.status.set(c, current)
 	w.moved = true
 	w.addPlace(changes)
 	return nil

@@ -52,7 +52,7 @@ type summedPlace struct {
 // NewSums returns an empty Sums. If pace is not nil, it is called with the size of each item that Sums
 // rereads.
 func NewSums(view *state.View, pace func(bytes int) error) (*Sums, error) {
-	status, _, err := loadStatus(view, view.Position().Digest)
+	status, err := loadStatus(view, view.Position().Digest)
 	return &Sums{
 		view: view, pace: pace, status: status, seed: maphash.MakeSeed(),
 		differences: map[entity.CollectionID]uint64{}, numbered: map[entity.CollectionID]bool{},
@@ -153,7 +153,7 @@ func (s *Sums) addItem(key, record []byte) error {
 			sum += s.hashAt(idHash, s.paths.column(at), at)
 		}
 	}
-	if cell := s.layout.of(&s.paths, present); len(cell) > 0 && s.status.Current(c) == AllBlocks {
+	if cell := s.layout.of(&s.paths, present); len(cell) > 0 {
 		sum += s.hashCell(idHash, Layouts, cell)
 	}
 	s.differences[c] += sum
@@ -196,7 +196,7 @@ func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 		switch deleted := p.ids[offset] == 0; {
 		case deleted && k.Column == Created:
 			return fmt.Errorf("item number %d exists and has no id", number)
-		case deleted, k.Column == Layouts && s.status.Current(k.Collection) != AllBlocks:
+		case deleted:
 		case k.Column == Spilled:
 			p.spilled.Add(offset)
 		case k.Column.hasSignatures():

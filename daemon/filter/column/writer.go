@@ -25,54 +25,41 @@ type Writer struct {
 	scratch scratch
 }
 
-// LoadWriter returns a Writer for store at pos. It deletes unusable columns: all of them if an earlier
-// release has changed the items, and otherwise the columns of any collection that has too many.
+// LoadWriter returns a Writer for store at pos. If the Status shows that the columns are invalid, it deletes them all.
 func LoadWriter(store *state.Store, pos state.Position, indexes map[entity.CollectionID]entity.Index) (w *Writer, err error) {
 	view := store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	status, excessive, err := loadStatus(view, pos.Digest)
+	status, err := loadStatus(view, pos.Digest)
 	if err != nil {
 		return nil, err
 	}
 	w = &Writer{store: store, status: status, sum: sumOf(pos.Digest), missed: map[entity.CollectionID]*missedChanges{}}
+	if !status.void {
+		return w, nil
+	}
 
-	var unusable []entity.KeyRange
-	for _, c := range excessive {
-		unusable = append(unusable, entity.ColumnRanges(c)...)
-	}
-	if status.void || status.outdated {
-		w.status = Status{}
-		w.moved = true
-		for c, index := range indexes {
-			if index.Next != 1 { // Next is 1 if no item has ever been numbered.
-				w.status.set(c, progress{stored: status.Stored(c)})
-			}
+	w.status = Status{}
+	w.moved = true
+	for c, index := range indexes {
+		if index.Next != 1 { // Next is 1 if no item has ever been numbered.
+			w.status.set(c, 0)
 		}
 	}
-	if status.void {
-		lower, upper := entity.AllColumnBounds()
-		it := view.Iter(lower, upper)
-		if it.First() {
-			unusable = append(unusable, entity.KeyRange{Lower: lower, Upper: upper})
-		}
-		if err := it.Close(); err != nil {
-			return nil, err
-		}
-	}
-	return w, w.discard(unusable, pos)
+	return w, w.discardAll(view, pos)
 }
 
-// discard deletes ranges in a separate batch. It skips the commit if there are none, because committing
+// discardAll deletes all columns in a separate batch. It skips the commit if view has none, because committing
 // blocks while the disk is full.
-func (w *Writer) discard(ranges []entity.KeyRange, pos state.Position) error {
-	if len(ranges) == 0 {
-		return nil
+func (w *Writer) discardAll(view *state.View, pos state.Position) error {
+	lower, upper := entity.AllColumnBounds()
+	it := view.Iter(lower, upper)
+	hasColumns := it.First()
+	if err := it.Close(); err != nil || !hasColumns {
+		return err
 	}
+
 	batch := w.store.NewBatch()
-	for _, r := range ranges {
-		batch.DeleteRange(r.Lower, r.Upper)
-	}
-	w.moved = true
+	batch.DeleteRange(lower, upper)
 	err := w.Commit(batch, pos)
 	if err == nil {
 		err = batch.Commit(pos)
@@ -130,10 +117,8 @@ func (w *Writer) Delete(c entity.CollectionID, number uint32) {
 // which case its conversion will pick up the item.
 func (w *Writer) placeOf(c entity.CollectionID, number uint32) *changedPlace {
 	at := place{c, number / BlockItems}
-	if current := w.status.Current(c); at.block >= current {
-		w.noteMissed(c, number, current)
-	}
-	if at.block >= w.status.Stored(c) {
+	if stored := w.status.Stored(c); at.block >= stored {
+		w.noteMissed(c, number, stored)
 		return nil
 	}
 
@@ -180,7 +165,7 @@ func (p *changedPlace) loadSpilled(store *state.Store) error {
 
 // Forget cancels the conversion of collection c when its derived keys are deleted.
 func (w *Writer) Forget(c entity.CollectionID) {
-	w.status.set(c, progress{AllBlocks, AllBlocks})
+	w.status.set(c, AllBlocks)
 	delete(w.missed, c)
 	w.moved = true
 }

@@ -168,9 +168,6 @@ func (a *Attribute) stored(block uint32) *column.Block {
 	if c.fail(err) {
 		return noValues
 	}
-	if !c.isCurrent(block) {
-		b.FindTimes()
-	}
 	c.cache.keepBlock(a.shared(), block, c.view.Revision(), b)
 	return b
 }

@@ -44,9 +44,6 @@ func (a *Attribute) Bounds(block uint32) column.Bounds {
 	if a.spilledIn(block) != (column.Bits{}) {
 		return column.Unbounded
 	}
-	if !a.c.isCurrent(block) {
-		return a.storedBounds(block).WithTimes()
-	}
 	return a.storedBounds(block)
 }
 

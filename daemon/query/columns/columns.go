@@ -45,8 +45,8 @@ type Columns struct {
 	index  entity.Index
 	err    error
 
-	stored, current uint32 // see column.Status
-	storedKnown     bool
+	stored      uint32 // see column.Status
+	storedKnown bool
 
 	attributes map[column.ID]*Attribute // columns used so far
 	sets       []*text.Set              // see NewSet
@@ -150,14 +150,14 @@ func (c *Columns) storedBlocks() uint32 {
 		c.fail(err)
 		status, err := column.DecodeStatus(record, c.view.Position().Digest)
 		c.fail(err)
-		c.stored, c.current = status.Stored(c.schema.ID), status.Current(c.schema.ID)
+		c.stored = status.Stored(c.schema.ID)
 		c.storedKnown = true
 	}
 	return c.stored
 }
 
-// isCurrent reports whether block is stored in the current format.
-func (c *Columns) isCurrent(block uint32) bool { return block < c.storedBlocks() && block < c.current }
+// isStored reports whether block has been converted.
+func (c *Columns) isStored(block uint32) bool { return block < c.storedBlocks() }
 
 // idleSets pools the sets of closed Columns to reduce garbage: a set of ten million items takes a megabyte.
 var idleSets = sync.Pool{New: func() any { return new(text.Set) }}

@@ -89,7 +89,7 @@ func (e *element) excludes(block uint32) bool {
 
 func (e *element) selectIn(block uint32) (selected column.Bits) {
 	undecided := new(column.Bits).Not()
-	if e.c.isCurrent(block) {
+	if e.c.isStored(block) {
 		selected, undecided = e.selectByLayouts(block)
 	}
 

@@ -12,7 +12,7 @@ func (p *placeColumn) paired(block uint32) column.Bits {
 	switch {
 	case parent == "":
 		return new(column.Bits).Not()
-	case !p.c.isCurrent(block): // It may lack layouts.
+	case !p.c.isStored(block): // It has no layouts.
 		return column.Bits{}
 	}
 

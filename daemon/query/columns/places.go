@@ -139,7 +139,7 @@ func (p *placeColumn) locations(block uint32) *placeBlock {
 	for _, s := range b.spots {
 		b.located.Add(s.offset)
 	}
-	if p.c.err == nil && p.c.isCurrent(block) {
+	if p.c.err == nil && p.c.isStored(block) {
 		p.c.cache.keepPlaces(p.inputs, p.name, block, b)
 	}
 	return b

@@ -33,7 +33,7 @@ type begunTerms struct {
 // withAnticipated adds the anticipated terms of word i.
 func (e *expander) withAnticipated(i int, all []Term) (_ []Term, err error) {
 	last := len(e.words) - 1
-	if !e.rules.AnticipatesTerms || !e.knowsForms() || !e.isLast(last) {
+	if !e.knowsForms() || !e.isLast(last) {
 		return all, nil
 	}
 
@@ -131,7 +131,7 @@ func (e *expander) begunHalves(w typedWord) (all []Term, _ error) {
 		if utf8.RuneCountInString(plain[:at]) < leastLetters {
 			continue
 		}
-		if e.rules.ChecksSplits && !e.isPlausibleSplit(plain[:at], plain[at:]) {
+		if !e.isPlausibleSplit(plain[:at], plain[at:]) {
 			continue
 		}
 
@@ -221,7 +221,7 @@ func chooseAnticipated(own, anticipated []Term) (terms []Term, truncated []strin
 // anticipate adds terms, which must be sorted by Term.compare, to word i of q.
 func (q *Query) anticipate(index *corpus.Index, i int, terms []Term) error {
 	if q.unanticipated == nil {
-		q.unanticipated = &Query{Words: slices.Clone(q.Words), Rules: q.Rules}
+		q.unanticipated = &Query{Words: slices.Clone(q.Words)}
 	}
 	w := &q.Words[i]
 

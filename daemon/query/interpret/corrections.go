@@ -79,7 +79,7 @@ func (e *expander) similar(plain, term string, typos int, last bool) ([]Term, er
 // likelier returns corrections for the folded word plain if its exact matches are so rare that they may be
 // typos themselves. Comparing frequencies is left to choose, because a shard has only its own counts.
 func (e *expander) likelier(plain string, exact []Term, last bool) ([]Term, error) {
-	isDoubtful := itemsOf(exact) <= doubtfulItems || last && !e.unweighted && mayBeMistyped(exact)
+	isDoubtful := itemsOf(exact) <= doubtfulItems || last && mayBeMistyped(exact)
 	if e.noTypos || text.HasDigit(plain) || utf8.RuneCountInString(plain) < begunWords || !isDoubtful {
 		return nil, nil
 	}

@@ -17,21 +17,19 @@ const maxDividedBytes = 32
 // expander performs query expansion: it finds the terms that match each word of a query.
 type expander struct {
 	*dictionary
-	text       string
-	words      []typedWord
-	noTypos    bool
-	unweighted bool // see Input.Unweighted
-	rules      corpus.Rules
-	synonyms   map[int][]string // by word position
-	finished   bool             // A space ends the last word.
-	numbers    []groupedNumber
+	text     string
+	words    []typedWord
+	noTypos  bool
+	synonyms map[int][]string // by word position
+	finished bool             // A space ends the last word.
+	numbers  []groupedNumber
 
 	begun [text.MaxJoined]begunTerms // by how many words precede the last one
 }
 
 // newExpander splits in into words and returns an expander for them.
 func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error) {
-	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, rules: in.Rules}
+	e := &expander{dictionary: newDictionary(index), noTypos: noTypos}
 	var cut bool
 	e.words, e.text, cut = split(e.Lexer, in)
 	if cut {
@@ -83,7 +81,7 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 		return nil, err
 	}
 	for at := range all {
-		all[at].Guess = all[at].Rival && e.isLast(i) && !e.unweighted
+		all[at].Guess = all[at].Rival && e.isLast(i)
 	}
 
 	all, err = e.withNumber(i, longer, all)

@@ -59,10 +59,6 @@ func (l Lexer) mayFollow(next, left, beginning string) bool {
 // It runs after the terms have been chosen, when Items is the total of all shards, so every shard applies the
 // same limit. A term stays even if none of this store's items passes, so that all shards compute the same scores.
 func (e *expander) checkHalves(w *Word, anticipated []Term) error {
-	if !e.rules.ChecksSplits {
-		return nil
-	}
-
 	for i := range anticipated {
 		t := &anticipated[i]
 		halves, isSplit := strings.CutSuffix(t.Term, openMark)

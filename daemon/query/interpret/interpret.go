@@ -38,10 +38,6 @@ type Input struct {
 	Text string
 	// Whole is the complete input, including quotes and excluded words. It defaults to Text.
 	Whole string
-	// Unweighted treats all words equally, including stop words and the "s" of possessives. Members without
-	// ident.CapTitles behave this way, and all shards of a collection must agree.
-	Unweighted bool
-	Rules      corpus.Rules
 }
 
 // Request is what a user has typed.
@@ -62,8 +58,6 @@ type Query struct {
 	OnlySymbols bool
 	// Truncated lists the limits that were hit. See api.SearchAnswer.Truncated.
 	Truncated []string
-	// Rules is copied from Input.Rules.
-	Rules corpus.Rules
 
 	unanticipated *Query // nil if no word has an anticipated term
 }
@@ -107,7 +101,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases, Rules: r.Rules}
+	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases}
 	q.OnlySymbols = index.Schema.Analysis >= text.Version2 && len(e.words) == 0 && strings.TrimSpace(r.Text) != ""
 
 	anticipated := make([][]Term, len(e.words))
@@ -124,12 +118,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		terms, anticipated[i] = cutAnticipated(terms)
 
 		plain := e.analyzer.Fold(w.word)
-		matches := weigh(terms, index.Stats, func(t *Term) uint64 {
-			if r.Unweighted {
-				return t.Weight
-			}
-			return shareOf(t, plain)
-		})
+		matches := weigh(terms, index.Stats, func(t *Term) uint64 { return shareOf(t, plain) })
 		postings, err := postingsOf(index, matches)
 		if err != nil {
 			return nil, err

@@ -76,7 +76,7 @@ func (r *pluralRule) counterparts(a *text.Analyzer, word string) (all []string) 
 // withCounterparts adds the terms for w's singular or plural, replacing completions with the same terms.
 func (e *expander) withCounterparts(w typedWord, all []Term) ([]Term, error) {
 	rule := unstemmedPlurals[e.schema.Searched().Language]
-	if !e.rules.MatchesPlurals || rule == nil || w.small {
+	if rule == nil || w.small {
 		return all, nil
 	}
 

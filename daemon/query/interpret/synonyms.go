@@ -91,7 +91,7 @@ func (e *expander) fitting(synonyms []string, room *int) (all []string) {
 
 // terms analyzes words with a and returns the terms.
 func (e *expander) terms(a *text.Analyzer, words string) (terms []string) {
-	for w := range NewLexer(e.schema, a).wordsIn(words, e.unweighted) {
+	for w := range NewLexer(e.schema, a).wordsIn(words) {
 		terms = append(terms, w.term)
 	}
 	return terms

@@ -76,7 +76,7 @@ type Term struct {
 	Guess bool `json:"Guess,omitempty"`
 	// Spelled marks a term that only raises the score of some of the items that have another term of the word.
 	Spelled bool `json:"Spelled,omitempty"`
-	// Anticipated marks a term that matches once the last word of the text is finished. It needs Rules.AnticipatesTerms.
+	// Anticipated marks a term that matches once the last word of the text is finished.
 	Anticipated bool `json:"Anticipated,omitempty"`
 
 	head text.Head // in this store

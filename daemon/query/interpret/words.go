@@ -25,15 +25,14 @@ type typedWord struct {
 // placedWord is a word with its context in a whitespace-delimited field.
 type placedWord struct{ before, word, after, term string }
 
-// wordsIn iterates over the words in a whitespace-delimited field. It omits the "s" of possessives unless
-// keepsPossessives is set.
-func (l Lexer) wordsIn(field string, keepsPossessives bool) iter.Seq[placedWord] {
+// wordsIn iterates over the words in a whitespace-delimited field. It omits the "s" of possessives.
+func (l Lexer) wordsIn(field string) iter.Seq[placedWord] {
 	return func(yield func(placedWord) bool) {
 		rest := field
 		for word, term := range l.analyzer.Terms(field) {
 			before := field[:len(field)-len(rest)+max(strings.Index(rest, word), 0)]
 			_, rest, _ = strings.Cut(rest, word)
-			isOmitted := !keepsPossessives && len(before) < len(field) && text.IsPossessive(field, len(before), len(before)+len(word))
+			isOmitted := len(before) < len(field) && text.IsPossessive(field, len(before), len(before)+len(word))
 			if !isOmitted && !yield(placedWord{before, word, rest, term}) {
 				return
 			}
@@ -56,30 +55,28 @@ func split(l Lexer, in Input) (words []typedWord, typed string, cut bool) {
 		}
 		rest = rest[len(field):]
 
-		for w := range l.wordsIn(field, in.Unweighted) {
+		for w := range l.wordsIn(field) {
 			cut = len(words) == MaxWords
 			if cut {
 				typed = typed[:len(typed)-len(rest)]
 				break
 			}
-			words = append(words, l.typedWord(field, w, in))
+			words = append(words, l.typedWord(field, w))
 		}
 	}
 
-	if !in.Unweighted {
-		l.markSmall(words)
-	}
+	l.markSmall(words)
 	return words, typed, cut
 }
 
-func (l Lexer) typedWord(field string, w placedWord, in Input) typedWord {
+func (l Lexer) typedWord(field string, w placedWord) typedWord {
 	typed := typedWord{word: w.word, term: w.term, spacings: l.spacings(w.before, w.word, w.after)}
 	if isCode(field) {
 		typed.code = field
 	}
 
 	sign, size := utf8.DecodeRuneInString(w.after)
-	if end := len(field) - len(w.after) + size + 1; !in.Unweighted && end <= len(field) && !strings.ContainsFunc(field[end:], isWordly) {
+	if end := len(field) - len(w.after) + size + 1; end <= len(field) && !strings.ContainsFunc(field[end:], isWordly) {
 		typed.possessive = text.IsPossessive(field, end-1, end)
 	}
 	typed.elided = (sign == '\'' || sign == '’') && !strings.ContainsFunc(w.before, isWordly) && l.schema.Searched().Language != text.DefaultLanguage

@@ -125,8 +125,6 @@ type Hit struct {
 	MorePlaces bool                       `json:"MorePlaces,omitempty"` // Highlights is truncated
 	// Snippets holds the excerpts by attribute. It is nil if none were requested or found.
 	Snippets map[string]api.Snippet `json:"Snippets,omitempty"`
-	// Order breaks score ties between hits from different shards, highest first. See rank.Entry.
-	Order uint8 `json:"Order,omitempty"`
 	// Full reports that the item contains all query words other than stop words.
 	Full bool `json:"Full"`
 	// Leads reports that the item is in the top tier although it is not Full, because no item matches better.
@@ -149,7 +147,7 @@ type Details struct {
 func Hits(index *corpus.Index, q *interpret.Query, ranking rank.Ranking, r Request, details Details) (Page[Hit], error) {
 	highlighter := newHighlighter(index.Corpus, q, details)
 	return fill(index.Corpus, ranking, r, func(x *rank.Entry, item rank.Item) (_ Hit, err error) {
-		hit := Hit{Ranked: item, Full: x.Full, Leads: x.Leads && !x.Full, Words: x.Words, Order: x.Order}
+		hit := Hit{Ranked: item, Full: x.Full, Leads: x.Leads && !x.Full, Words: x.Words}
 		if item.Attrs == nil {
 			return hit, nil
 		}

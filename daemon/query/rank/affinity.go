@@ -20,8 +20,6 @@ type Explanation struct {
 	Ranks Ranks `json:"Ranks"`
 	// Reasons is what a shard returns instead of Because, for recommend.Neighbours.Because.
 	Reasons []int `json:"Reasons,omitempty"`
-	// Users is returned by shards that run a version without panels.
-	Users []int `json:"Users,omitempty"`
 }
 
 // Question is a feed's collaborative filtering query to the user panel. The zero Question has no items.
@@ -32,10 +30,10 @@ type Question struct {
 
 // AskFor returns the Question for requester's personalized feed. shards is the number of shards, or 0 for a
 // replicated collection.
-func AskFor(requester *panel.Requester, shards int, rules corpus.Rules) Question {
+func AskFor(requester *panel.Requester, shards int) Question {
 	most := recommend.Share(recommend.MaxGiven, shards)
 	q := Question{
-		Liked:    recommend.Request{Requester: &requester.User, Own: requester.Items, DiscountsWeakVotes: rules.DiscountsWeakVotes},
+		Liked:    recommend.Request{Requester: &requester.User, Own: requester.Items},
 		Disliked: recommend.Request{Requester: &requester.User, Own: requester.Items, Like: true},
 	}
 	q.give(requester.Interests, most)

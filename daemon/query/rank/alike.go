@@ -92,11 +92,7 @@ func (a alikeItems) best(among text.Set, limit int) Ranking {
 		exists := a.index.Columns.Exists()
 		best = slices.DeleteFunc(best, func(c candidate) bool { return !exists.Has(c.number) })
 	}
-	entries := entriesOf(best)
-	for i := range entries {
-		entries[i].Full = true // Members without ident.CapTitles use this to merge shard results.
-	}
-	return Ranking{Entries: entries, Total: len(best), ByText: true}
+	return Ranking{Entries: entriesOf(best), Total: len(best), ByText: true}
 }
 
 // TitleWords returns the terms in the titles of the items with the given ids.

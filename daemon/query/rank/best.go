@@ -9,6 +9,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
+// spareScored is how many items Score examines beyond the window. It usually covers all items that tie for the best
+// score, and ByRelevance needs at least popularText.
+const spareScored = 200
+
 // Scores holds a query's top-scoring items, which determine the matches when no item contains all words.
 type Scores struct {
 	Best  selection.Best
@@ -25,7 +29,7 @@ func Score(index *corpus.Index, q *interpret.Query, t selection.Tiers, w Window)
 	// Stop words must not affect the best item, so if there are any, these scores cannot be reused for
 	// ranking.
 	counting := &interpret.Query{Words: slices.DeleteFunc(slices.Clone(q.Words), func(w interpret.Word) bool { return w.Small })}
-	hasSmall, limit := len(counting.Words) < len(q.Words), maxTied
+	hasSmall, limit := len(counting.Words) < len(q.Words), spareScored
 	if !hasSmall {
 		limit += max(w.Places, 0)
 	}

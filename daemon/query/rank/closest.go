@@ -11,7 +11,7 @@ import (
 )
 
 // Closest orders items by the distance from SortKey.Origin to their nearest location. Items without a location
-// come last. It must be the first key in its Sort. On a shard, further keys require ident.CapRanking.
+// come last. It must be the first key in its Sort.
 var Closest = SortKey{Near: true}
 
 // Closest reports whether s is the order by distance.

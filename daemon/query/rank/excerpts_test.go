@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/testenv"
@@ -19,7 +18,7 @@ func meterOf(typed string) (*orderMeter, pairs) {
 	schema.Analysis = text.Latest
 	analyzer := schema.Analyzer()
 
-	q := &interpret.Query{Rules: corpus.Rules{ScoresProximity: true}}
+	q := &interpret.Query{}
 	for word, term := range analyzer.Terms(typed) {
 		if len(q.Words) < interpret.MaxWords {
 			q.Words = append(q.Words, interpret.Word{Typed: word, Stem: term, Matches: []interpret.Match{{Term: interpret.Term{Term: term}}}})

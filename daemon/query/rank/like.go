@@ -39,8 +39,6 @@ func ByUsers(c *corpus.Corpus, selected *selection.Selection, affinity *Affinity
 type Given struct {
 	IDs     []string
 	Numbers []uint32
-	// ByTitles selects their words with Telling instead of Rarest.
-	ByTitles bool
 }
 
 // Like ranks the selected items by similarity to given. It fuses three lists: collaborative filtering,
@@ -121,10 +119,7 @@ func likeWordsOf(index *corpus.Index, given Given) ([]AlikeWord, error) {
 		}
 		words[i].Items = head.Items
 	}
-	if given.ByTitles {
-		return Telling(words, len(given.IDs), index.Stats), nil
-	}
-	return Rarest(words, index.Stats), nil
+	return Telling(words, len(given.IDs), index.Stats), nil
 }
 
 // Unshown returns the first limit entries of r that were not on an earlier page, with their ids filled in.

@@ -58,10 +58,9 @@ type Entry struct {
 	// Factors multiply Score, and no other field.
 	Factors Factors
 
-	Full  bool  // The item contains all query words other than stop words.
-	Leads bool  // It is among the best matches, which precede the others.
-	Words int   // its grade, in a sorted list; see selection.Relaxation
-	Order uint8 // phrase proximity as a tie-breaker; 0 if not measured
+	Full  bool // The item contains all query words other than stop words.
+	Leads bool // It is among the best matches, which precede the others.
+	Words int  // its grade, in a sorted list; see selection.Relaxation
 	// Text is the item's text score, and Proximity and Popularity are the bonuses added to it, all in
 	// text.ScoreUnit.
 	Text, Proximity, Popularity uint64

@@ -14,8 +14,7 @@ import (
 // candidate is an item with its relevance.
 type candidate struct {
 	number uint32
-	leads  bool  // see Entry.Leads
-	order  uint8 // see Entry.Order
+	leads  bool // see Entry.Leads
 	text   uint32
 	near   uint32 // the proximity bonus included in score
 	score  uint64 // with popularity
@@ -36,7 +35,7 @@ func (c candidate) compare(o candidate) int {
 }
 
 func (c candidate) entry() Entry {
-	x := Entry{Number: c.number, Score: float64(c.score) / text.ScoreUnit, Leads: c.leads, Order: c.order, Text: uint64(c.text)}
+	x := Entry{Number: c.number, Score: float64(c.score) / text.ScoreUnit, Leads: c.leads, Text: uint64(c.text)}
 	if c.near > 0 { // The bonus also scaled the popularity component.
 		x.Proximity = x.Text * uint64(c.near) / (c.score - uint64(c.near))
 	}
@@ -68,23 +67,18 @@ func newRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matc
 // ByRelevance returns the most relevant items in found. Matches come before partial matches. Within each
 // tier, items are ordered by score, including popularity and phrase proximity, and then by age. scores is
 // either zero or the result of Score for the same items and window.
-func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (_ Ranking, err error) {
+func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (Ranking, error) {
 	ranking := Ranking{Total: found.Items, ByText: true}
 	if w.Places <= 0 || found.Items == 0 {
 		return ranking, nil
 	}
 
-	r := newRelevance(index, q, found)
-	var best []candidate
-	if q.Rules.ScoresProximity {
-		best, ranking.Front, err = r.withProximity(scores, w)
-	} else {
-		best, err = r.withTiesBroken(scores, w)
-	}
+	best, front, err := newRelevance(index, q, found).withProximity(scores, w)
 	if err != nil {
 		return Ranking{}, err
 	}
 
+	ranking.Front = front
 	ranking.Entries = entriesOf(best[:min(len(best), w.Places)])
 	for i := range ranking.Entries {
 		ranking.Entries[i].Full = found.All.Has(ranking.Entries[i].Number)

@@ -22,9 +22,9 @@ type Sort []SortKey
 type SortKey struct {
 	Attribute  string `json:"Attribute"` // a path, "id" or api.SortByScore; empty for creation order
 	Descending bool   `json:"Descending"`
-	// HighestFirst makes a descending key begin with times and numbers, see value.HighestFirst. That needs ident.CapGroups in a shard.
+	// HighestFirst makes a descending key begin with times and numbers, see value.HighestFirst.
 	HighestFirst bool `json:"HighestFirst,omitempty"`
-	// Literal makes api.SortByScore the name of an attribute. That needs ident.CapGroups in a shard.
+	// Literal makes api.SortByScore the name of an attribute.
 	Literal bool `json:"Literal,omitempty"`
 	// Trend is set in the Trending key. On a shard, Latest is the time of the latest signal across all
 	// shards, in Unix milliseconds.
@@ -40,7 +40,7 @@ var Newest = SortKey{Descending: true}
 
 const sortByID = "id"
 
-// HasScore reports whether a key of s is the score. That needs ident.CapLasting in a shard.
+// HasScore reports whether a key of s is the score.
 func (s Sort) HasScore() bool {
 	return slices.ContainsFunc(s, SortKey.isScore)
 }

@@ -31,7 +31,7 @@ func SortedMatches(index *corpus.Index, q *interpret.Query, matches *selection.M
 	}
 
 	var front *Front
-	if keys.HasScore() && q.Rules.ScoresProximity && len(q.Words) > 1 && w.Places > 0 && matches.Items > 0 {
+	if keys.HasScore() && len(q.Words) > 1 && w.Places > 0 && matches.Items > 0 {
 		var err error
 		scores.raised, front, err = scores.relevance.raisedContenders(w.Cutoff)
 		if err != nil {

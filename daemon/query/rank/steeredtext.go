@@ -80,14 +80,12 @@ func (s *Steering) ByRelevance(index *corpus.Index, q *interpret.Query, found *s
 
 // collect offers every item that could reach the window. byText holds the top candidates by text score.
 func (r *steeredRelevance) collect(byText []candidate, w Window) (front *Front, _ error) {
-	var contenders []candidate
+	best, standings, count := r.withContenders(byText, Window{Places: 1, Cutoff: w.Cutoff})
+	contenders := best[:count]
 	reads := maxContenders
-	if r.query.Rules.ScoresProximity {
-		best, standings, count := r.withContenders(byText, Window{Places: 1, Cutoff: w.Cutoff})
-		contenders = best[:count]
-		if r.index.Shards != nil && w.Cutoff == nil && len(standings) > 0 {
-			front, reads = &Front{Standings: standings}, w.Places+spareReads
-		}
+	if r.index.Shards != nil && w.Cutoff == nil && len(standings) > 0 {
+		front = &Front{Standings: standings}
+		reads = w.Places + spareReads
 	}
 	for _, c := range contenders {
 		r.offered.Add(c.number)
@@ -299,7 +297,7 @@ func (r *steeredRelevance) offerTier(items text.Set, cut candidate) error {
 
 	some := r.index.CopySet(items)
 	some.Keep(r.taste.exact)
-	if err := offerAll(some, r.taste.exactFactor()); err != nil {
+	if err := offerAll(some, exactFactor); err != nil {
 		return err
 	}
 	some.SetDifference(items, r.taste.exact)

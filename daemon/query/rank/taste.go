@@ -18,10 +18,6 @@ const (
 	// much less on a later visit, so the amount falls to staleVotePercent as those interests age.
 	freshVotePercent = 600
 	staleVotePercent = 300
-	// undiscountedVotePercent replaces freshVotePercent until ident.CapRepeats makes weak votes count less.
-	undiscountedVotePercent = 550
-	// formerVotePercent replaces both until ident.CapRanking is active.
-	formerVotePercent = 400
 
 	// recentInterestFactor is for the user's latest recommend.MaxGiven interests and any others from the same
 	// moment, such as the rest of an order. olderInterestFactor is for all their earlier interests.
@@ -32,6 +28,14 @@ const (
 	habitFactor = 2 * (1 + freshVotePercent/100)
 )
 
+const (
+	// exactFactor is the extra factor for the items whose title or id was typed. No other item has a higher factor, so
+	// they keep their lead. It does not depend on the user's counts, which are spread over the shards.
+	exactFactor = habitFactor
+	// exactPoints is exactFactor in units of 1/recommend.One.
+	exactPoints = exactFactor * recommend.One
+)
+
 // MaxPersonalFactor is an upper bound on all personal factors. It is that of an exact match that would have the highest
 // factor anyway.
 const MaxPersonalFactor = habitFactor * habitFactor
@@ -40,9 +44,6 @@ const MaxPersonalFactor = habitFactor * habitFactor
 type Taste struct {
 	affinity *Affinity
 	percent  uint64 // what the highest vote adds to a factor
-	// exactPoints is the extra factor of exact matches. It bounds every other factor without depending on the user's
-	// counts, which are spread over the shards.
-	exactPoints uint64
 	// interestPoints bounds the points of the interests in this store.
 	interestPoints uint64
 	// own holds the items that the user has seen. The neighbours were chosen because they share these items,
@@ -56,30 +57,18 @@ type Taste struct {
 
 // History holds a user's items.
 type History struct {
-	Items []uint32 // by number
-	// BoostsInterests selects the rules of ident.CapRanking. Without it, Interests must be empty.
-	BoostsInterests bool
-	Interests       []panel.Choice
-	// CountsRepeats and DiscountsWeakVotes are as in corpus.Rules.
-	CountsRepeats, DiscountsWeakVotes bool
+	Items     []uint32 // by number
+	Interests []panel.Choice
 }
 
 // TasteOf returns the Taste for query q, given a user's affinity and history.
 func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, history History) (*Taste, error) {
-	t := &Taste{affinity: affinity, percent: formerVotePercent, own: index.NewSet(), interests: index.NewSet(), recent: index.NewSet()}
-	if history.BoostsInterests {
-		t.percent = affinity.votePercent(history.DiscountsWeakVotes)
-	}
+	t := &Taste{affinity: affinity, percent: affinity.votePercent(), own: index.NewSet(), interests: index.NewSet(), recent: index.NewSet()}
 
 	t.counts = repeatedCounts(history.Interests)
 	t.interestPoints = t.pointsFor(recommend.One)
 	for _, count := range t.counts {
 		t.interestPoints = max(t.interestPoints, repeatPoints(count))
-	}
-
-	t.exactPoints = t.pointsFor(recommend.One)
-	if history.CountsRepeats {
-		t.exactPoints = habitFactor * recommend.One
 	}
 
 	for _, number := range history.Items {
@@ -111,17 +100,9 @@ func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, histor
 }
 
 // votePercent interpolates between staleVotePercent and freshVotePercent by the share of fresh interests.
-func (a *Affinity) votePercent(isDiscounted bool) uint64 {
-	fresh := undiscountedVotePercent
-	if isDiscounted {
-		fresh = freshVotePercent
-	}
-	return uint64(staleVotePercent + (fresh-staleVotePercent)*a.fresh/max(a.given, 1))
+func (a *Affinity) votePercent() uint64 {
+	return uint64(staleVotePercent + (freshVotePercent-staleVotePercent)*a.fresh/max(a.given, 1))
 }
-
-// exactFactor returns the extra factor for the items whose title or id was typed. No other item has a higher
-// factor, so they keep their lead.
-func (t *Taste) exactFactor() float64 { return float64(t.exactPoints) / recommend.One }
 
 // repeatPoints returns the factor for an item that the user chose on count days. Points are in units of
 // 1/recommend.One, so that all members agree on them.
@@ -154,7 +135,7 @@ func (t *Taste) factorOf(number uint32, boost float64) (factor float64, count in
 	points = recommend.One + weakened(points-recommend.One, boost)
 
 	if t.exact.Has(number) {
-		exact := recommend.One + weakened(t.exactPoints-recommend.One, boost)
+		exact := recommend.One + weakened(exactPoints-recommend.One, boost)
 		points = points * exact / recommend.One
 	} else if !isInterest { // The user's own choice outweighs any similarity to their dislikes.
 		points = t.affinity.disliked.Lower(number, points)
@@ -182,7 +163,7 @@ func (t *Taste) ceiling(votes uint64) float64 {
 // atMost returns the factor for points, assuming that their item is an exact match if the query has any.
 func (t *Taste) atMost(points uint64) float64 {
 	if t.exact != nil {
-		points = points * t.exactPoints / recommend.One
+		points = points * exactPoints / recommend.One
 	}
 	return float64(points) / recommend.One
 }

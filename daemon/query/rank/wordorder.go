@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -53,7 +52,6 @@ type orderMeter struct {
 	schema   *entity.Collection
 	analyzer *text.Analyzer
 	lexer    interpret.Lexer
-	rules    corpus.Rules
 	// hasLinks reports that schema yields the links that the index leaves out. Finding all links of a text costs several times as much as
 	// measuring it, so read looks for them only around the words that may match.
 	hasLinks bool
@@ -94,13 +92,13 @@ type wordUse struct {
 }
 
 func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interpret.Query) *orderMeter {
-	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), rules: q.Rules}
+	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer)}
 	m.terms = map[string]termUse{}
 	m.known = map[string]wordUse{}
 	m.onText = m.readText
 	m.onLongText = func(stored []byte) { m.readExcerpts(stored, m.wanted) }
 
-	if q.Rules.ScoresProximity && schema.Analysis >= text.Version3 && !schema.Links {
+	if schema.Analysis >= text.Version3 && !schema.Links {
 		withLinks := *schema
 		withLinks.Links = true
 		m.schema = &withLinks
@@ -204,11 +202,7 @@ func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
 	m.found = wordOrder{}
 	m.wanted = wanted
 
-	room := len(attrs)
-	if m.rules.ScoresProximity {
-		room = wholeBytes
-	}
-	m.schema.TextsWithin(attrs, room, m.onLongText)(m.onText)
+	m.schema.TextsWithin(attrs, wholeBytes, m.onLongText)(m.onText)
 	return wordOrder{m.found.later & wanted, m.found.next & wanted, m.found.typed & wanted}
 }
 
@@ -240,7 +234,7 @@ func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
 			field = text.WithoutLinks(field)
 		}
 		for start, end := range text.Places(field) {
-			isPossessive := m.rules.ScoresProximity && text.IsPossessive(field, start, end)
+			isPossessive := text.IsPossessive(field, start, end)
 			if isPossessive { // "Potter's" is not how "Potter" was typed.
 				lastTyped &= m.possessives
 			}
@@ -373,9 +367,7 @@ func (m *orderMeter) useOf(word string) wordUse {
 		}
 
 		// The word "car" matches both words of "car ca", and is only the first one.
-		if m.rules.ScoresProximity {
-			here.joins |= pairs(use.matches & ((here.matches | use.matches&^use.own) << 1))
-		}
+		here.joins |= pairs(use.matches & ((here.matches | use.matches&^use.own) << 1))
 		here.matches |= use.matches
 	}
 

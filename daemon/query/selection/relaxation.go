@@ -126,11 +126,9 @@ type Bests struct {
 }
 
 // WithAllWords returns m as a result that needs no relaxing. REQUIRES: it has items with all words.
-func (m *Matches) WithAllWords() *Matches { return m.graded(gradeComplete) }
-
-func (m *Matches) graded(grade int) *Matches {
+func (m *Matches) WithAllWords() *Matches {
 	complete := *m
-	complete.Relaxed = Relaxation{Selected: grade, Unfiltered: grade, Dropped: lacking(m.index.Corpus, m.query, m.All, true)}
+	complete.Relaxed = Relaxation{Selected: gradeComplete, Unfiltered: gradeComplete, Dropped: lacking(m.index.Corpus, m.query, m.All, true)}
 	return &complete
 }
 
@@ -154,7 +152,7 @@ func (m *Matches) WithWordsOf(best Bests) *Matches {
 // is the subset that ranks before all other items.
 func (m *Matches) asGoodAs(best Best) (items, leading text.Set) {
 	having := best.Having(m.index.Corpus, m.query, m.Any)
-	if !m.query.Rules.MatchesMoreWords || m.Several.IsEmpty() {
+	if m.Several.IsEmpty() {
 		return having, having
 	}
 
