@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/fields"
@@ -30,7 +31,7 @@ const (
 
 // cursor is a position in a ranked or sorted list. In a sharded collection, the list normally has one part
 // per shard. It has a single part in a replicated collection, and for vector, similar-items, diversity and
-// distinct queries. With distinct, its items are groups.
+// distinct queries. With distinct, its items are groups. A mixed feed has two parts per shard; see window.partOf.
 type cursor struct {
 	shown query.Shown // Its seed is the hash of the request.
 	// skips holds, for each part, the number of items before the page, not counting those in shown.
@@ -83,8 +84,9 @@ func (c cursor) encode() string {
 	return seal(appendHashes(b, c.shown.Hashes))
 }
 
-// decodeCursor decodes a cursor for the given list hash and number of parts. Errors are of type *api.Problem.
-func decodeCursor(text string, list uint64, parts int) (c cursor, err error) {
+// decodeCursor decodes a cursor for the given list hash, which must have one of the given numbers of parts.
+// Errors are of type *api.Problem.
+func decodeCursor(text string, list uint64, parts ...int) (c cursor, err error) {
 	b := unseal(text)
 	if b == nil || b[0] != skipCursorVersion && b[0] != shownCursorVersion {
 		return c, damagedCursor()
@@ -117,7 +119,7 @@ func decodeCursor(text string, list uint64, parts int) (c cursor, err error) {
 	switch {
 	case d.End() != nil:
 		return c, damagedCursor()
-	case c.shown.Seed != list || len(c.skips) != parts:
+	case c.shown.Seed != list || !slices.Contains(parts, len(c.skips)):
 		return c, foreignCursor()
 	}
 	return c, nil

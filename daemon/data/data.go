@@ -343,8 +343,10 @@ type FeedRequest struct {
 	Boosts []query.Boost
 	Near   *Near // as in a SearchRequest
 
-	shown   query.Shown // the items of earlier pages
-	dropped int         // the number of first results that precede the page
+	shown query.Shown // the items of earlier pages
+	// mixes makes a personalized feed of a sharded collection reserve positions for unseen items.
+	mixes     bool
+	positions query.Positions
 	// noWords is as in a query.FeedRequest.
 	noWords bool
 }
@@ -353,11 +355,6 @@ type FeedRequest struct {
 func (r *FeedRequest) mayMix() bool {
 	isPersonal := r.User != "" && !r.ByScore && !r.Again && len(r.Like) == 0
 	return isPersonal && r.Seen
-}
-
-// positions locates r's results in the whole feed.
-func (r *FeedRequest) positions() query.Positions {
-	return query.Positions{Skipped: r.dropped, Shown: r.shown.Len()}
 }
 
 // exact reports whether the feed must reflect what other users have done up to the index that it is read at.

@@ -32,31 +32,59 @@ type window struct {
 	diverse bool
 	// distinct, if set, makes the cursor track groups rather than items.
 	distinct query.Distinct
+	// mixes is set if the feed of a sharded collection reserves positions for unseen items.
+	mixes bool
 }
 
-// openPage plans the read of a page of up to limit items. depth is the vector search depth, or 0. like is set
-// for a similar-items feed. Errors are of type *api.Problem.
-func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diversity, distinct query.Distinct) (w window, err error) {
-	w = window{Page: page, limit: limit, depth: depth, drop: page.Offset, diverse: d != query.Diversity{}, distinct: distinct}
-	parts := 1
-	if p.shards != nil && depth == 0 && !like && !w.diverse && distinct == "" {
-		w.shards, parts = p.shards, p.shards.shards
+// listShape describes the list that a page belongs to.
+type listShape struct {
+	depth     int  // of a vector search, or 0
+	like      bool // it is a similar-items feed
+	mayMix    bool // see FeedRequest.mayMix
+	diversity query.Diversity
+	distinct  query.Distinct
+}
+
+// openPage plans the read of a page of up to limit items. Errors are of type *api.Problem.
+func (p *partSet) openPage(page Page, limit int, shape listShape) (w window, err error) {
+	depth, like := shape.depth, shape.like
+	w = window{Page: page, limit: limit, depth: depth, drop: page.Offset, diverse: shape.diversity != query.Diversity{}, distinct: shape.distinct}
+	w.mixes = shape.mayMix && p.mayMixShards
+
+	plainParts, mixedParts := 1, 1
+	if p.shards != nil && depth == 0 && !like && !w.diverse && w.distinct == "" {
+		w.shards = p.shards
+		plainParts, mixedParts = p.shards.shards, p.shards.shards
+		if shape.mayMix {
+			mixedParts *= 2
+		}
 	}
 
-	w.from = cursor{shown: query.Shown{Seed: page.List}, skips: make([]int, parts)}
-	if page.Next != "" {
-		w.from, err = decodeCursor(page.Next, page.List, parts)
+	switch {
+	case page.Next != "":
+		w.from, err = decodeCursor(page.Next, page.List, plainParts, mixedParts)
 		if err != nil {
 			return w, err
 		}
+	case w.mixes:
+		w.from = cursor{shown: query.Shown{Seed: page.List}, skips: make([]int, mixedParts)}
+	default:
+		w.from = cursor{shown: query.Shown{Seed: page.List}, skips: make([]int, plainParts)}
 	}
+
+	parts := len(w.from.skips)
 	if w.from.counts == nil && w.from.mayRemember(page.Offset) {
 		w.from.counts = make([]int, parts)
 	}
-	if w.shards != nil {
-		w.shards.from = w.from.skips
-	} else {
+	switch {
+	case w.shards == nil:
 		w.drop += w.from.skips[0]
+	case parts == plainParts: // A list stays as its first page was, mixed or not.
+		w.mixes = false
+		w.shards.from = w.from.skips
+	default:
+		w.mixes = true
+		w.shards.consumed = consumedOf(w.from.skips)
 	}
 
 	if shown := w.from.shown.Len(); like || w.diverse && (depth == 0 || shown > 0) {
@@ -69,18 +97,38 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 	return w, nil
 }
 
-// skipAfterMerging makes w drop the cursor's skipped items from the merged list, instead of skipping them in each shard.
-// That is necessary if the merged list does not take each shard's items in that shard's order.
-func (w *window) skipAfterMerging() {
+// partOf returns the index of the cursor's part that counts item. A mixed feed counts the unseen items of all shards
+// first, and then their seen items.
+func (w window) partOf(item *query.Ranked) int {
 	if w.shards == nil {
-		return
+		return 0
 	}
 
-	for _, skip := range w.from.skips {
-		w.drop += skip
+	part := w.shards.shardOf(item.ID) - 1
+	if w.mixes && item.Seen {
+		part += w.shards.shards
 	}
-	clear(w.from.skips)
-	w.shards.from = nil
+	return part
+}
+
+// consumedOf groups the skips of a mixed feed's cursor by shard.
+func consumedOf(skips []int) []query.Consumed {
+	consumed := make([]query.Consumed, len(skips)/2)
+	for i := range consumed {
+		consumed[i] = query.Consumed{Unseen: skips[i], Seen: skips[len(consumed)+i]}
+	}
+	return consumed
+}
+
+// positions locates the items that w reads in the whole feed.
+func (w window) positions() query.Positions {
+	positions := query.Positions{Skipped: w.drop, Shown: w.from.shown.Len()}
+	if w.shards != nil { // The shards leave out their skipped items too.
+		for _, skip := range w.from.skips {
+			positions.Shown += skip
+		}
+	}
+	return positions
 }
 
 // shown returns the items shown on earlier pages. If there are none it returns the zero value, which shard
@@ -122,10 +170,13 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 	}
 	if more && w.limit > 0 && !short {
 		ids := make([]string, end)
+		parts := make([]int, end)
 		for i := range ids {
-			ids[i] = w.distinct.GroupOf(ranked(&items[i]))
+			item := ranked(&items[i])
+			ids[i] = w.distinct.GroupOf(item)
+			parts[i] = w.partOf(item)
 		}
-		next = w.after(ids)
+		next = w.after(ids, parts)
 	}
 
 	page = items[min(w.drop, end):end]
@@ -140,8 +191,8 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 }
 
 // after returns the next page's cursor, or "" if the list cannot continue. ids lists the dropped items
-// followed by the current page, or their groups.
-func (w window) after(ids []string) string {
+// followed by the current page, or their groups. parts holds the partOf each.
+func (w window) after(ids []string, parts []int) string {
 	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts)}
 	if w.shards == nil {
 		c.skips[0] = 0 // ids already includes the skipped items.
@@ -153,11 +204,7 @@ func (w window) after(ids []string) string {
 	} else if w.diverse { // Diversity is applied afresh on the next page, so positions do not carry over.
 		skipped = 0
 	}
-	for i, id := range ids {
-		part := 0
-		if w.shards != nil {
-			part = w.shards.shardOf(id) - 1
-		}
+	for i, part := range parts {
 		if i < skipped {
 			c.skips[part]++
 		} else {
@@ -194,7 +241,7 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 			depth *= 2
 		}
 	}
-	w, err := p.openPage(page, r.Limit, depth, false, r.Diversity, r.Distinct)
+	w, err := p.openPage(page, r.Limit, listShape{depth: depth, diversity: r.Diversity, distinct: r.Distinct})
 	if err != nil {
 		return query.SearchResult{}, "", err
 	}
@@ -225,16 +272,15 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err := p.checkLike(req.Like); err != nil {
 		return query.Ranking{}, "", err
 	}
-	w, err := p.openPage(req.Page, req.Limit, 0, len(req.Like) > 0, req.Diversity, req.Distinct)
+	shape := listShape{like: len(req.Like) > 0, mayMix: req.mayMix(), diversity: req.Diversity, distinct: req.Distinct}
+	w, err := p.openPage(req.Page, req.Limit, shape)
 	if err != nil {
 		return query.Ranking{}, "", err
 	}
-	if req.mayMix() {
-		w.skipAfterMerging()
-	}
 	limit, skip := w.reads()
 	req.Limit, req.shown = limit, w.shown()
-	req.dropped = w.drop
+	req.mixes = w.mixes
+	req.positions = w.positions()
 	ranking, err := p.feed(req, skip)
 	if err != nil {
 		return ranking, "", err

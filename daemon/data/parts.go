@@ -36,6 +36,8 @@ type partSet struct {
 	c     entity.Collection
 	now   int64 // log time, in Unix milliseconds
 	scope Scope
+	// mayMixShards reports that every member supports mixed feeds in sharded collections. See capMixedShards.
+	mayMixShards bool
 	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
 	ignored []string
 	// needs holds the request's needs. See expect.
@@ -67,6 +69,12 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 			return err
 		}
 		if p.c.Sharded { // Query the shards later, so that no view is held across network calls.
+			used, err := features(view)
+			if err != nil {
+				return err
+			}
+			p.mayMixShards = used.Has(capMixedShards)
+
 			placement, err = apply.Placement(view)
 			return err
 		}
@@ -148,7 +156,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 			Personal: !req.ByScore, Unseen: !req.Seen, Again: req.Again, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
 			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
-			Distinct: req.Distinct, Boosts: req.Boosts, NoWords: req.noWords, Positions: req.positions(),
+			Distinct: req.Distinct, Boosts: req.Boosts, NoWords: req.noWords, Positions: req.positions,
 		})
 	}
 	out, err := feedShards(x, p.c, req)

@@ -63,7 +63,7 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 				return readAll(t, parts, c, q)
 			})
 			var got, want api.FeedAnswer
-			failed := readFeed(&got, partSet{c: c, shards: s}, req)
+			failed := readFeed(&got, partSet{c: c, shards: s, mayMixShards: true}, req)
 			if err := readFeed(&want, partSet{c: *x.schemas(whole)["whole"], now: noon, view: whole}, req); err != nil || failed != nil {
 				if err == nil || failed == nil || api.ProblemOf(failed).Code != api.CodeNotFound {
 					t.Fatalf("feed %+v: %v, want %v", req, failed, err)

@@ -1,9 +1,16 @@
 package data
 
-import "github.com/tidaldb/tidal/daemon/query"
+import (
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+)
 
-// This file holds the fields of shard messages that only members of 0.8.0 read. Delete it once a rolling upgrade from
-// 0.8.0 is no longer supported.
+// This file holds what reads of shards need only beside members of 0.8.0. Delete it once a rolling upgrade from 0.8.0
+// is no longer supported.
+
+// capMixedShards must be active before the feed of a sharded collection reserves positions for unseen items. A member of
+// 0.8.0 neither marks seen items, nor accepts ShardTop.Consumed or the cursor of such a feed.
+const capMixedShards = ident.CapDated
 
 // switchedQuery is a ShardQuery with the switches that select the ranking rules of a 0.8.0 holder. Such a holder reads
 // an absent switch as the rule of its oldest predecessor. In JSON, Feed and Search replace the embedded fields.

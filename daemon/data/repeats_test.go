@@ -9,12 +9,15 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const minutesPerDay = 24 * 60
@@ -231,8 +234,10 @@ func TestRepeats_PutADailyChoiceFirst(t *testing.T) {
 
 // marketWithRegular returns a market in which Ann has bought more items repeatedly than fit on a page, and a few
 // once. Other customers have bought those items and the ones that start with "new".
-func marketWithRegular(t *testing.T) *market {
-	m := newMarket(t, ident.Eager)
+func marketWithRegular(t *testing.T) *market { return marketWithRegularAt(t, ident.Eager) }
+
+func marketWithRegularAt(t *testing.T, features ident.Capabilities) *market {
+	m := newMarket(t, features)
 	random := rand.New(rand.NewPCG(4, 0))
 
 	var items, signals []command.Record
@@ -290,6 +295,72 @@ func TestFeedWithSeenItems_ReservesEverySixthPosition(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Ann's items fill more than the pages that a cursor remembers, so unseen items are still ahead of their rank when the
+// cursor falls back to positions.
+func TestFeedWithSeenItems_FetchesOnlyItsPageFromShardsAtAnyDepth(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const own, limit = api.MaxRemembered + 200, 100
+	m := newMarket(t, ident.Eager)
+	var records []command.Record
+	for i := range own {
+		id := fmt.Sprint("own", i)
+		records = append(records, itemOf(id, map[string]any{}), viewOf("ann", id, 1), viewOf("ann", id, 2*minutesPerDay))
+	}
+	for i := range 600 {
+		records = append(records, itemOf(fmt.Sprint("new", i), map[string]any{}))
+	}
+	m.write(records...)
+
+	r := feedOf("whole", "ann", limit)
+	r.seen = true
+	want, _ := m.whole(r)
+
+	var fetched atomic.Int64
+	m.entry.Shards.Remote = &editedHolder{pair: m.pair, edit: func(p *ShardPart) {
+		if p.Feed != nil {
+			fetched.Add(int64(len(p.Feed.Items)))
+		}
+	}}
+
+	r.Collection = "parts"
+	for start := 0; start < len(want); start += limit {
+		fetched.Store(0)
+		page, next, _, err := m.read(r)
+		if err != nil || !slices.Equal(resultIDs(page), resultIDs(want[start:start+limit])) {
+			t.Fatalf("the page at %d is %v, want %v; error %v", start, resultIDs(page), resultIDs(want[start:start+limit]), err)
+		}
+		if n := fetched.Load(); n > 3*limit {
+			t.Errorf("the page at %d has fetched %d items", start, n)
+		}
+		r.Page = Page{Next: next}
+	}
+}
+
+func TestFeedWithSeenItems_KeepsItsOrderInShardsWhenAnUpgradeIsFinalized(t *testing.T) {
+	t.Parallel()
+	m := marketWithRegularAt(t, ident.Eager&^capMixedShards)
+	r := feedOf("parts", "ann", 7)
+	r.seen = true
+	want, _ := m.whole(r)
+
+	r.Page = Page{Offset: 6}
+	first, next, _, err := m.read(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := decodeCursor(next, 0, len(m.x.p.Shards)); err != nil {
+		t.Errorf("a member of 0.8.0 would refuse the cursor: %v", err)
+	}
+
+	m.x.entry(command.EncodeFeature(capMixedShards))
+	r.Page = Page{Next: next}
+	rest, _ := m.pages(r, len(want))
+	if got := resultIDs(append(first, rest...)); !slices.Equal(got, resultIDs(want[6:])) {
+		t.Errorf("the pages have\n%v, want\n%v", got, resultIDs(want[6:]))
 	}
 }
 

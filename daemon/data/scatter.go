@@ -26,12 +26,13 @@ type scatter struct {
 	turn      *budget.Turn                       // for long work between the rounds
 	partial   bool                               // the result may lack shards, and items that are not indexed yet
 
-	applied uint64         // the lowest index that a shard reflected; 0: none has responded
-	missing map[int]bool   // shards that did not respond in some round
-	behind  map[int]uint64 // how many items of each shard are not indexed yet
-	refused *api.Problem   // what is wrong with the request
-	failed  error          // why the budget of the request permits no further round
-	from    []int          // how many items of each shard's list precede the page; nil: none
+	applied  uint64           // the lowest index that a shard reflected; 0: none has responded
+	missing  map[int]bool     // shards that did not respond in some round
+	behind   map[int]uint64   // how many items of each shard are not indexed yet
+	refused  *api.Problem     // what is wrong with the request
+	failed   error            // why the budget of the request permits no further round
+	from     []int            // how many items of each shard's list precede the page; nil: none
+	consumed []query.Consumed // replaces from in a mixed feed
 
 	agreement agreement
 
@@ -105,6 +106,9 @@ func (s *scatter) ask(q ShardQuery, tops []ShardTop) map[int]ShardPart {
 	for i, top := range q.Tops {
 		if s.from != nil && top.Limit > 0 {
 			q.Tops[i].Skip += s.from[top.Shard-1]
+		}
+		if s.consumed != nil && q.Feed != nil {
+			q.Tops[i].Consumed = s.consumed[top.Shard-1]
 		}
 	}
 	q.Needs = s.needsFor(&q)

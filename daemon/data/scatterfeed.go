@@ -86,7 +86,7 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 		return query.Ranking{Building: building}
 	}
 
-	out := recommendMixed(x, *r, req)
+	out := recommendShards(x, *r, req, byRating)
 	if out.Voted == nil || *out.Voted >= query.EnoughVoted {
 		return out
 	}
@@ -96,34 +96,51 @@ func personalShards(x *scatter, req FeedRequest) query.Ranking {
 	if len(r.Resembling) == 0 {
 		return out
 	}
-	return recommendMixed(x, *r, req)
+	return recommendShards(x, *r, req, byRating)
 }
 
-// recommendMixed is like recommendShards for a personalized feed. If that includes seen items, it reserves positions for
-// unseen ones.
-func recommendMixed(x *scatter, r query.FeedRequest, req FeedRequest) query.Ranking {
-	if r.Unseen {
-		return recommendShards(x, r, req, byRating)
+// mixer gives the reserved positions of a personalized feed to unseen items. See query.Mix.
+type mixer struct {
+	x   *scatter
+	r   query.FeedRequest
+	req FeedRequest
+
+	unseen  []query.Ranked // the longest known prefix of the ranking without seen items
+	isWhole bool           // the shards have no other unseen items
+}
+
+// mix returns the feed that starts with best. merged is the prefix of the shards' ranking whose groups best represents,
+// and ended reports that the ranking has no other items.
+func (m *mixer) mix(best, merged []query.Ranked, ended bool) []query.Ranked {
+	unseen := slices.DeleteFunc(slices.Clone(merged), func(item query.Ranked) bool { return item.Seen })
+	unseen = query.DistinctItems(m.req.Distinct, query.Shown{}, unseen)
+	if len(unseen) > len(m.unseen) {
+		m.unseen = unseen
 	}
 
-	onlyUnseen := r
-	onlyUnseen.Unseen = true
-	list := req
-	list.Diversity = query.Diversity{} // It applies to the mixed list.
+	// The ranking usually contains enough unseen items, so that no further round is needed.
 	for {
-		out := recommendShards(x, r, list, byRating)
-		unseen := recommendShards(x, onlyUnseen, list, byRating)
-		out.Items = query.Mix(out.Items, unseen.Items, req.Distinct, req.positions())
-
-		page, need := query.Select(out.Items, len(out.Items) < list.Limit, req.Limit, req.Diversity)
-		if need == 0 {
-			out.Items = page.Items
-			out.Passed = page.Passed
-			out.Exhausted = page.Exhausted || out.Exhausted && len(page.Items) < req.Limit
-			return out
+		items, unfilled := query.Mix(best, m.unseen, m.req.Distinct, m.req.positions)
+		if unfilled == 0 || ended || m.isWhole {
+			return items
 		}
-		list.Limit = need
+
+		spare := unfilled / 4 // Some items may belong to groups that the feed has already.
+		m.fetchUnseen(len(m.unseen) + unfilled + spare)
 	}
+}
+
+// fetchUnseen asks the shards for the top limit unseen items.
+func (m *mixer) fetchUnseen(limit int) {
+	r := m.r
+	r.Unseen = true
+
+	req := m.req
+	req.Limit = limit
+	req.Diversity = query.Diversity{} // It applies to the mixed list.
+
+	m.unseen = feedList(m.x, r, req, byRating).Items
+	m.isWhole = len(m.unseen) < limit
 }
 
 // recommendShards ranks items across all shards using r, a result of findNeighbours.
@@ -138,10 +155,15 @@ func recommendShards(x *scatter, r query.FeedRequest, req FeedRequest, order fun
 	return out
 }
 
-// feedList runs r on all shards, merges the results by order, and applies req's limit and diversity.
+// feedList runs r on all shards, merges the results by order, and applies req's reserved positions, limit and diversity.
 func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
 	r.Without, r.Shown, r.Boosts = req.Without, req.shown, req.Boosts
 	r.Distinct = req.Distinct
+	var mixing *mixer
+	if req.mixes && r.Personal && !r.Unseen {
+		mixing = &mixer{x: x, r: r, req: req}
+	}
+
 	var truncated query.Truncated
 	voted := map[int]*int{} // by shard
 	exhausted, building := false, false
@@ -155,7 +177,11 @@ func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b 
 		}
 		return hits
 	}, func(items []query.Hit, ended bool) (need int) {
-		best := query.DistinctItems(req.Distinct, query.Shown{}, itemsOf(items)) // The shards have left out what was shown.
+		merged := itemsOf(items)
+		best := query.DistinctItems(req.Distinct, query.Shown{}, merged) // The shards have left out what was shown.
+		if mayFillPage := ended || len(best) >= req.Limit; mixing != nil && mayFillPage {
+			best = mixing.mix(best, merged, ended)
+		}
 		out, need = query.Select(best, ended, req.Limit, req.Diversity)
 		return withDuplicates(need, len(items), len(best))
 	})

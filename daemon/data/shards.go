@@ -168,6 +168,8 @@ type ShardTop struct {
 	Shard int `json:"shard"`
 	Skip  int `json:"skip,omitempty"`
 	Limit int `json:"limit"`
+	// Consumed belongs to Feed. Its items are left out before Skip applies.
+	Consumed query.Consumed `json:"consumed,omitzero"`
 }
 
 // ShardPart is what one shard returned.
@@ -470,6 +472,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Feed != nil:
 		r := *q.Feed
 		r.Limit, r.Skip, r.Scope = top.Skip+top.Limit, top.Skip, q.Scope
+		r.Consumed = top.Consumed
 		out.Feed, err = pointerTo(query.FeedOf(view, c, r))
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
 	case q.History != nil:

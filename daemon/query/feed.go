@@ -63,6 +63,8 @@ type FeedRequest struct {
 	Skip int `json:"-"`
 	// Positions decides which results are reserved for unseen items, in a personalized feed without Unseen.
 	Positions Positions `json:"-"`
+	// Consumed makes a shard leave out the items that earlier pages of a mixed feed have taken from it.
+	Consumed Consumed `json:"-"`
 }
 
 // Order is what the order of a feed depends on.
@@ -145,7 +147,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 		explain = order.affinity.Explain
 	}
 	ranked := func() text.Set { return selected.Decided().Set() }
-	first := grouping.over(order.first, ranked)
+	first := r.Consumed.after(grouping.over(order.first, ranked))
 	if order.firstUnseen != nil {
 		first = mixed(first, grouping.over(order.firstUnseen, ranked), grouping, r.Positions)
 	}
@@ -305,8 +307,14 @@ func orderForUser(
 		return steering.ForUser(items.Columns, selected.ExceptShown(r.Shown), order.affinity, most, limit)
 	}
 
+	if r.Unseen {
+		return order, err
+	}
+
 	// Positions are those of the whole collection, so a shard leaves them to the member that merges the results.
-	if isShard := r.Common != nil; !isShard && !r.Unseen {
+	if isShard := r.Common != nil; isShard {
+		order.first = markingSeen(items, requester.Items, order.first)
+	} else {
 		unseen := selected.ExceptSeen(requester.Items).ExceptShown(r.Shown)
 		order.firstUnseen = func(limit int) (rank.Ranking, error) {
 			return steering.ForUser(items.Columns, unseen, order.affinity, most, limit)

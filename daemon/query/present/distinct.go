@@ -84,7 +84,7 @@ func (c Collapser) First(limit int, first func(places int) (rank.Ranking, error)
 		if err := c.Corpus.View.Turn().Hold(entryBytes * len(ranking.Entries)); err != nil {
 			return ranking, false, err
 		}
-		best, met, err := c.collapse(ranking.Entries, limit+1) // One more shows that the list goes on.
+		best, met, complete, err := c.collapse(ranking.Entries, limit+1) // One more shows that the list goes on.
 		if err != nil {
 			return ranking, false, err
 		}
@@ -93,7 +93,7 @@ func (c Collapser) First(limit int, first func(places int) (rank.Ranking, error)
 		if !isDone && allGroups < 0 && places >= longWalk && c.Corpus.Columns.Numbered() {
 			allGroups = c.upperBound()
 		}
-		isDone = isDone || met == allGroups
+		isDone = isDone || complete == allGroups
 		if isDone || places == api.MaxDistinctScan {
 			mayGoOn := len(best) == limit && ranking.Total > len(ranking.Entries)
 			ranking.Total = len(best)
@@ -101,7 +101,7 @@ func (c Collapser) First(limit int, first func(places int) (rank.Ranking, error)
 				ranking.Total++
 			}
 			ranking.Entries = best[:min(len(best), limit)]
-			return ranking, !isDone, nil
+			return ranking, !isDone && met != allGroups, nil
 		}
 
 		// Expect twice as many items for each missing group as so far.
@@ -119,27 +119,33 @@ func (c Collapser) upperBound() int {
 	return count
 }
 
-// collapse returns the first of entries in each of up to limit groups that were not shown, and the number of groups that
-// it has met.
-func (c Collapser) collapse(entries []rank.Entry, limit int) (best []rank.Entry, met int, err error) {
-	known := make(map[string]bool, limit)
+// collapse returns up to limit of entries: the first in each group that was not shown. If that one is marked as seen, the
+// group's first unseen entry is included too, because a reserved position may need it. met is the number of groups that
+// collapse has met, and complete the number of those that have an unseen entry.
+func (c Collapser) collapse(entries []rank.Entry, limit int) (best []rank.Entry, met, complete int, err error) {
+	hasUnseen := make(map[string]bool, limit)
 	var group []byte
 	for i := 0; i < len(entries) && len(best) < limit; i++ {
-		group, err = c.appendGroup(group[:0], &entries[i])
+		x := &entries[i]
+		group, err = c.appendGroup(group[:0], x)
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, 0, err
 		}
-		if known[string(group)] {
+		isComplete, isKnown := hasUnseen[string(group)]
+		if isComplete || isKnown && x.Seen {
 			continue
 		}
 
 		name := string(group)
-		known[name] = true
+		hasUnseen[name] = !x.Seen
+		if !x.Seen {
+			complete++
+		}
 		if !c.Shown.Has(name) {
-			best = append(best, entries[i])
+			best = append(best, *x)
 		}
 	}
-	return best, len(known), c.Corpus.Columns.Err()
+	return best, len(hasUnseen), complete, c.Corpus.Columns.Err()
 }
 
 // GroupOf returns the name of an entry's group.

@@ -47,7 +47,7 @@ func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete fun
 	examined, unshown := 0, ranking.Total
 	for i := 0; i < len(ranking.Entries) && len(page.Items) < r.Limit && examined < r.Scan; i++ {
 		x := &ranking.Entries[i]
-		item := rank.Item{ID: x.ID, Score: x.Score, Mass: x.Mass, Factors: x.Factors}
+		item := rank.Item{ID: x.ID, Score: x.Score, Mass: x.Mass, Factors: x.Factors, Seen: x.Seen}
 		skipped := len(page.Items) < r.Skip && r.Diversity == Diversity{}
 		if item.ID == "" && r.Shown.Len() > 0 {
 			item.ID = c.Columns.ID(x.Number)

@@ -68,6 +68,7 @@ type Entry struct {
 	Ranks Ranks         // in a fused order
 	Trend *entity.Trend // in the order Trending
 	Count int           // in the order Again: the days on which the user chose the item
+	Seen  bool          // see Item.Seen
 
 	rating uint64 // in a personalized feed: Score times recommend.One
 }
@@ -85,6 +86,8 @@ type Item struct {
 	Explanation *Explanation `json:"Explanation"`
 	// Factors multiply Score, and neither Mass nor the Explanation.
 	Factors Factors `json:"Factors,omitzero"`
+	// Seen reports that the user has interacted with the item. Only a shard's part of a personalized feed sets it.
+	Seen bool `json:"Seen,omitempty"`
 	// Distance is in metres, and is computed from Attrs by the member that received the request. It is nil if
 	// there is no origin or the item has no location.
 	Distance *float64 `json:"-"`
