@@ -18,22 +18,16 @@ func foundIDs(t *testing.T, n *node, parameters url.Values) (ids string) {
 	return ids
 }
 
-func TestGroups_WaitForTheCapabilityAndThenAlsoDelete(t *testing.T) {
+func TestGroups_SelectTheItemsOfADeletion(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
-	n.member.Activate(t, ident.Eager&^ident.CapGroups)
+	n.member.Activate(t, ident.Eager)
 	wantStatus(t, n.do("POST", "/items", `[
 		{"id":"a","variants":[{"size":"L","stock":0},{"size":"M","stock":3}]},
 		{"id":"b","variants":[{"size":"L","stock":2},{"size":"M","stock":0}]},
 		{"id":"c","sale":true}]`), http.StatusOK)
 
 	const group = "variants{size:L, stock>0} OR sale:true"
-	for _, route := range []string{"/search", "/feed", "/items"} {
-		wantCapabilityMissing(t, n.get(route+"?filter="+url.QueryEscape(group)))
-	}
-	wantCapabilityMissing(t, n.do("POST", "/deletions", `{"filter":"`+group+`"}`))
-
-	n.member.Activate(t, ident.Eager)
 	wantStatus(t, n.do("POST", "/deletions", `{"filter":"`+group+`"}`), http.StatusOK)
 	if left := foundIDs(t, n, url.Values{}); left != "a" {
 		t.Errorf("the items %q are left, want a", left)

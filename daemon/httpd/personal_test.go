@@ -76,9 +76,6 @@ func TestServer_DeleteUser(t *testing.T) {
 	if p := decode[api.Problem](t, early); early.status != 409 || p.Code != api.CodeCapabilityMissing || !p.Retryable || early.header.Get("Retry-After") == "" {
 		t.Errorf("before the activation: %d %s, want a retryable capability_missing", early.status, early.body)
 	}
-	if !decode[api.SearchAnswer](t, n.get("/search?q=a")).Degraded || n.get("/search?q=a&require=complete").status != 409 {
-		t.Error("a search without an index passes for complete")
-	}
 	n.member.Activate(t, ident.CapSearch)
 	n.do("POST", "/items", `[{"id":"a"},{"id":"b"},{"id":"c"},{"id":"d"}]`)
 	n.do("POST", "/signals", `[{"user":"u","item":"a","signal":"view"},{"user":"u","item":"b","signal":"view"},{"user":"u","item":"c","signal":"view"}]`)

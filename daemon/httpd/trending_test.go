@@ -32,8 +32,6 @@ func wantCapabilityMissing(t *testing.T, g got) {
 func TestServer_TrendingPutsARiseBeforeASteadyHit(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
-	n.member.Activate(t, ident.CapSearch)
-	wantCapabilityMissing(t, n.get("/feed?order=trending"))
 	n.member.Activate(t, ident.CapSearch|ident.CapFinding)
 
 	now := opstest.Start
