@@ -125,9 +125,20 @@ func (m *mixer) mix(best, merged []query.Ranked, ended bool) []query.Ranked {
 			return items
 		}
 
-		spare := unfilled / 4 // Some items may belong to groups that the feed has already.
-		m.fetchUnseen(len(m.unseen) + unfilled + spare)
+		m.fetchUnseen(len(m.unseen) + unfilled*m.itemsPerPosition())
 	}
+}
+
+// itemsPerPosition returns how many unseen items to fetch for each unfilled position. Spare items cost less than a
+// further round.
+func (m *mixer) itemsPerPosition() int {
+	switch {
+	case m.req.Diversity != (query.Diversity{}): // A diverse page usually examines four times its limit.
+		return 4
+	case m.req.Distinct != "": // The feed may have the groups of some of them already.
+		return 2
+	}
+	return 1
 }
 
 // fetchUnseen asks the shards for the top limit unseen items.
