@@ -46,11 +46,7 @@ func upgradedAnalysis(c *entity.Collection, x *index, before, now ident.Capabili
 	latest := latestAnalysis(now)
 	isEmpty := !c.Sharded && !x.hasItems()
 	if !now.Has(ident.CapAnalyses) {
-		// Earlier releases apply the same log and upgrade these collections, so this must match them.
-		if c.Analysis == text.Version1 || isEmpty {
-			return max(c.Analysis, latest)
-		}
-		return c.Analysis
+		return formerUpgradedAnalysis(c, latest, isEmpty)
 	}
 
 	// The default collection is created at bootstrap, before any capability is active.
@@ -88,8 +84,8 @@ func (t *txn) analyseAgain(was *entity.Schema, now *entity.Collection) {
 	x.Former = strings.Join(slices.Compact(former), " ")
 }
 
-// notesFormerLanguages reports whether c's index record may list its previous languages. It must not while
-// earlier releases may read that record or compare it with their own.
+// notesFormerLanguages reports whether c's index record may list its previous languages. Earlier releases
+// did not, so their entries must not either; see oldentries.go.
 func (t *txn) notesFormerLanguages(c *entity.Collection) bool {
 	if c.Analysis != text.Version2 {
 		return c.Analysis >= text.Version3

@@ -14,5 +14,7 @@
 // when the run ends. The cache belongs to the Machine; between two calls it holds only what is also in the
 // store.
 //
+// An entry always has the effect that it had when it was written; see oldentries.go.
+//
 // Callers: the apply worker in replica owns the Machine, bootstrap calls Bootstrap. No other code writes to a store.
 package apply

@@ -154,25 +154,6 @@ func (m *Machine) stepOf(items uint64) allowance {
 	return allowance{items, min(items, entryItems) * itemBytes}
 }
 
-// beginIndexes begins a walk through each collection that has items: they have no numbers yet. It counts them, which takes
-// about 0.2 s for a million items, once in the life of a cluster. REQUIRES: the batch has no other changes.
-func (t *txn) beginIndexes() error {
-	view := t.m.store.NewView()
-	defer view.Close()
-	var row entity.Row
-	lower, upper := entity.RowBounds()
-	return view.Scan(lower, upper, func(key, value []byte) error {
-		c, id, _ := entity.IsRow(key)
-		if err := row.Decode(value); err != nil {
-			return fmt.Errorf("count item %q: %w", id, err)
-		}
-		if row.Exists {
-			t.index(c).Left++
-		}
-		return nil
-	})
-}
-
 // step is one step of indexing pending items.
 type step struct {
 	*txn

@@ -191,18 +191,6 @@ func (m *Machine) orphaned(r *entity.Receipt) bool {
 	return len(r.Scopes) > 0
 }
 
-// checkKeyLimit enforces the idempotency key limit until the "applied" capability is active, because earlier
-// releases may be applying the same log. Outbox operations are exempt, because they have already been
-// acknowledged.
-func (w *writer) checkKeyLimit() *command.Refusal {
-	limited := !w.m.features.Has(ident.CapApplied) && w.origin.IsZero()
-	kept := w.m.receipts.Now + w.m.receipts.Earlier
-	if !limited || kept < uint64(w.m.MaxKeys) {
-		return nil
-	}
-	return refuse(command.CodeTooManyKeys, "%d idempotency keys are kept, which is the limit; they go after %s to twice that", kept, entity.KeyPeriod).refused
-}
-
 // remember stores the result of a request that was applied.
 func (w *writer) remember(use *keyUse, created bool, refused []entity.Refusal) {
 	r := entity.Receipt{Body: use.Body}

@@ -1,10 +1,8 @@
 package apply
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/command"
@@ -152,23 +150,6 @@ func (t *txn) sourcesOf(c entity.CollectionID) (all []agedSource, err error) {
 		return nil, fmt.Errorf("read the sources of collection %d: %w", c, err)
 	}
 	return all, nil
-}
-
-// evictSource deletes c's least recently advanced source if c is at the source limit. That source's lines
-// could then be applied twice, so the limit is only enforced until the "applied" capability is active, to
-// match earlier releases.
-func (t *txn) evictSource(c entity.CollectionID) error {
-	if t.m.features.Has(ident.CapApplied) {
-		return nil
-	}
-
-	all, err := t.sourcesOf(c)
-	if err != nil || len(all) < cmp.Or(t.m.MaxSources, entity.MaxSources) {
-		return err
-	}
-	oldest := slices.MinFunc(all, func(a, b agedSource) int { return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key)) })
-	t.sources.set(oldest.key, nil)
-	return nil
 }
 
 // commitSources writes the changed sources.

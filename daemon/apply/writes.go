@@ -319,10 +319,7 @@ func (w *writer) item(i command.Item) (done, error) {
 		return refuse(command.CodeBadRequest, "the attributes are not a JSON object"), nil
 	}
 	if wrong, ok := errors.AsType[*entity.MismatchError](c.CheckAttributes(i.Attrs)); ok {
-		if !w.m.features.Has(ident.CapFinding) { // members of 0.1.0 may still take part, and they store this wording
-			return refuse(command.CodeAttributeMismatch, "collection %q: attribute %q is no %s", c.Name, wrong.Name, wrong.Type), nil
-		}
-		return refuse(command.CodeAttributeMismatch, "collection %q: %v", c.Name, wrong), nil
+		return w.refuseMismatch(c, wrong), nil
 	}
 	if c.NewItemMilli != 0 { // a start depends on the half-life, like a signal
 		w.use(c)
@@ -570,9 +567,7 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		own.Retention = w.m.retention(own.HalfLife)
 	}
 
-	if !w.m.features.Has(ident.CapAnalyses) && !c.SearchesAlike(&own) { // Members of earlier releases move the collection.
-		own.Analysis = w.m.analysis()
-	}
+	w.moveAnalysisOnChange(c, &own)
 
 	before, off := *c, c.NoInteractions
 	changed, err := declare(c, own)
