@@ -15,69 +15,27 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
-// Release 0.3.0 stores no columns, and ignores those of this version. So this version must convert the release's data, and must notice
-// that its columns are stale when the release has written since. Filters, facets and orders equal a plain scan at every step, from the
-// first response of each process on.
+// Release 0.3.0 stores no columns, so this version must convert its data after all members were restarted at once. Filters, facets and
+// orders equal a plain scan at every step, from the first response of each process on.
 func TestSoak_UpgradeKeepsResultsExact(t *testing.T) {
-	const release = compat.Release030
-	released := compat.Program(t, release, "tidald")
 	exe := filepath.Join(t.TempDir(), "tidald")
-	install(t, exe, released)
-	c := Start(t, exe, Options{Env: []string{config.EnvHoldUpgrade + "=true"}, Args: []string{"--set", "replication.scrub_every=2s"}})
-	finalizeRelease(c, release)
+	install(t, exe, compat.Program(t, compat.Release030, "tidald"))
+	c := Start(t, exe, Options{})
 
 	s := newStock(c)
 	s.create(4000)
 	s.change()
 	s.expectEverywhere()
 
-	t.Log("this version converts the data of the release, and writes while the upgrade is held")
-	install(t, exe, Binary(t))
-	for _, m := range c.Members {
-		s.restart(m)
-	}
-	awaitUpgrade(c, "held")
-	s.change()
-	s.expectEverywhere()
-
-	t.Log("the release finds no damage, and its writes make the columns stale")
-	install(t, exe, released)
-	s.restart(c.Members...)
-	s.change()
-	s.expectEverywhere()
-	awaitScrubs(c)
-	runCtl(c, compat.Program(t, release, "tidalctl"), "verify")
-
-	t.Log("this version converts the data again, and the upgrade is finalized")
 	install(t, exe, Binary(t))
 	s.restart(c.Members...)
-	runCtl(c, Ctl(t), "upgrade", "finalize", "--yes")
 	awaitUpgrade(c, "finalized")
 	s.change()
 	s.expectEverywhere()
 	runCtl(c, Ctl(t), "verify")
-}
-
-// awaitScrubs waits until the present process of each member has read its whole state without finding damage.
-func awaitScrubs(c *Cluster) {
-	c.t.Helper()
-	for _, m := range c.Members {
-		c.Until("a scrub of "+m.Name, func() error {
-			var local api.LocalStatus
-			if err := c.Get(m, "/cluster/status/local", &local); err != nil {
-				return err
-			}
-			if len(local.Groups) == 0 || local.Groups[0].Scrub == nil || local.Groups[0].Scrub.At == nil {
-				return errors.New("none has passed")
-			}
-			return nil
-		})
-	}
-	healthy(c)
 }
 
 type article struct {

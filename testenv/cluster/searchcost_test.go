@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/bench"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/compat"
 )
 
 // beforeSearch is the last commit without a search index.
@@ -26,7 +27,7 @@ const beforeSearch = "9572803a89e71abfbdc094502d0a9a5713c5198b"
 //
 //	go test -tags soak -run none -bench CostOfSearch -benchtime 1x -timeout 15m -v ./testenv/cluster
 func BenchmarkCostOfSearch(b *testing.B) {
-	both := []*Cluster{Start(b, Binary(b), Options{}), Start(b, binaryOf(b, beforeSearch), Options{})}
+	both := []*Cluster{Start(b, Binary(b), Options{}), Start(b, compat.Program(b, beforeSearch, "tidald"), Options{})}
 	defer both[0].Stop()
 	defer both[1].Stop()
 	for _, load := range []struct {

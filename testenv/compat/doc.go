@@ -58,7 +58,7 @@
 //
 // # After a release
 //
-// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the list of releases in
+// Add the release to release.go, to releases_test.go, to ident.Required with its test, and to the list of releases in
 // deploy/kubernetes/check. Empty the table in bed_permitted_test.go, and delete the previous release's surface. Copy
 // replay/version.go to replay/testdata/version-COMMIT.txt, and record the new release's surface and data:
 //
