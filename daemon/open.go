@@ -383,7 +383,7 @@ func newClient(d *Daemon, resolve peer.LookupFunc) *proxy.Client {
 	c := d.opts.Config
 	dial := peer.DialOptions{Name: func() string { return c.Name }, Keys: d.peerKeys, Faults: d.faults, Idle: time.Minute, Resolve: resolve, Dial: d.opts.Dial}
 	dial.Paths = &d.paths
-	web := proxy.WebOptions{Name: c.Name, Keys: d.peerKeys, HTTPAddr: d.httpAddr}
+	web := proxy.WebOptions{Keys: d.peerKeys}
 	if d.tls != nil {
 		dial.TLS, web.TLS = d.tls.Dial, d.tls.Dial
 	}
@@ -392,16 +392,6 @@ func newClient(d *Daemon, resolve peer.LookupFunc) *proxy.Client {
 
 // distance returns that of the member at addr. It can be passed on before the network exists.
 func (d *Daemon) distance(addr string) peer.Distance { return d.network.Distance(addr) }
-
-// httpAddr returns the HTTP address of the member whose peers reach it at addr; empty: it is not known.
-func (d *Daemon) httpAddr(addr string) string {
-	for _, m := range d.member.Roster().Members {
-		if m.GRPCAddr == addr {
-			return m.HTTPAddr
-		}
-	}
-	return ""
-}
 
 func (d *Daemon) makeSurface() error {
 	c := d.opts.Config

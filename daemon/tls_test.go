@@ -153,15 +153,14 @@ func (s *secure) healthy(c *http.Client, i int, header ...string) {
 	s.t.Fatalf("not healthy: %s", last)
 }
 
-// With mutual TLS alone, members connect to each other and forward requests over HTTPS. A client without a
-// certificate is refused, the marker does not turn a client without a member's certificate into a member, and new
-// certificates are used without a restart.
+// With mutual TLS alone, members connect to each other and forward requests. A client without a
+// certificate is refused, and new certificates are used without a restart.
 func TestDaemon_MutualTLS(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	s := startSecure(t, "", ", client_ca_file: users.pem, require_client_cert: true")
 	s.users.Issue(filepath.Join(s.dir, "user.cert"), filepath.Join(s.dir, "user.key"), time.Hour, "someone")
-	user, member := s.client("user"), s.client("member")
+	user := s.client("user")
 	for i := range s.members {
 		s.healthy(user, i)
 	}
@@ -172,17 +171,6 @@ func TestDaemon_MutualTLS(t *testing.T) {
 	}
 	if _, _, err := s.ask(s.client(""), 0, "GET", "/healthz", ""); err == nil {
 		t.Error("a client without a certificate is served")
-	}
-	const marker = "X-Tidal-Internal"
-	if status, body, err := s.ask(user, 0, "POST", "/internal/writes", "", marker, "1"); err != nil || status != 404 {
-		t.Errorf("a user with the marker = %d %s %v, want that there is no such route", status, body, err)
-	}
-	s.issue("stranger", "other.example") // by the members' authority, for a host that is no member
-	if status, body, err := s.ask(s.client("stranger"), 0, "POST", "/internal/writes", "", marker, "1"); err != nil || status != 404 {
-		t.Errorf("another host with the marker = %d %s %v, want that there is no such route", status, body, err)
-	}
-	if status, body, err := s.ask(member, 0, "POST", "/internal/writes", "", marker, "1"); err != nil || status == 404 {
-		t.Errorf("a member with the marker = %d %s %v", status, body, err)
 	}
 	plain, err := httpClient.Get("http://" + s.addrs[0] + "/healthz")
 	if err != nil {
@@ -241,9 +229,6 @@ func TestDaemon_TLSWithKeys(t *testing.T) {
 	}
 	if status, body, err := s.ask(user, 1, "POST", "/items", `{"id":"i"}`, "Authorization", "Bearer "+one); err != nil || status != 201 {
 		t.Errorf("write = %d %s %v", status, body, err)
-	}
-	if status, _, err := s.ask(user, 1, "GET", "/cluster/status", "", "X-Tidal-Internal", "1"); err != nil || status != 401 {
-		t.Errorf("marked and without a key = %d %v, want 401", status, err)
 	}
 	if err := os.WriteFile(filepath.Join(s.dir, "keys"), []byte(two), 0o600); err != nil {
 		t.Fatal(err)

@@ -50,5 +50,5 @@ func (d *Daemon) measureLimits() (_ []api.Limit, err error) {
 	}
 	view := r.View()
 	defer closing.Into(&err, view)
-	return upkeep.Limits(view, d.opts.Now())
+	return upkeep.Limits(view)
 }

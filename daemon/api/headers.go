@@ -23,17 +23,8 @@ const HeaderCluster = "Tidal-Cluster"
 // response any longer. An operation that the request started may continue.
 const HeaderTimeout = "Tidal-Timeout-Ms"
 
-// HeaderInternal marks a request that a member forwarded: it runs where it arrives or is refused,
-// and is never forwarded again. It counts only together with HeaderPeerKey.
-const (
-	HeaderInternal = "X-Tidal-Internal"
-	HeaderPeerKey  = "X-Tidal-Peer-Key"
-	// HeaderFrom is the name of the member that forwarded it; the faults of a drill go by it.
-	HeaderFrom = "X-Tidal-From"
-	// HeaderKeyName is the name of the API key that the client of a forwarded request has. Like the marker, it
-	// counts only together with the credential of the members.
-	HeaderKeyName = "X-Tidal-Key-Name"
-)
+// HeaderPeerKey carries the peer key in the HTTP requests that a joining member sends to a seed.
+const HeaderPeerKey = "X-Tidal-Peer-Key"
 
 // PathRelay, followed by the name of a member, is the prefix of a request that must run on that member: any other member
 // relays /relay/NAME/cluster/events to NAME as /cluster/events. A member that cannot relay responds with no_route.

@@ -26,7 +26,7 @@ type Filter struct {
 	Schemas bool
 	// Interactions adds the lines of that kind, whatever Kinds has.
 	Interactions bool
-	// Exact leaves the mantissas in totals. Members of 0.1.0 refuse such lines, so a reader has to ask for them.
+	// Exact leaves the mantissas in totals. A reader has to ask for them.
 	Exact bool
 	// Applied allows the lines of that kind, and adds receipts to changes and times to the rows of hard negatives.
 	Applied bool

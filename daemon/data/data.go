@@ -251,19 +251,6 @@ func (d *Data) Uses(ctx context.Context, features ident.Capabilities) bool {
 	return err == nil
 }
 
-// SurelyUses is Uses, but asks the leader before it reports false. Errors: those of a linearizable read.
-func (d *Data) SurelyUses(ctx context.Context, wanted ident.Capabilities) (uses bool, err error) {
-	if d.Uses(ctx, wanted) {
-		return true, nil
-	}
-	_, err = d.read(ctx, Read{Linearizable: true}, func(view *state.View, _ int64) error {
-		used, err := features(view)
-		uses = used.Has(wanted)
-		return err
-	})
-	return uses, err
-}
-
 // CheckTime refuses a signal from the future, which Begin does too: ms is its time in Unix milliseconds.
 // The member that accepts the write decides: the leader. Its wall clock or the time of the log can be behind for
 // a while, so it refuses only what is ahead of both.

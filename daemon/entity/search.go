@@ -88,12 +88,6 @@ func (s *Schema) NameAnalysis(v text.Version) {
 	s.NamesEarlyAnalysis = v < text.Version3
 }
 
-// OmitAnalysis makes a declaration name no version of the analysis.
-func (s *Schema) OmitAnalysis() {
-	s.Analysis = text.Version1
-	s.NamesEarlyAnalysis = false
-}
-
 // analysisExtra stores Schema.Analysis from version 3 on. An earlier version is stored only in a declaration that names it, which needs
 // the capability analyses.
 //

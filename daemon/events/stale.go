@@ -60,7 +60,7 @@ func (a *age) source(s api.Status, now time.Time) {
 		var overdue time.Duration
 		failure := ""
 		switch {
-		case r.Upkeep == nil: // Earlier versions do not report it.
+		case r.Upkeep == nil: // The leader has reported nothing that could be stale.
 		case r.Upkeep.HubSource == nil:
 			failure = "the leader is not configured for it"
 		case r.Upkeep.HubSource.OverdueMS == nil: // it has just been elected

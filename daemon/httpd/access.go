@@ -20,8 +20,7 @@ type Access struct {
 	PeerKeys *auth.PeerKeys
 	// PeerCert reports whether the client of a connection has a certificate of the members' authority, and
 	// MemberCert whether that certificate is for the host of a member: the same authority may sign others. nil without
-	// PeerKeys: members have no credential. Then the marker alone counts, and all it does is that the request is not
-	// forwarded; with Key, it does not count at all.
+	// PeerKeys: members have no credential. A request on the peer port then counts as forwarded only if Key is nil.
 	PeerCert, MemberCert func(*tls.ConnectionState) bool
 	// ClientCert reports whether the certificate that a client has shown, if any, is valid now. nil: clients show none.
 	ClientCert func(*tls.ConnectionState) bool
@@ -40,12 +39,9 @@ type Access struct {
 }
 
 // fromPeer reports whether another member has forwarded r: it runs here or nowhere.
-func (a Access) fromPeer(r *http.Request) (bool, error) {
+func (a Access) fromPeer(r *http.Request) bool {
 	c, ok := proxy.CallerOf(r.Context())
-	if !ok {
-		return a.ofEarlierMember(r)
-	}
-	return !c.First && a.isMember(r.TLS), nil
+	return ok && !c.First && a.isMember(r.TLS)
 }
 
 // isMember reports whether the other side of a connection is a member. REQUIRES: it has shown the peer key or, if there
@@ -109,10 +105,8 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 
 // claimedKey returns the name of the client's API key, as the member that forwards the request reports it.
 func claimedKey(r *http.Request) string {
-	if c, ok := proxy.CallerOf(r.Context()); ok {
-		return c.KeyName
-	}
-	return r.Header.Get(api.HeaderKeyName)
+	c, _ := proxy.CallerOf(r.Context())
+	return c.KeyName
 }
 
 // peersHaveCredential reports whether a forwarded request was proved to be a member's.
@@ -127,25 +121,6 @@ func (a Access) showsCredential(r *http.Request) bool {
 		return ofPeer || a.PeerKeys.Accepts(r.Header.Get(api.HeaderPeerKey))
 	}
 	return a.PeerCert != nil && a.PeerCert(r.TLS)
-}
-
-// ofEarlierMember reports whether a member of an earlier version has sent r. Its marker counts only with the credential
-// of the members, if they have one; without it, the request is one of a client. A wrong peer key is an error: otherwise
-// two members with different keys could forward a request to each other in turns.
-func (a Access) ofEarlierMember(r *http.Request) (bool, error) {
-	if r.Header.Get(api.HeaderInternal) == "" {
-		return false, nil
-	}
-	key := r.Header.Get(api.HeaderPeerKey)
-	switch {
-	case a.PeerKeys == nil:
-		return (a.PeerCert == nil || a.PeerCert(r.TLS)) && a.isMember(r.TLS), nil
-	case key == "":
-		return false, nil
-	case !a.PeerKeys.Accepts(key):
-		return false, api.NewProblem(api.CodeUnauthorized, "the peer key is wrong: do all members have the same key?")
-	}
-	return true, nil
 }
 
 // crossOrigin recognises requests that a page of another site sends.

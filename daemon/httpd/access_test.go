@@ -52,8 +52,7 @@ func TestServer_EveryRouteNeedsItsRole(t *testing.T) {
 				if r == rt.Role || r == auth.Backup && rt.ForBackups || r == auth.Search && rt.ForSearches || r == auth.Signal && rt.ForSignals {
 					continue
 				}
-				p := wantProblem(t, n.do(rt.Method, path, "", "Authorization", "Bearer "+string(r),
-					api.HeaderInternal, "1", api.HeaderFrom, "a", api.HeaderKeyName, "the-"+string(rt.Role)+"-key"), api.CodeNotAllowed)
+				p := wantProblem(t, n.do(rt.Method, path, "", "Authorization", "Bearer "+string(r)), api.CodeNotAllowed)
 				for _, want := range []string{rt.Path, "the role " + string(rt.Role), "the-" + string(r) + "-key (" + string(r) + ")"} {
 					if !strings.Contains(p.Detail, want) {
 						t.Errorf("%s %s with the role %s: %q, want %q in it", rt.Method, path, r, p.Detail, want)

@@ -91,38 +91,7 @@ func TestAnalysis_IsTheOneThatARequestNames(t *testing.T) {
 	}
 }
 
-func TestAnalysis_SaysWhatAnUpgradeThatIsNotFinalCannotDo(t *testing.T) {
-	t.Parallel()
-	n := startWithALink(t)
-	n.member.Activate(t, features050)
-
-	same := decode[api.Declared](t, wantStatus(t, n.do("PUT", "/collections/default", `{"analysis":2}`), http.StatusOK))
-	created := decode[api.Declared](t, wantStatus(t, n.do("PUT", "/collections/new", `{"analysis":2}`), http.StatusCreated))
-	if same.AnalysisIgnored || !created.AnalysisIgnored {
-		t.Errorf("the analysis was ignored: %t for a collection that has it, and %t for a new one", same.AnalysisIgnored, created.AnalysisIgnored)
-	}
-	wantStatus(t, n.do("PATCH", "/collections/default", `{"analysis":2}`), http.StatusOK)
-	wantCapabilityMissing(t, n.do("PATCH", "/collections/new", `{"analysis":2}`))
-}
-
-// While the log is that of 0.5.0, a change of the language moves a collection to analysis 3.
-func TestAnalysis_APatchThatAsksToKeepItNeverMovesIt(t *testing.T) {
-	t.Parallel()
-	n := startWithALink(t)
-	wantStatus(t, n.do("PATCH", "/collections/default", `{"analysis":2,"search":{"language":"french"}}`), http.StatusOK)
-	wantAnalysis(t, n, "default", 2)
-
-	const toGerman = `{"analysis":2,"search":{"language":"german"}}`
-	n.member.Activate(t, features050)
-	wantCapabilityMissing(t, n.do("PATCH", "/collections/default", toGerman))
-	wantAnalysis(t, n, "default", 2)
-
-	n.member.Activate(t, ident.Eager)
-	wantStatus(t, n.do("PATCH", "/collections/default", toGerman), http.StatusOK)
-	wantAnalysis(t, n, "default", 2)
-}
-
-func TestAnalysis_TheFourthWaitsForItsCapabilityAndMovesNoCollection(t *testing.T) {
+func TestAnalysis_ActivatingTheFourthMovesNoCollection(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
 	n.member.Activate(t, features050)
@@ -130,11 +99,6 @@ func TestAnalysis_TheFourthWaitsForItsCapabilityAndMovesNoCollection(t *testing.
 	wantStatus(t, n.do("POST", "/items", `[{"id":"js","title":"JavaScript","at":"2023-11-05"}]`), http.StatusOK)
 
 	later := []string{`{"search":{"plain":true}}`, `{"search":{"language":"russian"}}`, `{"analysis":4}`}
-	for _, settings := range later {
-		wantCapabilityMissing(t, n.do("PUT", "/collections/other", settings))
-		wantCapabilityMissing(t, n.do("PATCH", "/collections/early", settings))
-	}
-
 	n.member.Activate(t, ident.Eager)
 	for _, settings := range later {
 		wantAnalysis(t, n, "early", 3)
@@ -205,7 +169,7 @@ func onlySettings(c api.CollectionAnswer) api.CollectionAnswer {
 	return c
 }
 
-// Collections are created with the features of each release, and written back with those of that release and of each later one.
+// Collections are created with the features of each release, and written back after the upgrade.
 func TestSettings_PutAcceptsWhatGetReturns(t *testing.T) {
 	t.Parallel()
 	releases := []ident.Capabilities{features010, features030, features040, features050, ident.Eager}
@@ -223,10 +187,8 @@ func TestSettings_PutAcceptsWhatGetReturns(t *testing.T) {
 			wantStatus(t, n.do("PUT", "/collections/c", string(body)), http.StatusCreated)
 			wantStatus(t, n.do("POST", "/items", `[{"collection":"c","id":"a"}]`), http.StatusOK) // Earlier releases move an empty collection.
 
-			for _, features := range releases[first:] {
-				n.member.Activate(t, features)
-				checkWrittenBack(t, n, "c", features)
-			}
+			n.member.Activate(t, ident.Eager)
+			checkWrittenBack(t, n, "c")
 		})
 		if !passed {
 			rt.Fatalf("the settings %s were not written back", body)
@@ -235,7 +197,7 @@ func TestSettings_PutAcceptsWhatGetReturns(t *testing.T) {
 }
 
 // checkWrittenBack writes the response to a GET back to its collection, and to a new one.
-func checkWrittenBack(t *testing.T, n *node, name string, features ident.Capabilities) {
+func checkWrittenBack(t *testing.T, n *node, name string) {
 	t.Helper()
 	read := wantStatus(t, n.get("/collections/"+name+"?consistency=linearizable"), http.StatusOK)
 	was := decode[api.CollectionAnswer](t, read)
@@ -247,11 +209,8 @@ func checkWrittenBack(t *testing.T, n *node, name string, features ident.Capabil
 	}
 
 	other := fmt.Sprint("twin", now.AppliedIndex)
-	declared := decode[api.Declared](t, wantStatus(t, n.do("PUT", "/collections/"+other, string(read.body)), http.StatusCreated))
+	wantStatus(t, n.do("PUT", "/collections/"+other, string(read.body)), http.StatusCreated)
 	twin := settingsAt(t, n, other)
-	if declared.AnalysisIgnored && !features.Has(ident.CapAnalyses) {
-		twin.Analysis = was.Analysis
-	}
 	if was.HistoryRetention == "" { // The collection is older than that setting.
 		twin.HistoryRetention = ""
 	}

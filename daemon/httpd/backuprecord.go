@@ -48,7 +48,7 @@ func (s *Server) postBackups(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, s.opts.Backups.Record())
 }
 
-// recordServed records a snapshot for a client that sends no reports, such as tidalctl up to 0.5.0. The member cannot learn whether the
+// recordServed records a snapshot for a client that sends no reports, such as a script. The member cannot learn whether the
 // store of such a client has accepted the data.
 func recordServed(to *upkeep.Backups, r *request, served api.Snapshot) {
 	if to == nil || r.Header.Get(api.HeaderBackupReports) != "" {

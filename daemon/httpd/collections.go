@@ -65,7 +65,7 @@ func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 		if err != nil {
 			return err
 		}
-		amend, err := amendment(&have, r.body, s.data.Uses(r.Context(), ident.CapTitles))
+		amend, err := amendment(&have, r.body)
 		if err != nil {
 			return err
 		}
@@ -87,8 +87,8 @@ func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 	return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("other requests changed collection %q %d times while this patch was being merged", name, patchAttempts))
 }
 
-// amendment returns the record that applies patch to c. usesTitles is whether ident.CapTitles is active.
-func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Amend, error) {
+// amendment returns the record that applies patch to c.
+func amendment(c *entity.Collection, patch []byte) (command.Amend, error) {
 	want, sharded, err := record.PatchSchema(change.Settings(c), patch)
 	if err != nil {
 		return command.Amend{}, err
@@ -97,13 +97,6 @@ func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Ame
 		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: the sharded setting cannot be changed", c.Name))
 	}
 
-	// The record is conditional on the schema version, so it can omit an unchanged analyzer version, which
-	// would require a capability. Without that capability, however, a 0.5.0 log upgrades a collection's
-	// analyzer when it is reindexed. In that case keep the version, so that the record is rejected instead.
-	mayMove := usesTitles && !c.SearchesAlike(&want)
-	if v, named := want.NamedAnalysis(); named && v == c.Analysis && !mayMove {
-		want.OmitAnalysis()
-	}
 	return command.Amend{Collection: command.Collection{Name: c.Name, Schema: want}, Version: c.Version, Reweigh: c.Reweighs(&want)}, nil
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/httpd"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -220,25 +219,6 @@ func TestConditions_NoRouteIgnoresThem(t *testing.T) {
 	}
 	wantStatus(t, a.get("/items", "If-None-Match", `"0"`), 200)
 	wantStatus(t, a.get("/items", "If-None-Match", "*"), 400)
-}
-
-func TestConditions_ALeaderOfAnEarlierVersionRefusesThem(t *testing.T) {
-	t.Parallel()
-	g := opstest.Genesis("a", "b")
-	serveAs(t, &g.Members[0], func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Has("conditional") {
-			w.Header().Set("Content-Type", api.ProblemType)
-			w.WriteHeader(http.StatusBadRequest)
-			_, _ = w.Write([]byte(`{"code":"bad_request","field":"conditional"}`))
-		}
-	})
-	ln := listen(t, &g.Members[1])
-	m := opstest.New(t, g, "b")
-	m.Lead(2, 1)
-	b := serve(t, options{}, m, ln)
-	for _, path := range []string{"/items/i", "/items/i?conditional=false", "/collections/c"} {
-		wantProblem(t, b.do("DELETE", path, "", "If-Match", `"1"`), api.CodeCapabilityMissing)
-	}
 }
 
 func TestConditions_AreOpenToPages(t *testing.T) {

@@ -47,7 +47,7 @@ func TestPartition_IsHeldByWhoIsCutOff(t *testing.T) {
 			t.Errorf("status of %s: row of c %+v", s.Observer, r)
 		}
 	}
-	if l := decode[api.Faults](t, nodes[1].get("/cluster/faults", api.HeaderInternal, "1", api.HeaderPeerKey, "k")); len(l.Faults) != 0 || !slices.Equal(l.Acked, []string{"b"}) {
+	if l := decode[api.Faults](t, nodes[1].forwarded("GET", "/cluster/faults", "")); len(l.Faults) != 0 || !slices.Equal(l.Acked, []string{"b"}) {
 		t.Errorf("b's own faults: %+v", l)
 	}
 	dry := decode[api.Healed](t, nodes[1].do("POST", "/cluster/heal", `{"dry_run":true}`))

@@ -44,7 +44,7 @@ func TestFeeds_AnotherMemberHasALongerLog(t *testing.T) {
 	if string(g.body) != string(want.body) || g.header.Get(api.HeaderMember) != "a" || strings.Count(string(g.body), "\n") != 4 {
 		t.Errorf("%s has\n%swant that of a\n%s", g.header.Get(api.HeaderMember), g.body, want.body)
 	}
-	wantProblem(t, b.do("GET", path, "", api.HeaderInternal, "1", api.HeaderFrom, "a"), api.CodeCompacted)
+	wantProblem(t, b.forwarded("GET", path, ""), api.CodeCompacted)
 
 	a.member.Compact(3)
 	p := wantProblem(t, b.do("GET", path, ""), api.CodeCompacted)

@@ -18,26 +18,12 @@ type forwarder struct {
 	router  *proxy.Router
 }
 
-// sendToLeader forwards a request to the leader with some body.
-type sendToLeader func(body []byte) (*proxy.Response, error)
-
 // onLeader runs a request on the leader: here, or by forwarding it whole.
 func (s *forwarder) onLeader(w http.ResponseWriter, r *request, h handler) error {
 	return s.router.OnLeader(r.Context(), r.marked, func() error { return h(w, r) }, func(l proxy.Leader) error {
-		send := func(body []byte) (*proxy.Response, error) {
-			forwarded := s.forwarded(r)
-			forwarded.Body = body
-			return s.router.ToLeader(r.forwarding(), l, forwarded, r.patience())
-		}
-		a, err := send(r.body)
-		if err == nil && a.Status == http.StatusBadRequest && r.resend != nil {
-			a, err = r.resend(send)
-		}
+		a, err := s.router.ToLeader(r.forwarding(), l, s.forwarded(r), r.patience())
 		if err != nil {
 			return err
-		}
-		if p, refused := a.Problem(); refused && p.Field == api.ParamConditional {
-			return api.NewProblem(api.CodeCapabilityMissing, "the leader "+l.Name+" runs an earlier version, which cannot evaluate conditions")
 		}
 		relay(w, a)
 		return nil
@@ -93,24 +79,11 @@ func (s *forwarder) forwarded(r *request) *proxy.Request {
 			h[name] = v
 		}
 	}
-	uri := *r.URL
-	// A member of an earlier version would ignore the condition, which is harmless only for If-None-Match on a read.
-	if r.condition.match != nil || r.condition.given() && !r.reads() {
-		query := uri.Query()
-		query.Set(api.ParamConditional, "true")
-		uri.RawQuery = query.Encode()
-	}
-	return &proxy.Request{Method: r.Method, URI: withGrants(uri.RequestURI(), r.key), Header: h, Body: r.body}
+	return &proxy.Request{Method: r.Method, URI: withGrants(r.URL.RequestURI(), r.key), Header: h, Body: r.body}
 }
 
-// relay writes the response of another member as it came, unless that member does not support limited keys.
+// relay writes the response of another member as it came.
 func relay(w http.ResponseWriter, a *proxy.Response) {
-	if rejectsGrants(a) {
-		const detail = "this request must run on a member whose version does not support keys that are limited to collections; finish the upgrade"
-		writeProblem(w, api.NewProblem(api.CodeCapabilityMissing, detail))
-		return
-	}
-
 	relayHeader(w.Header(), a.Header)
 	w.WriteHeader(a.Status)
 	_, _ = w.Write(a.Body) // an error means that the caller is gone

@@ -11,11 +11,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/httpd"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/testenv"
@@ -53,7 +50,7 @@ func TestForwarding_AMarkedRequestIsNeverForwarded(t *testing.T) {
 	b := nodes[1]
 	for _, rt := range httpd.Routes() {
 		name := rt.Method + " " + rt.Path
-		if rt.Path == "/cluster/events" || rt.Path == "/internal/writes" { // one that may have no end, and one with its own test
+		if rt.Path == "/cluster/events" { // It may have no end.
 			continue
 		}
 		req := requests[name]
@@ -63,8 +60,7 @@ func TestForwarding_AMarkedRequestIsNeverForwarded(t *testing.T) {
 		if rt.Runs == "region" {
 			req.path += "?region=a"
 		}
-		// A refused stream ends with its connection: none is used again.
-		g := b.do(rt.Method, req.path, req.body, api.HeaderInternal, "1", api.HeaderFrom, "a", "Connection", "close")
+		g := b.forwarded(rt.Method, req.path, req.body)
 		switch rt.Runs {
 		case "leader", "region":
 			wantProblem(t, g, api.CodeNotLeader)
@@ -282,30 +278,5 @@ func TestForwarding_DoesNotWaitForALeaderThatLeadsNoMore(t *testing.T) {
 				t.Errorf("answer %d %s, want one that says that nothing was sent", g.status, g.body)
 			}
 		})
-	}
-}
-
-// While the members of a cluster are replaced one by one, each forwards to the others, whatever version they run.
-func TestForwarding_ToALeaderOfAnEarlierVersion(t *testing.T) {
-	t.Parallel()
-	nodes := start(t, options{peerKey: []byte("the-peer-key")}, "a", "b") // a leads
-	b := nodes[1]
-	var old membership.Member
-	l := listen(t, &old)
-	l.http.Close()
-	serveMembers(t, l.grpc, peer.Options{Keys: auth.NewPeerKeys("the-peer-key")}, proxy.ServerOptions{})
-	b.member.Genesis.Members[0].GRPCAddr = old.GRPCAddr
-	for _, tc := range []struct {
-		method, path, body, want string
-	}{
-		{"POST", "/items", `{"id":"i"}`, `"accepted":1`},
-		{"GET", "/items/i?region=a", "", `"id":"i"`},
-		{"POST", "/ingest", `{"kind":"item","id":"j"}` + "\n" + `{"kind":"item","id":"k"}`, `"done":true`},
-		{"GET", "/items/k?region=a", "", `"id":"k"`},
-		{"GET", "/cluster/status", "", `"leader":"a"`},
-	} {
-		if g := b.do(tc.method, tc.path, tc.body); g.status/100 != 2 || !strings.Contains(string(g.body), tc.want) {
-			t.Errorf("%s %s = %d %s, want %s", tc.method, tc.path, g.status, g.body, tc.want)
-		}
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -28,62 +27,20 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// The marker counts with the credential of the members and never without, whatever else a request
-// carries; and only the credential spares the caller a key of the API.
-func TestMarker_NeedsTheCredential(t *testing.T) {
+// A request over HTTP never counts as forwarded, and the peer key does not replace an API key.
+func TestAuthorize_ThePeerKeyIsNoAPIKey(t *testing.T) {
 	t.Parallel()
-	keys := auth.NewPeerKeys("the-peer-key")
-	rapid.Check(t, func(t *rapid.T) {
-		value := rapid.SampledFrom([]string{"", "1", "0", "true", "the-peer-key", "the-peer-ke", "the-peer-keyy", "THE-PEER-KEY", "api-key", "Bearer api-key", "Bearer the-peer-key", "\u00e4", " "})
-		r := httptest.NewRequest(http.MethodPost, "/signals", nil)
-		for _, name := range []string{api.HeaderInternal, api.HeaderPeerKey, api.HeaderKeyName, "Authorization", "X-Tidal-Internal-1", "Peer-Key", "Tidal-Member", "X-Forwarded-For"} {
-			for range rapid.IntRange(0, 2).Draw(t, name) {
-				if v := value.Draw(t, name); v != "" {
-					r.Header.Add(name, v)
-				}
-			}
-		}
-		hasKey := r.Header.Get(api.HeaderPeerKey) == keys.Shown()
-		hasCert := rapid.Bool().Draw(t, "certificate")
-		if hasCert {
-			r.TLS = &tls.ConnectionState{}
-		}
-		cert := func(s *tls.ConnectionState) bool { return s != nil }
-		for _, tc := range []struct {
-			opts       Access
-			credential bool
-		}{
-			{Access{PeerKeys: keys}, hasKey},
-			{Access{PeerKeys: keys, PeerCert: cert, MemberCert: cert}, hasKey}, // a certificate is no key
-			{Access{PeerCert: cert, MemberCert: cert}, hasCert},
-			{Access{PeerCert: cert, MemberCert: func(*tls.ConnectionState) bool { return false }}, false}, // of a host that is no member
-			{Access{}, false}, // members have none, but clients have API keys
-		} {
-			tc.opts.Key = func(k string) (auth.Principal, bool) {
-				return auth.Principal{Name: "app", Roles: []auth.Role{auth.Write}}, k == "api-key"
-			}
-			s := tc.opts
-			marked, err := s.fromPeer(r)
-			if want := r.Header.Get(api.HeaderInternal) != "" && tc.credential; marked != want || marked && err != nil {
-				t.Fatalf("%v: marked %t, %v; want %t", r.Header, marked, err, want)
-			}
-			name, err := s.authorize(&request{Request: r, marked: marked}, route{path: "/signals", role: auth.Write})
-			hasAPIKey := r.Header.Get("Authorization") == "Bearer api-key"
-			want := ""
-			switch {
-			case marked:
-				want = r.Header.Get(api.HeaderKeyName)
-			case hasAPIKey:
-				want = "app"
-			}
-			if allowed := err == nil; allowed != (marked || hasAPIKey) || name != want {
-				t.Fatalf("%v: allowed %t as %q; marked %t, want the name %q", r.Header, allowed, name, marked, want)
-			}
-			if _, err := s.authorize(&request{Request: r, marked: marked}, route{path: "/cluster/heal", role: auth.Operate}); (err == nil) != marked {
-				t.Fatalf("%v: without the role: %v; marked %t", r.Header, err, marked)
-			}
-		}
-	})
+	access := Access{
+		PeerKeys: auth.NewPeerKeys("the-peer-key"),
+		Key:      func(string) (auth.Principal, bool) { return auth.Principal{}, false },
+	}
+	r := httptest.NewRequest(http.MethodPost, "/signals", nil)
+	r.Header.Set(api.HeaderPeerKey, "the-peer-key")
+
+	marked := access.fromPeer(r)
+	if _, err := access.authorize(&request{Request: r, marked: marked}, route{path: "/signals", role: auth.Write}); marked || err == nil {
+		t.Errorf("the request counts as forwarded: %t, and gets the error %v", marked, err)
+	}
 }
 
 // Writes that members gather for their clients come without API keys, so the caller must be a member.

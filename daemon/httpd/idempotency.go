@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
@@ -38,7 +37,7 @@ func (s *writes) newHasher(r *request) *command.Hasher {
 	}
 
 	others := s.access.OtherSecrets(principal(r.Request))
-	if len(others) == 0 || !s.data.Uses(r.Context(), ident.CapSecrets) {
+	if len(others) == 0 {
 		return nil
 	}
 	return command.NewHasher(others)

@@ -14,17 +14,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// startRotating runs a member whose API key shop has the secrets old and new.
-func startRotating(t *testing.T) *node {
+// rotating runs a member whose API key shop has the secrets old and new.
+func rotating(t *testing.T) *node {
 	shop := auth.Principal{Name: "shop", Roles: auth.Roles()}
 	keys := map[string]auth.Principal{"old": shop, "new": shop, "blog": {Name: "blog", Roles: auth.Roles()}}
 	others := map[string][]string{"old": {"new"}, "new": {"old"}}
-	return start(t, options{keys: keys, others: others}, "a")[0]
-}
-
-// rotating returns such a member, whose log uses the present capabilities.
-func rotating(t *testing.T) *node {
-	leader := startRotating(t)
+	leader := start(t, options{keys: keys, others: others}, "a")[0]
 	leader.member.Activate(t, ident.Eager)
 	return leader
 }
@@ -141,18 +136,6 @@ func TestPatch_WithTheKeyOfADifferentRequestOfAnotherSecret(t *testing.T) {
 	item := decode[api.ItemAnswer](t, wantStatus(t, leader.get("/items/i", "Authorization", "Bearer new"), http.StatusOK))
 	if got := string(item.Attrs); got != `{"by":"new"}` {
 		t.Errorf("the item has the attributes %s", got)
-	}
-}
-
-// Members of earlier releases would stop at a write with other keys.
-func TestIdempotencyKeys_StayApartWithoutTheCapability(t *testing.T) {
-	t.Parallel()
-	leader := startRotating(t)
-	leader.sendAs("old", "/items", `{"id":"i"}`, "")
-	leader.sendAs("old", "/signals", view, "k")
-	leader.sendAs("new", "/signals", view, "k")
-	if got := leader.viewsOfItem(t); got != 2 {
-		t.Errorf("got %d views, want 2", got)
 	}
 }
 

@@ -72,12 +72,7 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 		s.newStream(w, r, in, ack, lines != "", put).run(r)
 		return nil
 	}, func(l proxy.Leader) error {
-		err := s.relayStream(w, r, l, in)
-		if errors.Is(err, proxy.ErrEarlier) && !merge {
-			s.newStream(w, r, in, ack, lines != "", s.writesTo(l)).run(r)
-			return nil
-		}
-		return err
+		return s.relayStream(w, r, l, in)
 	})
 }
 
@@ -89,8 +84,6 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
 	st.newHasher = func() *command.Hasher { return s.newHasher(r) }
 	st.d.MayDeleteCollections = copies && !r.key.Limited() && s.access.operates(r.Request)
-	st.d.KeepsApplied = copies && s.data.Uses(r.Context(), ident.CapApplied)
-	st.d.Purges = copies && s.data.Uses(r.Context(), ident.CapPurge)
 	st.d.Dated = copies && s.data.Uses(r.Context(), ident.CapDated)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
 
@@ -227,9 +220,6 @@ var errEnded = errors.New("the stream has ended")
 func (st *stream) run(r *request) {
 	st.in = bufio.NewReaderSize(st.body, api.MaxLineBytes)
 	awaitBody(r, st.in)
-	if r.earlier {
-		_, _ = st.in.ReadSlice('\n') // such a member begins a stream with an empty line
-	}
 	st.parts, st.free = make(chan *part, partsMax), make(chan *part, partsMax+2)
 	st.room, st.end.Refused = newWindow(), new(uint64(0))
 	if err := st.open(); err != nil {

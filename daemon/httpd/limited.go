@@ -3,13 +3,11 @@ package httpd
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
@@ -167,8 +165,7 @@ func limitedStatus(s api.LocalStatus) api.LocalStatus {
 	}
 }
 
-// paramGrants carries a limited key's grants in a forwarded request, as its first query parameter. Earlier
-// releases would ignore a header and run the request without limits, but they reject an unknown parameter.
+// paramGrants carries a limited key's grants in a forwarded request, as its first query parameter.
 // No route lists it, so clients cannot send it.
 const paramGrants = "key_grants"
 
@@ -179,15 +176,6 @@ func withGrants(uri string, key auth.Principal) string {
 	}
 	path, query, _ := strings.Cut(uri, "?")
 	return path + "?" + paramGrants + "=" + url.QueryEscape(strings.Join(key.Grants(), ",")) + "&" + query
-}
-
-// rejectsGrants reports whether response is an earlier release's rejection of paramGrants.
-func rejectsGrants(response *proxy.Response) bool {
-	if response.Status != http.StatusBadRequest {
-		return false
-	}
-	p, refused := response.Problem()
-	return refused && p.Field == paramGrants
 }
 
 // adoptGrants undoes withGrants for a request that another member has forwarded, and sets r.key.

@@ -1,7 +1,6 @@
 package httpd
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -90,12 +89,6 @@ func (s *commands) memberVerb(verb string) handler {
 		}
 		if id, err := ident.ParseMemberID(req.ID); req.ID != "" && (err != nil || id == 0) {
 			return api.BadField("id", "is %s; expected a member id, as shown by tidalctl members list", quoted(req.ID))
-		}
-		if req.Region != "" { // a leader of an earlier release accepts only name
-			req.Region = ""
-			if r.body, err = json.Marshal(req); err != nil {
-				return err
-			}
 		}
 		r.within = time.Duration(req.TimeoutMS)*time.Millisecond + verbGrace
 		if err := extend(w, r.within); err != nil {

@@ -57,7 +57,7 @@ func TestJoin_ThroughAnyMember(t *testing.T) {
 		t.Errorf("the leader was not asked for %+v", want)
 	}
 
-	joiner := newProxy("d", auth.NewPeerKeys(string(key)), nil, nodes[0].member)
+	joiner := newProxy("d", auth.NewPeerKeys(string(key)), nil)
 	defer joiner.Close()
 	client := bootstrap.NewRemote(joiner)
 	for _, seed := range []string{"http://" + nodes[1].addr, nodes[1].addr} {
@@ -93,7 +93,7 @@ func TestClient_JoinSaysWhatASeedIs(t *testing.T) {
 	serveAs(t, &old, func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.LocalStatus{Name: "b", Version: "0.1.0", GRPCAddr: old.GRPCAddr, Capabilities: ident.CapBase.Names()})
 	})
-	joiner := newProxy("d", nil, nil, n.member)
+	joiner := newProxy("d", nil, nil)
 	defer joiner.Close()
 	client := bootstrap.NewRemote(joiner)
 	for seed, want := range map[string]string{
@@ -114,7 +114,7 @@ func TestClient_JoinSaysWhatASeedIs(t *testing.T) {
 func TestClient_JoinReportsARemovalOfThisMember(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
-	joiner := newProxy("d", nil, nil, n.member)
+	joiner := newProxy("d", nil, nil)
 	defer joiner.Close()
 	client := bootstrap.NewRemote(joiner)
 	for _, kept := range []bool{true, false} {
@@ -177,7 +177,7 @@ func TestMembers_VerbsRunOnTheLeader(t *testing.T) {
 		t.Errorf("problem %+v", p)
 	}
 	wantProblem(t, nodes[2].do("POST", "/cluster/members/promote", `{"name":"x"}`), api.CodeNotFound)
-	wantProblem(t, nodes[2].do("POST", "/cluster/members/promote", `{"name":"b"}`, api.HeaderInternal, "1"), api.CodeNotLeader)
+	wantProblem(t, nodes[2].forwarded("POST", "/cluster/members/promote", `{"name":"b"}`), api.CodeNotLeader)
 	for body, field := range map[string]string{`{}`: "name", `{"name":"b","timeout_ms":1}`: "timeout_ms", `{"name":"b","force":true}`: "force"} {
 		if p := wantProblem(t, nodes[0].do("POST", "/cluster/members/replace", body), api.CodeBadRequest); p.Field != field {
 			t.Errorf("%s: field %q, want %q", body, p.Field, field)

@@ -177,7 +177,6 @@ func TestOpenAPI_DescribesTheAnswers(t *testing.T) {
 		"Joined":        api.Joined{},
 		"JoinRequest":   api.JoinRequest{Name: "a"},
 		"Why":           api.Why{Questions: []api.Question{{Checks: []api.Check{{}}}}, Pending: &api.Pending{Lag: new(uint64(1))}},
-		"History":       api.History{Events: []api.Event{{Fields: json.RawMessage(`{}`)}}, Missing: []string{"b"}},
 		"Operation":     api.Operation{Result: json.RawMessage(`{"ok":true}`), Problem: api.NewProblem(api.CodeLagTooHigh, "d")},
 		"ItemAnswer":    api.ItemAnswer{Attrs: json.RawMessage(`{}`), Signals: map[string]api.SignalTotals{"view": {}}},
 		"FeedAnswer":    api.FeedAnswer{Results: []api.FeedItem{{Attrs: json.RawMessage(`{}`)}}},

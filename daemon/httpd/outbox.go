@@ -1,9 +1,7 @@
 package httpd
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"net/http"
 	"time"
 
@@ -92,7 +90,7 @@ func (s *commands) seal(w http.ResponseWriter, r *request) error {
 
 // exchange is the other side of a reconcile. It responds with the outcome of the merge on one line, followed by its own snapshot.
 func (s *commands) exchange(w http.ResponseWriter, r *request) error {
-	out, held, err := s.mergeOutbox(w, r, func(limit int64) ([]command.Outbox, error) { return outbox.ReadSnapshot(r.Body, limit) })
+	out, held, err := s.mergeOutbox(w, r)
 	if err != nil {
 		return err
 	}
@@ -104,33 +102,9 @@ func (s *commands) exchange(w http.ResponseWriter, r *request) error {
 	return nil
 }
 
-// exchangeJSON is exchange with an api.Exchange as the request and the response. It holds both snapshots in memory.
-func (s *commands) exchangeJSON(w http.ResponseWriter, r *request) error {
-	out, held, err := s.mergeOutbox(w, r, func(limit int64) ([]command.Outbox, error) {
-		// Twice the limit leaves room for base64 and for the framing of the snapshot.
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 2*limit+api.MaxVerbBytes))
-		if err != nil {
-			return nil, err
-		}
-		var in api.Exchange
-		if err := record.Object(body, &in); err != nil {
-			return nil, err
-		}
-		return outbox.ReadSnapshot(bytes.NewReader(in.Snapshot), limit)
-	})
-	if err != nil {
-		return err
-	}
-	var snapshot bytes.Buffer
-	if err := outbox.WriteSnapshot(&snapshot, held); err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusOK, api.Exchange{Snapshot: snapshot.Bytes(), ElapsedMS: out.ElapsedMS, OpsApplied: out.OpsApplied, Forked: out.Forked})
-}
-
-// mergeOutbox takes a snapshot of this member's outbox, and then merges the snapshot of at most limit bytes that read returns.
+// mergeOutbox takes a snapshot of this member's outbox, and then merges the snapshot in the body of r.
 // It returns the outcome and the first snapshot.
-func (s *commands) mergeOutbox(w http.ResponseWriter, r *request, read func(limit int64) ([]command.Outbox, error)) (out api.Exchanged, held []command.Outbox, err error) {
+func (s *commands) mergeOutbox(w http.ResponseWriter, r *request) (out api.Exchanged, held []command.Outbox, err error) {
 	if !r.marked {
 		return out, nil, api.NewProblem(api.CodeUnauthorized, "this route is for members: it needs the peer credential")
 	}
@@ -145,7 +119,7 @@ func (s *commands) mergeOutbox(w http.ResponseWriter, r *request, read func(limi
 	if err != nil {
 		return out, nil, err
 	}
-	theirs, err := read(limit)
+	theirs, err := outbox.ReadSnapshot(r.Body, limit)
 	if err != nil {
 		return out, nil, bodyError(err)
 	}

@@ -213,14 +213,13 @@ func TestReconcile_Problems(t *testing.T) {
 			t.Errorf("reconcile %s = %d %s, want %s", tc.body, g.status, g.body, tc.code)
 		}
 	}
-	wantProblem(t, a.do("POST", "/internal/outbox", `{"snapshot":""}`, api.HeaderInternal, "1"), api.CodeUnauthorized)
-	peer := []string{api.HeaderInternal, "1", api.HeaderPeerKey, "peers"}
+	wantProblem(t, a.do("POST", "/internal/outbox", `{"snapshot":""}`), api.CodeUnauthorized)
 	var sound bytes.Buffer
 	if err := outbox.WriteSnapshot(&sound, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, body := range []string{``, `{}`, `{"snapshot":`, `{"snapshot":"AAAA"}`, `{"snapshot":"!"}`, `{"snapshot":"VElEQUxFWEMBAAAA`} {
-		if g := a.do("POST", "/internal/outbox", body, peer...); decode[api.Problem](t, g).Code != api.CodeBadRequest {
+		if g := a.forwarded("POST", "/internal/outbox", body); decode[api.Problem](t, g).Code != api.CodeBadRequest {
 			t.Errorf("snapshot %q = %d %s", body, g.status, g.body)
 		}
 	}

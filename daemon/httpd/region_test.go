@@ -1,15 +1,12 @@
 package httpd_test
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
-	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 )
 
@@ -34,7 +31,7 @@ func TestHeal_RegionEndsOnlyItsPartitions(t *testing.T) {
 		return slices.Compact(all)
 	}
 	wantProblem(t, a.do("POST", "/cluster/heal", `{"region":"nowhere"}`), api.CodeNotFound)
-	wantProblem(t, a.do("POST", "/cluster/heal", `{"region":"b"}`, api.HeaderInternal, "1"), api.CodeBadRequest)
+	wantProblem(t, a.forwarded("POST", "/cluster/heal", `{"region":"b"}`), api.CodeBadRequest)
 	all := []string{"b-alone", "b-slow", "c-alone"}
 	for _, step := range []struct {
 		body         string
@@ -72,46 +69,5 @@ func TestRemove_AcceptsRegionForName(t *testing.T) {
 	}
 	if p := wantProblem(t, nodes[1].do("POST", "/cluster/members/remove", `{"region":"c","name":"b"}`), api.CodeBadRequest); p.Field != "region" {
 		t.Errorf("two different names: %+v", p)
-	}
-}
-
-func TestReconcileSnapshot_ExchangesOutboxesAsJSON(t *testing.T) {
-	t.Parallel()
-	const path = "/cluster/reconcile/snapshot"
-	nodes := split(t, options{peerKey: []byte("peers")}, "a", "b")
-	a, b := nodes[0], nodes[1]
-	peer := []string{api.HeaderInternal, "1", api.HeaderPeerKey, "peers"}
-	type exchanged struct {
-		Snapshot   []byte `json:"snapshot"`
-		OpsApplied int    `json:"ops_applied,omitempty"`
-	}
-	exchange := func(n *node, query string, snapshot []byte) exchanged {
-		body, err := json.Marshal(exchanged{Snapshot: snapshot})
-		if err != nil {
-			t.Fatal(err)
-		}
-		g := n.do("POST", path+query, string(body), peer...)
-		if g.status != 200 {
-			t.Fatalf("exchange = %d %s", g.status, g.body)
-		}
-		return decode[exchanged](t, g)
-	}
-	if g := a.do("POST", "/signals?ack=local", `{"item":"i","signal":"view"}`); g.status != 202 {
-		t.Fatalf("local signal = %d %s", g.status, g.body)
-	}
-	var empty bytes.Buffer
-	if err := outbox.WriteSnapshot(&empty, nil); err != nil {
-		t.Fatal(err)
-	}
-	ofA := exchange(a, "", empty.Bytes()).Snapshot
-	if got := exchange(b, "?dry_run=true", ofA); got.OpsApplied != 1 || b.views("/items/i") != 0 {
-		t.Errorf("a dry run reports %d operations and leaves %d views, want 1 and 0", got.OpsApplied, b.views("/items/i"))
-	}
-	if got := exchange(b, "", ofA); got.OpsApplied != 1 || b.views("/items/i") != 1 || !bytes.Equal(got.Snapshot, empty.Bytes()) {
-		t.Errorf("exchange = %+v with %d views; want 1 operation, 1 view and the snapshot from before the merge", got, b.views("/items/i"))
-	}
-	wantProblem(t, b.do("POST", path, `{"snapshot":""}`), api.CodeUnauthorized)
-	for _, body := range []string{``, `{}`, `{"snapshot":`, `{"snapshot":"AAAA"}`, `{"snapshot":"!"}`} {
-		wantProblem(t, b.do("POST", path, body, peer...), api.CodeBadRequest)
 	}
 }

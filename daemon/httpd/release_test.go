@@ -80,9 +80,6 @@ func TestMemberThatDoesNotServe_ClosesTheConnectionsOfClients(t *testing.T) {
 	if g := n.get("/feed"); g.status != http.StatusOK || !g.closes {
 		t.Errorf("a client gets %d and its connection closes: %t; want 200 and true", g.status, g.closes)
 	}
-	if g := n.get("/feed", api.HeaderInternal, "1", api.HeaderFrom, "b"); g.closes {
-		t.Error("the connection of another member closes")
-	}
 
 	serves.Store(true)
 	if g := n.get("/feed"); g.closes {

@@ -12,7 +12,7 @@ func TestRemovedMember_DoesNotDescribeTheCluster(t *testing.T) {
 	nodes := start(t, options{}, "a", "b", "c")
 	removed := nodes[2]
 	removed.member.Leave()
-	for _, path := range []string{"/cluster/status", "/cluster/members", "/cluster/why/a", "/cluster/history", "/cluster/faults", "/cluster/vitals"} {
+	for _, path := range []string{"/cluster/status", "/cluster/members", "/cluster/why/a", "/cluster/faults", "/cluster/vitals"} {
 		p := wantProblem(t, removed.get(path), api.CodeNotReady)
 		if !strings.Contains(p.Detail, "removed") || !strings.Contains(p.Detail, "a at "+nodes[0].addr) || strings.Contains(p.Detail, "c at ") {
 			t.Errorf("%s: %q, want that it was removed, and where a and b are", path, p.Detail)

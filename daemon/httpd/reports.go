@@ -96,11 +96,6 @@ func (s *reports) getWhy(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, why)
 }
 
-// getHistory returns the changes of leadership and membership, in the same way.
-func (s *reports) getHistory(w http.ResponseWriter, r *request) error {
-	return writeJSON(w, http.StatusOK, s.cluster.History(r.Context(), r.marked))
-}
-
 // getFaults returns the faults of all members; to another member, only its own.
 func (s *reports) getFaults(w http.ResponseWriter, r *request) error {
 	if r.marked {

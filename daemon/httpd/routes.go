@@ -9,7 +9,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/status"
 )
 
@@ -97,7 +96,7 @@ func (rt route) roles() string {
 
 // forMembers reports whether only members may call a route.
 func (rt route) forMembers() bool {
-	return strings.HasPrefix(rt.path, "/internal/") || rt.path == pathExchangeJSON
+	return strings.HasPrefix(rt.path, "/internal/")
 }
 
 // needsBaseline reports whether a request with the parameters p reads or writes collections, and so relies on ident.Baseline.
@@ -111,9 +110,6 @@ func (rt route) needsBaseline(p params) bool {
 	}
 	return rt.path == data.PathShards || strings.HasPrefix(rt.path, "/collections/")
 }
-
-// pathExchangeJSON is where members exchange outboxes as JSON documents.
-const pathExchangeJSON = "/cluster/reconcile/snapshot"
 
 // pathIngest is where records come in as a stream.
 const pathIngest = "/ingest"
@@ -176,7 +172,6 @@ func (s *Server) routes() []route {
 		{"GET", pathSharded + "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, steeringParams, readParams), 0, auth.Read, "200", inSharded(s.reads.getSearch)},
 		{"POST", pathSharded + "/search", inRegion, readParams, api.MaxBodyBytes, auth.Read, "200", inSharded(s.reads.postSearch)},
 		{"POST", data.PathShards, here, nil, data.MaxShardQueryBytes, auth.Read, "200; members only", s.reads.readShards},
-		{"POST", proxy.PathEarlierWrites, here, nil, proxy.MaxWritesBytes, auth.Write, "200; for members running an earlier version", s.writes.fromEarlier},
 		{"GET", "/cluster/status", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.clusterStatus)},
 		{"GET", "/cluster/status/local", here, nil, 0, auth.Read, "200", s.reports.localStatus},
 		{"GET", "/cluster/vitals", here, []string{"seconds"}, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getVitals)},
@@ -196,7 +191,6 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/members/drain", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postDrain},
 		{"POST", "/cluster/members/undrain", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postUndrain},
 		{"GET", "/cluster/why/{member}", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getWhy)},
-		{"GET", "/cluster/history", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getHistory)},
 		{"POST", "/cluster/promote", leaderOrNamed, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.postPromote},
 		{"POST", "/cluster/partition", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.reports.ofCluster(s.commands.postPartition)},
 		{"POST", "/cluster/heal", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postHeal},
@@ -210,7 +204,6 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/reconcile", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postReconcile},
 		{"POST", ops.PathExchange, here, []string{"dry_run"}, aStream, auth.Operate, "200; members only", s.commands.exchange},
 		{"POST", ops.PathSeal, here, nil, api.MaxVerbBytes, auth.Operate, "200; members only", s.commands.seal},
-		{"POST", pathExchangeJSON, here, []string{"dry_run"}, aStream, auth.Operate, "200; members only", s.commands.exchangeJSON},
 		{"GET", "/cluster/ops/{id}", here, nil, 0, auth.Read, "200", s.commands.getOperation},
 		{"GET", "/cluster/recover", here, nil, 0, auth.Read, "200", s.commands.getRecover},
 		{"POST", "/cluster/recover", here, nil, api.MaxRecoverPlanBytes, auth.Operate, "200", s.commands.postRecover},

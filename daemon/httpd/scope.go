@@ -12,7 +12,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/record"
 )
@@ -96,8 +95,8 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 // limitWrites configures d to accept only the records that r may write. With the signal role, a browser
 // cannot set a signal's weight or timestamp, and a token's signal counts only once for as long as its receipt
 // is kept.
-func (s *writes) limitWrites(r *request, d *record.Decoder) {
-	d.CheckSignal, d.CheckHardNeg, d.SignalKey = nil, nil, nil
+func limitWrites(r *request, d *record.Decoder) {
+	d.CheckSignal, d.CheckHardNeg = nil, nil
 	d.Sender = nil
 	if r.narrowRole != auth.Signal {
 		return
@@ -106,12 +105,8 @@ func (s *writes) limitWrites(r *request, d *record.Decoder) {
 	page := pageWrite{request: r, signals: map[command.Signal]bool{}}
 	d.CheckSignal, d.CheckHardNeg = page.checkSignal, page.checkHardNeg
 
-	switch {
-	case r.scope == nil:
-	case s.data.Uses(r.Context(), ident.CapOnce):
+	if r.scope != nil {
 		d.Sender = new(page.sender())
-	case s.data.Uses(r.Context(), ident.CapApplied): // Without it, browsers could exhaust the cluster's idempotency key limit.
-		d.SignalKey = page.signalKey
 	}
 }
 
@@ -177,15 +172,4 @@ func (w *pageWrite) sender() command.SenderPrefix {
 func (w *pageWrite) unsignedToken() string {
 	_, token, _ := strings.Cut(w.Header.Get("Authorization"), " ")
 	return strings.TrimSpace(token[:strings.LastIndexByte(token, '.')])
-}
-
-// signalKey returns the idempotency key that release 0.4.0 derives for s. All members must use it for as long
-// as that release can run in the cluster.
-func (w *pageWrite) signalKey(s command.Signal) [16]byte {
-	sender := "user " + s.User
-	if s.User == "" {
-		sender = "token " + w.unsignedToken()
-	}
-	const principal = "a page" // API keys contain no spaces, so this cannot collide with one.
-	return command.HashKey(principal, fmt.Sprintf("%q %q %q %q", sender, s.Collection, s.Item, s.Type))
 }

@@ -339,11 +339,10 @@ func (s *Server) enter() bool {
 // request is a request on its way to a handler.
 type request struct {
 	*http.Request
-	body    []byte // whole, within the route's bound
-	params  params
-	marked  bool          // another member forwarded it: it runs here or nowhere
-	earlier bool          // that member runs an earlier version
-	within  time.Duration // how long it may run where it is forwarded to; 0: as any
+	body   []byte // whole, within the route's bound
+	params params
+	marked bool          // another member forwarded it: it runs here or nowhere
+	within time.Duration // how long it may run where it is forwarded to; 0: as any
 
 	seen   api.Request // what is known so far for the table of requests
 	stream bool        // the request has no time limit
@@ -362,9 +361,6 @@ type request struct {
 	// caller only when the caller is gone; nil: the two are the same.
 	until  time.Time
 	caller context.Context
-
-	// resend, unless it is nil, repeats a forwarded request that the leader has refused as malformed, in the form of an earlier release.
-	resend func(sendToLeader) (*proxy.Response, error)
 }
 
 // newMux registers every route; a known path with another method and an unknown path are problems.
@@ -481,16 +477,12 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 	if rt.method == "" { // no route, or none with this method
 		return rt.handle(w, req)
 	}
-	_, ofMember := proxy.CallerOf(r.Context())
-	if !ofMember {
+	if _, ofMember := proxy.CallerOf(r.Context()); !ofMember {
 		if err := s.opts.checkHost(r); err != nil {
 			return err
 		}
 	}
-	if req.marked, err = s.opts.fromPeer(r); err != nil {
-		return err
-	}
-	req.earlier = req.marked && !ofMember
+	req.marked = s.opts.fromPeer(r)
 	s.releaseClient(w, req, nil)
 	keyName, err := s.opts.authorize(req, rt)
 	req.seen.Key = keyName

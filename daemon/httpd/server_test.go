@@ -41,13 +41,15 @@ import (
 
 // node is one member with its surface on a real port.
 type node struct {
-	t      testing.TB
-	member *opstest.Member
-	server *httpd.Server
-	addr   string
-	http   *http.Client // not shared: closing idle connections can break a request of a parallel test
-	reg    *prometheus.Registry
-	faults *peer.Faults // nil: without options.drills
+	peerAddr string
+	peer     *proxy.Client // has the credential of the members
+	t        testing.TB
+	member   *opstest.Member
+	server   *httpd.Server
+	addr     string
+	http     *http.Client // not shared: closing idle connections can break a request of a parallel test
+	reg      *prometheus.Registry
+	faults   *peer.Faults // nil: without options.drills
 }
 
 type options struct {
@@ -116,9 +118,7 @@ func serveMembers(t testing.TB, ln net.Listener, o peer.Options, requests proxy.
 	t.Helper()
 	requests.Faults = o.Faults
 	server := proxy.NewServer(requests)
-	if requests.Handler != nil { // else it is of an earlier version
-		o.Services = server.Register
-	}
+	o.Services = server.Register
 	o.Self, o.Handler = func() peer.Hello { return peer.Hello{} }, struct{ peer.Handler }{}
 	network := peer.New(o)
 	served := make(chan error, 1)
@@ -143,7 +143,7 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 	if o.peerKey != nil {
 		peerKeys = auth.NewPeerKeys(string(o.peerKey))
 	}
-	client := newProxy(m.Status().Name, peerKeys, faults, m)
+	client := newProxy(m.Status().Name, peerKeys, faults)
 	parts := m.Parts(t, opstest.Options{Remote: client, Faults: faults, Journal: o.journal, QuorumTimeout: o.quorum, StatusTimeout: cmp.Or(o.status, 3*time.Second)})
 	reg := prometheus.NewRegistry()
 	var key func(string) (auth.Principal, bool)
@@ -198,7 +198,7 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 		client.Close()
 		web.CloseIdleConnections()
 	})
-	return &node{t: t, member: m, server: s, addr: ln.http.Addr().String(), http: web, reg: reg, faults: faults}
+	return &node{t: t, member: m, server: s, addr: ln.http.Addr().String(), peerAddr: ln.grpc.Addr().String(), peer: client, http: web, reg: reg, faults: faults}
 }
 
 // metric returns the value of a counter or a gauge, or how often a histogram was observed.
@@ -220,17 +220,10 @@ func (n *node) metric(name string) float64 {
 }
 
 // newProxy returns what sends the requests of the member called name.
-func newProxy(name string, keys *auth.PeerKeys, faults *peer.Faults, m *opstest.Member) *proxy.Client {
+func newProxy(name string, keys *auth.PeerKeys, faults *peer.Faults) *proxy.Client {
 	return proxy.New(proxy.Options{
 		Dialer: peer.NewDialer(peer.DialOptions{Name: func() string { return name }, Keys: keys, Faults: faults}),
-		Web: proxy.WebOptions{Name: name, Keys: keys, HTTPAddr: func(addr string) string {
-			for _, x := range m.Genesis.Members {
-				if x.GRPCAddr == addr {
-					return x.HTTPAddr
-				}
-			}
-			return ""
-		}},
+		Web:    proxy.WebOptions{Keys: keys},
 	})
 }
 
@@ -287,6 +280,16 @@ func (n *node) do(method, path, body string, header ...string) got {
 		n.t.Fatal(err)
 	}
 	return got{resp.StatusCode, resp.Header, b, resp.Close}
+}
+
+// forwarded sends a request as another member would.
+func (n *node) forwarded(method, path, body string) got {
+	n.t.Helper()
+	response, err := n.peer.Do(n.t.Context(), n.peerAddr, &proxy.Request{Method: method, URI: path, Body: []byte(body)})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return got{status: response.Status, header: response.Header, body: response.Body}
 }
 
 func (n *node) get(path string, header ...string) got {
@@ -426,7 +429,6 @@ func TestServer_RefusesByName(t *testing.T) {
 		{"GET", "/collections/nope", "", api.CodeUnknownCollection, ""},
 		{"DELETE", "/items/%ff", "", api.CodeBadRequest, "id"},
 		{"DELETE", "/items/a?collection=nope", "", api.CodeUnknownCollection, ""},
-		{"POST", "/internal/writes", "\x01\x00", api.CodeNoRoute, ""},
 		{"POST", "/embeddings?ack=local", `{"item":"a","vector":[1]}`, api.CodeBadRequest, "ack"},
 		{"POST", "/signals?dry=1", view, api.CodeBadRequest, "dry"},
 		{"POST", "/items", `{"id":"d","a":` + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000) + `}`, api.CodeBadRequest, "a"},
@@ -510,20 +512,10 @@ func TestServer_ForwardsToTheLeader(t *testing.T) {
 
 func TestServer_MarkerIsNotForwardedAgain(t *testing.T) {
 	t.Parallel()
-	const marker, keyHeader = api.HeaderInternal, api.HeaderPeerKey
-	t.Run("without keys it counts", func(t *testing.T) {
-		t.Parallel()
-		b := start(t, options{}, "a", "b")[1]
-		wantProblem(t, b.do("POST", "/signals", view, marker, "1"), api.CodeNotLeader)
-	})
-	t.Run("with keys it needs the key", func(t *testing.T) {
+	t.Run("from a member", func(t *testing.T) {
 		t.Parallel()
 		b := start(t, options{peerKey: []byte("secret")}, "a", "b")[1]
-		wantProblem(t, b.do("POST", "/signals", view, marker, "1", keyHeader, "secret"), api.CodeNotLeader)
-		wantProblem(t, b.do("POST", "/signals", view, marker, "1", keyHeader, "guess"), api.CodeUnauthorized)
-		if g := b.do("POST", "/signals", view, marker, "1"); g.status != 204 || g.header.Get("Tidal-Member") != "a" {
-			t.Errorf("a forged marker = %d %s, want it ignored and the write forwarded", g.status, g.body)
-		}
+		wantProblem(t, b.forwarded("POST", "/signals", view), api.CodeNotLeader)
 	})
 	t.Run("two that think the other leads", func(t *testing.T) {
 		t.Parallel()

@@ -157,8 +157,6 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	read := d.Line
 	if form != "" {
 		read = d.Change
-		d.KeepsApplied = s.data.Uses(r.Context(), ident.CapApplied)
-		d.Purges = s.data.Uses(r.Context(), ident.CapPurge)
 		d.Dated = s.data.Uses(r.Context(), ident.CapDated)
 	} else {
 		d.Collection = p.Collection

@@ -13,8 +13,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
-	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
 func TestRelay_RunsOnTheNamedMember(t *testing.T) {
@@ -53,8 +53,8 @@ func TestRelay_ReachesOnlyTheRosterAndOnlyOnce(t *testing.T) {
 		}
 	}
 	wantProblem(t, a.do("POST", "/relay/b/ingest", ""), api.CodeBadRequest)
-	wantProblem(t, a.do("POST", "/relay/b"+proxy.PathEarlierWrites, "x"), api.CodeBadRequest)
-	wantProblem(t, a.get("/relay/b/healthz", api.HeaderInternal, "1", api.HeaderPeerKey, "secret"), api.CodeNotLeader)
+	wantProblem(t, a.do("POST", "/relay/b"+ops.PathSeal, "x"), api.CodeBadRequest)
+	wantProblem(t, a.forwarded("GET", "/relay/b/healthz", ""), api.CodeNoRoute)
 }
 
 func TestRelay_KeepsTheRoleAndIdentityOfTheClient(t *testing.T) {

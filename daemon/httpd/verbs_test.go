@@ -47,7 +47,7 @@ func TestPromote_RunsOnTheLeader(t *testing.T) {
 	if op := decode[api.Operation](t, nodes[2].get("/cluster/ops/op-1")); op.State != api.OperationDone || op.Member != "a" {
 		t.Errorf("operation, asked of c = %+v", op)
 	}
-	wantProblem(t, nodes[2].get("/cluster/ops/op-1", "X-Tidal-Internal", "1"), api.CodeNotFound)
+	wantProblem(t, nodes[2].forwarded("GET", "/cluster/ops/op-1", ""), api.CodeNotFound)
 	wantProblem(t, nodes[2].get("/cluster/ops/op-0"), api.CodeNotFound)
 	g = nodes[1].do("POST", "/cluster/promote", `{"region":"b","dry_run":true}`)
 	if p := decode[api.Promoted](t, g); g.status != 200 || !p.OK || p.Transfer != nil {
@@ -80,7 +80,7 @@ func TestPromote_WithoutALeaderGoesToTheNamedMember(t *testing.T) {
 			}
 		})
 	}
-	wantProblem(t, nodes[0].do("POST", "/cluster/promote", `{"region":"b"}`, api.HeaderInternal, "1"), api.CodeNotLeader)
+	wantProblem(t, nodes[0].forwarded("POST", "/cluster/promote", `{"region":"b"}`), api.CodeNotLeader)
 	g := nodes[0].do("POST", "/cluster/promote", `{"region":"b"}`)
 	if p := decode[api.Promoted](t, g); g.status != 200 || *p.Leader != "b" || p.Transfer.WritePauseMS != nil || g.header.Get("Tidal-Member") != "b" {
 		t.Errorf("promote b without a leader = %d %s", g.status, g.body)

@@ -180,7 +180,7 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 
 // decode decodes the body of r with d, and notes the collection for the table of requests.
 func (s *writes) decode(r *request, d *record.Decoder, kind string) (array bool, err error) {
-	s.limitWrites(r, d)
+	limitWrites(r, d)
 	useHasher(d, r.hasher)
 	d.Named = ""
 	array, err = d.Records(r.body, kind)
@@ -260,7 +260,7 @@ func (s *writes) deleteItem(w http.ResponseWriter, r *request) error {
 const deletionMargin = 5 * time.Millisecond
 
 // deleteUser deletes what one collection, or every collection, stores about a user. The latter is one write with a record for
-// each collection, so it is atomic. A limited key's missing collections only get a tombstone once the purge capability is active.
+// each collection, so it is atomic. A limited key's missing collections get a tombstone.
 func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	id, collection, err := r.itemPath()
 	if err = cmp.Or(err, api.CheckWritable("collection", collection)); err != nil {
@@ -277,9 +277,9 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 		if r.key.Limited() {
 			collections = slices.DeleteFunc(all, func(name string) bool { return !r.key.MayUse(name) })
 			missing = slices.DeleteFunc(slices.Clone(r.key.Collections), func(name string) bool { return slices.Contains(collections, name) })
-		} else if !slices.Contains(all, collection) { // a collection may have this name, and 0.1.0 deletes only there
+		} else if !slices.Contains(all, collection) { // A collection may have this name.
 			collections = all
-			everywhere = s.data.Uses(r.Context(), ident.CapApplied)
+			everywhere = true
 		}
 	}
 
@@ -287,10 +287,8 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	for _, c := range collections {
 		d.Out.Add(command.DeleteUser{Collection: c, User: id, Everywhere: everywhere})
 	}
-	if len(missing) > 0 && s.data.Uses(r.Context(), ident.CapPurge) {
-		for _, c := range missing {
-			d.Out.Add(command.BuryUser{Collection: c, User: id})
-		}
+	for _, c := range missing {
+		d.Out.Add(command.BuryUser{Collection: c, User: id})
 	}
 	if d.Out.Count() == 0 {
 		return noContent(w, written{})
@@ -336,11 +334,6 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 	}
 
 	// The leader compares the version, and makes the shards first if there are none.
-	if !s.data.Uses(r.Context(), ident.CapAnalyses) {
-		r.resend = func(send sendToLeader) (*proxy.Response, error) {
-			return s.declareAtEarlierLeader(r, declaration, send)
-		}
-	}
 	return s.writeOnLeader(w, r, func(w http.ResponseWriter, r *request) error {
 		if sharded {
 			if err := s.data.Shards.Make(r.Context()); err != nil {
@@ -352,12 +345,6 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 }
 
 func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection) error {
-	analysis := c.Schema.Analysis
-	omitted, err := s.omitEarlyAnalysis(r.Context(), &c.Schema)
-	if err != nil {
-		return err
-	}
-
 	var d record.Decoder
 	d.Out.Add(c)
 	res, err := s.writeOne(w, r, &d)
@@ -367,7 +354,6 @@ func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection
 	body := api.Declared{Name: c.Name, Written: writtenBody(res.Written, 1)}
 	if res.Version != 0 {
 		body.Version = new(res.Version)
-		body.AnalysisIgnored = omitted && s.hasOtherAnalysis(r.Context(), c.Name, res.ID.Index, analysis)
 	}
 	return writeJSON(w, replacedStatus(res.Written), body)
 }

@@ -149,9 +149,6 @@ const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | 
 // its state has them. Code that handles requests can therefore assume them. Code that applies log entries cannot.
 const Baseline = Eager & Required
 
-// UpTo070 is what 0.7.0 supports.
-const UpTo070 = Required &^ (CapDrains | CapPurge | CapRepeats | CapBrowsing)
-
 // Withheld returns the capabilities that a log must not use if its members are to be able to return to LastRelease. active are
 // those that it already uses. Nothing is withheld once the upgrade is finalized.
 func Withheld(active Capabilities) Capabilities {

@@ -80,7 +80,8 @@ type OutageEnded struct {
 	// AtMostMS is an upper bound on an outage that began before this process started. It is the age of the
 	// member's last entry from before the restart.
 	AtMostMS int64 `json:"at_most_ms"`
-	// Unmeasured is set if some voters run an earlier version, so that a ClusterOutage may be missing.
+	// Unmeasured is only set in events that earlier versions stored, if some voters could not measure outages. A ClusterOutage
+	// may then be missing.
 	Unmeasured bool `json:"unmeasured"`
 }
 

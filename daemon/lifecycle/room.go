@@ -63,7 +63,7 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 		own += opts.Copies.Bytes()
 	}
 	nothingLeft := o != nil && o.Store.IsStandIn() && (!withCopies || opts.Copies.Bytes() == 0)
-	if reply.StateBytes == 0 || nothingLeft { // A leader on an older release cannot confirm that deleting is safe.
+	if reply.StateBytes == 0 || nothingLeft { // Without the size of its state, the leader cannot confirm that deleting is safe.
 		own = 0
 	}
 	if own == 0 || disk.FreeBytes+own < need {
@@ -116,7 +116,7 @@ func (r *reseeder) unblock(ctx context.Context, o *Opening) error {
 }
 
 // copiesMayGo reports whether the shard replicas may be deleted. holders lists the members in the leader's
-// placement; earlier releases do not send it.
+// placement.
 //
 // A replica that can still catch up from the log protects its shard against a disk loss. It is therefore kept
 // until the placement drops it, which only happens once its replacement is ready. This member lacks the space

@@ -75,9 +75,7 @@ func (w *commitWatch) sample(ctx context.Context, r *replica.Replica) {
 			w.recordOutage(w.commits.Committed(w.instant(), status.Term, isQuorum))
 		}
 	case status.Leader != 0 && !leads:
-		if w.monitor.OmitsAvailability(status.Leader) {
-			w.commits.FollowsUnmeasured(w.instant(), status.Term)
-		}
+		// A follower receives its marks from the leader.
 	case diskFull:
 		w.commits.Explain(api.OutageDiskFull, nil)
 	case overdue && time.Since(w.awakeAt) > api.ShortestOutage: // Until then, it has not had time to reach its peers.

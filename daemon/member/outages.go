@@ -133,12 +133,6 @@ func (m *Member) noteOutage() {
 	} else {
 		f = m.outages.blocked(m.opts.Now(), why)
 	}
-	if ended, ok := f.(journal.OutageEnded); ok {
-		ended.Unmeasured = slices.ContainsFunc(m.Roster().Members, func(x membership.Member) bool {
-			return x.Role == membership.RoleVoter && m.monitor.OmitsAvailability(x.ID)
-		})
-		f = ended
-	}
 	if f != nil {
 		m.opts.Journal.Add(f)
 	}

@@ -82,7 +82,7 @@ type Said struct {
 	Incarnation        ident.Incarnation
 	BootEpoch          uint64
 	Capabilities       ident.Capabilities
-	GRPCAddr, HTTPAddr string // empty: an older binary, which does not report it
+	GRPCAddr, HTTPAddr string
 }
 
 // Notice is how far the notification of a removed member got.

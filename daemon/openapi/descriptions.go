@@ -85,7 +85,6 @@ func descriptions() map[string]described {
 		"GET /cluster/requests":             {"Get this member's request statistics by route, collection, API key and error code", nil, false, map[int]any{200: api.Requests{}}, false},
 		"GET /cluster/logs":                 {"Get this member's most recent log lines", nil, false, map[int]any{200: api.Logs{}}, false},
 		"GET /cluster/config":               {"Get this member's settings and credentials, without secrets", nil, false, map[int]any{200: api.SetupReport{}}, false},
-		"GET /cluster/history":              {"List leadership and membership changes", nil, false, map[int]any{200: api.History{}}, false},
 		"POST /cluster/members/drain":       {"Record that a member is about to be stopped", api.DrainRequest{}, false, map[int]any{200: api.Drained{}}, false},
 		"POST /cluster/members/undrain":     {"End a member's drain", api.UndrainRequest{}, false, map[int]any{200: api.Drained{}}, false},
 		"POST /cluster/promote":             {"Transfer leadership to a member", api.PromoteRequest{}, false, map[int]any{200: api.Promoted{}, 202: api.Operation{}}, false},

@@ -12,7 +12,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reconfig"
@@ -138,13 +137,8 @@ func (o Membership) takeOver(ctx context.Context, m membership.Member, sealFor t
 	return nil
 }
 
-// seal seals m's outbox for the duration d, and returns its status. A member of an earlier release only reports the status.
+// seal seals m's outbox for the duration d, and returns its status.
 func (o Membership) seal(ctx context.Context, m membership.Member, d time.Duration) (api.Outbox, error) {
-	if !m.Capabilities.Has(ident.CapDrains) {
-		local, err := o.opts.Cluster.Ask(ctx, m.GRPCAddr)
-		return local.Outbox, err
-	}
-
 	request := proxy.Post(status.ClusterText(o.opts.Self.Cluster()), PathSeal, SealRequest{DurationMS: d.Milliseconds()})
 	return proxy.Ask[api.Outbox](ctx, o.opts.Remote, m.GRPCAddr, request)
 }

@@ -39,12 +39,6 @@ func (silentB) Do(ctx context.Context, addr string, r *proxy.Request) (*proxy.Re
 func TestOps_ASilentMemberCostsNoAnswer(t *testing.T) {
 	t.Parallel()
 	for name, ask := range map[string]func(context.Context, opstest.Parts) error{
-		"history": func(ctx context.Context, o opstest.Parts) error {
-			if h := o.Cluster.History(ctx, false); !slices.Equal(h.Missing, []string{"b"}) {
-				return fmt.Errorf("missing are %q, want b", h.Missing)
-			}
-			return nil
-		},
 		"why": func(ctx context.Context, o opstest.Parts) error {
 			w, err := o.Cluster.Why(ctx, "b", false)
 			if err == nil && (w.Error == nil || w.Error.Code != "timeout") {

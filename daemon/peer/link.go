@@ -366,11 +366,9 @@ func (l *link) read(stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame])
 			l.mu.Lock()
 			l.mu.status.RTT = max(rtt, 1) // 0 would mean that it is not known.
 			l.mu.Unlock()
-			if read := f.GetClock(); read != 0 { // an older binary does not say
-				c := clockOf(read, now, rtt)
-				l.net.metrics.skew.WithLabelValues(l.label).Set(c.Skew.Seconds())
-				l.net.opts.OnClock(l.peer.ID, c)
-			}
+			c := clockOf(f.GetClock(), now, rtt)
+			l.net.metrics.skew.WithLabelValues(l.label).Set(c.Skew.Seconds())
+			l.net.opts.OnClock(l.peer.ID, c)
 		}
 	}
 }

@@ -12,8 +12,7 @@ import (
 type Progress interface {
 	// Report returns this member's encoded measurements.
 	Report() []byte
-	// Reported receives a peer's measurements, which are empty if it runs an earlier version, and the
-	// round-trip time of the last ping to it, or 0.
+	// Reported receives a peer's measurements and the round-trip time of the last ping to it, or 0.
 	Reported(from ident.MemberID, report []byte, roundTrip time.Duration)
 }
 

@@ -28,7 +28,7 @@ const (
 const calleeHeader = "tidal-callee"
 
 // isForAnother reports whether the caller wants to reach another member than self, as it does if a name server has a former address
-// of that one. Earlier releases do not say whom they call.
+// of that one.
 func isForAnother(ctx context.Context, self ident.MemberID) bool {
 	callees := metadata.ValueFromIncomingContext(ctx, calleeHeader)
 	return len(callees) > 0 && callees[0] != self.String()
@@ -133,7 +133,7 @@ func (all *sessions) rival(h Hello) *session {
 func (all *sessions) rivalLocked(h Hello) *session {
 	old := all.newest[h.Member]
 	if old == nil || old.fenced.Load() || old.hello.Cluster != h.Cluster || old.hello.Incarnation != h.Incarnation ||
-		old.hello.Life == h.Life || old.hello.Life == 0 || h.Life == 0 || h.BootEpoch < old.hello.BootEpoch {
+		old.hello.Life == h.Life || h.BootEpoch < old.hello.BootEpoch {
 		return nil
 	}
 	return old

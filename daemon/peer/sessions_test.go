@@ -78,7 +78,6 @@ func TestSessions_Rival(t *testing.T) {
 		{"an earlier boot, which is an old copy", func(h *Hello) { h.BootEpoch, h.Life = 4, 44 }, false},
 		{"another incarnation", func(h *Hello) { h.Incarnation, h.Life = ident.Incarnation{3}, 66 }, false},
 		{"another cluster", func(h *Hello) { h.Cluster, h.Life = ident.ClusterID{3}, 66 }, false},
-		{"an older binary", func(h *Hello) { h.Life = 0 }, false},
 		{"another member", func(h *Hello) { h.Member, h.Life = 3, 66 }, false},
 	} {
 		var all sessions

@@ -23,16 +23,15 @@ type Hello struct {
 	RosterVersion uint64
 	Capabilities  ident.Capabilities
 	Version       string // of the binary
-	// GRPCAddr and HTTPAddr are advertised; empty: an older binary, which does not say.
+	// GRPCAddr and HTTPAddr are advertised.
 	GRPCAddr, HTTPAddr string
 
-	Life uint64 // drawn at every start of the process; 0: an older binary
+	Life uint64 // drawn at every start of the process
 	// Booted is how far the groups were when this process first opened them, before any peer could change that.
-	// Empty: an older binary.
 	Booted  []GroupPosition
 	History ident.History
 
-	Callee string // the name that the caller's roster has for the callee; empty: a reply, or an older binary
+	Callee string // the name that the caller's roster has for the callee; empty: a reply
 	Since  int64  // when the sender's directory first got data, in Unix milliseconds; 0: not known
 }
 
@@ -40,7 +39,7 @@ type Hello struct {
 type Report struct {
 	Group       ident.GroupID
 	Applied     uint64 // what its state reflects
-	AppliedTerm uint64 // of that entry; 0: an older binary
+	AppliedTerm uint64 // of that entry
 	Committed   uint64 // up to where its disk knows the log to be committed
 }
 
@@ -81,15 +80,15 @@ type ProbeReply struct {
 	Leader         ident.MemberID // 0: none known
 	Term           uint64
 	DiskFull       bool   // client writes are refused for lack of space
-	StateBytes     uint64 // about the size of a snapshot with its tail; 0: unknown, or an older binary
-	TakesDeletions bool   // there is room for deletions; false also from an older binary
+	StateBytes     uint64 // about the size of a snapshot with its tail; 0: unknown
+	TakesDeletions bool   // there is room for deletions
 	Quarantined    bool   // its replica of group 0 is in quarantine
 	Reseeds        bool   // its replica of group 0 waits to be installed again
 
-	// ShardHolders are the members that hold any shard. Only a leader sends them, and an older binary does not.
+	// ShardHolders are the members that hold any shard. Only a leader sends them.
 	ShardHolders []ident.MemberID
 
-	Capabilities ident.Capabilities // 0: an older binary, which reports them only in a handshake
+	Capabilities ident.Capabilities // 0 from a version that is too old to report them
 }
 
 // Reasons of a Refusal. They are part of the wire.

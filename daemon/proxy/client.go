@@ -12,9 +12,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/status"
 
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
@@ -182,9 +180,6 @@ func (c *Client) Do(ctx context.Context, addr string, r *Request) (*Response, er
 		return nil, err
 	}
 	out, parts, err := c.forward(ctx, addr, r)
-	if errors.Is(err, ErrEarlier) {
-		return c.doEarlier(ctx, addr, r)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -239,11 +234,8 @@ func begin[C grpc.ClientStream](ctx context.Context, c *Client, addr string, sta
 	}
 }
 
-// failed returns the error of a call that ended with err before a response: ErrEarlier, *UnreachedError or *LostError.
+// failed returns the error of a call that ended with err before a response: *UnreachedError or *LostError.
 func failed(ctx context.Context, addr string, conn *peer.Conn, call grpc.ClientStream, err error) error {
-	if status.Code(err) == codes.Unimplemented {
-		return &UnreachedError{Addr: addr, Err: ErrEarlier}
-	}
 	switch e := conn.Explain(ctx, err, call.Trailer()); e.Failure {
 	case peer.FailureRefusal: // its process is about to end, or has just begun
 		return &UnreachedError{Addr: addr, Err: reach.As(reach.Refused, e.Refusal.Detail, e)}

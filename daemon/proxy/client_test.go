@@ -101,7 +101,6 @@ func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 		{"a closed port", closed, false, syscall.ECONNREFUSED},
 		{"a port that is silent", silent.Addr().String(), false, context.DeadlineExceeded},
 		{"one that is stopping", serve(t, peer.Options{}, func(http.ResponseWriter, *http.Request) error { return errors.New("stopping") }).addr(), false, nil},
-		{"an earlier version", serve(t, peer.Options{}, nil).addr(), false, proxy.ErrEarlier},
 		{"no response in time", serve(t, peer.Options{}, always(wait)).addr(), true, context.DeadlineExceeded},
 		{"one that breaks off", serve(t, peer.Options{}, always(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })).addr(), true, nil},
 		{"a response without end", serve(t, peer.Options{}, always(endless)).addr(), true, nil},
@@ -122,9 +121,6 @@ func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 			got, err := c.Do(ctx, tc.addr, aWrite)
 			_, lost := errors.AsType[*proxy.LostError](err)
 			_, unreached := errors.AsType[*proxy.UnreachedError](err)
-			if tc.is == proxy.ErrEarlier { //nolint:errorlint // a row
-				unreached = true
-			}
 			if lost != tc.ran || unreached == tc.ran || tc.is != nil && !errors.Is(err, tc.is) {
 				t.Errorf("Do = %+v, %v; want an error that says ran %t, of %v", got, err, tc.ran, tc.is)
 			}

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -25,9 +24,6 @@ const (
 	farRoundTrip = 20 * time.Millisecond
 	// farRequests bounds the requests that are under way to a distant leader. A write takes two round trips.
 	farRequests = 2 * partsOfRoundTrip * gatherRequests
-
-	// MaxWritesBytes bounds a request of gathered writes: a single write may be a whole entry.
-	MaxWritesBytes = 2 << 20
 
 	// writeOverhead is what a write takes beside its bytes in a request, at most.
 	writeOverhead = 16
@@ -217,9 +213,6 @@ func (g *gatherer) ask(ctx context.Context, batch []*forwardedWrite) ([]Result, 
 		writes[i] = h.Write
 	}
 	results, err := r.opts.Client.write(ctx, r.opts.Cluster(), l.Addr, writes, given)
-	if errors.Is(err, ErrEarlier) {
-		results, err = r.opts.Client.writeEarlier(ctx, r.opts.Cluster(), l.Addr, writes, given)
-	}
 	r.metrics.forwarded(nil, err)
 	r.metrics.gathered.Observe(float64(len(batch)))
 	if notLeader(err) {

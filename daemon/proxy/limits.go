@@ -14,9 +14,6 @@ const (
 	// maxResponseBytes limits the size of a peer's response. The largest is a feed or search with
 	// api.MaxFeedLimit items of api.MaxItemBytes each, plus their explanations.
 	maxResponseBytes = 128 << 20
-	// defaultResultsBytes is the size limit on Results for a caller that does not advertise one. It is gRPC's
-	// default message limit.
-	defaultResultsBytes = 4 << 20
 	// resultOverhead is the maximum framing overhead per result in Results.
 	resultOverhead = 6
 )

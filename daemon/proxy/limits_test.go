@@ -32,8 +32,7 @@ func smallestRecord() int {
 	return len(b.Bytes()) - one
 }
 
-// Every message of the service Requests fits into what its receiver accepts. Older members receive
-// defaultResultsBytes as callers, and peer.MaxMessageBytes as callees.
+// Every message of the service Requests fits into what its receiver accepts.
 func TestLimits_MessagesFit(t *testing.T) {
 	t.Parallel()
 	const (
@@ -47,11 +46,11 @@ func TestLimits_MessagesFit(t *testing.T) {
 	}{
 		{"a forwarded request", max(api.MaxBodyBytes, api.MaxPublishBytes, api.MaxRecoverPlanBytes) + headerBytes, peer.MaxMessageBytes},
 		{"a part of a streamed request", partBytes, peer.MaxMessageBytes},
-		{"a part of a response, for an older caller", partBytes + headerBytes, defaultResultsBytes},
+		{"a part of a response", partBytes + headerBytes, peer.MaxMessageBytes},
 		{"a whole feed or search", api.MaxFeedLimit * (api.MaxItemBytes + 6*api.MaxIDBytes + explanation), maxResponseBytes},
-		{"gathered writes", gatherBytes + api.MaxRecords*writeOverhead, MaxWritesBytes},
+		{"gathered writes", gatherBytes + api.MaxRecords*writeOverhead, peer.MaxMessageBytes},
 		{"the largest single write", 4 * api.MaxBodyBytes, peer.MaxMessageBytes}, // a float has 4 bytes, and at least 2 in JSON
-		// An older leader does not shorten results, and a newer one should not have to.
+		// A leader should not have to shorten results.
 		{"the refusals of gathered writes", gatherBytes*quoting + gatherBytes/smallestRecord()*refusalText, peer.MaxMessageBytes},
 	} {
 		if tc.largest > tc.limit {
@@ -60,15 +59,15 @@ func TestLimits_MessagesFit(t *testing.T) {
 	}
 }
 
-// fitResults leaves results without refusals alone, so the most that a request can have must fit for any caller.
+// fitResults leaves results without refusals alone, so the most that a request can have must fit.
 func TestLimits_ResultsWithoutRefusalsFit(t *testing.T) {
 	t.Parallel()
 	name := strings.Repeat("n", 63)
 	written := Written{ID: ident.EntryID{Term: math.MaxUint64, Index: math.MaxUint64}, Version: math.MaxUint64, Pending: slices.Repeat([]string{name}, 14)}
 	problem := api.NewProblem(api.CodeOutcomeUnknown, strings.Repeat("d", 600)).Exceeds(math.MaxUint32, math.MaxUint32, "bytes")
 	for _, r := range []Result{{Written: written}, {Err: problem}} {
-		if size := api.MaxRecords * (proto.Size(encodeResult(&r)) + resultOverhead); size > defaultResultsBytes {
-			t.Errorf("%d results like %+v have %d bytes, limit %d", api.MaxRecords, r, size, defaultResultsBytes)
+		if size := api.MaxRecords * (proto.Size(encodeResult(&r)) + resultOverhead); size > peer.MaxMessageBytes {
+			t.Errorf("%d results like %+v have %d bytes, limit %d", api.MaxRecords, r, size, peer.MaxMessageBytes)
 		}
 	}
 }
@@ -111,8 +110,8 @@ func TestClient_ReceivesLargeResults(t *testing.T) {
 	}
 }
 
-// A caller that does not name its limit has the default of gRPC. Its sound write succeeds whatever becomes of the others.
-func TestServer_ShortensResultsForAnOlderCaller(t *testing.T) {
+// Results are shortened to the limit that the caller names. Its sound write succeeds whatever becomes of the others.
+func TestServer_ShortensResultsToTheCallersLimit(t *testing.T) {
 	t.Parallel()
 	for writes, allListed := range map[int]bool{3: true, 50: false} {
 		t.Run(fmt.Sprint(writes, " writes"), func(t *testing.T) {
@@ -122,7 +121,7 @@ func TestServer_ShortensResultsForAnOlderCaller(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = conn.Close() }()
-			call, err := proxypb.NewRequestsClient(conn).Write(t.Context(), &proxypb.Writes{TimeoutMs: 60_000, Writes: slices.Repeat([]*proxypb.Write{{}}, writes)})
+			call, err := proxypb.NewRequestsClient(conn).Write(t.Context(), &proxypb.Writes{TimeoutMs: 60_000, MaxResultsBytes: 4 << 20, Writes: slices.Repeat([]*proxypb.Write{{}}, writes)})
 			if err != nil {
 				t.Fatal(err)
 			}

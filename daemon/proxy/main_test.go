@@ -64,9 +64,7 @@ func serve(t *testing.T, o peer.Options, handle func(http.ResponseWriter, *http.
 	}
 	p := &port{Listener: ln}
 	o.Keys, o.Self, o.Handler = keys, func() peer.Hello { return peer.Hello{} }, struct{ peer.Handler }{}
-	if handle != nil {
-		o.Services = proxy.NewServer(proxy.ServerOptions{Handler: handle, Faults: o.Faults}).Register
-	}
+	o.Services = proxy.NewServer(proxy.ServerOptions{Handler: handle, Faults: o.Faults}).Register
 	network := peer.New(o)
 	served := make(chan error, 1)
 	go func() { served <- network.Serve(p) }()

@@ -12,8 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
 )
 
-// headerClient marks a relayed request, and carries its client's network address. It is a header rather than
-// a message field, so that earlier versions ignore it.
+// headerClient marks a relayed request, and carries its client's network address.
 const headerClient = "X-Tidal-Client"
 
 // Relay asks the member at addr to handle r as if it came directly from the network address client. That

@@ -23,14 +23,10 @@ import (
 // idleWeb is how long a connection for HTTP is kept unused: shorter than a member keeps it.
 const idleWeb = 30 * time.Second
 
-// WebOptions configures the HTTP requests of a member: to a seed, of which it only has a URL, and to members of an
-// earlier version.
+// WebOptions configures the HTTP requests that a member sends to a seed, of which it only has a URL.
 type WebOptions struct {
-	Name string             // of this member
 	Keys *auth.PeerKeys     // nil: members have none
 	TLS  func() *tls.Config // asked at every dial; nil: plain text
-	// HTTPAddr returns the HTTP address of the member whose peers reach it at addr; empty: it is not known.
-	HTTPAddr func(addr string) string
 }
 
 func (o WebOptions) scheme() string {

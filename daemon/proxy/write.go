@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -91,7 +90,7 @@ func (c *Client) sendWrites(ctx context.Context, addr string, in *proxypb.Writes
 }
 
 // ProbeWrite sends no writes to the member at addr, on the path that forwarded writes take, and so finds out whether they
-// would arrive. The request is longer by padding bytes. Errors as of Do. A member of a version without that path counts as reached.
+// would arrive. The request is longer by padding bytes. Errors as of Do.
 func (c *Client) ProbeWrite(ctx context.Context, cluster, addr string, padding int) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -100,10 +99,8 @@ func (c *Client) ProbeWrite(ctx context.Context, cluster, addr string, padding i
 	in := &proxypb.Writes{Cluster: cluster, TimeoutMs: uint64(time.Second.Milliseconds()), Padding: make([]byte, padding)}
 	_, _ = rand.Read(in.Padding) // It never fails.
 
-	if _, err := c.sendWrites(ctx, addr, in); !errors.Is(err, ErrEarlier) {
-		return err
-	}
-	return nil
+	_, err := c.sendWrites(ctx, addr, in)
+	return err
 }
 
 // Write puts the writes of another member into the log.
@@ -125,7 +122,7 @@ func (s *Server) Write(in *proxypb.Writes, call grpc.ServerStreamingServer[proxy
 	if err != nil {
 		return peer.Refuse(call, peer.ReasonNotServing, err.Error())
 	}
-	fitResults(results, int(cmp.Or(min(in.GetMaxResultsBytes(), peer.MaxMessageBytes), defaultResultsBytes)))
+	fitResults(results, int(min(in.GetMaxResultsBytes(), peer.MaxMessageBytes)))
 	out := &proxypb.Results{Results: make([]*proxypb.Result, len(results))}
 	for i := range results {
 		out.Results[i] = encodeResult(&results[i])

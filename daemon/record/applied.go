@@ -16,9 +16,6 @@ import (
 
 // applied decodes a line of kind "applied" and adds its record.
 func (d *Decoder) applied() error {
-	if !d.KeepsApplied {
-		return api.NewProblem(api.CodeCapabilityMissing, "a line of kind applied needs the applied capability, which the log does not use yet")
-	}
 	list, ok := d.remove("applied")
 	if !ok {
 		return d.missing("applied")
@@ -48,9 +45,6 @@ func (d *Decoder) applied() error {
 func (d *Decoder) purge(collection string, u command.DeletedUser) error {
 	if u.Everywhere || u.Salt == (entity.Salt{}) {
 		return api.BadField("applied.deleted_user.purge", "requires salt, and cannot be combined with everywhere")
-	}
-	if !d.Purges {
-		return api.NewProblem(api.CodeCapabilityMissing, "purging a user's history needs the purge capability, which the log does not use yet")
 	}
 
 	d.Out.Add(command.PurgeHistory{Collection: collection, Salt: u.Salt, User: u.User, Stamp: u.Stamp})

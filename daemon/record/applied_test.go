@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 const (
@@ -41,7 +40,7 @@ func factLine(list string) []byte {
 func TestChange_NamesTheFieldOfABadFact(t *testing.T) {
 	t.Parallel()
 	for list, field := range facts {
-		d := Decoder{KeepsApplied: true}
+		var d Decoder
 		err := d.Change(factLine(list))
 		switch {
 		case field == "" && (err != nil || d.Out.Count() != 1):
@@ -52,32 +51,13 @@ func TestChange_NamesTheFieldOfABadFact(t *testing.T) {
 	}
 }
 
-// A copy into a cluster that holds an upgrade back must not put records into the log that the earlier release cannot read.
-func TestChange_NeedsNoNewCapabilityUnlessTheLogHasIt(t *testing.T) {
-	t.Parallel()
-	for _, keeps := range []bool{false, true} {
-		for _, fields := range []string{`"kind":"hardneg","item":"a","op":"hide"`, `"kind":"delete_user"`} {
-			d := Decoder{KeepsApplied: keeps}
-			err := d.Change([]byte(`{"id":"00000000-5-0","collection":"films","user":"u","at":` + someTime + `,` + fields + `}`))
-			if needs := command.Inspect(d.Out.Bytes()).Needs; err != nil || needs.Has(ident.CapApplied) != keeps {
-				t.Errorf("with KeepsApplied %t, %s needs %q: %v", keeps, fields, needs, err)
-			}
-		}
-	}
-
-	var d Decoder
-	if err := d.Change(factLine(`[{"origin":"books"}]`)); err == nil || api.ProblemOf(err).Code != api.CodeCapabilityMissing {
-		t.Errorf("a fact without the capability gives %v", err)
-	}
-}
-
 // FuzzFact checks that every member can decode the record of a fact that was accepted.
 func FuzzFact(f *testing.F) {
 	for list := range facts {
 		f.Add(list)
 	}
 	f.Fuzz(func(t *testing.T, list string) {
-		d := Decoder{KeepsApplied: true}
+		var d Decoder
 		if d.Change(factLine(list)) != nil {
 			return
 		}

@@ -73,7 +73,7 @@ func (d *Decoder) Change(line []byte) (err error) {
 	}
 
 	key, keyed := d.remove("key_hash")
-	if !keyed || !d.KeepsApplied {
+	if !keyed {
 		return d.change(kind, d.found, len(line), asOf > 0)
 	}
 	return d.keyedSignal(kind, key)
@@ -205,7 +205,7 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 
 // originalTime returns the At of the record for a hard negative or the deletion of a user, which orders it with the tombstone of the user.
 func (d *Decoder) originalTime(kind string, fields []field) (int64, error) {
-	timed := d.KeepsApplied && (kind == api.KindHardNeg || kind == api.KindDeleteUser)
+	timed := kind == api.KindHardNeg || kind == api.KindDeleteUser
 	i := slices.IndexFunc(fields, func(f field) bool { return f.name == "at" })
 	if !timed || i < 0 || fields[i].null() {
 		return 0, nil

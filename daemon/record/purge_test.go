@@ -16,17 +16,15 @@ func TestChange_PurgesOnlyWithTheCapability(t *testing.T) {
 
 	for _, tc := range []struct {
 		name, fields string
-		purges       bool
 		want         api.Code
 	}{
-		{name: "accepted", fields: salted, purges: true},
-		{name: "without the capability", fields: salted, want: api.CodeCapabilityMissing},
-		{name: "without a salt", purges: true, want: api.CodeBadRequest},
-		{name: "everywhere", fields: salted + `,"everywhere":true`, purges: true, want: api.CodeBadRequest},
+		{name: "accepted", fields: salted},
+		{name: "without a salt", want: api.CodeBadRequest},
+		{name: "everywhere", fields: salted + `,"everywhere":true`, want: api.CodeBadRequest},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			deletion := `{"purge":true,"at":"2026-01-01T00:00:00Z","user_hash":` + hash + tc.fields + `}`
-			d := Decoder{KeepsApplied: true, Purges: tc.purges}
+			var d Decoder
 			err := d.Change([]byte(`{"id":"00000000-1","kind":"applied","collection":"films","applied":[{"deleted_user":` + deletion + `}]}`))
 
 			var got api.Code
@@ -61,7 +59,7 @@ func TestChange_KeepsLaterActivityOnlyWithTheCapability(t *testing.T) {
 		{name: "not a boolean", fields: at + `,"keep_later":"yes"`, dated: true, want: api.CodeBadRequest},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			d := Decoder{KeepsApplied: true, Dated: tc.dated}
+			d := Decoder{Dated: tc.dated}
 			err := d.Change([]byte(`{"id":"00000000-1","kind":"delete_user","collection":"films","user":"ada"` + tc.fields + `}`))
 
 			var got api.Code

@@ -38,20 +38,12 @@ type Decoder struct {
 	CheckTime func(ms int64) error
 	// CheckSignal may change or refuse each signal, which has the given idempotency key or none. If it is nil, all are taken.
 	CheckSignal func(s *command.Signal, key string) error
-	// SignalKey returns the hash of an idempotency key for a signal that has none. If it is nil, such a signal gets no key.
-	SignalKey func(s command.Signal) [16]byte
-	// Sender makes each signal without an idempotency key count once for that sender, and takes precedence over SignalKey. It needs
-	// the capability once. If it is nil, the signals have no sender.
+	// Sender makes each signal without an idempotency key count once for that sender. If it is nil, the signals have no sender.
 	Sender *command.SenderPrefix
 	// CheckHardNeg is CheckSignal for hard negatives. It may add the user.
 	CheckHardNeg func(h *command.HardNeg, key string) error
 	// MayDeleteCollections lets Change take a line that deletes a collection.
 	MayDeleteCollections bool
-	// KeepsApplied says that the log uses the capability applied. Change then takes the lines of that kind, and keeps the times of
-	// hard negatives and of deletions of users.
-	KeepsApplied bool
-	// Purges reports that the log uses the purge capability, which lines with api.AppliedDeletion.Purge require.
-	Purges bool
 	// Dated reports that the log uses the dated capability. Change then accepts lines with api.Change.KeepLater, and hard
 	// negatives are stored with their original time.
 	Dated bool
@@ -263,8 +255,6 @@ func (d *Decoder) signal(fields []field) error {
 		d.keyLast(key)
 	case d.Sender != nil:
 		d.Out.KeyLastOnce(*d.Sender, s)
-	case d.SignalKey != nil:
-		d.Out.KeyLast(d.SignalKey(s))
 	}
 	return nil
 }

@@ -38,25 +38,6 @@ func Declaration(body []byte) (s entity.Schema, sharded bool, err error) {
 	return schemaOf(fields)
 }
 
-// DeclarationForEarlier returns a body that Declaration has accepted without the fields that earlier releases refuse: those that are no
-// settings, and an analysis before version 3.
-func DeclarationForEarlier(body []byte) ([]byte, error) {
-	fields, err := schemaFields(body)
-	if err != nil {
-		return nil, err
-	}
-
-	var members []string
-	for _, f := range fields {
-		var named entity.Schema
-		isEarlyAnalysis := f.name == "analysis" && analysis(f, &named) == nil && named.NamesEarlyAnalysis
-		if !isEarlyAnalysis && !slices.Contains(reportedFields, f.name) {
-			members = append(members, string(entity.AppendString(nil, f.name))+":"+string(f.value))
-		}
-	}
-	return []byte("{" + strings.Join(members, ",") + "}"), nil
-}
-
 func schemaFields(body []byte) ([]field, error) {
 	var r reader
 	r.reset(body)

@@ -16,7 +16,6 @@ import (
 // A follower with a full disk reports it in each acknowledgement, using fields that Raft ignores in a
 // response. Entries holds one entry if writes are rejected, and a second if deletions are too. In each, Index
 // is the free space and Term is the required space, in bytes. A member with enough space sends no report.
-// Earlier releases neither send nor read these reports.
 
 func acknowledges(m *pb.Message) bool {
 	return m.GetType() == pb.MsgAppResp || m.GetType() == pb.MsgHeartbeatResp

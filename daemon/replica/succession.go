@@ -13,8 +13,8 @@ import (
 
 // succession carries the reason for a change of leader from the member that decided it to all the others.
 //
-// The reason travels in the Context field of two Raft messages that do not otherwise use it, so earlier versions ignore
-// it. The old leader puts it in the MsgTimeoutNow that makes its successor campaign. The new leader repeats it in each
+// The reason travels in the Context field of two Raft messages that do not otherwise use it.
+// The old leader puts it in the MsgTimeoutNow that makes its successor campaign. The new leader repeats it in each
 // MsgApp that precedes its term's first entry, which is normally a follower's first message from that leader.
 type succession struct {
 	offered []byte // the encoded reason for this leader's current transfer

@@ -50,7 +50,6 @@ func TestRecords_Check(t *testing.T) {
 		{"a restart, and a later term received since", acked, peer.Hello{BootEpoch: 6, Life: 66, Booted: at(7, 7, 100), Groups: at(8, 8, 60)}, ""},
 		{"a process that was less far when it began", acked, peer.Hello{BootEpoch: 5, Life: 55, Booted: at(6, 6, 10), Groups: at(7, 7, 100)}, ""},
 		{"no group open", acked, peer.Hello{BootEpoch: 6}, ""},
-		{"an older binary, which sends no term", acked, peer.Hello{BootEpoch: 6, Groups: at(0, 3, 10)}, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := stored(tc.is)

@@ -155,9 +155,6 @@ func (r *Records) Check(h peer.Hello) error {
 		sent = known.before
 	}
 	for _, p := range slices.Concat(h.Booted, h.Groups) {
-		if p.Term == 0 && h.Life == 0 {
-			continue // an older binary sends neither
-		}
 		if what := sent.missing(p); what != "" {
 			return refuse("%s", what)
 		}

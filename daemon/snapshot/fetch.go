@@ -56,7 +56,6 @@ type Header struct {
 	// reach back to it.
 	LogFrom uint64
 	// TooLarge is the size of an artifact that exceeds Request.Room. If it is not 0, there is no manifest and there are no chunks.
-	// A source of an earlier release ignores the room, and sends its artifact.
 	TooLarge uint64
 }
 

@@ -381,7 +381,7 @@ func BenchmarkAggregate(b *testing.B) {
 func TestFullText(t *testing.T) {
 	t.Parallel()
 	for want, d := range map[string]api.Disk{
-		"17 MiB are free, and client writes need 20 MiB": {FreeBytes: 17 << 20, ReserveBytes: 16 << 20},
+		"17 MiB are free, and client writes need 20 MiB": {FreeBytes: 17 << 20, ReserveBytes: 16 << 20, NeedBytes: 20 << 20},
 		"20 MiB are free, and client writes need 21 MiB": {FreeBytes: 20 << 20, ReserveBytes: 16<<20 + 4, NeedBytes: 20<<20 + 5},
 	} {
 		if got := fullText(d); got != want {

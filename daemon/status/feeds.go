@@ -31,7 +31,7 @@ func (f Feeds) Report() (round.Report, error) {
 	return r, err
 }
 
-// Reports implements round.Cluster. A member of an earlier version has no report.
+// Reports implements round.Cluster.
 func (f Feeds) Reports(ctx context.Context) (members []string, reports []round.Report) {
 	c := f.Cluster
 	rows := c.self.rows()

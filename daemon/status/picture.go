@@ -135,7 +135,7 @@ func (v *view) judge() {
 }
 
 // reportedLinks returns the bad links that members report outside their measurements: injected faults, and
-// streams that are down, which earlier versions report too.
+// streams that are down.
 func (v *view) reportedLinks() (links forecast.Links) {
 	voters := slices.DeleteFunc(slices.Clone(v.rows), func(r Report) bool { return r.Member.Role != api.RoleVoter || r.closed() })
 	for i := range v.rows {

@@ -16,8 +16,7 @@ func (s *Self) Progress() api.MemberProgress {
 	return s.opts.Progress.Judged().Own()
 }
 
-// progressOf returns r's health assessment. Earlier versions only report how long they have waited for the
-// disk.
+// progressOf returns r's health assessment. A long wait for the disk makes a member stuck even before it has been judged.
 func (v *view) progressOf(r *Report) api.MemberProgress {
 	p, ok := v.progress[r]
 	if !ok {

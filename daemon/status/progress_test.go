@@ -28,7 +28,10 @@ func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
 		"its disk is too slow": {func(_, c *Report) { c.Local.Measurements.Sync.UsualMS = 1500 }, 3, 0, api.ReasonSlow, api.StageSync},
 		"its disk hangs":       {func(_, c *Report) { c.Local.Measurements.Sync = stuck }, 2, 0, api.ReasonDiskHangs, api.StageSync},
 		"its reads hang":       {func(_, c *Report) { c.Local.Measurements.Apply = stuck }, 3, 0, api.ReasonStuck, api.StageApply},
-		"it cannot forward":    {func(_, c *Report) { c.Local.Measurements.Forward = stuck }, 3, 1, api.ReasonStuck, api.StageForward},
+		"it cannot forward": {func(_, c *Report) {
+			c.Local.Measurements.Forward = stuck
+			c.Local.Measurements.Links = map[string]api.LinkMeasurements{"1": {Forward: stuck}}
+		}, 3, 1, api.ReasonStuck, api.StageForward},
 		"its link is thin":     {thinLink, 2, 0, api.ReasonStuck, api.StageReplicate},
 		"it has just returned": {func(a, _ *Report) { a.Local.Measurements.Behind = []string{"3"} }, 3, 0, api.ReasonBehind, ""},
 		"it catches up after a start": {func(a, c *Report) {

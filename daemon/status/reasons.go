@@ -181,8 +181,7 @@ func (e evidence) logLag(r *api.Region) string {
 
 // fullText describes a full disk's shortfall. It rounds so that freeing the stated amount is enough.
 func fullText(d api.Disk) string {
-	need := cmp.Or(d.NeedBytes, d.ReserveBytes+d.ReserveBytes/4) // an earlier version has the same rule
-	return fmt.Sprintf("%d MiB are free, and client writes need %d MiB", d.FreeBytes>>20, (need+1<<20-1)>>20)
+	return fmt.Sprintf("%d MiB are free, and client writes need %d MiB", d.FreeBytes>>20, (d.NeedBytes+1<<20-1)>>20)
 }
 
 // faultsText describes a member's active faults, as in "f-1 against us-west, ap-south until 12:00:20Z".

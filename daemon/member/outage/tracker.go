@@ -18,8 +18,7 @@ const (
 	// currentFor is how long a peer's report counts as current.
 	currentFor = 3 * reportPeriod / 2
 
-	// quorumWait is how long a leader waits for reports from a quorum. They never come if most voters run an
-	// earlier version, and the gap then goes unrecorded.
+	// quorumWait is how long a leader waits for reports from a quorum. If they do not arrive, the gap goes unrecorded.
 	quorumWait = 5 * time.Second
 
 	// announceFor is how long an outage that has ended is included in the leader's reports.
@@ -120,15 +119,6 @@ func (t *Tracker) Committed(now Instant, term uint64, isQuorum func(reported fun
 		t.announcedAt = now.Monotonic
 	}
 	return ended
-}
-
-// FollowsUnmeasured records that the leader of term runs a version that creates no marks. Without a stand-in, its
-// whole term would later look like an outage.
-func (t *Tracker) FollowsUnmeasured(now Instant, term uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	standIn := api.CommitMark{Term: term, ClockMS: now.Wall.UnixMilli(), Indirect: true}
-	t.mark = merge(t.mark, received(standIn, now.Monotonic))
 }
 
 // SawFirstLeader records that a new member has had a leader. A new cluster's first mark takes a second or two to

@@ -85,15 +85,6 @@ func TestTracker_IsNotFooledByADelayedReport(t *testing.T) {
 	checkOutage(t, frozen.Committed(at(31), 2, withPeer), 19*time.Second, false)
 }
 
-func TestTracker_DoesNotCountTheTermOfAnEarlierVersion(t *testing.T) {
-	member := newMember()
-	lead(member, 1, 0, 10)
-	member.FollowsUnmeasured(at(3600), 2)
-	if got := member.Committed(at(3601), 3, alone); got != nil {
-		t.Errorf("invented an outage: %+v", got)
-	}
-}
-
 func TestTracker_RecordsAnOutageBeforeTheFirstMarkHasSpread(t *testing.T) {
 	survivor := newMember()
 	survivor.SawFirstLeader(at(1))

@@ -35,8 +35,7 @@ const recovered = 2.0 / 3
 type Member struct {
 	ID            string
 	Voter, Leader bool
-	// Measured is nil for a member that sends no reports, such as one running an earlier version. Such a
-	// member is assumed to be healthy.
+	// Measured is nil for a member that has sent no report. Such a member is assumed to be healthy.
 	Measured *api.Measurements
 	// Silent is set if the member's reports have stopped.
 	Silent bool

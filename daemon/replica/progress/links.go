@@ -17,11 +17,7 @@ func (m Member) link(voter Member) api.LinkMeasurements {
 		return api.LinkMeasurements{}
 	}
 
-	link := m.Measured.Links[voter.ID]
-	if voter.Leader && m.Measured.Links == nil { // Earlier versions only measure the link to the leader.
-		link.Forward = m.Measured.Forward
-	}
-	return link
+	return m.Measured.Links[voter.ID]
 }
 
 // tells reports whether m's link measurements are current.

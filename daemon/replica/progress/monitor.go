@@ -366,8 +366,7 @@ func (m *Monitor) Report() []byte {
 	return report
 }
 
-// Reported records a peer's report and the round-trip time of the last ping to it. report is empty if the
-// peer runs an earlier version.
+// Reported records a peer's report and the round-trip time of the last ping to it.
 func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Duration) {
 	measured := &api.Measurements{}
 	if json.Unmarshal(report, measured) != nil {
@@ -388,16 +387,6 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 	if m.opts.OnStopping != nil && stopping && !repeated {
 		m.opts.OnStopping(from, measured.Boot)
 	}
-}
-
-// OmitsAvailability reports whether peer id is known to run a version that does not measure outages.
-func (m *Monitor) OmitsAvailability(id ident.MemberID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	p := m.peers[id]
-	hasReported := p != nil && !p.reportedAt.IsZero()
-	return hasReported && (p.measured == nil || p.measured.Availability == nil)
 }
 
 // IsStopping reports whether the last report from peer id announced its shutdown.

@@ -15,18 +15,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/metric"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Limits returns the counts of a state that have a fixed limit. Idempotency keys that have expired by now do not count.
-func Limits(view *state.View, now time.Time) ([]api.Limit, error) {
+// Limits returns the counts of a state that have a fixed limit.
+func Limits(view *state.View) ([]api.Limit, error) {
 	schemas, schemasErr := apply.LoadSchemas(view)
-	features, featuresErr := apply.Features(view)
 	hub, hubErr := apply.Hub(view)
-	keys, _, keysErr := apply.Keys(view, ident.MakeStamp(now.UnixMilli()))
-	failure := errors.Join(schemasErr, featuresErr, hubErr, keysErr)
+	failure := errors.Join(schemasErr, hubErr)
 
 	collections := slices.Sorted(maps.Keys(schemas))
 	highest := func(name string, limit uint64, count func(*state.View, entity.CollectionID) (uint64, error)) api.Limit {
@@ -48,10 +45,6 @@ func Limits(view *state.View, now time.Time) ([]api.Limit, error) {
 		highest(api.LimitItemNumbers, math.MaxUint32, countNumbers),
 		highest(api.LimitItemAliases, entity.FirstAlias, countAliases),
 	}
-	if !features.Has(ident.CapApplied) {
-		all = append(all, api.Limit{Name: api.LimitKeys, Used: keys, Limit: entity.MaxKeys})
-		all = append(all, highest(api.LimitSources, entity.MaxSources, countSources))
-	}
 	return all, failure
 }
 
@@ -68,15 +61,6 @@ func countAliases(view *state.View, c entity.CollectionID) (uint64, error) {
 	record, _, err := view.Get(entity.AliasCountKey(c))
 	d := fields.MakeReader(record) // An absent record reads as 0.
 	return uint64(d.U32()), err
-}
-
-func countSources(view *state.View, c entity.CollectionID) (n uint64, err error) {
-	lower, upper := entity.SourceBounds(c)
-	err = view.Scan(lower, upper, func(_, _ []byte) error {
-		n++
-		return nil
-	})
-	return n, err
 }
 
 // RunLimits keeps the result of measure current until ctx ends. It is separate from Run, because measure may wait for the disk.
@@ -97,7 +81,7 @@ func (m *Monitor) RunLimits(ctx context.Context, measure func() ([]api.Limit, er
 
 // ExportLimits registers the limit usage metric.
 func (m *Monitor) ExportLimits(to prometheus.Registerer) {
-	for _, name := range []string{api.LimitKeys, api.LimitSources, api.LimitItemNumbers, api.LimitItemAliases, api.LimitCollections, api.LimitHubClusters} {
+	for _, name := range []string{api.LimitItemNumbers, api.LimitItemAliases, api.LimitCollections, api.LimitHubClusters} {
 		set := metric.Set{Registerer: to, Labels: prometheus.Labels{"limit": name}}
 		set.GaugeFunc("tidal_member_limit_used_ratio", "Fraction of a fixed limit that is in use, or 0 if it does not apply or is unknown.", func() float64 {
 			for _, l := range m.Report().Limits {

@@ -38,7 +38,7 @@ func (c *requestCollector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *requestCollector) Collect(to chan<- prometheus.Metric) {
-	// The alerts recognize an earlier release by the absence of these series, so they exist before the first count.
+	// These series exist before the first count.
 	var minutes [api.VitalsSeconds / 60]api.RequestCount
 	copy(minutes[:], c.monitor.Report().Minutes)
 	for i, count := range minutes {
