@@ -55,20 +55,6 @@ func (s requestScope) failingExpr() string {
 		  or %[2]s == %[3]d)`, badMinutes(""), badMinutes(newest), failingMinutesLimit))
 }
 
-// estimatedFailingExpr approximates failingExpr from the HTTP counters, for members that do not export the check's counts.
-func (s requestScope) estimatedFailingExpr() string {
-	const (
-		routes  = `route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"`
-		earlier = `unless on (namespace, job, instance) tidal_member_recent_requests`
-	)
-	return s.expand(fmt.Sprintf(`sum by ({labels}) (rate(tidal_httpd_requests_total{status=~"429|5..", %[1]s}[5m])
-		    {filter}
-		    %[2]s)
-		  / sum by ({labels}) (rate(tidal_httpd_requests_total{status=~"429|[235]..", %[1]s}[5m])
-		    {filter}
-		    %[2]s) > %[3]d / 100`, routes, earlier, failedPercent))
-}
-
 func (s requestScope) expand(expr string) string {
 	return strings.NewReplacer("{labels}", s.labels, "{filter}", s.filter).Replace(expr)
 }

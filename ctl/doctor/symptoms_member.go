@@ -273,12 +273,6 @@ var memberSymptoms = []Symptom{
 			For:     "1m",
 			Label:   "cause: requests_fail",
 			Summary: "{{ $value | humanizePercentage }} of the requests to the non-voter {member} are failing.",
-		}, {
-			Note:    "for non-voters of earlier releases, which do not export the check's counts",
-			Expr:    eachNonVoter.estimatedFailingExpr(),
-			For:     "5m",
-			Label:   "cause: requests_fail, source: http_counters",
-			Summary: "{{ $value | humanizePercentage }} of the requests to the non-voter {member} are failing.",
 		}},
 	},
 	{

@@ -14,8 +14,7 @@ var pagingSymptoms = []Symptom{
 		Command: "tidalctl status",
 		Steps:   []string{"tidalctl status", "tidalctl wait --for=leader --timeout 2m"},
 		Alerts: []Alert{{
-			Note:    "earlier releases export only the second metric, so their leader has to be scraped",
-			Expr:    `max by (namespace, job) (tidal_member_has_leader or tidal_replica_is_leader) == 0`,
+			Expr:    `max by (namespace, job) (tidal_member_has_leader) == 0`,
 			For:     "15s",
 			Summary: "{{ $labels.job }} has no leader and is not accepting writes.",
 		}},
@@ -32,12 +31,6 @@ var pagingSymptoms = []Symptom{
 		Alerts: []Alert{{
 			Expr:    allVoters.failingExpr(),
 			For:     "1m",
-			Summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.",
-		}, {
-			Note:    "for members of earlier releases, which do not export the check's counts",
-			Expr:    allVoters.estimatedFailingExpr(),
-			For:     "5m",
-			Label:   "source: http_counters",
 			Summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.",
 		}},
 	},

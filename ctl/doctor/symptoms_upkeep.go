@@ -224,8 +224,7 @@ var upkeepSymptoms = []Symptom{
 			"tidalctl doctor",
 		},
 		Alerts: []Alert{{
-			Note: "earlier releases export only the second metric",
-			Expr: `0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + {limit}
+			Expr: `0 < tidal_auth_chain_expiry_timestamp_seconds < time() + {limit}
 				  unless tidal_auth_chain_expiry_timestamp_seconds - time()
 				    >= (tidal_auth_chain_expiry_timestamp_seconds - tidal_auth_chain_start_timestamp_seconds) / 4`,
 			Summary: "The certificate on {member} expires within two weeks. You can replace the file without a restart.",

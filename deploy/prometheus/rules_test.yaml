@@ -5,8 +5,8 @@ tests:
   - name: the leader is lost, and no other member is elected
     interval: 15s
     input_series:
-      - {series: 'tidal_replica_is_leader{namespace="shop", job="tidal", instance="a"}', values: '1x4 0x20'}
-      - {series: 'tidal_replica_is_leader{namespace="shop", job="tidal", instance="b"}', values: '0x25'}
+      - {series: 'tidal_member_has_leader{namespace="shop", job="tidal", instance="a"}', values: '1x4 0x20'}
+      - {series: 'tidal_member_has_leader{namespace="shop", job="tidal", instance="b"}', values: '0x25'}
     alert_rule_test:
       - {eval_time: 1m, alertname: TidalNoLeader}
       - eval_time: 2m
@@ -208,22 +208,6 @@ tests:
               command: tidalctl status
       - {eval_time: 13m, alertname: TidalUnreachable}
 
-  - name: probes of a member that is not ready are no failures of clients
-    interval: 1m
-    input_series:
-      - {series: 'tidal_httpd_requests_total{job="tidal", route="GET /readyz", status="503"}', values: '0+30x30'}
-      - {series: 'tidal_httpd_requests_total{job="tidal", route="GET /readyz/writes", status="503"}', values: '0+30x30'}
-      - {series: 'tidal_httpd_requests_total{job="tidal", route="GET /readyz/writes", status="503"}', values: '0+30x30'}
-      - {series: 'tidal_httpd_requests_total{job="tidal", route="GET /feed", status="200"}', values: '0+90x30'}
-      - {series: 'tidal_httpd_requests_total{job="tidal", route="POST /items", status="503"}', values: '0x10 0+10x20'}
-    alert_rule_test:
-      - {eval_time: 10m, alertname: TidalRequestsFail}
-      - eval_time: 25m
-        alertname: TidalRequestsFail
-        exp_alerts:
-          - exp_labels: {severity: page, job: tidal, source: http_counters}
-            exp_annotations: {summary: "10% of the requests to tidal are failing.", command: tidalctl requests}
-
   - name: the clock of member 2 is wrong, so member 2 measures that all others are
     interval: 1m
     input_series:
@@ -266,9 +250,8 @@ tests:
       - {series: 'tidal_member_disk_free_bytes{job="tidal", instance="b"}', values: '17e9x100'}
       - {series: 'tidal_member_disk_reserve_bytes{job="tidal", instance="a"}', values: '1e9x100'}
       - {series: 'tidal_member_disk_reserve_bytes{job="tidal", instance="b"}', values: '1e9x100'}
-      - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '0x100'}
-      - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="b"}', values: '864000x100'}
-      - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="c"}', values: '31536000x100'}
+      - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '0x100'}
+      - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="b"}', values: '864000x100'}
       - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="c"}', values: '172800x100'}
       # The certificates of d and e are valid for seven days. That of d is new, and that of e has one day left.
       - {series: 'tidal_auth_chain_start_timestamp_seconds{job="tidal", instance="d"}', values: '0x100'}
@@ -352,11 +335,11 @@ tests:
           - exp_labels: {severity: ticket, job: tidal}
             exp_annotations: {summary: "The replicas of a shard in tidal differ.", command: tidalctl verify}
 
-  - name: alerts give the names and versions of members; b runs a version that exports none
+  - name: alerts give the names and versions of members; b has not exported them
     interval: 1m
     input_series:
-      - {series: 'tidal_member_info{job="tidal", instance="a", member="us-east", version="0.2.0"}', values: '1x90'}
-      - {series: 'tidal_member_info{job="other", instance="b", member="stranger", version="0.2.0"}', values: '1x90'}
+      - {series: 'tidal_member_info{job="tidal", instance="a", member="us-east", version="0.8.0"}', values: '1x90'}
+      - {series: 'tidal_member_info{job="other", instance="b", member="stranger", version="0.8.0"}', values: '1x90'}
       - {series: 'tidal_peer_info{job="tidal", instance="a", peer="3", peer_name="ap-south"}', values: '1x90'}
       - {series: 'tidal_peer_info{job="other", instance="b", peer="3", peer_name="stranger"}', values: '1x90'}
       - {series: 'tidal_peer_connected{job="tidal", instance="a", peer="3"}', values: '0x90'}
@@ -367,7 +350,7 @@ tests:
       - {series: 'tidal_member_disk_reserve_bytes{job="tidal", instance="a"}', values: '9x90'}
       - {series: 'tidal_replica_quarantined{job="tidal", instance="a", cause="divergent"}', values: '1x90'}
       - {series: 'tidal_replica_quarantined{job="tidal", instance="a", cause="amnesia"}', values: '0x90'}
-      - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '864000x90'}
+      - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '864000x90'}
       - {series: 'tidal_member_erasure_overdue{job="tidal", instance="a", cause="feed"}', values: '1x90'}
       - {series: 'tidal_member_erasure_overdue{job="tidal", instance="a", cause="disk"}', values: '0x90'}
       - {series: 'tidal_auth_reload_failed{job="tidal", instance="a", what="certificate"}', values: '1x90'}
@@ -386,24 +369,24 @@ tests:
         alertname: TidalDiskFull
         exp_alerts:
           - exp_labels: {severity: page, job: tidal, instance: a}
-            exp_annotations: {summary: "The disk on us-east (version 0.2.0) is full, so the member is not accepting writes.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on us-east (version 0.8.0) is full, so the member is not accepting writes.", command: tidalctl status}
           - exp_labels: {severity: page, job: tidal, instance: b}
             exp_annotations: {summary: "The disk on b is full, so the member is not accepting writes.", command: tidalctl status}
       - eval_time: 80m
         alertname: TidalDiskFillsInADay
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
-            exp_annotations: {summary: "The disk on us-east (version 0.2.0) will be full within a day.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on us-east (version 0.8.0) will be full within a day.", command: tidalctl status}
       - eval_time: 80m
         alertname: TidalQuarantined
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a, cause: divergent}
-            exp_annotations: {summary: "us-east (version 0.2.0) is quarantined (divergent) and has not been reseeded.", command: tidalctl quarantine show}
+            exp_annotations: {summary: "us-east (version 0.8.0) is quarantined (divergent) and has not been reseeded.", command: tidalctl quarantine show}
       - eval_time: 80m
         alertname: TidalCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
-            exp_annotations: {summary: "The certificate on us-east (version 0.2.0) expires within two weeks. You can replace the file without a restart.", command: tidalctl explain certificate_expires}
+            exp_annotations: {summary: "The certificate on us-east (version 0.8.0) expires within two weeks. You can replace the file without a restart.", command: tidalctl explain certificate_expires}
       - eval_time: 80m
         alertname: TidalErasureOverdue
         exp_alerts:
@@ -413,7 +396,7 @@ tests:
         alertname: TidalReloadFailed
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a, what: certificate}
-            exp_annotations: {summary: "us-east (version 0.2.0) cannot reload its certificate and is still using the previous version. See its log for the reason.", command: tidalctl explain reload_failed}
+            exp_annotations: {summary: "us-east (version 0.8.0) cannot reload its certificate and is still using the previous version. See its log for the reason.", command: tidalctl explain reload_failed}
 
   - name: reads lack memory on one member, and did so only briefly on another
     interval: 1m
@@ -448,7 +431,7 @@ tests:
       - {series: 'tidal_replica_applied_index{job="j", instance="a", group="0"}', values: 10000+1000x20}
       - {series: 'tidal_replica_applied_index{job="j", instance="far", group="0"}', values: 9500+1000x20}
       - {series: 'tidal_replica_applied_index{job="j", instance="slow", group="0"}', values: 10000+500x20}
-      - {series: 'tidal_member_info{job="j", instance="slow", member="sa-east", version="0.2.0"}', values: 1x20}
+      - {series: 'tidal_member_info{job="j", instance="slow", member="sa-east", version="0.8.0"}', values: 1x20}
     alert_rule_test:
       - {eval_time: 10m, alertname: TidalBehind}
       - eval_time: 14m
@@ -456,38 +439,32 @@ tests:
         exp_alerts:
           - exp_labels: {job: j, instance: slow, group: "0", severity: ticket}
             exp_annotations:
-              summary: sa-east (version 0.2.0) is 7000 entries behind, so reads from it are stale.
+              summary: sa-east (version 0.8.0) is 7000 entries behind, so reads from it are stale.
               command: tidalctl why sa-east
 
-  - name: the trouble of a non-voter is a ticket, and that of a voter a page; old runs a version that exports no role
+  - name: the trouble of a non-voter is a ticket, and that of a voter a page; new has no role yet
     interval: 1m
     input_series:
       - {series: 'tidal_member_role{job="j", instance="a", role="voter"}', values: 1x20}
       - {series: 'tidal_member_role{job="j", instance="edge", role="non_voter"}', values: 1x20}
       - {series: 'tidal_member_role{job="other", instance="a", role="non_voter"}', values: 1x20}
-      - {series: 'tidal_member_info{job="j", instance="edge", member="sa-east", version="0.2.0"}', values: 1x20}
+      - {series: 'tidal_member_info{job="j", instance="edge", member="sa-east", version="0.8.0"}', values: 1x20}
       - {series: 'tidal_member_disk_full{job="j", instance="a"}', values: 1x20}
-      - {series: 'tidal_member_disk_full{job="j", instance="old"}', values: 1x20}
+      - {series: 'tidal_member_disk_full{job="j", instance="new"}', values: 1x20}
       - {series: 'tidal_member_disk_full{job="j", instance="edge"}', values: 1x20}
-      - {series: 'tidal_httpd_requests_total{job="j", instance="a", route="GET /feed", status="200"}', values: 0+90x20}
-      - {series: 'tidal_httpd_requests_total{job="j", instance="edge", route="GET /feed", status="200"}', values: 0+60x20}
-      - {series: 'tidal_httpd_requests_total{job="j", instance="edge", route="POST /items", status="503"}', values: 0+60x20}
     alert_rule_test:
-      - {eval_time: 15m, alertname: TidalRequestsFail}
       - eval_time: 15m
         alertname: TidalDiskFull
         exp_alerts:
           - exp_labels: {severity: page, job: j, instance: a}
             exp_annotations: {summary: "The disk on a is full, so the member is not accepting writes.", command: tidalctl status}
-          - exp_labels: {severity: page, job: j, instance: old}
-            exp_annotations: {summary: "The disk on old is full, so the member is not accepting writes.", command: tidalctl status}
+          - exp_labels: {severity: page, job: j, instance: new}
+            exp_annotations: {summary: "The disk on new is full, so the member is not accepting writes.", command: tidalctl status}
       - eval_time: 15m
         alertname: TidalNonVoterReads
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: edge, cause: disk_full}
-            exp_annotations: {summary: "The disk on the non-voter sa-east (version 0.2.0) is full. This affects its clients, but not quorum.", command: tidalctl status}
-          - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail, source: http_counters}
-            exp_annotations: {summary: "50% of the requests to the non-voter sa-east (version 0.2.0) are failing.", command: tidalctl status}
+            exp_annotations: {summary: "The disk on the non-voter sa-east (version 0.8.0) is full. This affects its clients, but not quorum.", command: tidalctl status}
 
   - name: a is stuck, b is slow, c is slow and stuck in turns, and d is stuck only for a moment
     interval: 30s
@@ -585,7 +562,7 @@ tests:
             exp_annotations: {summary: "a failed to create a snapshot within the last hour.", command: tidalctl explain snapshot_fails}
       - {eval_time: 90m, alertname: TidalSnapshotFails}
 
-  - name: the leader c is not scraped, and later fails with no successor; b runs an earlier release
+  - name: the leader c is not scraped, and later fails with no successor
     interval: 1m
     input_series:
       - {series: 'tidal_member_info{job="j", instance="a", member="a", member_id="1"}', values: '1x30'}
@@ -620,21 +597,6 @@ tests:
           - exp_labels: {severity: ticket, job: j}
             exp_annotations: {summary: "The event hub in j has not read from MySQL for 20m 0s, so its data is stale. See the leader's log for the reason.", command: tidalctl fleet status}
 
-  - name: during an upgrade, the leader runs an earlier release, and the upgraded member is cut off
-    interval: 1m
-    input_series:
-      - {series: 'tidal_replica_is_leader{job="j", instance="old", group="0"}', values: '1x10'}
-      - {series: 'tidal_membership_spare_voters{job="j", instance="old"}', values: '0x10'}
-      - {series: 'tidal_replica_is_leader{job="j", instance="new", group="0"}', values: '0x10'}
-      - {series: 'tidal_member_has_leader{job="j", instance="new"}', values: '0x10'}
-    alert_rule_test:
-      - {eval_time: 8m, alertname: TidalNoLeader}
-      - eval_time: 8m
-        alertname: TidalNoneToSpare
-        exp_alerts:
-          - exp_labels: {severity: page, job: j}
-            exp_annotations: {summary: "One more failure would stop writes to j or leave a shard without a replica.", command: tidalctl status}
-
   - name: the clock of b is wrong, and only the unscraped member 3 agrees with a
     interval: 1m
     input_series:
@@ -661,7 +623,7 @@ tests:
     alert_rule_test:
       - {eval_time: 10m, alertname: TidalRecoveryPoint}
 
-  - name: requests fail in two of five minutes and then in three; the HTTP counters of these members are ignored
+  - name: requests fail in two of five minutes and then in three
     interval: 1m
     input_series:
       - {series: 'tidal_member_role{job="j", instance="edge", role="non_voter"}', values: '1x10'}
@@ -677,7 +639,6 @@ tests:
       - {series: 'tidal_member_recent_failed_requests{job="j", instance="edge", minutes_ago="1"}', values: '50x10'}
       - {series: 'tidal_member_recent_requests{job="j", instance="edge", minutes_ago="2"}', values: '100x10'}
       - {series: 'tidal_member_recent_failed_requests{job="j", instance="edge", minutes_ago="2"}', values: '50x10'}
-      - {series: 'tidal_httpd_requests_total{job="j", instance="a", route="GET /feed", status="429"}', values: '0+60x10'}
     alert_rule_test:
       - {eval_time: 4m, alertname: TidalRequestsFail}
       - eval_time: 10m
@@ -691,31 +652,17 @@ tests:
           - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail}
             exp_annotations: {summary: "50% of the requests to the non-voter edge are failing.", command: tidalctl status}
 
-  - name: on an earlier release, rate-limited requests count, and a member's attempts to join do not
-    interval: 1m
-    input_series:
-      - {series: 'tidal_httpd_requests_total{job="limited", instance="a", route="GET /feed", status="429"}', values: '0+60x20'}
-      - {series: 'tidal_httpd_requests_total{job="limited", instance="a", route="GET /feed", status="200"}', values: '0+20x20'}
-      - {series: 'tidal_httpd_requests_total{job="joining", instance="a", route="POST /cluster/join", status="503"}', values: '0+60x20'}
-      - {series: 'tidal_httpd_requests_total{job="joining", instance="a", route="GET /feed", status="200"}', values: '0+20x20'}
-    alert_rule_test:
-      - eval_time: 15m
-        alertname: TidalRequestsFail
-        exp_alerts:
-          - exp_labels: {severity: page, job: limited, source: http_counters}
-            exp_annotations: {summary: "75% of the requests to limited are failing.", command: tidalctl requests}
-
   - name: a command contains the member's name
     interval: 1m
     input_series:
-      - {series: 'tidal_member_info{job="j", instance="a", member="us-east", version="0.7.0"}', values: '1x5'}
+      - {series: 'tidal_member_info{job="j", instance="a", member="us-east", version="0.8.0"}', values: '1x5'}
       - {series: 'tidal_member_progress_condition{job="j", instance="a", stage="sync"}', values: '2x5'}
     alert_rule_test:
       - eval_time: 3m
         alertname: TidalStuckMember
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, instance: a, stage: sync}
-            exp_annotations: {summary: "us-east (version 0.7.0) is stuck at the sync stage of the write path.", command: tidalctl why us-east}
+            exp_annotations: {summary: "us-east (version 0.8.0) is stuck at the sync stage of the write path.", command: tidalctl why us-east}
 
   - name: replicas have diverged, and writes wait in an outbox
     interval: 1m

@@ -13,9 +13,9 @@ spec:
   groups:
     - name: tidal
       rules:
-        - alert: TidalNoLeader   # earlier releases export only the second metric, so their leader has to be scraped
+        - alert: TidalNoLeader
           expr: |
-            max by (namespace, job) (tidal_member_has_leader or tidal_replica_is_leader) == 0
+            max by (namespace, job) (tidal_member_has_leader) == 0
           for: 15s
           labels: {severity: page}
           annotations:
@@ -36,21 +36,6 @@ spec:
                 > 5 * sum by (namespace, job, minutes_ago) (tidal_member_recent_requests unless on (namespace, job, instance) tidal_member_role{role="non_voter"})) == 2)
           for: 1m
           labels: {severity: page}
-          annotations:
-            summary: >-
-              {{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.
-            command: tidalctl requests
-
-        - alert: TidalRequestsFail   # for members of earlier releases, which do not export the check's counts
-          expr: |
-            sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"429|5..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
-                unless on (namespace, job, instance) tidal_member_role{role="non_voter"}
-                unless on (namespace, job, instance) tidal_member_recent_requests)
-              / sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"429|[235]..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
-                unless on (namespace, job, instance) tidal_member_role{role="non_voter"}
-                unless on (namespace, job, instance) tidal_member_recent_requests) > 5 / 100
-          for: 5m
-          labels: {severity: page, source: http_counters}
           annotations:
             summary: >-
               {{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.
@@ -303,22 +288,6 @@ spec:
               {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are failing.
             command: tidalctl status
 
-        - alert: TidalNonVoterReads   # for non-voters of earlier releases, which do not export the check's counts
-          expr: |
-            sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"429|5..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
-                and on (namespace, job, instance) tidal_member_role{role="non_voter"}
-                unless on (namespace, job, instance) tidal_member_recent_requests)
-              / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"429|[235]..", route=~"[A-Z]+ /(collections|deletions|embeddings|feed|hardnegs|ingest|items|search|sharded|signals|sources|users)(/.*)?"}[5m])
-                and on (namespace, job, instance) tidal_member_role{role="non_voter"}
-                unless on (namespace, job, instance) tidal_member_recent_requests) > 5 / 100
-          for: 5m
-          labels: {severity: ticket, cause: requests_fail, source: http_counters}
-          annotations:
-            summary: >-
-              {{ $value | humanizePercentage }} of the requests to the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-              {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are failing.
-            command: tidalctl status
-
         - alert: TidalWritesSlow   # based on the leader's slowest stage
           expr: |
             max by (namespace, job) (tidal_member_progress_usual_seconds
@@ -443,9 +412,9 @@ spec:
               {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} failed to create a snapshot within the last hour.
             command: tidalctl explain snapshot_fails
 
-        - alert: TidalCertificateExpires   # earlier releases export only the second metric
+        - alert: TidalCertificateExpires
           expr: |
-            0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + 1209600
+            0 < tidal_auth_chain_expiry_timestamp_seconds < time() + 1209600
               unless tidal_auth_chain_expiry_timestamp_seconds - time()
                 >= (tidal_auth_chain_expiry_timestamp_seconds - tidal_auth_chain_start_timestamp_seconds) / 4
           labels: {severity: ticket}
