@@ -65,6 +65,8 @@ func Explain(err error, impact Impact) Fault {
 	} else if e, ok := errors.AsType[*InterruptedError](err); ok {
 		f.Exit, f.Code, f.Retryable = e.Exit(), "interrupted", true
 		why(e.Error())
+	} else if e, ok := errors.AsType[*client.ReleaseError](err); ok {
+		why(explainRelease(&f, e)...)
 	} else if e, ok := errors.AsType[*TimeoutError](err); ok {
 		f.Exit, f.Code, f.Try, f.Retryable = ExitTimeout, "timeout", e.Try, true
 	} else if e, ok := errors.AsType[*NotFoundError](err); ok {

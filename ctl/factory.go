@@ -73,6 +73,9 @@ type Factory struct {
 	effects *effects.Record
 	acts    bool // the command has a dry run, and this is not it
 
+	// anyRelease is set if the command skips the version check.
+	anyRelease bool
+
 	// line is the command line without the program's name.
 	line []string
 
@@ -165,6 +168,7 @@ func (f *Factory) clientOf(endpoints []string, fromEnv bool, timeout time.Durati
 		Timeout:     timeout,
 		Transport:   f.Transport,
 		Wrap:        f.Observed,
+		AnyRelease:  f.anyRelease,
 	})
 	if e, ok := errors.AsType[*client.EndpointError](err); ok {
 		if fromEnv {

@@ -15,6 +15,7 @@ func (f *Factory) InContext(name string) *Factory {
 	other := f.Fork(f.IO)
 	other.flags, other.asking, other.format = f.flags, f.asking, output.Format{Name: output.Table}
 	other.effects = f.effects
+	other.anyRelease = f.anyRelease
 	other.flags.context, other.flags.endpoints = name, nil
 	return other
 }

@@ -73,6 +73,7 @@ func execute(ctx context.Context, f *Factory, verbs Verbs, args []string) (impac
 	defer func() { stopReporting() }()
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		impact, _ = ImpactOf(cmd)
+		f.anyRelease = acceptsAnyRelease(cmd)
 		dryRun := cmd.Flags().Lookup("dry-run")
 		f.acts = dryRun != nil && dryRun.Value.String() != "true"
 		if err := check(cmd, args); err != nil {
@@ -85,7 +86,7 @@ func execute(ctx context.Context, f *Factory, verbs Verbs, args []string) (impac
 	if i, ok := ImpactOf(cmd); ok {
 		impact = i
 	}
-	return impact, err
+	return impact, f.blameRelease(ctx, err)
 }
 
 // StateDir returns the directory in which tidalctl keeps what it has to remember for the user. It need not exist.

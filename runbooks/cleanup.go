@@ -2,8 +2,6 @@ package runbooks
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/url"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -22,14 +20,4 @@ func deleteCollections(ctx context.Context, c *client.Client) {
 			_, _, _ = c.DeleteCollection(ctx, name)
 		}
 	}
-}
-
-// explainReserved explains err if a member has rejected the reserved name of a drill collection. Drills do
-// not fall back to an ordinary collection, because their writes would then appear in applications' change
-// feeds.
-func explainReserved(err error) error {
-	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == api.CodeBadRequest && p.Problem.Field == "name" {
-		return fmt.Errorf("the members run an older release, which cannot keep a drill's writes out of change feeds; upgrade them, or use the tidalctl from their release: %w", err)
-	}
-	return err
 }

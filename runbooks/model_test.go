@@ -48,7 +48,7 @@ func (m *model) status(context.Context) (api.Status, error) {
 	defer m.mu.Unlock()
 
 	s := sample()
-	s.Regions = append(s.Regions, api.Region{Name: "r", Role: api.RoleNonVoter, Reachable: true})
+	s.Regions = append(s.Regions, api.Region{Name: "r", Role: api.RoleNonVoter, Reachable: true, Takes: &api.Takes{Part: true, Entries: true}})
 	s.Leader = new(m.leader)
 	for i := range s.Regions {
 		s.Regions[i].IsLeader = s.Regions[i].Name == m.leader

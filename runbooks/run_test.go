@@ -44,7 +44,7 @@ func sample() api.Status {
 		Quorum: api.Quorum{Voters: 3, Up: 3, Needed: 2, Spare: 1},
 	}
 	for _, name := range []string{"a", "b", "c"} {
-		s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, IsLeader: name == "a", Reachable: true, BootEpoch: new(uint64(7)), Version: new("1.4.2"), HTTPAddr: name + ".example:9500"})
+		s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, IsLeader: name == "a", Reachable: true, Takes: &api.Takes{Part: true, Entries: true}, BootEpoch: new(uint64(7)), Version: new("1.4.2"), HTTPAddr: name + ".example:9500"})
 	}
 	return s
 }

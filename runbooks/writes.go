@@ -139,7 +139,7 @@ func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, er
 		}
 	}
 	if len(l.places) == 0 {
-		return nil, fmt.Errorf("create the collection %s: %w", collection, explainReserved(err))
+		return nil, fmt.Errorf("create the collection %s: %w", collection, err)
 	}
 	count := clients
 	if schema.Sharded = b.Sharded || b.Items > 0 || len(s.Shards) > 0; schema.Sharded {

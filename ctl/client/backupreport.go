@@ -10,11 +10,7 @@ import (
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
-
-// ErrNoBackupRecord reports that no reachable member keeps track of backups. Releases up to 0.5.0 do not.
-var ErrNoBackupRecord = errors.New("no reachable member keeps a record of backups")
 
 type reportsBackupsKey struct{}
 
@@ -27,18 +23,13 @@ func WithBackupReports(ctx context.Context) context.Context {
 func reportsBackups(ctx context.Context) bool { return ctx.Value(reportsBackupsKey{}) != nil }
 
 // ReportBackup sends report to every reachable member, so that it survives the loss of any of them. It
-// succeeds if at least one accepts the report, because the others fetch it from that member. It returns
-// ErrNoBackupRecord if they are all too old.
+// succeeds if at least one accepts the report, because the others fetch it from that member.
 func (c *Client) ReportBackup(ctx context.Context, report api.BackupReport) error {
-	places, knowStores, err := c.membersWithBackupRecords(ctx)
+	places, err := c.reachableMembers(ctx)
 	if err != nil {
 		return err
 	}
 
-	if !knowStores {
-		report.Store = ""
-		report.Retired = false
-	}
 	body, err := json.Marshal(report)
 	if err != nil {
 		return fmt.Errorf("encode the report: %w", err)
@@ -57,32 +48,24 @@ func (c *Client) ReportBackup(ctx context.Context, report api.BackupReport) erro
 	return failures[0]
 }
 
-// membersWithBackupRecords returns the members that keep track of backups, or an error if there are none. It
-// skips older members, which would count the report as a failed request. knowStores is set if they all
-// accept BackupReport.Store.
-func (c *Client) membersWithBackupRecords(ctx context.Context) (_ []Place, knowStores bool, _ error) {
+// reachableMembers returns the members that responded to a status request, or an error if there are none.
+func (c *Client) reachableMembers(ctx context.Context) ([]Place, error) {
 	s, _, err := c.Status(ctx)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	places, err := c.Places(ctx)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 
-	keeps := map[string]bool{}
-	knowStores = true
-	for _, r := range s.Regions {
-		if r.Upkeep != nil && r.Upkeep.Backups != nil {
-			keeps[r.Name] = true
-			knowStores = knowStores && slices.Contains(r.Capabilities, ident.CapDrains.String())
-		}
-	}
-	places = slices.DeleteFunc(places, func(p Place) bool { return !keeps[p.Member] })
+	places = slices.DeleteFunc(places, func(p Place) bool {
+		return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == p.Member && r.Reachable })
+	})
 	if len(places) == 0 {
-		return nil, false, ErrNoBackupRecord
+		return nil, errors.New("no member is reachable")
 	}
-	return places, knowStores, nil
+	return places, nil
 }
 
 func (c *Client) reportBackupAt(ctx context.Context, p Place, body []byte) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Collections lists the collections with their sizes. A member of an earlier version refuses with api.CodeNoRoute.
+// Collections lists the collections with their sizes.
 func (c *Client) Collections(ctx context.Context) (api.Collections, Source, error) {
 	return get[api.Collections](ctx, c, "/collections", nil)
 }

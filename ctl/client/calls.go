@@ -76,9 +76,13 @@ func (c *Client) Invite(ctx context.Context, req api.SeedRequest) (api.Seeded, S
 	return change[api.Seeded](ctx, c, "/cluster/seeds", req, "")
 }
 
-// LocalStatus reads what a member says of itself.
+// LocalStatus reads a member's own status. It returns a *ReleaseError if the member runs an unsupported release.
 func (c *Client) LocalStatus(ctx context.Context) (api.LocalStatus, Source, error) {
-	return get[api.LocalStatus](ctx, c, "/cluster/status/local", nil)
+	s, source, err := get[api.LocalStatus](ctx, c, "/cluster/status/local", nil)
+	if err == nil && !c.anyRelease && isOutdated(s.Capabilities) {
+		return api.LocalStatus{}, source, &ReleaseError{Member: s.Name}
+	}
+	return s, source, err
 }
 
 // Why reads which gates hold a member back.
@@ -91,11 +95,6 @@ func (c *Client) Why(ctx context.Context, name string) (api.Why, Source, error) 
 		return api.Why{}, Source{}, err
 	}
 	return getPatiently[api.Why](ctx, c, "/cluster/why/"+segment(name), nil)
-}
-
-// History reads the changes of leadership and membership that the members remember.
-func (c *Client) History(ctx context.Context) (api.History, Source, error) {
-	return get[api.History](ctx, c, "/cluster/history", nil)
 }
 
 // Reseed asks for the checks of a reseed: req is a dry run. Errors as of Promote.

@@ -183,27 +183,12 @@ func (p *checkpoint) failing(ctx context.Context, cause error) error {
 	return nil // the next attempt reports again
 }
 
-// store saves c with the current epoch. Older leaders support neither epochs nor errors, so it sends them the
-// error as a note.
+// store saves c with the current epoch.
 func (p *checkpoint) store(ctx context.Context, c api.Checkpoint) error {
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
 	c.Epoch = p.epoch
 	feed, _, err := p.client.Checkpoint(ctx, p.query.Feed, c)
-	if err == nil {
-		p.paused = feed.Paused
-	}
-	if refused, ok := errors.AsType[*ProblemError](err); !ok || refused.Problem.Field != "epoch" && refused.Problem.Field != "error" {
-		return err
-	}
-	if c.After == "" {
-		f, _, err := p.client.Feed(ctx, p.query.Feed)
-		if err != nil || f.Checkpoint == nil || f.Checkpoint.Note == c.Error {
-			return err
-		}
-		c.After = f.Checkpoint.After
-	}
-	feed, _, err = p.client.Checkpoint(ctx, p.query.Feed, api.Checkpoint{After: c.After, Note: c.Error})
 	if err == nil {
 		p.paused = feed.Paused
 	}

@@ -77,6 +77,10 @@ type Options struct {
 
 	// DisableJoining gives each call of a Collection a request of its own, which carries the values of the call's context.
 	DisableJoining bool
+
+	// AnyRelease stops Status and LocalStatus from returning a *ReleaseError. It suits a program that only inspects or backs
+	// up a cluster before an upgrade. Fields that the cluster's release does not have are zero.
+	AnyRelease bool
 }
 
 // EndpointError refuses an endpoint before anything is sent.
@@ -90,11 +94,12 @@ func (e *EndpointError) Error() string { return fmt.Sprintf("endpoint %q: %s", e
 
 // Client asks a cluster. It is safe for concurrent use.
 type Client struct {
-	endpoints []*url.URL
-	agent     string
-	timeout   time.Duration
-	http      *retryablehttp.Client
-	patient   *http.Client // for what changes something: never again, and as long as the caller waits
+	endpoints  []*url.URL
+	agent      string
+	timeout    time.Duration
+	anyRelease bool
+	http       *retryablehttp.Client
+	patient    *http.Client // for what changes something: never again, and as long as the caller waits
 
 	credentials func() Credentials
 	advertised  *advertised
@@ -117,7 +122,7 @@ func New(o Options) (*Client, error) {
 	if len(o.Endpoints) == 0 {
 		return nil, &EndpointError{"", "at least one is needed", exampleEndpoint}
 	}
-	c := &Client{credentials: o.Credentials, agent: o.UserAgent, timeout: o.Timeout}
+	c := &Client{credentials: o.Credentials, agent: o.UserAgent, timeout: o.Timeout, anyRelease: o.AnyRelease}
 	if c.credentials == nil {
 		c.credentials = func() Credentials { return Credentials{Token: o.Token, TLS: o.TLS} }
 	}
@@ -169,7 +174,10 @@ func (c *Client) CloseIdleConnections() {
 
 // at returns c for other endpoints.
 func (c *Client) at(endpoints ...*url.URL) *Client {
-	return &Client{endpoints: endpoints, credentials: c.credentials, agent: c.agent, timeout: c.timeout, http: c.http, patient: c.patient, advertised: c.advertised}
+	return &Client{
+		endpoints: endpoints, credentials: c.credentials, agent: c.agent, timeout: c.timeout, anyRelease: c.anyRelease,
+		http: c.http, patient: c.patient, advertised: c.advertised,
+	}
 }
 
 const exampleEndpoint = "http://127.0.0.1:9501"

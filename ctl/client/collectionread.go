@@ -164,8 +164,7 @@ func (q RankQuery) encode() (url.Values, error) {
 //
 //	filter := "studio:" + client.Quote(studio) + ",year>=1990"
 //
-// Do not use strconv.Quote instead. Filters only support JSON's escape sequences, and older releases support
-// even fewer.
+// Do not use strconv.Quote instead. Filters only support JSON's escape sequences.
 func Quote(value string) string {
 	return `"` + strings.ReplaceAll(strings.ReplaceAll(value, `\`, `\\`), `"`, `\"`) + `"`
 }

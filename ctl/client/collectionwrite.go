@@ -117,8 +117,7 @@ func (c *Collection[T]) PutItems(ctx context.Context, items []Item[T], opts ...W
 		}
 		nested = nested || attrs[i]["id"] != nil || attrs[i]["collection"] != nil
 	}
-	// Older members only accept the flat form, so nest the attributes only if their names collide with the
-	// record's own fields.
+	// Nest the attributes only if their names collide with the record's own fields.
 	query := url.Values{}
 	if nested {
 		query.Set("attrs", "nested")

@@ -14,7 +14,7 @@ import (
 // and the error has the code api.CodePreconditionFailed.
 //
 // PatchItem, DeleteItem, DeclareIf and single-item PutItems calls accept conditions. Any other conditional
-// write is rejected, as is one sent through a member that is too old to evaluate the condition.
+// write is rejected.
 func IfMatch(tag string) WriteOption { return withCondition("If-Match", tag) }
 
 // IfNoneMatch is the opposite of IfMatch. With "*", the write creates an item, and never replaces one.

@@ -55,7 +55,7 @@ func TestRead_DoesNotCountANewConnectionAgainstTheMember(t *testing.T) {
 			}
 
 			began := time.Now()
-			_, _, err = c.History(t.Context())
+			_, _, err = c.Faults(t.Context())
 			if took := time.Since(began); (err == nil) != tc.responds || took != tc.after {
 				t.Errorf("%s: the read ends after %s with %v, want after %s", name, took, err, tc.after)
 			}

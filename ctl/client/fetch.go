@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -122,7 +121,7 @@ func checkAnswer(resp *http.Response, target *url.URL) error {
 			busy:   busy(resp.StatusCode) || resp.StatusCode == http.StatusRequestTimeout,
 		}
 	}
-	p.Status, p.RequestID = resp.StatusCode, cmp.Or(p.RequestID, resp.Header.Get(api.HeaderRequestID)) // An earlier release may have made the body.
+	p.Status = resp.StatusCode
 	return &ProblemError{Endpoint: target.Host, Member: member, Problem: &p}
 }
 

@@ -40,7 +40,7 @@ func (c *Client) followAt(ctx context.Context, endpoint *url.URL, q FeedQuery, o
 	}
 	defer func() { _ = resp.Body.Close() }() // It was only read.
 
-	epoch, _ := strconv.ParseUint(resp.Header.Get(api.HeaderFeedEpoch), 10, 64) // Older members send no epoch.
+	epoch, _ := strconv.ParseUint(resp.Header.Get(api.HeaderFeedEpoch), 10, 64) // Without the header, the epoch is 0.
 	if err := opened(epoch); err != nil {
 		return err
 	}

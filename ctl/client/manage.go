@@ -15,8 +15,7 @@ func (c *Client) CurrentCollections(ctx context.Context) (api.Collections, Sourc
 	return get[api.Collections](ctx, c, "/collections", url.Values{"consistency": {"linearizable"}})
 }
 
-// SaltFingerprint returns the api.SaltFingerprint of the cluster's salt for user hashes. It needs a leader. Members
-// that run 0.7.0 or earlier respond with bad_request.
+// SaltFingerprint returns the api.SaltFingerprint of the cluster's salt for user hashes. It needs a leader.
 func (c *Client) SaltFingerprint(ctx context.Context) (string, error) {
 	all, _, err := get[api.Collections](ctx, c, "/collections", url.Values{"consistency": {"linearizable"}, "salt": {"true"}})
 	return all.SaltFingerprint, err

@@ -72,7 +72,6 @@ func (c *Client) survivorOf(ctx context.Context, plan api.RecoverPlan) Place {
 // and *LostError, after which the plan may be sent again to get its outcome.
 func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.RecoverAnswer, error) {
 	var answer api.RecoverAnswer
-	plan.ShardsFromLog, plan.ShardsToReset = nil, nil // members of earlier releases refuse fields that they do not know
 	raw, err := json.Marshal(plan)
 	if err != nil {
 		return answer, fmt.Errorf("encode the plan: %w", err)

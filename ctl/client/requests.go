@@ -12,21 +12,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ErrNotKept reports that a member's release is too old to keep recent requests or log lines.
-var ErrNotKept = errors.New("it runs an earlier release, which keeps no requests or log lines; upgrade it")
-
 // MemberRequests are the requests that clients sent to one member.
 type MemberRequests struct {
 	Member string
 	api.Requests
-	Err error // on failure, ErrNotKept, a *ProblemError or an *UnreachableError
+	Err error // on failure, a *ProblemError or an *UnreachableError
 }
 
 // MemberLogs are the last lines of one member's log.
 type MemberLogs struct {
 	Member string
 	api.Logs
-	Err error // on failure, ErrNotKept, a *ProblemError or an *UnreachableError
+	Err error // on failure, a *ProblemError or an *UnreachableError
 }
 
 // Requests returns every member's recent requests, ordered by member name. seconds is the length of the
@@ -73,8 +70,7 @@ func (c *Client) LogsAt(ctx context.Context, places []Place, after map[string]ui
 	return all
 }
 
-// readKept fetches path from the member at p and decodes it into value. It returns ErrNotKept if the member
-// lacks the route.
+// readKept fetches path from the member at p and decodes it into value.
 func (c *Client) readKept(ctx context.Context, p Place, path string, query url.Values, value any) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
@@ -88,9 +84,6 @@ func (c *Client) readKept(ctx context.Context, p Place, path string, query url.V
 		_, body, err := c.fetchFrom(ctx, p.Member, resolve(route, path, query))
 		if err == nil {
 			err = json.Unmarshal(body, value)
-		}
-		if HasCode(err, api.CodeNoRoute) {
-			return ErrNotKept
 		}
 		if _, refused := errors.AsType[*ProblemError](err); err == nil || refused {
 			return err

@@ -34,8 +34,6 @@ const relayMarker = "relay"
 
 func isRelayed(u *url.URL) bool { return u.Fragment == relayMarker }
 
-func isProbe(u *url.URL) bool { return strings.HasSuffix(u.Path, "/healthz") }
-
 // addressOf returns route's display form: the address that the client connects to.
 func addressOf(route *url.URL) string {
 	text := route.String()
@@ -153,7 +151,7 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 				tried[r.endpoint] = r.failure
 			case isRelayed(r.value), r.endpoint == len(p.endpoints)-1, r.value == last:
 				return r.value, nil
-			case unpinned == nil: // it may be a load balancer in front of members that do not relay, unlike the advertised address
+			case unpinned == nil: // it may be a load balancer that does not pass relay requests on, unlike the advertised address
 				unpinned, settle = r.value, time.After(unpinnedAfter)
 			}
 			next()
@@ -173,9 +171,8 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 func (c *Client) probe(ctx context.Context, address *url.URL, member string, own bool) (*url.URL, error) {
 	route := relayTo(address, member)
 	err := c.ping(ctx, member, route)
-	e, notRelayed := errors.AsType[*relayError](err)
 	_, foreign := errors.AsType[*foreignError](err) // a proxy may pass on only the paths that it knows
-	if own && (foreign || notRelayed && e.unsupported()) {
+	if own && foreign {
 		return address, c.ping(ctx, member, address)
 	}
 	return route, err

@@ -22,7 +22,7 @@ type responder = func(*http.Request) (*http.Response, error)
 // trio is a cluster of the members a, b and c, which advertise their names as addresses. Only c has a copy of its shard.
 type trio struct {
 	id      string
-	earlier string // the members that do not relay
+	blocked string // the members behind a proxy that does not pass relay requests on
 	down    string // the members that do not run
 
 	mu  sync.Mutex
@@ -42,8 +42,8 @@ func (c *trio) member(name string) responder {
 		rest, relayed := strings.CutPrefix(r.URL.Path, api.PathRelay)
 		target, path, _ := strings.Cut(rest, "/")
 		switch want := r.Header.Get(api.HeaderCluster); {
-		case relayed && strings.Contains(c.earlier, name):
-			return refusal(name, api.CodeNoRoute, "there is no route"), nil
+		case relayed && strings.Contains(c.blocked, name):
+			return answer(http.StatusNotFound, http.Header{}, "not found"), nil
 		case want != "" && want != c.id:
 			c.note(name, r, r.URL.Path)
 			return refusal(name, api.CodeWrongCluster, "this member belongs to cluster "+c.id), nil
@@ -174,45 +174,28 @@ func TestClient_ReachesEveryMemberThroughOne(t *testing.T) {
 // A member that can be reached directly does not depend on another one, and its snapshot does not travel twice.
 func TestClient_PrefersTheAdvertisedAddress(t *testing.T) {
 	t.Parallel()
-	for _, earlier := range []string{"", "abc"} {
+	for _, blocked := range []string{"", "abc"} {
 		synctest.Test(t, func(t *testing.T) {
-			ours, entry := &trio{id: "ours", earlier: earlier}, &trio{id: "ours", earlier: earlier}
+			ours, entry := &trio{id: "ours", blocked: blocked}, &trio{id: "ours", blocked: blocked}
 			c := behind(t, entry.member("a"), ours.member)
 			if a, err := c.Recover(t.Context(), planFor("b")); err != nil || a.Member != "b" || !slices.Contains(ours.ran, "b POST /cluster/recover with a key") {
-				t.Errorf("earlier members %q: %+v, %v; the advertised addresses received %q", earlier, a, err, ours.ran)
+				t.Errorf("blocked members %q: %+v, %v; the advertised addresses received %q", blocked, a, err, ours.ran)
 			}
 		})
 	}
 }
 
-// During an upgrade, some requests reach a member that does not relay.
-func TestClient_RelaysBehindALoadBalancerWithEarlierMembers(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		ours := &trio{id: "ours", earlier: "ab"}
-		c := behind(t, ours.balancer("a", "b", "c"), all(refused))
-		for _, name := range []string{"a", "b", "c"} {
-			if a, err := c.Recover(t.Context(), planFor(name)); err != nil || a.Member != name {
-				t.Errorf("a plan for %s: %+v, %v", name, a, err)
-			}
-		}
-		if plans := slices.DeleteFunc(ours.ran, func(line string) bool { return !strings.Contains(line, "POST") }); len(plans) != 3 {
-			t.Errorf("the members ran %q, want each plan once", plans)
-		}
-	})
-}
-
-// Members that do not relay leave only the one at the endpoint. The others are not reported as lost.
+// A proxy that blocks relay requests leaves only the member at the endpoint. The others are not reported as lost.
 func TestClient_SaysWhichMemberItCannotReach(t *testing.T) {
 	t.Parallel()
 	for _, elsewhere := range []responder{refused, hung} {
 		synctest.Test(t, func(t *testing.T) {
-			ours := &trio{id: "ours", earlier: "abc"}
+			ours := &trio{id: "ours", blocked: "abc"}
 			c := behind(t, ours.member("a"), all(elsewhere))
 			want := func(what, member string, err error) {
 				t.Helper()
 				if e, ok := errors.AsType[*client.UnreachableError](err); !ok || e.Member != member ||
-					!strings.HasPrefix(err.Error(), "cannot reach "+member+" from here") || !strings.Contains(err.Error(), "a runs an earlier version") {
+					!strings.HasPrefix(err.Error(), "cannot reach "+member+" from here") || !strings.Contains(err.Error(), "not from tidald") {
 					t.Errorf("%s: %v, want that %s cannot be reached", what, err, member)
 				}
 			}

@@ -2,21 +2,17 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ErrNoSetup reports that a member's release is too old to report its settings and credentials.
-var ErrNoSetup = errors.New("it runs an earlier release, which does not report its settings and keys")
-
 // MemberSetup describes the settings and credentials that one member is using.
 type MemberSetup struct {
 	Member string
 	api.SetupReport
-	Err error // on failure, ErrNoSetup, a *ProblemError or an *UnreachableError
+	Err error // on failure, a *ProblemError or an *UnreachableError
 }
 
 // Setups returns every member's current settings and credentials, ordered by member name. It only fails if
@@ -39,9 +35,6 @@ func (c *Client) setupsAt(ctx context.Context, places []Place, query url.Values)
 		asking.Go(func() {
 			all[i].Member = p.Member
 			all[i].Err = c.readKept(ctx, p, "/cluster/config", query, &all[i].SetupReport)
-			if errors.Is(all[i].Err, ErrNotKept) {
-				all[i].Err = ErrNoSetup
-			}
 		})
 	}
 	asking.Wait()

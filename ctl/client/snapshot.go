@@ -241,7 +241,7 @@ func (r *SnapshotReader) getFrom(ctx context.Context, via *http.Client, target *
 	if resp.StatusCode == http.StatusPartialContent {
 		resp.StatusCode = http.StatusOK // It is checked like any success.
 	} else {
-		offset = 0 // Older members ignore ranges.
+		offset = 0 // A proxy may ignore the range.
 	}
 	if err := sentBy(r.member, resp.Header, checkAnswer(resp, target)); err != nil {
 		resp.Body.Close()

@@ -26,8 +26,6 @@ const logRosterEvery = 5 * time.Second
 var (
 	// ErrLogGone reports that a member does not have the log after an index, and no other member has sent it.
 	ErrLogGone = errors.New("the members do not have that part of the log")
-	// ErrLogUnsupported reports that every member is too old to offer its log.
-	ErrLogUnsupported = errors.New("the members are too old to serve their log; upgrade them, and use tidalctl backup save until then")
 )
 
 // LogReader reads the committed log for a backup. It stays with one member, at first a follower, until that fails. It is not
@@ -75,7 +73,7 @@ func (l *LogReader) End(ctx context.Context) (api.Snapshot, error) {
 
 // Read returns the log entries that follow the index after, as a snapshot and the checksum-verified contents
 // of its single file. The result includes every write acknowledged before the call, unless it stops early at
-// the entry that reaches maxBytes. It can fail with ErrLogGone, ErrLogUnsupported, a *ProblemError or an
+// the entry that reaches maxBytes. It can fail with ErrLogGone, a *ProblemError or an
 // *UnreachableError.
 func (l *LogReader) Read(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
 	return l.read(ctx, url.Values{"of": {backup.Numbered(backup.PartLog, after)}, "max_bytes": {strconv.FormatInt(maxBytes, 10)}})
@@ -151,25 +149,19 @@ func (l *LogReader) findMembers(ctx context.Context) error {
 
 // logVerdict chooses the error to report when a log request has failed on every member.
 func logVerdict(failed []failure) error {
-	var others []failure
 	for _, f := range failed {
-		switch {
-		case IsNotFound(f.err):
+		if IsNotFound(f.err) {
 			return fmt.Errorf("%w: %w", ErrLogGone, f.err)
-		case !HasCode(f.err, api.CodeBadRequest, api.CodeNoRoute):
-			others = append(others, f)
 		}
 	}
-	if len(others) == 0 && len(failed) > 0 {
-		return ErrLogUnsupported
-	}
+
 	// During a key rotation, one member may reject a key that the others accept.
-	for _, f := range others {
+	for _, f := range failed {
 		if p, refused := errors.AsType[*ProblemError](f.err); refused && !refusesCaller(p.Problem) {
 			return p
 		}
 	}
-	return verdict(others)
+	return verdict(failed)
 }
 
 var errLogSilent = fmt.Errorf("no response in time: %w", context.DeadlineExceeded)

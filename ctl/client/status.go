@@ -33,7 +33,22 @@ type opinion struct {
 // partitioned, so Status also queries the other endpoints and the unreachable members, and returns the
 // highest-term status that has a quorum. Members that only the client can reach are marked as partitioned and
 // listed as a separate side in Views.
+//
+// It returns a *ReleaseError if the responding member or the leader runs an unsupported release.
 func (c *Client) Status(ctx context.Context) (api.Status, Source, error) {
+	s, source, err := c.bestStatus(ctx)
+	if err != nil || c.anyRelease {
+		return s, source, err
+	}
+
+	if err := CheckStatus(s); err != nil {
+		return api.Status{}, source, err
+	}
+	return s, source, nil
+}
+
+// bestStatus is Status without the version check.
+func (c *Client) bestStatus(ctx context.Context) (api.Status, Source, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	s, source, err := get[api.Status](ctx, c, "/cluster/status", nil)

@@ -14,27 +14,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Older members reject relay requests without acting on them. During an upgrade, a load balancer may pick a
-// newer member next time, so the request is retried: a few times when probing whether an address relays at
-// all, and more often once it is known to.
-const (
-	relayProbeAttempts = 3
-	relayAttempts      = 20
-)
-
 // relayError reports that the member at an address did not relay a request. The request had no effect.
 type relayError struct {
 	by      string
 	problem *api.Problem
 }
 
-// unsupported reports whether the member runs a version without relays.
-func (e *relayError) unsupported() bool { return e.problem.Code == api.CodeNoRoute }
-
 func (e *relayError) Error() string {
-	if e.unsupported() {
-		return e.by + " runs an earlier version, which does not relay requests"
-	}
 	return e.by + " could not relay the request: " + e.problem.Detail
 }
 
@@ -87,32 +73,17 @@ type memberTransport struct {
 
 // RoundTrip implements http.RoundTripper.
 func (t memberTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	attempts := relayAttempts
-	if isProbe(req.URL) {
-		attempts = relayProbeAttempts
+	resp, err := t.toCluster(req)
+	if err != nil || !isRelayed(req.URL) || resp.Header.Get(api.HeaderRelay) != "" {
+		return resp, err
 	}
-	for attempt := 1; ; attempt++ {
-		resp, err := t.toCluster(req)
-		if err != nil || !isRelayed(req.URL) || resp.Header.Get(api.HeaderRelay) != "" {
-			return resp, err
-		}
-		p := peekProblem(resp)
-		if p == nil || p.Effect == api.EffectUnknown || refusesCaller(p) {
-			return resp, nil
-		}
-		_ = resp.Body.Close()
-		failed := &relayError{by: resp.Header.Get(api.HeaderMember), problem: p}
-		if !failed.unsupported() || attempt == attempts {
-			return nil, failed
-		}
-		if req.GetBody != nil {
-			req = req.Clone(req.Context())
-			req.Body, err = req.GetBody()
-			if err != nil {
-				return nil, err
-			}
-		}
+
+	p := peekProblem(resp)
+	if p == nil || p.Effect == api.EffectUnknown || refusesCaller(p) {
+		return resp, nil
 	}
+	_ = resp.Body.Close()
+	return nil, &relayError{by: resp.Header.Get(api.HeaderMember), problem: p}
 }
 
 // toCluster sends req. For an advertised address, it includes the cluster id, and withholds the API key until

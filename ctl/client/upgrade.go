@@ -9,8 +9,7 @@ import (
 
 // UpgradeStatus returns the local status of the member with the most up-to-date view of an upgrade. Its
 // Upgrade and Roster fields show which capabilities are active and which each member supports. All members
-// are queried, because only upgraded ones report the new capabilities. The status is zero if every responding
-// member runs 0.2.0 or earlier.
+// are queried, because only upgraded ones report the new capabilities.
 //
 // It returns an *UnreachableError if no member responded, or a *ProblemError if none accepted the request.
 func (c *Client) UpgradeStatus(ctx context.Context) (api.LocalStatus, error) {

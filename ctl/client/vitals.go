@@ -7,8 +7,7 @@ import (
 )
 
 // Vitals returns recent vitals for the cluster and each member, through any one member. seconds is the length
-// of the window, up to api.VitalsSeconds; 0 selects the maximum. A member that is too old to report vitals
-// returns a *ProblemError with the code api.CodeNoRoute.
+// of the window, up to api.VitalsSeconds; 0 selects the maximum.
 func (c *Client) Vitals(ctx context.Context, seconds int) (api.VitalsSeries, Source, error) {
 	return get[api.VitalsSeries](ctx, c, "/cluster/vitals", values("seconds", numberOr(seconds)))
 }

@@ -72,8 +72,7 @@ func certificates(s Input) measured {
 }
 
 // neededCertificates returns the certificates that connections depend on, and the TLS members that were asked
-// for their chains but did not report them. In earlier releases, the expiry in the status covers only the
-// member's own certificate.
+// for their chains but did not report them.
 func neededCertificates(s Input) (all []expiring, unknown []string) {
 	for _, r := range s.Regions {
 		switch end := r.Upkeep.CertificateExpiresAt; {

@@ -128,7 +128,7 @@ func joins(s *api.Status, r api.Region, named Condition) bool {
 
 	hindered := named > Well && named != Behind || r.Partitioned && !connecting
 	failing := r.Reseed != nil && (r.Reseed.NeedBytes > 0 || r.Reseed.Failure != nil || r.Reseed.Refused != nil)
-	catchUp := CatchUpOf(r)
+	catchUp := r.CatchUp
 	if hindered || failing || GetsNowhere(catchUp) || !r.Reachable || s.Leader == nil {
 		return false
 	}
@@ -176,8 +176,7 @@ func Joiners(s *api.Status) (names []string) {
 	return names
 }
 
-// BadLinks returns the bad links between running members. Earlier versions report only the links that are
-// down.
+// BadLinks returns the bad links between running members.
 func BadLinks(s *api.Status) forecast.Links { return forecast.PictureOf(*s).LiveLinks() }
 
 // Uptime returns the uptime of r's process, or 0 if it is unknown.

@@ -54,7 +54,7 @@ func Crashes(r api.Region) bool { return r.Progress != nil && r.Progress.Restart
 // IsStopping reports whether r is draining its clients before it shuts down.
 func IsStopping(r api.Region) bool { return r.Reachable && r.Progress != nil && r.Progress.Draining }
 
-// CanTakeOver reports whether the leadership may be transferred to a member. A member of an earlier version only has to be up.
+// CanTakeOver reports whether the leadership may be transferred to a member. A member without a progress report only has to be up.
 func CanTakeOver(r api.Region) bool {
 	follows := r.Role == api.RoleVoter && !r.IsLeader && r.Reachable && !r.Partitioned
 	up := r.Quarantine == nil && (r.Up == nil || *r.Up)

@@ -107,17 +107,17 @@ func TestExamine_SuspectsStaleDNSAfterARestart(t *testing.T) {
 	}
 }
 
-func TestExamine_ClaimsNothingOfAnEarlierRelease(t *testing.T) {
+func TestExamine_ClaimsNothingOfAMemberWithoutAReport(t *testing.T) {
 	t.Parallel()
 	in := withSetups(func(*api.SetupReport) {})
 	delete(in.Setups.Reports, "c")
-	in.Setups.Errors["c"] = "it runs an earlier release"
+	in.Setups.Errors["c"] = "connection refused"
 	want := "restart_fails connections_fail keys_differ settings_differ certificate_expires rotation_pending restart_pending "
 	if got := notPassing(in); got+"\n" != strings.ReplaceAll(want, " ", " unknown\n") {
 		t.Errorf("got\n%s", got)
 	}
 	for _, f := range doctor.BeforeRollingRestart(in) {
-		if f.Bad() || !strings.HasSuffix(f.Detail, "not reported by c; c: it runs an earlier release") {
+		if f.Bad() || !strings.HasSuffix(f.Detail, "not reported by c; c: connection refused") {
 			t.Errorf("%s: %s", f.Check, f.Sentence())
 		}
 	}

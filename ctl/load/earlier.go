@@ -131,9 +131,6 @@ func candidates(ctx context.Context, c *client.Client, job Job, aliases []string
 	if err == nil {
 		stored, err = readSources(ctx, c, job, names)
 	}
-	if unsupported(err) {
-		return nil, nil
-	}
 	return slices.DeleteFunc(stored, func(s api.Source) bool { return s.Refused >= s.Lines }), err
 }
 

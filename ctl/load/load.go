@@ -89,8 +89,6 @@ type Job struct {
 	// RefusedEarlier is like Refused, but for skipped lines that were refused during another load. The
 	// cluster stores only the most recent refusals.
 	RefusedEarlier func(Refusal) error
-	// Warn is called if the cluster cannot store positions, with a sentence about the consequences.
-	Warn func(string)
 	// Interrupt is called when the load has failed. Run cannot return while the iterator blocks, so this should unblock it.
 	Interrupt func()
 }

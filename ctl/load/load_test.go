@@ -3,7 +3,6 @@ package load_test
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -386,26 +385,6 @@ func TestRun(t *testing.T) {
 		if !errors.Is(err, broken) || r.Applied != 2 || r.Refused != 1 {
 			t.Errorf("the load came to %+v, %v", r, err)
 		}
-	})
-
-	t.Run("a cluster without sources", func(t *testing.T) {
-		x, lose := newTarget(t, c, "earlier", false), lossy()
-		x.endpoints = x.proxy(func(w http.ResponseWriter, r *http.Request, forward func(http.ResponseWriter)) {
-			if !strings.HasPrefix(r.URL.Path, "/sources") {
-				lose(w, r, forward)
-				return
-			}
-			w.Header().Set("Content-Type", api.ProblemType)
-			w.WriteHeader(http.StatusNotFound)
-			_ = json.NewEncoder(w).Encode(api.NewProblem(api.CodeNoRoute, "there is no such route"))
-		})
-		job, warnings := x.job(), 0
-		job.Warn = func(string) { warnings++ }
-		x.run(job, 5000)
-		if r := x.run(job, 6000); warnings != 2 || r.Source != "" || r.Refused != 6 {
-			t.Errorf("%d warnings; the load came to %+v", warnings, r)
-		}
-		x.wantViews(6000)
 	})
 
 	t.Run("bad requests", func(t *testing.T) {

@@ -9,18 +9,15 @@ import (
 )
 
 // Note returns the text that SetNote stored under job.Source in job.Collection. It returns an empty string if
-// there is none, or if the cluster cannot store positions.
+// there is none.
 func Note(ctx context.Context, c *client.Client, job Job) (string, error) {
 	stored, err := readSources(ctx, c, job, []string{job.Source})
-	if unsupported(err) {
-		return "", nil
-	}
 	return stored[0].Mark, err
 }
 
 // SetNote stores text, at most api.MaxMarkBytes long, under job.Source. A note is the mark of a source that
 // has only empty lines, so it is deleted along with job.Collection. SetNote does nothing if the text is
-// unchanged or the cluster cannot store positions.
+// unchanged.
 func SetNote(ctx context.Context, c *client.Client, job Job, text string) error {
 	return UpdateNote(ctx, c, job, func(string) string { return text })
 }
@@ -29,11 +26,7 @@ func SetNote(ctx context.Context, c *client.Client, job Job, text string) error 
 // load changes the note concurrently.
 func UpdateNote(ctx context.Context, c *client.Client, job Job, update func(stored string) string) error {
 	job = job.withDefaults()
-	err := updateMark(ctx, c, job.retrier(), job.Collection, job.Source, func(old api.Source) string { return update(old.Mark) })
-	if unsupported(err) {
-		return nil
-	}
-	return err
+	return updateMark(ctx, c, job.retrier(), job.Collection, job.Source, func(old api.Source) string { return update(old.Mark) })
 }
 
 // updateMark replaces a source's mark with the result of update, if that differs, by appending an empty line.

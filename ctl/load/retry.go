@@ -19,8 +19,3 @@ func (job Job) retrier() *client.Retrier {
 
 // moved reports whether err means that the source is not at the position that the request expected.
 func moved(err error) bool { return client.HasCode(err, api.CodeSourceMoved) }
-
-// unsupported reports whether err means that some member cannot store positions.
-func unsupported(err error) bool {
-	return client.HasCode(err, api.CodeNoRoute, api.CodeCapabilityMissing)
-}

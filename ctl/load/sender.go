@@ -65,7 +65,7 @@ func (s *sender) run(ctx context.Context) error {
 		return err
 	}
 	if s.job.Source == "" {
-		return s.sendPlain(ctx, nil)
+		return s.sendPlain(ctx)
 	}
 	name := s.job.Source
 	if name == ByContent {
@@ -79,9 +79,6 @@ func (s *sender) run(ctx context.Context) error {
 	if err == nil {
 		s.retry.Progressed() // skipping may take longer than Job.Patience
 		err = s.sendOnce(ctx)
-	}
-	if unsupported(err) && s.stored.Lines == 0 {
-		return s.fallBack(ctx, name)
 	}
 	return err
 }

@@ -14,15 +14,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// A transfer carries a collection's analyzer version separately from its lines. Earlier releases omit it from
-// snapshot rows, and would reject a line that contains it.
+// A transfer carries a collection's analyzer version separately from its lines, because snapshot rows omit it.
 
 // analysis returns the named collection's analyzer version, or 0 if the collection no longer exists.
 func (c *Cluster) analysis(ctx context.Context, name string) (number int, err error) {
 	err = c.retry(ctx, func() error {
 		settings, err := readSettings(ctx, c.Client, name)
 		if err == nil && settings != nil {
-			number = cmp.Or(settings.Analysis, text.Version2.Number()) // Releases that do not report it support nothing newer.
+			number = settings.Analysis
 		}
 		return err
 	})
@@ -47,17 +46,6 @@ func (s *Source) analyses(ctx context.Context) (map[string]int, error) {
 		}
 	}
 	return numbers, nil
-}
-
-// declareWithAnalysis calls declare with schema. If the cluster rejects it, it retries without the analyzer
-// version, which an earlier release may not support.
-func declareWithAnalysis(schema api.Schema, declare func(api.Schema) error) error {
-	err := declare(schema)
-	if schema.Analysis == 0 || !client.HasCode(err, api.CodeBadRequest, api.CodeCapabilityMissing) {
-		return err
-	}
-	schema.Analysis = 0
-	return declare(schema)
 }
 
 // checkAnalysis calls warn if the named collection's analyzer version differs from wanted. It does nothing if
@@ -107,10 +95,8 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 
 	collection := client.NewCollection[struct{}](a.target.Client, name)
 	err = a.target.retry(ctx, func() error {
-		return declareWithAnalysis(schema, func(s api.Schema) error {
-			_, err := collection.Declare(ctx, s)
-			return err
-		})
+		_, err := collection.Declare(ctx, schema)
+		return err
 	})
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ type Observer struct {
 	// Refused receives a message for each line that the target refused.
 	Refused func(string)
 	// Warn receives a warning whenever the target may end up different from the input, for example because it
-	// cannot store cursors or facts, keeps a deleted user's data, or loses other inputs' cursors.
+	// keeps a deleted user's data or loses other inputs' cursors.
 	Warn func(string)
 	// Note receives reports that need no action. Only Plan.Run calls it.
 	Note func(string)
@@ -59,12 +59,11 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	}
 	a.first = a.at.Mark
 
-	stores, err := p.target.storesFacts(ctx, p.cursorHome)
+	err := p.target.checkStoresFacts(ctx, p.cursorHome)
 	if err != nil {
 		return Result{}, err
 	}
-	a.facts = stores && p.in.facts
-	if !a.facts {
+	if !p.in.facts {
 		o.Warn(withoutFacts)
 	}
 	a.dated, err = p.target.uses(ctx, api.CapabilityDated)
@@ -72,9 +71,7 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		return Result{}, err
 	}
 
-	if !stores {
-		o.Warn(withoutWatch)
-	} else if err := a.openWatch(ctx); err != nil {
+	if err := a.openWatch(ctx); err != nil {
 		return Result{}, err
 	}
 
@@ -151,12 +148,10 @@ type applier struct {
 	at     load.Position // the position stored in the target
 	first  string        // the cursor at which this run has begun
 	result Result
-	warned bool
 	owned  map[string]bool // what this run has passed to setOwned
-	facts  bool            // the input has facts, and the target accepts them
 	dated  bool            // the target accepts dated deletions
 	whole  bool            // the input has sent kindWhole
-	watch  *watch          // nil once the collections are complete, or if the target stores no facts
+	watch  *watch          // nil once the collections are complete
 
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
@@ -183,7 +178,7 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 			case err != nil:
 				yield(load.Line{}, err)
 				return
-			case l.Kind == api.KindInteraction && a.options.NoInteractions, l.Kind == api.KindApplied && !a.facts:
+			case l.Kind == api.KindInteraction && a.options.NoInteractions, l.Kind == api.KindApplied && !a.in.facts:
 				l.Text = nil
 			case l.Kind == api.KindTotals:
 				a.replaced[l.Collection] = true
@@ -209,7 +204,7 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 	}
 	done, err := load.Run(ctx, a.target.Client, load.Job{
 		Collection: a.cursorHome, Source: a.in.name, From: new(a.at), Feed: true, Patience: a.target.Patience,
-		Progress: progress, Refused: a.refused, Warn: a.warn, Interrupt: interrupt,
+		Progress: progress, Refused: a.refused, Interrupt: interrupt,
 	}, lines)
 	a.result.Refused += done.Refused + done.RefusedEarlier
 	if done.Source != "" {
@@ -228,11 +223,11 @@ func (a *applier) prepare(ctx context.Context, l *Line) error {
 	switch {
 	case a.watch != nil && l.Kind == api.KindSignal:
 		l.setKeyHash(ownKeyHash)
-	case a.facts && l.keyHash != "":
+	case a.in.facts && l.keyHash != "":
 		l.setKeyHash(l.keyHash)
 	}
 
-	if !a.facts {
+	if !a.in.facts {
 		return nil
 	}
 	// Only an input with facts has the times of its hard negatives, which a dated deletion needs.
@@ -245,13 +240,6 @@ func (a *applier) prepare(ctx context.Context, l *Line) error {
 		return err
 	}
 	return a.keepOwnPosition(ctx, l)
-}
-
-func (a *applier) warn(text string) {
-	if !a.warned {
-		a.warned = true
-		a.Warn(text)
-	}
 }
 
 // refused reports a refused line. It returns an error to stop the run if the following lines would be refused

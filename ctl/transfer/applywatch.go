@@ -11,8 +11,7 @@ import (
 // guarantee that the signals sent to the target in the meantime count exactly once.
 const ConflictSignals = "signals_in_doubt"
 
-// withoutWatch is the warning for a target whose log cannot distinguish a transfer's signals from its
-// clients' signals.
+// withoutWatch is the warning for a collection that is added after the watch has ended.
 const withoutWatch = "until all the data has arrived, its totals replace any signals that clients send to the target; do not let clients write there before then"
 
 // watchNote returns the note that stores watch.from next to the cursor. It is cleared once all rows and facts
@@ -49,7 +48,7 @@ func (a *applier) openWatch(ctx context.Context) error {
 
 	a.watch = &watch{
 		cluster: a.target, collections: a.in.Collections(), from: from, save: a.saveWatch, again: a.againSource(),
-		stores: true, carries: a.facts,
+		carries: a.in.facts,
 	}
 	return nil
 }

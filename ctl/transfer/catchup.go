@@ -29,8 +29,8 @@ const (
 // collection already contains.
 const ConflictPositions = "positions_unknown"
 
-// withoutFacts is the warning for a transfer that cannot carry facts.
-const withoutFacts = "one side runs version 0.3.0 or earlier, or has its upgrade on hold, so idempotency keys, import positions " +
+// withoutFacts is the warning for an export that has no facts.
+const withoutFacts = "the export comes from version 0.3.0 or earlier, so idempotency keys, import positions " +
 	"and user deletions are not carried over; to catch up, send only the missing events, with new keys, because a key " +
 	"that the target has seen within a day is skipped"
 
@@ -161,16 +161,12 @@ func (c *Cluster) FilledAfter(ctx context.Context, collection string, index uint
 	return false, nil
 }
 
-// storedSource fetches the named source. It returns the zero Source if the cluster's release does not support
-// sources.
+// storedSource fetches the named source.
 func (c *Cluster) storedSource(ctx context.Context, collection, name string) (s api.Source, err error) {
 	err = c.retry(ctx, func() error {
 		s, err = c.Client.StoredSource(ctx, collection, name)
 		return err
 	})
-	if client.HasCode(err, api.CodeNoRoute) {
-		return api.Source{}, nil
-	}
 	return s, err
 }
 

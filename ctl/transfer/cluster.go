@@ -86,9 +86,8 @@ func (c *Cluster) committed(ctx context.Context) (index uint64, err error) {
 func (c *Cluster) readCommitted(ctx context.Context) (uint64, error) {
 	if !c.mayReadDefault.Load() {
 		own, _, err := c.Client.CurrentCollections(ctx)
-		predatesLimitedKeys := client.HasCode(err, api.CodeNoRoute, api.CodeBadRequest)
 		hasDefault := slices.ContainsFunc(own.Collections, func(info api.CollectionSize) bool { return info.Name == api.DefaultCollection })
-		if !predatesLimitedKeys && !hasDefault {
+		if !hasDefault {
 			return own.AppliedIndex, err
 		}
 		c.mayReadDefault.Store(true)

@@ -105,11 +105,7 @@ func (c *Cluster) Destination(ctx context.Context, name string) (*Destination, e
 }
 
 func (d *Destination) readSource(ctx context.Context, name string) (api.Source, error) {
-	s, err := d.cluster.Client.StoredSource(ctx, d.Name, name)
-	if client.HasCode(err, api.CodeNoRoute) { // an earlier release, which Restore.Run warns about
-		return api.Source{}, nil
-	}
-	return s, err
+	return d.cluster.Client.StoredSource(ctx, d.Name, name)
 }
 
 // Exists reports whether the cluster has the collection.
@@ -176,13 +172,7 @@ func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted fun
 		if settings != nil {
 			condition = client.IfMatch(settings.ETag())
 		}
-		err = declareWithAnalysis(schema, func(s api.Schema) error {
-			_, err := collection.DeclareIf(ctx, s, condition)
-			if client.HasCode(err, api.CodeBadRequest, api.CodeNoRoute, api.CodeCapabilityMissing) { // Earlier releases do not support preconditions.
-				_, err = collection.Declare(ctx, s)
-			}
-			return err
-		})
+		_, err = collection.DeclareIf(ctx, schema, condition)
 		if client.HasCode(err, api.CodePreconditionFailed) {
 			return errBehind
 		}

@@ -60,7 +60,7 @@ func (c *Cluster) positionsUpTo(ctx context.Context, collection string, index ui
 			page, err = c.Client.StoredSources(ctx, collection, after)
 			return err
 		})
-		if client.HasCode(err, api.CodeNoRoute, api.CodeUnknownCollection) { // An earlier release has no sources.
+		if client.HasCode(err, api.CodeUnknownCollection) {
 			return nil, nil
 		}
 		if err != nil {

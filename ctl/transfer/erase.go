@@ -51,7 +51,7 @@ func (u *deletedUser) line(collection string) api.Change {
 // eraseDeletedUsers removes the users whom the source has deleted from the given collections in the target. It is
 // idempotent, so a resumed run can repeat it.
 func (a *applier) eraseDeletedUsers(ctx context.Context, collections []string) error {
-	if len(collections) == 0 || !a.facts {
+	if len(collections) == 0 || !a.in.facts {
 		return nil
 	}
 	deleted, err := readTombstones(ctx, a.in)
@@ -77,18 +77,12 @@ func (a *applier) findDeletedUsers(ctx context.Context, collection string, delet
 	if err != nil {
 		return nil, err
 	}
-	sendsUnhides, err := a.target.supports(ctx, api.CapabilityPurge)
-	if err != nil {
-		return nil, err
-	}
 
 	only := selecting(collection)
 	only.Set("kind", api.KindHardNeg)
 	only.Set("include", api.IncludeInteractions)
 	only.Set("applied", "true") // adds the times of hard negatives
-	if sendsUnhides {
-		only.Set("unhides", "true")
-	}
+	only.Set("unhides", "true")
 
 	f := &userFinder{collection: collection, deleted: deleted, byID: map[string]*deletedUser{}, byHash: map[string]*deletedUser{}}
 	if err := a.target.rows(ctx, only, least, f.visit); err != nil {

@@ -36,7 +36,7 @@ type header struct {
 	Applied bool      `json:"applied,omitempty"` // the source could send facts
 	Unhides bool      `json:"unhides,omitempty"` // the source could send unhidden items
 	Repeats bool      `json:"repeats,omitempty"` // the histories count repeated choices
-	// Analyses holds each collection's analyzer version. Earlier releases neither write nor read it.
+	// Analyses holds each collection's analyzer version. Exports from earlier releases lack it.
 	Analyses map[string]int `json:"analyses,omitempty"`
 }
 
@@ -48,7 +48,8 @@ type end struct {
 // Export writes the data to w, and returns the number of lines between the header and the end line. It calls progress with that
 // number after each line. Each write to w consists of whole lines.
 func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64)) (lines uint64, err error) {
-	if err := s.detectFeatures(ctx); err != nil {
+	repeats, err := s.uses(ctx, api.CapabilityRepeats)
+	if err != nil {
 		return 0, err
 	}
 	analyses, err := s.analyses(ctx)
@@ -56,7 +57,11 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 		return 0, err
 	}
 	out := bufio.NewWriterSize(cancelableWriter{ctx, w}, 64<<10)
-	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts, s.unhides, s.repeats, analyses}); err != nil {
+	first := header{
+		Kind: kindHeader, Version: exportVersion, At: time.Now().UTC().Truncate(time.Millisecond),
+		Applied: true, Unhides: true, Repeats: repeats, Analyses: analyses,
+	}
+	if err := json.NewEncoder(out).Encode(first); err != nil {
 		return 0, err
 	}
 	for l, err := range s.lines(ctx, "", targetState{needsSalt: true}) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"regexp"
 	"slices"
 
@@ -32,38 +33,8 @@ func factLine(collection string, fact api.Applied) api.Change {
 	return api.Change{Kind: api.KindApplied, Collection: collection, Applied: []api.Applied{fact}}
 }
 
-// sendsFacts reports whether every member of the cluster can put facts into a change feed.
-func (c *Cluster) sendsFacts(ctx context.Context) (bool, error) {
-	return c.supports(ctx, api.CapabilityApplied)
-}
-
-// supports reports whether every member of the cluster has the named capability.
-func (c *Cluster) supports(ctx context.Context, capability string) (bool, error) {
-	var status api.LocalStatus
-	err := c.retry(ctx, func() (err error) {
-		status, _, err = c.Client.LocalStatus(ctx)
-		if err == nil && status.Roster == nil {
-			return errBehind
-		}
-		return err
-	})
-	if err != nil {
-		return false, err
-	}
-
-	for _, m := range status.Roster.Members {
-		if m.Name == status.Name {
-			m.Capabilities = status.Capabilities // The roster lags for a moment after a start.
-		}
-		if !slices.Contains(m.Capabilities, capability) {
-			return false, nil
-		}
-	}
-	return true, nil
-}
-
 // uses reports whether the named capability is active in the cluster. It is not enough that all members support it,
-// because the upgrade may be held.
+// because the upgrade may be held. It returns a *client.ReleaseError if the cluster runs an unsupported release.
 func (c *Cluster) uses(ctx context.Context, capability string) (bool, error) {
 	var status api.LocalStatus
 	err := c.retry(ctx, func() (err error) {
@@ -73,15 +44,22 @@ func (c *Cluster) uses(ctx context.Context, capability string) (bool, error) {
 	return status.Upgrade != nil && slices.Contains(status.Upgrade.Active, capability), err
 }
 
-// storesFacts reports whether the cluster stores facts. It probes with a no-op fact, because only the leader
-// has the answer while the capability is being activated. collection must exist, and the API key must be
-// allowed to write to it.
-func (c *Cluster) storesFacts(ctx context.Context, collection string) (bool, error) {
+// errWithoutFacts stops a transfer that would lose its facts.
+var errWithoutFacts = errors.New("the target cannot store idempotency keys, import positions and user deletions " +
+	"until its upgrade is finalized; finish the upgrade, and rerun the command")
+
+// checkStoresFacts returns errWithoutFacts if a held upgrade keeps the cluster from storing facts. It probes with a no-op
+// fact, because only the leader has the answer while the capability is being activated. collection must exist, and the
+// API key must be allowed to write to it.
+func (c *Cluster) checkStoresFacts(ctx context.Context, collection string) error {
 	name, _ := json.Marshal(collection) // A string cannot fail.
 	probe := `{"id":"00000000-1","kind":"applied","collection":` + string(name) + `,"applied":[{"source":{"name":"transfer-probe"}}]}`
 	job := load.Job{Collection: collection, Feed: true, Patience: c.Patience}
 	result, err := load.Run(ctx, c.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: []byte(probe)}, nil) })
-	return err == nil && result.Refused == 0, err
+	if err == nil && result.Refused > 0 {
+		return errWithoutFacts
+	}
+	return err
 }
 
 // confine restricts a fact from a backup to the collection being restored. renamed is set if the collection

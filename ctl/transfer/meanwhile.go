@@ -135,16 +135,12 @@ func (w *watch) settle(ctx context.Context) (Meanwhile, error) {
 	_, err := w.scan(ctx, api.KindSignal, func(api.Change) { found = true })
 
 	l := newLedger()
-	kinds := ledgerKinds
-	if !w.stores { // Earlier releases reject unknown kinds.
-		kinds = api.KindSignal + "," + api.KindTotals + "," + api.KindDelete
-	}
 	if err == nil && found {
-		_, err = w.scan(ctx, kinds, l.add)
+		_, err = w.scan(ctx, ledgerKinds, l.add)
 	}
 	switch {
 	case err == nil:
-	case logIsGone(err), !w.stores:
+	case logIsGone(err):
 		return Meanwhile{Unknown: err}, nil
 	default:
 		return Meanwhile{}, err

@@ -24,7 +24,7 @@ const mergeWarning = "the merge replaces the totals of items that have signals i
 	"and cannot be replayed: their idempotency keys stay used, and a file is refused afterwards if the target had imported more of it than the input had"
 
 // withoutUnhides is the warning before a merge whose input does not list unhidden items.
-const withoutUnhides = "the input comes from version 0.7.0 or earlier, so items that users have unhidden in the source stay hidden in the target"
+const withoutUnhides = "the export comes from version 0.7.0 or earlier, so items that users have unhidden in the source stay hidden in the target"
 
 // beginMerge records the beginning of a merge in the collections that have data.
 func (a *applier) beginMerge(ctx context.Context) error {

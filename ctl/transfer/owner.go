@@ -47,8 +47,6 @@ func (a *applier) owns(ctx context.Context, collection string) (bool, error) {
 		return true, nil
 	case err != nil:
 		return false, err
-	case a.warned && a.owned[collection]: // the target cannot store the name
-		return true, nil
 	}
 	least, err := a.target.committed(ctx)
 	if err != nil {

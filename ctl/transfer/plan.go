@@ -55,6 +55,10 @@ type Plan struct {
 
 // NewPlan checks that the input in can be applied to target, and returns a *ConflictError if it cannot.
 func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, error) {
+	if err := target.Client.CheckRelease(ctx); err != nil {
+		return nil, err
+	}
+
 	home, stored, err := target.findCursor(ctx, in)
 	if err != nil {
 		return nil, err
@@ -92,7 +96,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 			}
 		}
 	}
-	salt, err := target.saltState(ctx, least)
+	salt, err := target.saltState(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -135,10 +139,6 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		return nil, saltConflict(omitHistories)
 	}
 
-	isLimited := home != api.DefaultCollection
-	if sendsHistories && isLimited && salt.mayBeHidden {
-		p.Warnings = append(p.Warnings, saltUnknownWarning)
-	}
 	if len(p.Filled) > 0 && !in.unhides {
 		p.Warnings = append(p.Warnings, withoutUnhides)
 	}

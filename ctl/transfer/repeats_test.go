@@ -19,7 +19,6 @@ func TestRepeatsWarnings_GoByWhatIsActiveInTheTarget(t *testing.T) {
 	}{
 		"finalized":               {api.LocalStatus{Capabilities: repeats, Upgrade: &api.Upgrade{Active: repeats}}, true, false},
 		"held":                    {api.LocalStatus{Capabilities: repeats, Upgrade: &api.Upgrade{Waiting: repeats}}, true, true},
-		"an earlier release":      {api.LocalStatus{Upgrade: &api.Upgrade{}}, true, true},
 		"the input has no counts": {api.LocalStatus{Upgrade: &api.Upgrade{}}, false, false},
 	} {
 		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -9,7 +9,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
@@ -41,7 +40,6 @@ type Restore struct {
 	from           Origin
 	to             *Destination
 	noInteractions bool
-	facts          bool // the source sends facts, and the destination accepts them
 	meanwhile      Meanwhile
 }
 
@@ -49,12 +47,12 @@ type Restore struct {
 // named collection in target. It changes nothing. It returns an *UnknownCollectionError if source lacks the
 // collection, and a *ConflictError if target cannot accept it.
 func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Cluster, name string, noInteractions bool) (*Restore, error) {
-	backup := &Source{Cluster: source}
-	_, all, err := backup.open(ctx)
-	if err != nil {
+	if err := target.Client.CheckRelease(ctx); err != nil {
 		return nil, err
 	}
-	backup.facts, err = source.sendsFacts(ctx)
+
+	backup := &Source{Cluster: source}
+	_, all, err := backup.open(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +123,7 @@ func (r *Restore) check(ctx context.Context, salt string) error {
 	if salt == "" {
 		return nil
 	}
-	there, err := r.to.cluster.saltState(ctx, 0)
+	there, err := r.to.cluster.saltState(ctx)
 	if err == nil && there.rejects(salt) {
 		return saltConflict(omitHistories)
 	}
@@ -152,7 +150,7 @@ func (r *Restore) visit(ctx context.Context, mark string, fn func(api.Change) er
 // missing passes the rows and the facts that the destination lacks to fn.
 func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error {
 	renamed := r.to.Name != r.from.Collection
-	if renamed && r.facts && r.to.rows.Mark == "" {
+	if renamed && r.to.rows.Mark == "" {
 		// If the collection had been renamed before, its own note follows, and replaces this one.
 		formerName := &api.AppliedSource{Name: formerNameSource, SourcePosition: api.SourcePosition{Lines: 1, Mark: r.from.Collection}}
 		for _, fact := range []api.Applied{{Origin: r.from.Collection}, {Source: formerName}} {
@@ -171,7 +169,7 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 
 	// A client may retry an event that is in the backup. Once the item's totals have arrived, only the
 	// receipt keeps it from counting twice, so send the receipts first.
-	if r.facts && r.to.rows.Mark == "" {
+	if r.to.rows.Mark == "" {
 		err := r.receipts(ctx, func(row api.Change) error {
 			row.ID = "" // The cursor stays before the first row.
 			return pass(row)
@@ -182,14 +180,13 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 	}
 
 	err := r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
-		unwanted := row.Kind == api.KindApplied && !r.facts
 		sent := isReceipt(row) && r.to.claim.ReceiptsFirst
-		if unwanted || sent {
+		if sent {
 			return nil
 		}
 		return pass(row)
 	})
-	if err != nil || !r.facts {
+	if err != nil {
 		return err
 	}
 	return r.source.resetDoubts(ctx, r.from.Collection, fn)
@@ -232,15 +229,11 @@ func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, erro
 	}
 }
 
-// CarriedFacts reports whether Run also restored idempotency keys and import positions, and omitted deleted
-// users.
-func (r *Restore) CarriedFacts() bool { return r.facts }
-
 // Meanwhile describes the signals that clients sent during the restore. It is valid after Run.
 func (r *Restore) Meanwhile() Meanwhile { return r.meanwhile }
 
 // newWatch returns the watch for r, which must already have claimed the collection.
-func (r *Restore) newWatch(storesFacts bool) *watch {
+func (r *Restore) newWatch() *watch {
 	d := r.to
 	save := func(ctx context.Context, from string) error {
 		return d.updateClaim(ctx, func(stored claim) claim {
@@ -252,7 +245,7 @@ func (r *Restore) newWatch(storesFacts bool) *watch {
 	}
 	return &watch{
 		cluster: d.cluster, collections: []string{d.Name}, from: d.claim.Began, save: save, again: d.cluster.note(d.Name, signalsSource),
-		stores: storesFacts, carries: r.facts,
+		carries: true,
 	}
 }
 
@@ -263,20 +256,15 @@ var ErrDestinationDeleted = errors.New("the collection was deleted during the re
 // include rows from earlier runs, and never exceed r.Lines. Run returns a *ConflictError if the destination
 // cannot accept the data, and ErrDestinationDeleted if it is deleted in the meantime.
 func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
+	if err := r.to.cluster.checkStoresFacts(ctx, api.DefaultCollection); err != nil {
+		return Result{}, err
+	}
 	if err := r.begin(ctx); err != nil {
 		return Result{}, err
 	}
-	stores, err := r.to.cluster.storesFacts(ctx, api.DefaultCollection)
-	if err != nil {
-		return Result{}, err
-	}
-	r.facts = stores && r.source.facts
-	if !r.facts {
-		o.Warn(withoutFacts)
-	}
-	w := r.newWatch(stores)
+	w := r.newWatch()
 
-	if r.facts && r.to.rows.Mark == "" {
+	if r.to.rows.Mark == "" {
 		err := r.to.updateClaim(ctx, func(stored claim) claim {
 			stored.ReceiptsFirst = true
 			return stored
@@ -294,7 +282,7 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	defer stopReading()
 	done, err := load.Run(ctx, r.to.cluster.Client, load.Job{
 		Collection: r.to.Name, Source: rowsSource, From: &stored.SourcePosition, Feed: true, Patience: r.to.cluster.Patience,
-		Progress: func(done load.Result) { o.Progress(total(done)) }, Warn: o.Warn, Interrupt: stopReading,
+		Progress: func(done load.Result) { o.Progress(total(done)) }, Interrupt: stopReading,
 		Refused: func(refusal load.Refusal) error {
 			if refusedForSalt(refusal) {
 				return saltConflict(omitHistories)
@@ -361,11 +349,6 @@ func (r *Restore) finish(ctx context.Context) error {
 	})
 	if err != nil {
 		return fmt.Errorf("apply the settings: %w", err)
-	}
-	if !r.facts {
-		if err := d.cluster.markUnknown(ctx, d.Name, time.Now()); err != nil {
-			return err
-		}
 	}
 	return d.updateClaim(ctx, func(stored claim) claim {
 		stored.Done = stored.Done || stored.same(r.from)

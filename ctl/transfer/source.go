@@ -72,10 +72,6 @@ type Source struct {
 	// CaughtUp, if not nil, is called in Follow mode once every write that was acknowledged before the start
 	// has been read.
 	CaughtUp func()
-
-	facts   bool // the result of sendsFacts
-	unhides bool // every member supports the unhides parameter
-	repeats bool // the histories count repeated choices
 }
 
 // UnknownCollectionError reports a selected collection that the source does not have.
@@ -90,16 +86,17 @@ func (e *UnknownCollectionError) Error() string {
 
 // Input validates s.Collections and returns the data as an Input. clusterID is the source cluster's id.
 func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
+	repeats, err := s.uses(ctx, api.CapabilityRepeats)
+	if err != nil {
+		return Input{}, err
+	}
 	least, all, err := s.open(ctx)
 	if err != nil {
 		return Input{}, err
 	}
-	if err := s.detectFeatures(ctx); err != nil {
-		return Input{}, err
-	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
-	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: s.facts, unhides: s.unhides, lines: s.lines, scan: s.scan}
-	in.repeats = s.repeats
+	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: true, unhides: true, lines: s.lines, scan: s.scan}
+	in.repeats = repeats
 	in.analysis = func(ctx context.Context, collection string) (int, bool, error) {
 		number, err := s.analysis(ctx, collection)
 		return number, false, err
@@ -111,20 +108,6 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	}
 	in.salt, err = s.salt(ctx, least, s.Collections...)
 	return in, err
-}
-
-// detectFeatures determines what the source's snapshots can include.
-func (s *Source) detectFeatures(ctx context.Context) (err error) {
-	s.facts, err = s.sendsFacts(ctx)
-	if err != nil {
-		return err
-	}
-	s.repeats, err = s.uses(ctx, api.CapabilityRepeats)
-	if err != nil {
-		return err
-	}
-	s.unhides, err = s.supports(ctx, api.CapabilityPurge)
-	return err
 }
 
 // scan implements Input.scan.

@@ -63,7 +63,7 @@ func (s *stream) run(ctx context.Context, after string) error {
 	if err := s.catchUp(ctx, all.end); err != nil {
 		return err
 	}
-	if s.facts && s.at.stage == stageLog && s.at.row != afterFacts { // The copy began before an upgrade.
+	if s.at.stage == stageLog && s.at.row != afterFacts { // The copy began before an upgrade.
 		s.at.stage = stageFacts
 	}
 
@@ -136,9 +136,7 @@ func next(at cursor, schemas map[string]api.Schema) cursor {
 func (s *Source) query(collections ...string) url.Values {
 	query := selecting(collections...)
 	query.Set("include", api.IncludeAll)
-	if s.facts {
-		query.Set("applied", "true")
-	}
+	query.Set("applied", "true")
 	return query
 }
 
@@ -182,35 +180,31 @@ func (s *stream) sendFacts(ctx context.Context) error {
 		return s.inTarget(ctx, name)
 	}
 
-	lastRow := ""
-	if s.facts {
-		err := s.rowsAtCursor(ctx, s.factsQuery(collections...), func(row api.Change) error {
-			if row.Kind != api.KindApplied {
-				return nil
-			}
-			if needed, err := needsFacts(row.Collection); err != nil || !needed {
-				return err
-			}
-			s.at.row = position.RowOf(row.ID)
-			return s.send(row)
-		})
+	err := s.rowsAtCursor(ctx, s.factsQuery(collections...), func(row api.Change) error {
+		if row.Kind != api.KindApplied {
+			return nil
+		}
+		if needed, err := needsFacts(row.Collection); err != nil || !needed {
+			return err
+		}
+		s.at.row = position.RowOf(row.ID)
+		return s.send(row)
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(s.schemas)) {
+		needed, err := needsFacts(name)
+		if needed && s.schemas[name].Sharded {
+			err = s.resetDoubts(ctx, name, s.send)
+		}
 		if err != nil {
 			return err
 		}
-
-		for _, name := range slices.Sorted(maps.Keys(s.schemas)) {
-			needed, err := needsFacts(name)
-			if needed && s.schemas[name].Sharded {
-				err = s.resetDoubts(ctx, name, s.send)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		lastRow = afterFacts
 	}
 
-	s.at = cursor{log: s.at.log, stage: stageLog, row: lastRow}
+	s.at = cursor{log: s.at.log, stage: stageLog, row: afterFacts}
 	return nil
 }
 
@@ -219,9 +213,7 @@ func (s *stream) sendCollection(ctx context.Context) error {
 	name := s.at.collection
 	only := s.query(name)
 	only.Set("kind", strings.Join([]string{api.KindSchema, api.KindItem, api.KindTotals, api.KindEmbedding, api.KindHardNeg}, ","))
-	if s.unhides {
-		only.Set("unhides", "true")
-	}
+	only.Set("unhides", "true")
 	return s.rowsAtCursor(ctx, only, func(row api.Change) error {
 		switch filling := s.at.filling(name); {
 		case s.at.stage == stageComplete: // the collection was deleted; if it was recreated, the log contains all of it

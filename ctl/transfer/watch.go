@@ -31,7 +31,6 @@ type watch struct {
 	// again is the source that tracks reapplied signals. Its mark is the last one's sequence number.
 	again load.Job
 
-	stores  bool // the cluster stores facts, so its log has key hashes
 	carries bool // the transfer sends the receipts of its input
 
 	due     time.Time // when the next tick is due
@@ -78,9 +77,7 @@ func (w *watch) scan(ctx context.Context, kinds string, visit func(api.Change)) 
 	}
 	query.Set("kind", kinds)
 	query.Set("limit", strconv.Itoa(maxPageLimit))
-	if w.stores {
-		query.Set("applied", "true")
-	}
+	query.Set("applied", "true")
 
 	for at = w.from; !position.Passed(at, end) && err == nil; {
 		query.Set("after", at)

@@ -110,7 +110,7 @@ func (a *applier) markWhole(ctx context.Context) error {
 		if err := a.endMerge(ctx, name); err != nil {
 			return err
 		}
-		if !a.facts {
+		if !a.in.facts {
 			if err := a.target.markUnknown(ctx, name, cmp.Or(a.in.taken, time.Now())); err != nil {
 				return err
 			}

@@ -27,7 +27,6 @@ func withNames(t *testing.T) http.HandlerFunc {
 		"/cluster/status":  status,
 		"/cluster/members": api.Members{},
 		"/cluster/ops":     api.Operations{Operations: []api.Operation{{Op: "5f0c", Verb: "promote"}, {Op: "dry", DryRun: true}}},
-		"/cluster/history": api.History{Missing: []string{"c"}},
 		"/feeds":           api.Feeds{Feeds: []api.Feed{{Name: "default"}, search, {Name: "$(id)"}, {Name: "x\ny"}}},
 		"/feeds/search":    search,
 		"/collections":     api.Collections{Collections: []api.CollectionSize{{Name: "films"}, {Name: "books"}}},
@@ -85,7 +84,6 @@ func TestIncomplete_IsSaidOnStderrInEveryFormat(t *testing.T) {
 	all := schemas(t)
 	for line, reasons := range map[string][]string{
 		"search word":  {"shard 2 did not respond", "about 40 items are not indexed"},
-		"history":      {"no response from c"},
 		"fleet status": {"maximum number of clusters"},
 	} {
 		for _, format := range []string{"table", "wide", "json", "yaml", "name", "template={{.schema}}"} {
@@ -104,7 +102,7 @@ func TestList_EveryNounTakesIt(t *testing.T) {
 	t.Parallel()
 	for noun, want := range map[string]string{
 		"collections": "collections", "members": "members", "shards": "shards", "feeds": "feeds", "ops": "operations", "faults": "faults", "drill": "drills",
-		"context": "contexts", "quarantine": "quarantine", "fleet": "fleet", "history": "history", "schema": "schemas",
+		"context": "contexts", "quarantine": "quarantine", "fleet": "fleet", "schema": "schemas",
 	} {
 		exit, out, errs, _ := runInFakeTime(t, withNames(t), noun, "list", "-o", "template={{.schema}}")
 		if exit != 0 || out != "tidalctl."+want+"/v1\n" {

@@ -432,10 +432,3 @@ func TestEvents_FollowTheStory(t *testing.T) {
 		t.Errorf("want the header and two lines, got\n%s", got)
 	}
 }
-
-func TestHistory_IsNotInTheHelp(t *testing.T) {
-	t.Parallel()
-	if _, out, _ := run(t, nil, "--help"); strings.Contains(out, "  history ") {
-		t.Errorf("the help lists it:\n%s", out)
-	}
-}

@@ -35,7 +35,6 @@ func everyVerb(t *testing.T) (lines map[string][]string, endpoints []string) {
 		"tidalctl why":              {"why eu-west", "why nowhere"},
 		"tidalctl requests":         {"requests", "requests --failed", "requests order-17"},
 		"tidalctl logs":             {"logs", "logs nowhere"},
-		"tidalctl history":          {"history"},
 		"tidalctl search":           {"search godfahter --explain"},
 		"tidalctl recommend":        {"recommend --user ada"},
 		"tidalctl items list":       {"items list"},

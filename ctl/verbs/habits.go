@@ -15,7 +15,7 @@ var foreignWords = map[string]string{
 	"status":             "health healthz ps ls info cluster cluster-info endpoint ping ready all lag",
 	"top":                "console dashboard ui tui monitor stats metrics watch",
 	"doctor":             "check diagnose alarm alarms alerts lint repair fix",
-	"events":             "watch tail audit",
+	"events":             "watch tail audit history",
 	"members":            "node nodes pod pods peer peers servers replicas voters",
 	"members drain":      "stepdown step-down resign cordon maintenance evict",
 	"members remove":     "kick leave decommission",

@@ -24,13 +24,11 @@ func TestJoin_DryRunFailsIfTheJoinWould(t *testing.T) {
 		exit   int
 		want   string
 	}{
-		"a good seed":                    {&changing{seedChecks: []api.Check{good}}, running, 0, "would admit"},
-		"a silent seed":                  {&changing{seedChecks: []api.Check{silent}}, running, ctl.ExitRefused, "no response"},
-		"an old peer key":                {&changing{seedChecks: []api.Check{{Code: string(api.CodeUnauthorized)}}}, running, ctl.ExitRefused, "refuses the peer key"},
-		"one of two":                     {&changing{seedChecks: []api.Check{silent, good}}, running, 0, "WARN"},
-		"an earlier leader":              {&changing{seedChecks: []api.Check{unknown}}, running, 0, "WARN"},
-		"an earlier member":              {&changing{noDryRun: true}, running, 0, "unknown  WARN"},
-		"an earlier member, a dead seed": {&changing{noDryRun: true}, dead(t), ctl.ExitRefused, "would be refused"},
+		"a good seed":       {&changing{seedChecks: []api.Check{good}}, running, 0, "would admit"},
+		"a silent seed":     {&changing{seedChecks: []api.Check{silent}}, running, ctl.ExitRefused, "no response"},
+		"an old peer key":   {&changing{seedChecks: []api.Check{{Code: string(api.CodeUnauthorized)}}}, running, ctl.ExitRefused, "refuses the peer key"},
+		"one of two":        {&changing{seedChecks: []api.Check{silent, good}}, running, 0, "WARN"},
+		"an earlier leader": {&changing{seedChecks: []api.Check{unknown}}, running, 0, "WARN"},
 	} {
 		c.member.steps = joining()
 		exit, out, errs := run(t, []string{c.member.start(t)}, "join", "--dry-run", "--seed", c.seed)

@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// joiningAs is joining for a tidald that has non-voters and ends in role. It is ready only in its last step.
+// joiningAs is joining for a member that ends in role. It is ready only in its last step.
 func joiningAs(role string) []api.LocalStatus {
 	steps := joining()
 	for i := range steps {
-		steps[i].Capabilities, steps[i].Ready = []string{"base", "non_voters"}, i == len(steps)-1
+		steps[i].Capabilities, steps[i].Ready = ident.Supported.Names(), i == len(steps)-1
 		if role == api.RoleNonVoter && steps[i].Phase == api.PhaseServing {
 			steps[i].Groups[0].Role = role
 		}
@@ -40,10 +41,9 @@ func TestJoin_NonVoterWaitsUntilItServes(t *testing.T) {
 func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	current, old := []string{"base", "non_voters"}, []string{"base", "search"}
-	seed := func(own, other []string) string {
-		roster := &api.Roster{Members: []api.Member{{Name: "us-east", Capabilities: own}, {Name: "us-west", Capabilities: other}, {Name: "eu-west", Capabilities: old}}}
-		return (&changing{steps: []api.LocalStatus{{Name: "us-east", Capabilities: own, Roster: roster}}}).start(t)
+	current, old := ident.Supported.Names(), []string{"base", "search"}
+	seed := func(capabilities []string) string {
+		return (&changing{steps: []api.LocalStatus{{Name: "us-east", Capabilities: capabilities}}}).start(t)
 	}
 	fresh := joiningAs(api.RoleNonVoter)
 	for name, c := range map[string]struct {
@@ -53,18 +53,15 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 		want    string
 		invited bool
 	}{
-		"an old member":           {joining(), "--non-voter --seed " + seed(current, current), 6, "which does not support non-voters", false},
-		"its dry run":             {joining(), "--non-voter --dry-run --seed " + seed(current, current), 6, "which does not support non-voters", false},
-		"an old seed":             {fresh, "--non-voter --seed " + seed(old, current), 6, "tidald on us-east does not support non-voters", false},
-		"another old member":      {fresh, "--non-voter --seed " + seed(current, old), 6, "tidald on us-west does not support non-voters", false},
-		"a dry run":               {fresh, "--non-voter --dry-run --seed " + seed(current, current), 0, "admit it as a non-voter", false},
+		"an old seed":             {fresh, "--non-voter --seed " + seed(old), 6, "us-east runs a release of tidald older than", false},
+		"a dry run":               {fresh, "--non-voter --dry-run --seed " + seed(current), 0, "admit it as a non-voter", false},
 		"a voter":                 {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
-		"it replaces a voter":     {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
-		"a seed without a scheme": {fresh, "--seed " + strings.TrimPrefix(seed(current, current), "http://"), 0, "serves as a non-voter", true},
+		"it replaces a voter":     {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current), 1, "has joined, but as a voter", true},
+		"a seed without a scheme": {fresh, "--seed " + strings.TrimPrefix(seed(current), "http://"), 0, "serves as a non-voter", true},
 		"a seed without a port":   {fresh, "--seed db1", 64, "tidalctl join --seed https://db1:PORT", false},
 		"a list of seeds":         {fresh, "--seed http://db1:9500,db2:9500", 64, "once per member; expected a URL like https://HOST:PORT", false},
 		"a seed with a typo":      {fresh, "--seed http:/db1:9500", 64, "tidalctl join --seed https://HOST:PORT", false},
-		"shards of a voter":       {fresh, "--hold-shards --seed " + seed(current, current), 64, "--hold-shards needs --non-voter", false},
+		"shards of a voter":       {fresh, "--hold-shards --seed " + seed(current), 64, "--hold-shards needs --non-voter", false},
 	} {
 		member := &changing{steps: c.steps}
 		exit, out, errs := run(t, []string{member.start(t)}, strings.Fields("join --yes "+c.args)...)

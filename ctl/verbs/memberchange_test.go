@@ -22,7 +22,6 @@ type changing struct {
 	invited api.SeedRequest // the last one
 
 	seedChecks []api.Check // the result of a dry run of the seeds
-	noDryRun   bool        // the member is of a version without that dry run
 }
 
 func (c *changing) start(t *testing.T) string {
@@ -80,10 +79,6 @@ func (c *changing) start(t *testing.T) string {
 			Matches: new(3), Corrections: map[string][]string{r.FormValue("q"): {"godfather"}}, Indexing: &api.Indexing{Pending: 7}, Degraded: true, UnavailableShards: []api.UnavailableShard{},
 		})
 	})
-	mux.HandleFunc("GET /cluster/history", func(w http.ResponseWriter, _ *http.Request) {
-		reply(w, http.StatusOK, api.History{Observer: "us-west", Missing: []string{"ap-south"}, Events: []api.Event{
-			{ID: "3-1", Member: "us-east", Kind: "leader_elected", Level: "info", Text: "us-east leads term 7", Fields: json.RawMessage(`{}`)}}})
-	})
 	mux.HandleFunc("GET /cluster/status/local", func(w http.ResponseWriter, _ *http.Request) {
 		s := c.steps[0]
 		if len(c.steps) > 1 && len(c.seeds) > 0 {
@@ -95,10 +90,6 @@ func (c *changing) start(t *testing.T) string {
 		var req api.SeedRequest
 		if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
 			t.Error(err)
-		}
-		if req.DryRun && c.noDryRun {
-			reply(w, http.StatusBadRequest, api.BadField("dry_run", "is not a field"))
-			return
 		}
 		if req.DryRun {
 			reply(w, http.StatusOK, api.Seeded{Name: "eu-west", Checks: &c.seedChecks})
@@ -197,9 +188,6 @@ func TestWhy_SaysWhatIsMeasured(t *testing.T) {
 	}
 	if exit, _, errs := run(t, []string{url}, "why", "nowhere"); exit != 5 || !strings.Contains(errs, "not_found") {
 		t.Errorf("why nowhere: exit %d, %s", exit, errs)
-	}
-	if exit, out, errs := run(t, []string{url}, "history"); exit != 0 || !strings.Contains(out, "us-east leads term 7") || !strings.Contains(errs, "no response from ap-south") {
-		t.Errorf("history: exit %d, %s%s", exit, out, errs)
 	}
 	if exit, out, _ := run(t, []string{url}, "members", "list", "--removed"); exit != 0 || !strings.Contains(out, "ap-south") {
 		t.Errorf("members list --removed: exit %d, %s", exit, out)

@@ -133,9 +133,6 @@ func TestRecover(t *testing.T) {
 	if exit, out, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 0 || !strings.Contains(out, "1.") || !strings.Contains(out, "--rejoin") || !namesShards(out) || len(s.got) != 1 {
 		t.Fatalf("recover apply: exit %d, %d plans sent\n%s%s", exit, len(s.got), out, errs)
 	}
-	if p := s.got[0]; p.ShardsFromLog != nil || p.ShardsToReset != nil {
-		t.Errorf("the survivor received fields that earlier releases refuse: %+v", p)
-	}
 	exit, out, errs = run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west")
 	if exit != 0 || !strings.Contains(out, "already been applied") || strings.Contains(out, "after the recovery") {
 		t.Errorf("recover apply for the second time: exit %d\n%s%s", exit, out, errs)

@@ -44,16 +44,9 @@ func TestRequestsAndLogs(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := newEventCluster(t, "a", "b")
-	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(api.HeaderMember, "old")
-		w.Header().Set("Content-Type", api.ProblemType)
-		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(api.NewProblem(api.CodeNoRoute, "there is no route"))
-	}))
-	t.Cleanup(earlier.Close)
 	down := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	t.Cleanup(down.Close)
-	c.members = append(c.members, &eventMember{name: "old", url: earlier.URL}, &eventMember{name: "down", url: down.URL})
+	c.members = append(c.members, &eventMember{name: "down", url: down.URL})
 
 	for _, tc := range []struct {
 		line, has, lacks string
@@ -65,7 +58,6 @@ func TestRequestsAndLogs(t *testing.T) {
 		{"requests --key ops", "GET /collections", "storefront", 0},
 		{"requests -o json", "GET /collections", "/cluster/status", 0},
 		{"requests --all --key -", "GET /cluster/status", "storefront", 0},
-		{"requests", "old: its requests are missing: it runs an earlier release", "\x1b", 0},
 		{"requests", "down: its requests are missing", "\x1b", 0},
 		{"requests --all", "GET /cluster/status", "\x1b", 0},
 		{"requests --key collector --member a", "collector 900", "storefront", 0},
@@ -73,12 +65,10 @@ func TestRequestsAndLogs(t *testing.T) {
 		{"requests --slow --limit 2", "70ms ok slow-1", "order-17", 0},
 		{"requests order-17", "WARN request failed request_id=order-17", "slow-1", 0},
 		{"requests unknown", "only their latest", "order-17", 5},
-		{"requests --member old", "old: it runs an earlier release", "no_route", 1},
 		{"requests --since 1h", "expected 1s to 5m", "ROUTE", 64},
 		{"logs a", `a INFO \x1b[2J\nforged`, "\x1b", 0},
 		{"logs --level warn", "b WARN request failed", "forged", 0},
 		{"logs a -n 1", "request failed", "forged", 0},
-		{"logs old", "earlier release", "no_route", 1},
 		{"logs dwon", "did you mean: down", "WARN", 5},
 	} {
 		exit, out, errs := run(t, []string{c.members[0].url}, strings.Fields(tc.line)...)

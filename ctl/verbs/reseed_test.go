@@ -215,7 +215,7 @@ func TestVerify_DoesNotShowAnEarlierResultAsItsOwn(t *testing.T) {
 	row := func(name string, index uint64, sum string) api.VerifiedRow {
 		return api.VerifiedRow{Name: name, Role: "voter", Digest: api.Digest{State: "verified", Index: &index, VerifiedIndex: &index, Sum: &sum}}
 	}
-	url := (&mending{verified: api.Verified{Index: 90, Members: []api.VerifiedRow{row("a", 90, "aaaa"), row("b", 70, "bbbb")}}}).start(t)
+	url := (&mending{verified: api.Verified{Index: 90, Members: []api.VerifiedRow{row("a", 90, "aaaa"), row("b", 70, "bbbb").At(90)}}}).start(t)
 	exit, out, _ := run(t, []string{url}, "verify")
 	if said := strings.Join(strings.Fields(out), " "); exit != 3 || !strings.Contains(said, "a voter verified 90 aaaa b voter not checked in this run") || strings.Contains(said, "bbbb") {
 		t.Errorf("exit %d:\n%s", exit, out)

@@ -18,7 +18,7 @@ import (
 // them, by name.
 const releasedOrder = `status doctor members member events collections collection feeds feed fleet fleet-key cluster-events wait promote
 partition heal faults drill drills rolling-restart dry-run operations reseed verify shards upgrade shard-reset
-quarantine backup backup-list backup-verify backup-restore backup-prune cleared member-change join why history reconcile
+quarantine backup backup-list backup-verify backup-restore backup-prune cleared member-change join why reconcile
 operation recover-plan recovered items item deleted-items user deleted-user recommendation search import export transfer
 bench contexts context version explanation explanations schemas error`
 

@@ -39,7 +39,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 			cluster.NewShardsCmd(f), about.NewConfigCmd(f, hosts.NewConfigCmds(f, hosts.RestartMembers)...),
 		),
 		group(ctl.GroupPast,
-			cluster.NewEventsCmd(f), cluster.NewHistoryCmd(f), cluster.NewOpsCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f),
+			cluster.NewEventsCmd(f), cluster.NewOpsCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f),
 			console.NewReportCmd(f),
 		),
 		group(ctl.GroupMembers,

@@ -39,7 +39,7 @@ type BackupReport struct {
 	Directory  string `json:"directory,omitempty"`
 	MountPoint string `json:"mount_point,omitempty"`
 	// Store names the store of the follower that reports, so that each one is watched separately. Retired is set if
-	// that store no longer needs a follower. Members up to 0.7.0 reject both fields.
+	// that store no longer needs a follower.
 	Store   string `json:"store,omitempty"`
 	Retired bool   `json:"retired,omitempty"`
 }

@@ -153,9 +153,9 @@ type CollectionAnswer struct {
 	// PanelEntries and LikeMinUsers are as in Schema; left out: not set.
 	PanelEntries int `json:"panel_entries,omitempty"`
 	LikeMinUsers int `json:"like_min_users,omitempty"`
-	// Analysis is the version of the analysis of texts, from 1. Older members leave it out.
+	// Analysis is the version of the analysis of texts, from 1.
 	Analysis int `json:"analysis,omitempty"`
-	// ID differs between collections that have had the same name. Older members leave it out.
+	// ID differs between collections that have had the same name.
 	ID uint32 `json:"id,omitempty"`
 	// ResetIndex is the log index of the last reset of a shard that may have given up writes to the collection; left out: there was none.
 	ResetIndex uint64 `json:"reset_index,omitempty"`
@@ -178,7 +178,7 @@ type CollectionSize struct {
 	CreatedIndex uint64 `json:"created_index,omitempty"`
 	// Items counts the items in the search index, without those of UnavailableShards.
 	Items uint64 `json:"items"`
-	// Bytes estimates the disk space of one copy of the data and its indexes, without the log. Older members leave it out.
+	// Bytes estimates the disk space of one copy of the data and its indexes, without the log.
 	Bytes *uint64 `json:"bytes,omitempty"`
 	// Indexing is there while some items are not indexed yet. Items lacks the new ones among them.
 	Indexing          *Indexing          `json:"indexing,omitempty"`

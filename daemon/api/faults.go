@@ -60,8 +60,7 @@ type Partitioned struct {
 	Errors []MemberError `json:"errors"`
 	// ExpiresAt is the latest time at which the last fault ends automatically; null: there is none.
 	ExpiresAt *time.Time `json:"expires_at"`
-	// Forecast is absent if the member runs an earlier version.
-	Forecast *Forecast `json:"forecast,omitempty"`
+	Forecast  *Forecast  `json:"forecast,omitempty"`
 }
 
 // The checks of partition.

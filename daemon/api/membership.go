@@ -127,9 +127,9 @@ type MemberChanged struct {
 	// Settled: a majority of the voters has applied it and holds that durably.
 	Settled bool    `json:"settled"`
 	Checks  []Check `json:"checks"`
-	// Removed has each member that a removal takes out, or would in a dry run. It is absent if the leader runs an earlier version.
+	// Removed has each member that a removal takes out, or would in a dry run.
 	Removed []RemovedMember `json:"removed,omitempty"`
-	// Forecast is absent if nothing has to change, or if the leader runs an earlier version.
+	// Forecast is absent if nothing has to change.
 	Forecast *Forecast `json:"forecast,omitempty"`
 }
 
@@ -167,11 +167,6 @@ type Tombstone struct {
 	Acked       bool      `json:"acked"` // the member stored its removal, and no longer takes part
 	// Expired: it was a learner that never connected. It may join again.
 	Expired bool `json:"expired"`
-
-	// Told has the value of Notified in a decoded Tombstone.
-	//
-	// Deprecated: Use Notified.
-	Told bool `json:"-"`
 }
 
 // Questions that Why answers.
@@ -201,7 +196,7 @@ type Why struct {
 	Questions []Question `json:"questions"`
 	// Unknown names the questions that no member could answer, with the reason.
 	Unknown []Reason `json:"unknown,omitempty"`
-	// Forecasted is set if the answers include the forecast, as the dry runs of the commands do. Earlier releases leave it out.
+	// Forecasted is always set. Without it, the members and the tidalctl of 0.8.0 would add the forecast a second time.
 	Forecasted bool `json:"forecasted,omitempty"`
 }
 

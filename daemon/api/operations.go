@@ -74,7 +74,7 @@ type Promoted struct {
 	// Acked are the members that confirmed the new leader within 2 s, Failed the others.
 	Acked  []string `json:"acked"`
 	Failed []string `json:"failed"`
-	// Forecast is absent if nothing has to move or can, if there is no leader, or if the leader runs an earlier version.
+	// Forecast is absent if nothing has to move or can, or if there is no leader.
 	Forecast *Forecast `json:"forecast,omitempty"`
 }
 

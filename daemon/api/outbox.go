@@ -29,7 +29,7 @@ type Outbox struct {
 	Forked []string `json:"forked"`
 	Error  *string  `json:"error"` // why it takes no writes; null: it does
 	// Undelivered is Pending without the operations that the observer has seen in the log. It is lower if another member
-	// has delivered them after a reconcile. Observers of earlier versions leave it out.
+	// has delivered them after a reconcile.
 	Undelivered *int `json:"undelivered,omitempty"`
 	// Chains locates the pending operations, so that another member can tell which of them the log has.
 	Chains []OutboxChain `json:"chains,omitempty"`

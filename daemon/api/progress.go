@@ -53,7 +53,7 @@ type Measurements struct {
 	RoundTripMS float64 `json:"round_trip_ms"`
 	// Unheard lists the ids of the voters whose messages are not arriving.
 	Unheard []string `json:"unheard,omitempty"`
-	// Links describes the link with each other voter, by id. Earlier versions omit it.
+	// Links describes the link with each other voter, by id.
 	Links map[string]LinkMeasurements `json:"links,omitzero"`
 	// Drilled is set while the member is injecting a fault for a drill, and for a few seconds afterwards.
 	Drilled bool `json:"drilled,omitempty"`
@@ -64,9 +64,9 @@ type Measurements struct {
 	// Reseeds is set while the member is waiting for a reseed. If it became the leader, it would immediately
 	// transfer leadership.
 	Reseeds bool `json:"reseeds,omitempty"`
-	// Quarantined is set while the member votes, but may neither serve nor lead. Earlier versions omit it.
+	// Quarantined is set while the member votes, but may neither serve nor lead.
 	Quarantined bool `json:"quarantined,omitempty"`
-	// CatchUp is the member's catch-up progress, if any. Earlier versions omit it.
+	// CatchUp is the member's catch-up progress, if any.
 	CatchUp *CatchUp `json:"catch_up,omitempty"`
 	// Slow is set if the member's last self-assessment found it slow.
 	Slow bool `json:"slow,omitempty"`

@@ -89,7 +89,7 @@ type Reseeded struct {
 	Index  uint64  `json:"index"` // applied when the replica was open again; 0 in a dry run
 	Bytes  int64   `json:"bytes"` // of the artifact
 	TookMS int64   `json:"took_ms"`
-	// Forecast is absent for a shard, if the member reaches no majority, or if it runs an earlier version.
+	// Forecast is absent for a shard, or if the member reaches no majority.
 	Forecast *Forecast `json:"forecast,omitempty"`
 }
 

@@ -44,7 +44,7 @@ type Certificate struct {
 	Fingerprint string    `json:"fingerprint"` // its SHA-256, in hex
 	Subject     string    `json:"subject"`
 	ExpiresAt   time.Time `json:"expires_at"`
-	ValidFrom   time.Time `json:"valid_from,omitzero"` // not reported by earlier releases
+	ValidFrom   time.Time `json:"valid_from,omitzero"`
 }
 
 // APIKey describes an API key without its secret.

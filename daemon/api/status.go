@@ -51,8 +51,7 @@ type Status struct {
 	Tombstones []Tombstone `json:"tombstones"`
 	Regions    []Region    `json:"regions"`
 	// BadLinks are the links between running members that do not work as they should. Blamed is the member that all of them share
-	// or, if that shows nothing, all their ends; links of non-voters count only while those between the voters work. Observers of
-	// earlier versions leave both out.
+	// or, if that shows nothing, all their ends; links of non-voters count only while those between the voters work.
 	BadLinks []BadLink `json:"bad_links,omitempty"`
 	Blamed   []string  `json:"blamed,omitempty"`
 	// Shards are the parts of the sharded collections; absent: there are none.
@@ -62,7 +61,7 @@ type Status struct {
 	// ClockLimitMS is the setting clock.max_drift of the leader, or else of a member that responds. Observers of earlier
 	// versions leave it out.
 	ClockLimitMS int64 `json:"clock_limit_ms,omitempty"`
-	// Outage is the ongoing outage. It is nil if there is none, or if the observer runs an earlier version.
+	// Outage is the ongoing outage. It is nil if there is none.
 	Outage *Outage `json:"outage,omitempty"`
 	// Drains lists the members that an operator is about to stop or is restarting.
 	Drains []Drain `json:"drains,omitempty"`
@@ -177,18 +176,18 @@ type Region struct {
 	LagEvents     *uint64 `json:"lag_events"`
 	Partitioned   bool    `json:"partitioned"`
 	Reachable     bool    `json:"reachable"`
-	// Up is set for a voter that counts in Quorum.Up. Members of earlier versions leave it out.
+	// Up is set for a voter that counts in Quorum.Up.
 	Up    *bool     `json:"up,omitempty"`
 	Error *RowError `json:"error,omitempty"`
 	// Heard is set for a member that does not respond because of its link with the observer, while other members hear it.
 	Heard bool `json:"heard,omitempty"`
-	// Takes says what the member can do, whichever member leads. Observers of earlier versions leave it out.
+	// Takes says what the member can do, whichever member leads.
 	Takes *Takes `json:"takes,omitempty"`
 	// LastSeen is the last contact of any responding member with this one; null: none since they started. For a
 	// member that responds it is now.
 	LastSeen *time.Time `json:"last_seen"`
 	// OneWayMS is how long the voters have been unable to connect to a member that does not respond, although
-	// it has contacted them within the last minute. Observers of earlier versions leave it out.
+	// it has contacted them within the last minute.
 	OneWayMS int64 `json:"one_way_ms,omitempty"`
 
 	GRPCAddr     string  `json:"grpc_addr"`
@@ -293,7 +292,7 @@ type Quarantine struct {
 	// Votes says that it still votes and acknowledges: its log is sound.
 	Votes    bool      `json:"votes"`
 	Evidence *Evidence `json:"evidence"` // of a divergent state; null: of another cause, or before this boot
-	// EndsWith is what ends the quarantine: one of the constants below. Members of earlier versions leave it out.
+	// EndsWith is what ends the quarantine: one of the constants below.
 	EndsWith string `json:"ends_with,omitempty"`
 }
 
@@ -314,7 +313,7 @@ type Disk struct {
 	Full         bool   `json:"full"`          // it takes none now
 	Exhausted    bool   `json:"exhausted"`     // it takes no deletions and no entries of the leader either, and falls behind
 	// NeedBytes is the free space that writes need now: the reserve or, while the disk is full, a quarter more. Deletions need
-	// a quarter of the reserve. Members of earlier versions leave it out.
+	// a quarter of the reserve.
 	NeedBytes uint64 `json:"need_bytes,omitempty"`
 	// Freeing is set while the member gives back the space of deleted items or, as the leader, of deleted collections.
 	Freeing bool `json:"freeing,omitempty"`
@@ -334,7 +333,7 @@ type LocalStatus struct {
 	UptimeMS     int64     `json:"uptime_ms"`
 	GRPCAddr     string    `json:"grpc_addr"`
 	HTTPAddr     string    `json:"http_addr"`
-	// Upgrade is absent while the replica is closed, and on members of 0.2.0 and earlier.
+	// Upgrade is absent while the replica is closed.
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Phase is what the member is doing: waiting (until the cluster is initialized), joining, serving, stopped.
 	Phase string `json:"phase"`
@@ -382,7 +381,7 @@ type LocalStatus struct {
 	Samples *Samples `json:"samples,omitempty"`
 	// Timeouts is set while this member is the leader and most of the writes that reach it time out.
 	Timeouts *Outage `json:"timeouts,omitempty"`
-	// Measurements are absent while the replica is closed, and on members of earlier versions.
+	// Measurements are absent while the replica is closed.
 	Measurements *Measurements `json:"measurements,omitempty"`
 	// Progress is how the member judges itself, by the last reports of the others; absent likewise.
 	Progress *MemberProgress `json:"progress,omitempty"`
@@ -394,9 +393,9 @@ type LocalStatus struct {
 	// OneWayMS holds, by id, how long this member has been unable to connect to each peer that has contacted
 	// it within the last minute.
 	OneWayMS map[string]int64 `json:"one_way_ms,omitempty"`
-	// CatchUp is absent unless the member is catching up after a join, reseed or restart, and on members of earlier versions.
+	// CatchUp is absent unless the member is catching up after a join, reseed or restart.
 	CatchUp *CatchUp `json:"catch_up,omitempty"`
-	// EntriesPerSecond is how fast the log of the leader has grown lately. Members of earlier versions leave it out.
+	// EntriesPerSecond is how fast the log of the leader has grown lately.
 	EntriesPerSecond *float64 `json:"entries_per_second,omitempty"`
 }
 

@@ -13,8 +13,7 @@ const (
 	SuccessionTransfer  = "transfer"  // the previous leader ran a version that gives no reason for a transfer
 )
 
-// DrainOperationPrefix begins the id of a promote operation whose purpose is to drain the leader. A field would be rejected
-// by members of earlier versions.
+// DrainOperationPrefix begins the id of a promote operation whose purpose is to drain the leader.
 const DrainOperationPrefix = "drain-"
 
 // Succession is the reason why a member became the leader, as recorded by the member that decided it. The zero value

@@ -14,7 +14,7 @@ type Upkeep struct {
 	// CertificateExpiresAt is the earliest expiry in the active certificate chain, or nil without TLS.
 	CertificateExpiresAt *time.Time `json:"certificate_expires_at,omitempty"`
 	// CertificateValidFrom is when the earliest-expiring certificate became valid. It is zero if that is a CA
-	// certificate which expires no later than the member's own, and on earlier releases.
+	// certificate which expires no later than the member's own.
 	CertificateValidFrom time.Time `json:"certificate_valid_from,omitzero"`
 	// DiskBytesPerHour is the rate at which free disk space has shrunk, measured over up to six hours. It is
 	// negative if free space has grown, and nil for the first hour after startup.
@@ -32,7 +32,7 @@ type Upkeep struct {
 	// /cluster.
 	Succeeded uint64 `json:"succeeded,omitempty"`
 	// Limits reports the usage of fixed limits, and is up to ten seconds old. It is absent while the member's
-	// replica is closed, and on earlier versions.
+	// replica is closed.
 	Limits []Limit `json:"limits,omitempty"`
 	// HubSource is absent unless the member is configured to copy clusters from MySQL.
 	HubSource *HubSource `json:"hub_source,omitempty"`
@@ -42,12 +42,10 @@ type Upkeep struct {
 	// OverdueErasures lists the reasons why a user who was deleted more than EraseWithinMS ago may still be
 	// stored.
 	OverdueErasures []ErasureHold `json:"overdue_erasures,omitempty"`
-	// Feeds is absent while the member's replica is closed, and on earlier versions.
-	Feeds *FeedSummary `json:"feeds,omitempty"`
-	// ReadMemory is absent on members of earlier versions.
-	ReadMemory *ReadMemory `json:"read_memory,omitempty"`
-	// Backups is absent on members of earlier versions.
-	Backups *BackupRecord `json:"backups,omitempty"`
+	// Feeds is absent while the member's replica is closed.
+	Feeds      *FeedSummary  `json:"feeds,omitempty"`
+	ReadMemory *ReadMemory   `json:"read_memory,omitempty"`
+	Backups    *BackupRecord `json:"backups,omitempty"`
 }
 
 // ReadMemory reports whether a member's read caches have enough memory.

@@ -42,7 +42,7 @@ func (in installation) releasedAPIs(t *testing.T) {
 		})
 
 		t.Run(language.name+"/DetectsBreaks", func(t *testing.T) {
-			edited := editedPackage(t, packageOf(t, compat.Release060), language.edits)
+			edited := editedPackage(t, packageOf(t, compat.Latest), language.edits)
 			breaks := language.check(t, edited)
 			for _, edit := range language.edits {
 				if message, isReported := breaks[edit.name]; isReported != edit.breaks {
@@ -129,7 +129,7 @@ func (in installation) typeCheck(t *testing.T, command ...string) apiBreaks {
 }
 
 // apiEdit changes a copy of a release, so that this tree appears to have made the opposite change: a name that the edit adds has
-// been removed. Unlike this tree's source, a release's source stays the same, so the edits keep applying.
+// been removed. The edits apply to the last release, so they need attention only when that changes.
 type apiEdit struct {
 	name           string // the affected part of the API
 	breaks         bool

@@ -83,7 +83,6 @@ func (s *session) operate() {
 	s.run("members list")
 	s.run("members show b")
 	s.run("why c")
-	s.run("history")
 	s.run("requests --all", "GET /cluster/status")
 	s.run("logs c --limit 10000", "listening")
 	s.run("shards")

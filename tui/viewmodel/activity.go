@@ -25,7 +25,7 @@ func (b *builder) activity(r *api.Region, t *track) string {
 
 	switch t.now {
 	case doctor.Behind, doctor.NotReady:
-		return cmp.Or(catchUpRow(doctor.CatchUpOf(*r)), conditionWords[t.now].row)
+		return cmp.Or(catchUpRow(r.CatchUp), conditionWords[t.now].row)
 	case doctor.Quarantined:
 		return "quarantined: " + plainCode(r.Quarantine.Cause)
 	case doctor.Down, doctor.LearnerDown:
@@ -117,7 +117,7 @@ func (b *builder) absence(r *api.Region, t *track) string {
 func promotion(r *api.Region) string {
 	p := r.PromotionPending
 	needsHelp := p != nil && p.Reason != api.PendingNoContact && !doctor.PromotionProgresses(p.Reason)
-	own := catchUpRow(doctor.CatchUpOf(*r))
+	own := catchUpRow(r.CatchUp)
 	switch {
 	case own != "" && !needsHelp:
 		return own

@@ -79,7 +79,7 @@ func CatchUpText(c *api.CatchUp) string {
 
 // catchUpNote returns r's CatchUpText, prefixed with the phase, or "" if r is not catching up.
 func catchUpNote(r api.Region) string {
-	c := doctor.CatchUpOf(r)
+	c := r.CatchUp
 	switch {
 	case catchUpRow(c) == "":
 		return ""
@@ -94,7 +94,7 @@ func onlyCatchesUp(r api.Region) bool {
 	p := r.PromotionPending
 	awaitsItself := p == nil || p.Reason == api.PendingNoContact || p.Reason == api.PendingInstalling || p.Reason == api.PendingBehind
 	troubled := r.Reseed != nil || len(r.Faults) > 0 || r.HasFullDisk() || doctor.Crashes(r)
-	return doctor.CatchUpOf(r).Advances() && awaitsItself && !troubled
+	return r.CatchUp.Advances() && awaitsItself && !troubled
 }
 
 // percent returns how much of its phase a catch-up has done. It is 100 only at the end.

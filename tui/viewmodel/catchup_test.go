@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -16,25 +15,16 @@ func TestBuild_GoesByTheProgressOfAJoin(t *testing.T) {
 			r.CatchUp = &api.CatchUp{Cause: api.CatchUpJoin, Phase: phase, Condition: condition, Done: 42, Total: 100, ETAMS: new(int64(200_000))}
 		}
 	}
-	earlier := func(capabilities ident.Capabilities, unchangedMS int64) func(*api.Region) {
-		return func(r *api.Region) {
-			r.Capabilities = capabilities.Names()
-			r.UnchangedMS = unchangedMS
-		}
-	}
 
 	for name, c := range map[string]struct {
 		change     func(*api.Region)
 		level, now string
 	}{
-		"a snapshot":                   {reports(api.CatchUpSnapshot, api.CatchUpAdvancing), "JOINING", "snapshot 42%, 3m left"},
-		"an install":                   {reports(api.CatchUpInstall, api.CatchUpAdvancing), "JOINING", "installing a snapshot"},
-		"the log":                      {reports(api.CatchUpLog, api.CatchUpAdvancing), "JOINING", "log 42%, 3m left"},
-		"a stall":                      {reports(api.CatchUpSnapshot, api.CatchUpStalled), "DEGRADED", "snapshot stalled at 42%"},
-		"too many writes":              {reports(api.CatchUpLog, api.CatchUpFallingBehind), "DEGRADED", "falling further behind"},
-		"an earlier version":           {earlier(ident.Supported, 900), "JOINING", "snapshot 60%, 40s left"},
-		"a stall of that":              {earlier(ident.Supported, 20_000), "DEGRADED", "snapshot 60%, 40s left"},
-		"a version without such times": {earlier(0, 0), "DEGRADED", "snapshot 60%, 40s left"},
+		"a snapshot":      {reports(api.CatchUpSnapshot, api.CatchUpAdvancing), "JOINING", "snapshot 42%, 3m left"},
+		"an install":      {reports(api.CatchUpInstall, api.CatchUpAdvancing), "JOINING", "installing a snapshot"},
+		"the log":         {reports(api.CatchUpLog, api.CatchUpAdvancing), "JOINING", "log 42%, 3m left"},
+		"a stall":         {reports(api.CatchUpSnapshot, api.CatchUpStalled), "DEGRADED", "snapshot stalled at 42%"},
+		"too many writes": {reports(api.CatchUpLog, api.CatchUpFallingBehind), "DEGRADED", "falling further behind"},
 	} {
 		s := scenes.Status(scenes.Members(4), 0)
 		scenes.Join(&s, "eu-west", 60)

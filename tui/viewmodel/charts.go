@@ -46,7 +46,7 @@ type WorstLag struct {
 type Latency struct{ P50, P99 Chart }
 
 // charts builds the charts from the members' vitals. The write rate and lag can also be derived from status
-// samples, which are all that earlier tidald versions and their recordings provide.
+// samples, which fill in where the vitals are missing.
 func (b *builder) charts() {
 	o := &b.out
 	o.Writes = b.rate(splice(b.vitals.readings("", writesOf), b.writes))

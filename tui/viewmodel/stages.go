@@ -47,8 +47,8 @@ func lateStage(st *api.Status, path doctor.WritePath) string {
 	return ""
 }
 
-// atStage describes the stage at which r is slow or stuck. Earlier versions can only report being stuck at
-// sync.
+// atStage describes the stage at which r is slow or stuck. Without a progress report, the only known cause is a
+// hanging disk.
 func atStage(r *api.Region) string {
 	if r.Progress == nil {
 		return "stuck at " + api.StageSync

@@ -34,7 +34,7 @@ func WithoutOwn(members []Member) []Member {
 
 // isOwn reports whether k is monitoring, administrative or drill traffic.
 func isOwn(k api.RequestKind) bool {
-	// These are also recognized on members of earlier releases, which do not set Tool.
+	// These do not depend on the client, which may be a monitoring system.
 	if strings.HasPrefix(k.Route, "GET /cluster/") || strings.HasPrefix(k.Collection, api.DrillPrefix) {
 		return true
 	}

@@ -42,8 +42,7 @@ func cutOff(s *situation) *found {
 		f.command = "tidalctl doctor"
 	}
 
-	// Suggest a manual transfer, because automatic ones back off, and earlier versions do not make them at
-	// all.
+	// Suggest a manual transfer, because automatic ones back off.
 	if relief := forecast.PictureOf(s.Status).Relief(); f != nil && relief != "" {
 		f.lead = "Meanwhile:"
 		f.command = "tidalctl promote " + words.Quote(relief)

@@ -40,7 +40,7 @@ func (s *situation) stalled(wait Advice) *found {
 	return &found{members: []string{s.suspect()}, value: words.Age(slices.Min(times))}
 }
 
-// unchanged returns for how long a member has shown no progress. It is 0 for a member of an earlier version.
+// unchanged returns for how long a member has shown no progress.
 func (s *situation) unchanged(r api.Region) time.Duration {
 	// A catch-up has the better measure: it counts a few large entries as progress, and does not count a
 	// snapshot that keeps starting over.

@@ -251,7 +251,7 @@ func TestNext_AWaitEnds(t *testing.T) {
 	}{
 		"not ready, within the bound": {reason(api.ReasonNotReady, "c"), 5 * time.Minute, "catching_up [c]"},
 		"not ready, after the bound":  {reason(api.ReasonNotReady, "c"), 6 * time.Minute, "overdue [c]"},
-		"an earlier version":          {reason(api.ReasonNotReady, "c"), 0, "catching_up [c]"},
+		"not ready just now":          {reason(api.ReasonNotReady, "c"), 0, "catching_up [c]"},
 		"behind, and applying":        {reason(api.ReasonBehind, "c"), time.Hour, "catching_up [c]"},
 		"a snapshot is needed now":    {snapshot(time.Second), time.Hour, "catching_up [c]"},
 		"a snapshot does not arrive":  {snapshot(time.Hour), time.Hour, "overdue [c]"},

@@ -152,11 +152,6 @@ func repairs() []Remedy {
 			find: failedDisks(endsWith(api.EndsWithReopen)),
 		},
 		{
-			Code: "disk_failed_restart", Kind: Outside, Symptom: "A member is quarantined after a disk error and cannot reopen the disk without a restart.",
-			Action: "Repair the disk on {members} and restart tidald there", Lead: "To see the error:", Command: showEvidence,
-			find: failedDisks(needsRestart),
-		},
-		{
 			Code: "restarts_often", Kind: Outside, Symptom: "A member is running now, but has crashed repeatedly.", Example: "NUMBER",
 			Action: "{member} has crashed {value} times. Look for the cause in its log", Lead: "When:", Command: "tidalctl events",
 			find: crashLoop,

@@ -28,7 +28,6 @@ func TestNext_WithoutALeader(t *testing.T) {
 		"one fails, one is lost":   {[]func(*api.Region){failed, corrupt}, "Repair the disk on b;", show},
 		"one is down, one is lost": {[]func(*api.Region){down("refused"), corrupt}, "Start tidald on b.", wait},
 		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "manual recovery is needed", recover},
-		"an earlier version":       {[]func(*api.Region){closed("log_write", ""), corrupt}, "restart tidald", show},
 		"another peer key":         {[]func(*api.Region){down("unauthenticated"), down("unauthenticated")}, "peer key", "tidalctl why b"},
 	} {
 		s := scenes.Status([]string{"a", "b", "c"}, 0)

@@ -170,12 +170,7 @@ func lost(s *situation, r api.Region) bool {
 
 // reopens reports whether a quarantine ends once the disk works.
 func reopens(s *situation, r api.Region) bool {
-	return endsWith(api.EndsWithReopen)(s, r) || needsRestart(s, r)
-}
-
-// needsRestart reports whether the log has failed on a member of an earlier version, which verifies it only when it starts.
-func needsRestart(s *situation, r api.Region) bool {
-	return endsWith("")(s, r) && r.Quarantine.Cause == "log_write"
+	return endsWith(api.EndsWithReopen)(s, r)
 }
 
 func full(s *situation, r api.Region) bool {

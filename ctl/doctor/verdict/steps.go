@@ -47,7 +47,7 @@ const (
 func partOf(code string) part {
 	switch code {
 	case "majority_down", "down", "no_response", "shard_down", "restarting", "restarts_often",
-		"old_version", "no_room", "disk_hangs", "disk_failed", "disk_failed_restart", "slow_member":
+		"old_version", "no_room", "disk_hangs", "disk_failed", "slow_member":
 		return process
 	case "tls_differs", "wrong_key", "learner_links", "cut_off", "slow_link", "keeps_failing":
 		return network
@@ -154,13 +154,9 @@ func (s *situation) isCovered(c candidate, earlier []candidate) bool {
 	})
 }
 
-// isInDrill reports whether a drill cuts or delays a link of member. Earlier versions only report the faults, not the links.
+// isInDrill reports whether a drill cuts or delays a link of member.
 func (s *situation) isInDrill(member string) bool {
-	links := slices.Clone(s.links())
-	for _, r := range s.Regions {
-		links = append(links, forecast.DrillLinks(r.Name, r.Faults)...)
-	}
-	return slices.ContainsFunc(links.Of(member), func(l api.BadLink) bool { return l.Drill })
+	return slices.ContainsFunc(s.links().Of(member), func(l api.BadLink) bool { return l.Drill })
 }
 
 // repairOf returns the effect of following c.

@@ -295,7 +295,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	if err := r.prepare(ctx, argument); err != nil {
 		return r.unchanged(err)
 	}
-	summary := ctl.Lines(fmt.Sprintf("%q will be restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), r.deletedUsersNote(true))
+	summary := ctl.Lines(fmt.Sprintf("%q will be restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), r.deletedUsersNote())
 	if err := r.f.Confirm(ctx, r.Yes, "Restore?", summary); err != nil {
 		return r.unchanged(err)
 	}

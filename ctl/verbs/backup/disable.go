@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"os"
 	"strings"
 	"time"
@@ -131,10 +130,7 @@ func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJ
 	}
 
 	err = c.ReportBackup(ctx, api.BackupReport{EveryMS: new(int64(0)), Following: new(false)})
-	switch {
-	case err == nil, errors.Is(err, client.ErrNoBackupRecord):
-		return jobs, nil
-	case len(units) > 0:
+	if err != nil && len(units) > 0 {
 		return jobs, kit.Halfway("the members still expect backups", err, "this host's units are disabled; it is safe to run the command again")
 	}
 	return jobs, err

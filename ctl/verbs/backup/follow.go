@@ -231,7 +231,7 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 		return backup.Backup{}, err
 	}
 	if s.History == "" {
-		return backup.Backup{}, errors.New(s.Member + " is too old to make a base backup for point-in-time recovery; finish the upgrade")
+		return backup.Backup{}, &client.ReleaseError{Member: s.Member}
 	}
 	if err := c.o.claim(ctx, c.store, s.Snapshot, c.saver); err != nil {
 		return backup.Backup{}, err
@@ -255,7 +255,7 @@ func (c *followedCluster) translate(err error) error {
 		return &follow.FatalError{Err: err}
 	case errors.Is(err, client.ErrLogGone):
 		return follow.ErrGap
-	case errors.Is(err, client.ErrLogUnsupported), client.HasCode(err, api.CodeUnauthorized, api.CodeNotAllowed):
+	case client.HasCode(err, api.CodeUnauthorized, api.CodeNotAllowed):
 		return &follow.FatalError{Err: err}
 	}
 	return err

@@ -38,7 +38,7 @@ func (o *backupOptions) report(ctx context.Context, c *client.Client, r api.Back
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportWithin)
 	defer cancel()
 
-	if err := c.ReportBackup(ctx, r); err != nil && !errors.Is(err, client.ErrNoBackupRecord) {
+	if err := c.ReportBackup(ctx, r); err != nil {
 		o.note("warning: no member has recorded this, so doctor may report that backups have stopped: " + err.Error())
 	}
 }
@@ -140,7 +140,7 @@ func (r *followerReports) run(ctx context.Context) {
 		cancel()
 
 		// After a failure, the next segment triggers a retry.
-		if err == nil || errors.Is(err, client.ErrNoBackupRecord) {
+		if err == nil {
 			r.mu.Lock()
 			r.sent = time.Now()
 			r.mu.Unlock()

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -83,7 +82,7 @@ func retireFormerStore(ctx context.Context, f *kit.Factory, c *client.Client, st
 	}
 
 	err := c.ReportBackup(ctx, api.BackupReport{Store: store, Retired: true})
-	if err != nil && !errors.Is(err, client.ErrNoBackupRecord) {
+	if err != nil {
 		f.Note("warning: the members still expect a follower for " + store + "; run: tidalctl backup disable --store " + words.Quote(store))
 	}
 }

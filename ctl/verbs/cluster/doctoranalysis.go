@@ -32,10 +32,7 @@ type analysisAdvice struct {
 // adviseOnAnalyses samples the collections that use an older analyzer version, provided that the cluster
 // supports the latest one. It skips any that it cannot read in time or with the caller's API key.
 func adviseOnAnalyses(ctx context.Context, f *kit.Factory, c *client.Client, s *api.Status) (all []analysisAdvice) {
-	isUnfit := func(r api.Region) bool {
-		return r.Role != api.RoleRemoved && r.Reachable && !slices.Contains(r.Capabilities, ident.CapProse.String())
-	}
-	if s.Leader == nil || slices.ContainsFunc(s.Regions, isUnfit) {
+	if s.Leader == nil {
 		return nil
 	}
 

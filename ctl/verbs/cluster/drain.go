@@ -238,7 +238,7 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	req := api.PromoteRequest{Region: to, OperationID: api.DrainOperationPrefix + client.NewOperationID(), TimeoutMS: api.DefaultPromoteTimeoutMS}
 
 	// The leader's link check assumes that it will keep running, and may reject a successor with worse
-	// connectivity. Override the check only when it would fail, since earlier versions do not have it.
+	// connectivity. Override the check only when it would fail.
 	if !forecast.Of(look.picture, forecast.Change{Leader: to}).LinksCheck().OK && len(look.status.BadLinks) > 0 {
 		req.OverrideLinks = true
 	}

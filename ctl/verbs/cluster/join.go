@@ -74,10 +74,9 @@ If a firewall keeps the member from reaching some voters, and that would lower t
 tolerance, it remains a learner until those links work. The command names them, and waits.
 
 With --non-voter, the member becomes a read replica: it serves reads and forwards writes, but
-never votes. The command returns as soon as the member is ready. Both the new member and all
-existing ones must run a version that supports non-voters. If you omit --hold-shards, the
-member holds shards only if it was started with that flag. --hold-shards is rejected if it is
-too late for it to take effect.
+never votes. The command returns as soon as the member is ready. If you omit --hold-shards,
+the member holds shards only if it was started with that flag. --hold-shards is rejected if it
+is too late for it to take effect.
 
 It is always safe to run the command again. Ctrl-C only stops the progress display, and the
 member keeps joining. There is no time limit unless you pass --timeout, but the command exits
@@ -258,7 +257,10 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 		return err
 	}
 	there, _, err := c.LocalStatus(ctx)
+	_, isOutdated := errors.AsType[*client.ReleaseError](err)
 	switch {
+	case isOutdated:
+		return err
 	case err != nil && joins:
 		return nil
 	case err != nil:
@@ -268,8 +270,6 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 			"tidalctl join --seed URL  # another member's URL", "tidalctl --endpoint "+words.OtherEndpoint(seed)+" join --seed "+seed+"  # to join a different member")
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
 		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
-	case o.NonVoter && joins:
-		return admitsNonVoters(there, here.Name)
 	}
 	return nil
 }
@@ -476,8 +476,8 @@ func notReady(s api.LocalStatus) string {
 	return s.Phase
 }
 
-// installText formats the snapshot progress reported by members that run an earlier version, in steps of 10%
-// and with an ETA.
+// installText formats the progress of a snapshot whose catch-up has no total yet, in steps of 10% and with
+// an ETA.
 func installText(i api.Install) string {
 	if i.Total == 0 {
 		return "requested"

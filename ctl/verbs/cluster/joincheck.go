@@ -103,15 +103,12 @@ func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name 
 	req := o.request()
 	req.DryRun = true
 	seeded, _, err := member.Invite(ctx, req)
-	refused, isProblem := errors.AsType[*client.ProblemError](err)
+	if err != nil {
+		return nil, err
+	}
 
 	var checks []api.Check
-	switch {
-	case isProblem && refused.Problem.Field == "dry_run":
-		checks = o.askSeeds(ctx, name)
-	case err != nil:
-		return nil, err
-	case seeded.Checks != nil:
+	if seeded.Checks != nil {
 		checks = *seeded.Checks
 	}
 
@@ -127,30 +124,6 @@ func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name 
 		}
 	}
 	return checks, nil
-}
-
-// askSeeds checks the seeds directly, as a fallback for members that are too old to support a join dry run.
-func (o *joinOptions) askSeeds(ctx context.Context, name string) (checks []api.Check) {
-	for _, seed := range o.Seeds {
-		var there api.LocalStatus
-		c, err := o.f.At(seed, client.EndpointTimeout)
-		if err == nil {
-			there, _, err = c.LocalStatus(ctx)
-		}
-
-		check := api.Check{Code: api.CheckSeed}
-		switch {
-		case err != nil:
-			check.Detail = fmt.Sprintf("%s: %v", seed, err)
-		case there.ClusterID == "":
-			check.Detail = fmt.Sprintf("%s: %s does not belong to a cluster", seed, there.Name)
-		default:
-			check.Code = api.CheckUnknown
-			check.Detail = fmt.Sprintf("%s responds, but the version of tidald on %s does not support join dry runs", seed, name)
-		}
-		checks = append(checks, check)
-	}
-	return checks
 }
 
 // refuseHopeless returns an error if the join cannot succeed without the operator's help. The member retries

@@ -2,55 +2,21 @@ package cluster
 
 import (
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// capabilityNonVoters is advertised by versions of tidald that support non-voters.
-const capabilityNonVoters = "non_voters"
-
 const usageHoldShards = "let the non-voter hold shard replicas, as a voter does"
 
-// canBeNonVoter returns an error if the member is too old to be a non-voter, or has already joined in another
-// role. It must be called before the member receives a seed.
+// canBeNonVoter returns an error if the member has already joined in another role. It must be called before the member
+// receives a seed.
 func canBeNonVoter(s api.LocalStatus) error {
-	if !slices.Contains(s.Capabilities, capabilityNonVoters) {
-		return tooOldForNonVoters(s.Name + " runs tidald " + words.Or(s.Version) + ", which does not support non-voters; upgrade it first")
-	}
 	if role := joinStep(s).Role; !joins(s) && role != api.RoleNonVoter {
 		return &ctl.RefusedError{Code: "other_role", Detail: s.Name + " has already joined as a " + words.Or(role), Try: []string{"tidalctl members demote " + words.Quote(s.Name)}}
 	}
 	return nil
-}
-
-// admitsNonVoters returns an error if any member of seed's cluster does not support non-voters. The leader
-// would reject the join too, but the joining member would then retry forever. A previous member with the
-// joining member's name is ignored.
-func admitsNonVoters(seed api.LocalStatus, joining string) error {
-	var old []string
-	if !slices.Contains(seed.Capabilities, capabilityNonVoters) {
-		old = append(old, seed.Name)
-	}
-	if seed.Roster != nil {
-		for _, m := range seed.Roster.Members {
-			// A member that has only the base capability may not have reported yet, so the leader decides.
-			if m.Name != seed.Name && m.Name != joining && len(m.Capabilities) > 1 && !slices.Contains(m.Capabilities, capabilityNonVoters) {
-				old = append(old, m.Name)
-			}
-		}
-	}
-	if len(old) == 0 {
-		return nil
-	}
-	return tooOldForNonVoters("the version of tidald on " + strings.Join(old, ", ") + " does not support non-voters; upgrade every member first")
-}
-
-func tooOldForNonVoters(detail string) error {
-	return &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: detail, Try: []string{"tidalctl version"}}
 }
 
 // joinedAsVoter returns the error for a member that became a voter despite --non-voter.

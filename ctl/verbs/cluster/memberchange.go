@@ -163,9 +163,6 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 						if lost := copiesAfter(s, v.name, name, holdShards); lost != "" {
 							lines = append(lines, "Warning: "+lost+".")
 						}
-						if unchecked := uncheckedQueue(s, v.name, name); unchecked != "" {
-							lines = append(lines, "Warning: "+unchecked+".")
-						}
 						if advice := clusterIDAdvice(s, v.name, name); advice != "" {
 							lines = append(lines, "Warning: "+advice+".")
 						}
@@ -343,9 +340,6 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 	lost := copiesAfter(s, c.Verb, c.Name, holdShards)
 	if c.DryRun && lost != "" {
 		c.Checks = append(slices.Clip(c.Checks), api.Check{Code: "shard_copies", OK: true, Warning: true, Detail: lost})
-	}
-	if unchecked := uncheckedQueue(s, c.Verb, c.Name); c.DryRun && unchecked != "" {
-		c.Checks = append(slices.Clip(c.Checks), api.Check{Code: api.CheckLastCopy, OK: true, Warning: true, Detail: unchecked})
 	}
 	after := votersAfter(s, c.Verb, c.Name)
 	subject := c.Name

@@ -7,8 +7,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // unreportedOutbox returns the outbox of a member that the cluster cannot reach but tidalctl can, if it has queued writes.
@@ -19,10 +17,8 @@ func unreportedOutbox(ctx context.Context, c *client.Client, name string) *api.O
 		return nil
 	}
 
-	// A leader of an earlier release would reject the field.
-	isUnderstood := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && checksQueues(r) })
 	i := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == name })
-	if !isUnderstood || i < 0 {
+	if i < 0 {
 		return nil
 	}
 
@@ -52,29 +48,4 @@ func askOutbox(ctx context.Context, c *client.Client, member api.Region) *api.Ou
 		}
 	}
 	return nil
-}
-
-// checksQueues reports whether a member, as the leader, checks for queued writes before it gives up another member.
-func checksQueues(r api.Region) bool {
-	return slices.Contains(r.Capabilities, ident.CapDrains.String())
-}
-
-// uncheckedQueue returns a warning if the leader's release would give up the named member without looking at its queued
-// writes, and otherwise "". s may be nil.
-func uncheckedQueue(s *api.Status, verb, name string) string {
-	if s == nil || verb != "remove" && verb != "replace" {
-		return ""
-	}
-	isOldLeader := func(r api.Region) bool { return r.IsLeader && len(r.Capabilities) > 0 && !checksQueues(r) }
-	if !slices.ContainsFunc(s.Regions, isOldLeader) {
-		return ""
-	}
-
-	warning := "the leader runs an earlier release, which neither checks nor saves queued ack=local writes"
-	for _, r := range s.Regions {
-		if r.Name == name && r.Outbox != nil && r.Outbox.Waiting() > 0 {
-			return warning + "; " + name + " has " + words.Plural(r.Outbox.Waiting(), "write") + " waiting, so first run: tidalctl reconcile " + words.Quote(name)
-		}
-	}
-	return warning + "; keep the data directory of " + name + " if clients sent it any"
 }

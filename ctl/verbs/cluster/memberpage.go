@@ -88,10 +88,6 @@ func (p memberPage) view(wide bool) output.View {
 // answers returns a line for each thing that the member can do, and a table of checks for each that it cannot do.
 func (p memberPage) answers(wide bool) (notes []string, sections []output.Section) {
 	w := *p.why
-	if p.status != nil {
-		w = forecast.Upgrade(w, *p.status)
-	}
-
 	who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
 	if w.Error != nil {
 		who += ", does not respond: " + w.Error.Detail

@@ -177,7 +177,7 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 }
 
 // stopsWrites reports whether p forecasts that no member accepts writes after the transfer. The checks can
-// still pass if writes have already stopped, or if the leader runs an earlier version.
+// still pass if writes have already stopped.
 func stopsWrites(p api.Promoted) bool { return p.Forecast != nil && len(p.Forecast.After.Writers) == 0 }
 
 func promotedNote(p api.Promoted) string {

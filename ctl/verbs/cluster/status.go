@@ -73,6 +73,10 @@ The exit code is 0 whenever the cluster responds. With --exit-code, it reflects 
 			if err != nil {
 				return err
 			}
+			if outdated := client.CheckStatus(s); outdated != nil {
+				f.Caution(ctl.CodeReleaseUnsupported, outdated.Error()+"; this status may be inaccurate")
+			}
+
 			j := f.Judge(s, store.Within(stores.Grace, s.ClusterID))
 			d := statusDocument(j)
 			if exitCode {

@@ -38,7 +38,7 @@ Exit 0: the member is not drained.`,
 					Question:    "End the drain of " + name + "?",
 					Summary:     func(_ context.Context, s *api.Status) []string { return drainsOf(name, s) },
 					NeedsLeader: true,
-					Do:          kit.Sending(undrainOn(c), api.UndrainRequest{Name: name, DryRun: o.DryRun}),
+					Do:          kit.Sending(c.Undrain, api.UndrainRequest{Name: name, DryRun: o.DryRun}),
 					Unknown: func(lost *client.LostError, _ error) error {
 						return ctl.Doubtful(doubt, lost, "tidalctl status")
 					},
@@ -52,17 +52,6 @@ Exit 0: the member is not drained.`,
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, kit.UsageDryRun)
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, kit.UsageYes)
 	return cmd
-}
-
-// undrainOn is like c.Undrain, but also succeeds in a cluster that is too old to have recorded a drain.
-func undrainOn(c *client.Client) func(context.Context, api.UndrainRequest) (api.Drained, client.Source, error) {
-	return func(ctx context.Context, req api.UndrainRequest) (api.Drained, client.Source, error) {
-		ended, source, err := c.Undrain(ctx, req)
-		if client.HasCode(err, api.CodeNoRoute) {
-			return api.Drained{Name: req.Name}, source, nil
-		}
-		return ended, source, err
-	}
 }
 
 // drainsOf describes the drains of the named member. s may be nil.

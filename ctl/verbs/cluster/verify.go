@@ -89,8 +89,7 @@ type verifyAnswer struct {
 
 func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.Document {
 	a := verifyAnswer{Verified: v, NotChecked: []string{}, Observed: kit.SeenBy(source, s)}
-	for i, m := range v.Members {
-		v.Members[i] = m.At(v.Index) // A leader of an earlier version has not done this.
+	for _, m := range v.Members {
 		if !wasChecked(m, v.Index) {
 			a.NotChecked = append(a.NotChecked, m.Name)
 		}

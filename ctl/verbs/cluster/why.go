@@ -16,7 +16,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -80,10 +79,6 @@ type whyAnswer struct {
 }
 
 func whyDocument(w api.Why, page memberPage) output.Document {
-	if page.status != nil {
-		w = forecast.Upgrade(w, *page.status)
-	}
-
 	page.name = w.Member
 	page.why = &w
 	page.leader, page.term = w.Leader, w.Term

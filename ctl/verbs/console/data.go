@@ -94,9 +94,7 @@ func fetchItem(ctx context.Context, c *client.Client, collection, id string, rep
 func fetchCollections(ctx context.Context, c *client.Client, selected string) (data.Report, error) {
 	all, _, err := c.Collections(ctx)
 	report := data.Report{Collections: all.Collections}
-	if client.HasCode(err, api.CodeNoRoute) {
-		report.Collections, report.Uncounted = []api.CollectionSize{{Name: api.DefaultCollection}}, true
-	} else if err != nil || len(all.Collections) == 0 {
+	if err != nil || len(all.Collections) == 0 {
 		return report, err
 	}
 	name := report.Collections[max(0, slices.IndexFunc(report.Collections, func(x api.CollectionSize) bool { return x.Name == selected }))].Name

@@ -19,8 +19,6 @@ func TestDataPoller(t *testing.T) {
 			return []any{api.ItemAnswer{ID: "a/b", Attrs: json.RawMessage(`{"title":"Amélie"}`)}}
 		case "/items/%2E%2E":
 			return []any{api.ItemAnswer{ID: ".."}}
-		case "/collections/default":
-			return []any{api.CollectionAnswer{Name: api.DefaultCollection}}
 		}
 		w.Header().Set("Content-Type", api.ProblemType)
 		w.WriteHeader(http.StatusNotFound)
@@ -31,8 +29,5 @@ func TestDataPoller(t *testing.T) {
 	if err != nil || len(report.List.Items) != 1 || report.List.Items[0].Reason != "Amélie, gone" || report.Item == nil || report.Item.ID != ".." {
 		t.Errorf("the feed is %+v, error %v; want the item \"..\" because of a title and an id", report, err)
 	}
-	report, err = p.fetch(t.Context(), c, data.Query{})
-	if err != nil || !report.Uncounted || report.Schema == nil {
-		t.Errorf("a member without GET /collections gives %+v, error %v; want the default collection without a size", report, err)
-	}
+
 }

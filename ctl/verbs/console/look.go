@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
@@ -50,7 +49,7 @@ const (
 	// vitalsOverlap is how many seconds are requested again, because a member may not have reported them in time.
 	vitalsOverlap = 3
 
-	// vitalsPause is the pause after a member has refused the request for vitals, as earlier versions do.
+	// vitalsPause is the pause after a member has refused the request for vitals.
 	vitalsPause = 10 * time.Second
 )
 
@@ -77,9 +76,6 @@ func (l *looker) Look(ctx context.Context) (viewmodel.Sample, error) {
 	if err == nil {
 		sample.Status, sample.Endpoint = &status, source.Endpoint
 		l.follow(status.Regions)
-		if sample.Why != nil {
-			sample.Why = new(forecast.Upgrade(*sample.Why, status))
-		}
 	} else {
 		sample.Failures = failures(err)
 	}

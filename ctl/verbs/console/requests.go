@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -78,10 +77,7 @@ func withReason(m client.MemberRequests) string {
 		reason = tried[0].Code
 	}
 
-	switch {
-	case errors.Is(m.Err, client.ErrNotKept):
-		reason = "an earlier release"
-	case reason == string(reach.Refused): // The code alone could be taken for a refused key.
+	if reason == string(reach.Refused) { // The code alone could be taken for a refused key.
 		reason = "not listening"
 	}
 	return m.Member + " (" + reason + ")"

@@ -153,9 +153,6 @@ func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error
 			s.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight}
 		}
 	}
-	if d, err := api.ParseDuration(s.HalfLife); err == nil {
-		s.HalfLife = d.String() // Older members cannot parse durations in days.
-	}
 	return s, nil
 }
 

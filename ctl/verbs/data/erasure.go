@@ -61,7 +61,7 @@ func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 			continue
 		case m.Upkeep == nil || m.Upkeep.EraseWithinMS == 0:
 			limited = false
-			e.hold("member", m.Name, "its log has no time limit: replication.erase_within is 0s, or its version lacks the setting")
+			e.hold("member", m.Name, "its log has no time limit: replication.erase_within is 0s")
 		default:
 			longest = max(longest, m.Upkeep.EraseWithinMS)
 		}

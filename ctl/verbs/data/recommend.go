@@ -120,8 +120,8 @@ func (s itemScope) namedItems(ctx context.Context, values []string) (ids []strin
 	return ids, nil
 }
 
-// likeParam encodes ids as a GET /feed parameter. It prefers "like", which every release supports, and uses
-// "like_ids" only if an id contains a comma.
+// likeParam encodes ids as a GET /feed parameter. It prefers "like", and uses "like_ids" only
+// if an id contains a comma.
 func likeParam(ids []string) (name, value string) {
 	if !slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(id, ",") }) {
 		return "like", strings.Join(ids, ",")
@@ -142,7 +142,7 @@ func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string 
 	}
 	h, err := s.After(r.AppliedIndex).User(ctx, r.User, 1, "")
 	switch {
-	case err != nil: // for example, the member is too old for the route
+	case err != nil:
 		return "the user must first show interest in an item or dislike one"
 	case h.Interests+h.Seen+h.Dislikes == 0:
 		return "the user is unknown, because this collection stores no signal with that id"

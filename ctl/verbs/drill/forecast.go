@@ -130,6 +130,14 @@ func (o *drillOptions) harmOf(d runbooks.Runbook, s api.Status) []api.Check {
 	return checks
 }
 
+// healthyMember returns the status of a member that has no problems.
+func healthyMember(name, role string, isLeader bool) api.Region {
+	return api.Region{
+		Name: name, Role: role, IsLeader: isLeader, Reachable: true, BootEpoch: new(uint64(1)),
+		Takes: &api.Takes{Part: true, Entries: true},
+	}
+}
+
 // recovered returns the status that a cluster will have when it is healthy, because a drill begins only then.
 func recovered(s api.Status) api.Status {
 	if runs.HealthCheck(s).OK {
@@ -139,7 +147,8 @@ func recovered(s api.Status) api.Status {
 	s.BadLinks, s.Blamed = nil, nil
 	s.Regions = slices.Clone(s.Regions)
 	for i, m := range s.Regions {
-		s.Regions[i] = api.Region{Name: m.Name, Role: m.Role, IsLeader: m.IsLeader, HTTPAddr: m.HTTPAddr, Reachable: true, BootEpoch: new(uint64(1))}
+		s.Regions[i] = healthyMember(m.Name, m.Role, m.IsLeader)
+		s.Regions[i].HTTPAddr = m.HTTPAddr
 	}
 
 	isLeader := func(m api.Region) bool { return m.IsLeader }
@@ -201,7 +210,7 @@ func localStatus(l runbooks.Local) api.Status {
 	needed := voters/2 + 1
 	s := api.Status{Consistent: true, Quorum: api.Quorum{Voters: voters, Up: voters, Needed: needed, Spare: voters - needed}}
 	for i, name := range l.Names() {
-		m := api.Region{Name: name, Role: api.RoleVoter, IsLeader: i == 0, Reachable: true, BootEpoch: new(uint64(1))}
+		m := healthyMember(name, api.RoleVoter, i == 0)
 		if i >= voters {
 			m.Role = api.RoleNonVoter
 		}

@@ -90,8 +90,7 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 		}
 		lost = true
 	}
-	implied := isWholeSnapshot(q)
-	if implied {
+	if isWholeSnapshot(q) {
 		q.Only.Set("include", api.IncludeInteractions)
 	} else if q.Only.Get("include") == "none" {
 		q.Only.Del("include")
@@ -111,10 +110,6 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 		return nil
 	}
 	err = c.Follow(ctx, q, printBatch)
-	if implied && client.HasCode(err, api.CodeBadRequest) { // 0.1.0 does not support the parameter.
-		q.Only.Del("include")
-		err = c.Follow(ctx, q, printBatch)
-	}
 	if isGap(err) {
 		return &ctl.ActionError{What: notRead, Err: gapCause(err), Try: followAgainCommands(q, floorOf(err))}
 	}

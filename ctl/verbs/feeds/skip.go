@@ -192,7 +192,7 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 
 	q := client.FeedQuery{Feed: api.DefaultFeed, After: from.String(), Only: kit.Selection(settings)}
 	q.Only.Set("data", "none")
-	if len(settings.Collections) == 1 { // Older members do not accept a list.
+	if len(settings.Collections) == 1 { // A list would be ambiguous, because names can contain commas.
 		q.Only.Set("collection", settings.Collections[0])
 	}
 

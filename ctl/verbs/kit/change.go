@@ -181,7 +181,9 @@ func (c Change[T]) run(ctx context.Context, members Cluster, out *output.Printer
 	deadline, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if c.NeedsLeader {
-		preferForwarder(deadline, members, c.Timeout/4)
+		if err := preferForwarder(deadline, members, c.Timeout/4); err != nil {
+			return c.failed(err)
+		}
 	}
 
 	var done T
@@ -215,10 +217,18 @@ func (c Change[T]) run(ctx context.Context, members Cluster, out *output.Printer
 
 // preferForwarder reads the status for at most limit, because that makes the client prefer an endpoint which reaches the leader.
 // A member whose link with the leader loses the request could only report an unknown outcome.
-func preferForwarder(ctx context.Context, members Cluster, limit time.Duration) {
+//
+// It returns a *client.ReleaseError if the cluster runs an unsupported release, whose leader would skip safety checks.
+// The change itself reports all other failures.
+func preferForwarder(ctx context.Context, members Cluster, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	ReadHealth(ctx, members)
+
+	_, _, err := members.Status(ctx)
+	if outdated, ok := errors.AsType[*client.ReleaseError](err); ok {
+		return outdated
+	}
+	return nil
 }
 
 // failed says what did not happen, or what is not known where it was sent.

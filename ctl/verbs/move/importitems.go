@@ -47,9 +47,6 @@ func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer
 			_, err = sample(client.ListQuery{Filter: client.Quote(c.Name) + ":*", Limit: typeSample})
 		}
 	}
-	if cannotList(err) {
-		err = nil // checkCatalog reports it.
-	}
 	return stock.Types(columns, have.Attributes), err
 }
 
@@ -64,10 +61,7 @@ func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
 
 	for _, q := range queries {
 		page, err := r.collection.List(ctx, q)
-		switch {
-		case cannotList(err):
-			return true, nil // The items must have been imported by an earlier release.
-		case err != nil:
+		if err != nil {
 			return false, err
 		}
 		for _, item := range page.Items {
@@ -77,11 +71,6 @@ func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
 		}
 	}
 	return false, nil
-}
-
-// cannotList reports whether err means that the member is too old to list items.
-func cannotList(err error) bool {
-	return client.HasCode(err, api.CodeNoRoute, api.CodeMethodNotAllowed)
 }
 
 // compare compares the file with the collection's items. It pages through the collection until that has cost
@@ -149,13 +138,7 @@ func (r *importRun) checkCatalog(ctx context.Context) (warnings []string, _ erro
 	}
 	r.catalog.KeepVariants(&r.sample)
 	r.comparison = r.catalog.Compare()
-	switch err := r.compare(ctx); {
-	case cannotList(err) && (r.choices.Merge || r.choices.DeleteMissing):
-		return nil, &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: "a member runs an earlier release that does not support --merge or --delete-missing; upgrade it first"}
-	case cannotList(err):
-		r.comparison = nil
-		return []string{"a member runs an earlier release and cannot list items, so the preview cannot show which attributes existing items will lose"}, nil
-	case err != nil && !client.HasCode(err, api.CodeUnknownCollection):
+	if err := r.compare(ctx); err != nil && !client.HasCode(err, api.CodeUnknownCollection) {
 		return nil, err
 	}
 	return r.comparison.Warnings(), nil

@@ -495,10 +495,6 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	job.Refused = func(line load.Refusal) error { return refuse(importer.RefusalOf(line)) }
 	job.RefusedEarlier = func(line load.Refusal) error { return unwritten(refused.AddEarlier(importer.RefusalOf(line))) }
 	job.Progress = r.meter.settled
-	job.Warn = func(warning string) {
-		r.meter.clear()
-		r.f.Note("warning: " + warning)
-	}
 	start := time.Now()
 	r.meter.start(r.f, "phase 2 of 2, importing")
 	var tail importer.Tail

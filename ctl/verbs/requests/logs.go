@@ -86,7 +86,7 @@ func (o *logsOptions) run(ctx context.Context, members []string) error {
 	var reader traffic.Reader
 	lines, failed := kit.ReadLogs(ctx, c, places, &reader)
 	for _, m := range failed {
-		err = worse(err, m.Member, m.Err)
+		err = worse(err, m.Err)
 	}
 	if len(failed) == len(places) && (!o.follow || !client.Transient(err)) {
 		return ctl.Failed(logsNotRead, err)

@@ -3,7 +3,6 @@ package requests
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -29,12 +28,9 @@ func placesOf(ctx context.Context, c *client.Client, names []string) ([]client.P
 
 // worse chooses between first and err as the error to show if no member can be read. It keeps the first error
 // response, which is more informative than a connection failure.
-func worse(first error, member string, err error) error {
+func worse(first, err error) error {
 	if _, down := errors.AsType[*client.UnreachableError](first); first != nil && !down {
 		return first
-	}
-	if errors.Is(err, client.ErrNotKept) {
-		return fmt.Errorf("%s: %w", member, err)
 	}
 	return err
 }

@@ -135,7 +135,7 @@ func (o *requestsOptions) read(c *client.Client, ctx context.Context) (output.Do
 	var responded []client.Place
 	for i, m := range c.RequestsAt(ctx, places, int(math.Ceil(o.since.Seconds()))) {
 		if m.Err != nil {
-			err = worse(err, m.Member, m.Err)
+			err = worse(err, m.Err)
 			a.Missing = append(a.Missing, missing{m.Member, "its requests are missing: " + m.Err.Error()})
 			continue
 		}

@@ -120,10 +120,9 @@ func (p Picture) after(c Change) (_ settled, successor string) {
 	}
 
 	// A successor would only transfer leadership again after a backoff, during which its bad links still do
-	// harm. A leader that should already have transferred is either in that backoff or runs an earlier
-	// version.
+	// harm. A leader that should already have transferred is in that backoff.
 	s := later.settle(later.Leader, successor != "")
-	prompt := successor == "" && p.Relief() == "" && !p.Earlier
+	prompt := successor == "" && p.Relief() == ""
 	if relief := s.Relief(); relief != "" && len(s.candidates) == 0 && prompt {
 		s = later.settle(relief, true)
 

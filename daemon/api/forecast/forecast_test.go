@@ -126,18 +126,6 @@ func TestOf(t *testing.T) {
 	}
 }
 
-func TestPictureOf_ReadsTheLinksOfAnEarlierVersion(t *testing.T) {
-	s := api.Status{Leader: new("a")}
-	for _, name := range []string{"a", "b", "c"} {
-		s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, Reachable: true, Up: new(true)})
-	}
-	s.Regions[1].Links = []api.Link{{Peer: "a", Up: true}, {Peer: "c"}}
-
-	if r := Of(PictureOf(s), Stop("a")); r.Now.Quorum.Spare != 0 || len(r.After.Writers) > 0 {
-		t.Errorf("now %s; after %s", r.Now.Text, r.After.Text)
-	}
-}
-
 func TestBlame(t *testing.T) {
 	for want, links := range map[string]Links{
 		"":        nil,

@@ -29,9 +29,6 @@ type Picture struct {
 	Drains []api.Drain
 	// Feeds lists the named change feeds. A status does not have them.
 	Feeds []Feed
-	// Earlier is set if the cluster runs an earlier version, whose leaders do not transfer leadership because
-	// of bad links.
-	Earlier bool
 }
 
 // Member is a member's state, independent of its links. A voter shares its name with the learner that is
@@ -67,7 +64,7 @@ func Sound(name string, voter bool) Member {
 	return Member{Name: name, Voter: voter, Runs: true, Stores: true, Serves: true, InTime: true}
 }
 
-// PictureOf builds a Picture from s. A status from an earlier version only reveals links that are down.
+// PictureOf builds a Picture from s.
 func PictureOf(s api.Status) Picture {
 	p := Picture{Links: slices.Clone(s.BadLinks), Drains: s.Drains}
 	if s.Leader != nil {
@@ -82,11 +79,6 @@ func PictureOf(s api.Status) Picture {
 		m.Queue = reportedQueue(r, s)
 		m.Doubtful = m.Doubtful || slices.ContainsFunc(s.Drains, func(d api.Drain) bool { return d.Member == r.Name })
 		p.Members = append(p.Members, m)
-
-		if r.Takes == nil {
-			p.Earlier = true
-			p.Links = slices.Concat(p.Links, DrillLinks(r.Name, r.Faults), streamsDown(r))
-		}
 	}
 
 	for _, shard := range s.Shards {
@@ -107,12 +99,6 @@ func memberOf(r api.Region, health api.Health) Member {
 	m.Down = r.IsDown()
 	if r.Takes != nil {
 		m.Runs, m.Stores = r.Takes.Part, r.Takes.Entries
-	} else {
-		// Earlier versions only report whether the member works with the current leader, unless a drill is
-		// the cause.
-		left := r.Partitioned || r.IsOutOfQuorum()
-		m.Runs = r.Reachable && (!left || len(r.Faults) > 0)
-		m.Stores = m.Runs && !r.ReseedRequired && (r.Quarantine == nil || r.Quarantine.Votes)
 	}
 
 	progress := api.MemberProgress{Condition: api.ConditionWell, InTime: true}
@@ -147,16 +133,6 @@ func reportedQueue(r api.Region, s api.Status) Queue {
 		return l.Drill && l.Down && l.Touches(r.Name) && l.Touches(s.Observer) && r.Name != s.Observer
 	})
 	return Queue{Writes: r.Outbox.Waiting(), Fetchable: !isCutOff, URL: scheme + r.HTTPAddr}
-}
-
-// streamsDown returns the links that r, a row from an earlier version, reports as having no stream.
-func streamsDown(r api.Region) (links Links) {
-	for _, l := range r.Links {
-		if !l.Up {
-			links = append(links, api.BadLink{From: r.Name, To: l.Peer, Down: true})
-		}
-	}
-	return links
 }
 
 // DrillLinks returns the links that the faults of a member cut or delay.

@@ -49,7 +49,6 @@ const period = 2 * time.Second
 type Report struct {
 	// Collections and Schema are set only for the collection list. Schema describes the selected collection.
 	Collections []api.CollectionSize  `json:"collections,omitempty"`
-	Uncounted   bool                  `json:"uncounted,omitempty"` // the member's version cannot list or count collections
 	Schema      *api.CollectionAnswer `json:"schema,omitempty"`
 
 	List Items `json:"list"` // the results, or the selected collection's top items
@@ -163,9 +162,7 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 		if c.Sharded {
 			stored = "in shards"
 		}
-		if report.Uncounted {
-			items, lacks = words.Unknown, "this member's version cannot list collections"
-		} else if lacks != "" {
+		if lacks != "" {
 			items += "+"
 		}
 		p.Columns[4].Want = max(p.Columns[4].Want, len(lacks)) // The bar gives way to a problem.

@@ -158,7 +158,7 @@ func feedState(f api.Feed) viewmodel.Cell {
 	return viewmodel.Cell{Text: f.State, Tone: viewmodel.ToneOf(severity), Mark: [...]viewmodel.Mark{viewmodel.Info: viewmodel.MarkUp, viewmodel.Warn: viewmodel.MarkSlow, viewmodel.Crit: viewmodel.MarkDown}[severity]}
 }
 
-// feedLag formats f's lag as a duration, which earlier versions do not report.
+// feedLag formats f's lag as a duration.
 func feedLag(f api.Feed) string {
 	switch {
 	case f.Lag == nil:

@@ -9,10 +9,6 @@ import (
 
 // Unlink breaks both directions of the link between two followers.
 func Unlink(s *api.Status, a, b string) {
-	for i := range s.Regions {
-		s.Regions[i].Takes = &api.Takes{Part: true, Entries: true}
-	}
-
 	for _, ends := range [][2]string{{a, b}, {b, a}} {
 		r := Row(s, ends[0])
 		r.Links[slices.IndexFunc(r.Links, func(l api.Link) bool { return l.Peer == ends[1] })].Up = false

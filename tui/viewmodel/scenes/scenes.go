@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -124,7 +125,8 @@ func Status(names []string, look int) api.Status {
 			Term: new(uint64(42)), LastIndex: &last, DurableIndex: &last, LastSeen: new(at(look)), AppliedWrites: new(written(look)),
 			AgeMS: new(int64(20 * i)), TookMS: new(int64(2)), UptimeMS: new(int64(look*5000 + 134_000)),
 			Ready: new(true), Version: new("0.1.0"), Capabilities: []string{"base"}, BootEpoch: new(uint64(3)),
-			Disk: &api.Disk{TotalBytes: 500 << 30, FreeBytes: uint64(310-23*(i%7)) << 30, ReserveBytes: 1 << 30},
+			Takes: &api.Takes{Part: true, Entries: true},
+			Disk:  &api.Disk{TotalBytes: 500 << 30, FreeBytes: uint64(310-23*(i%7)) << 30, ReserveBytes: 1 << 30},
 		}
 		if i >= 5 {
 			r.Role = api.RoleLearner
@@ -156,7 +158,7 @@ func Lose(s *api.Status, name, code string, since int) {
 	*r = api.Region{
 		Name: r.Name, ID: r.ID, Role: r.Role, GRPCAddr: r.GRPCAddr, HTTPAddr: r.HTTPAddr,
 		LagEvents: s.RelayLogLen, AckedIndex: new(48_000_000 + written(since)/2), LastSeen: new(at(since)), Partitioned: true,
-		Error: &api.RowError{Code: code, Detail: "no answer in 500 ms"},
+		Error: &api.RowError{Code: code, Detail: "no answer in 500 ms"}, Takes: &api.Takes{},
 	}
 	for i := range s.Regions {
 		for j := range s.Regions[i].Links {
@@ -293,6 +295,7 @@ func partition() []viewmodel.Sample {
 		for _, peer := range Members(5)[1:] {
 			old.Faults = append(old.Faults, api.Fault{ID: "f-0ac8", Member: "us-east", Peer: peer, Direction: api.DirectionBoth, Effect: api.FaultDrop, LeftMS: left, ExpiresAt: s.At.Add(time.Duration(left) * time.Millisecond)})
 		}
+		s.BadLinks = forecast.DrillLinks(old.Name, old.Faults)
 		s.Leader, s.Term = &fresh, 43
 		s.Views = []api.View{{Leader: &fresh, Term: 43, Members: Members(5)[1:]}, {Term: 42, Members: []string{"us-east"}}}
 		Row(s, fresh).IsLeader = true
@@ -335,6 +338,7 @@ func quarantine(i int, s *api.Status) {
 	r := Row(s, "ap-south")
 	r.Quarantine = &api.Quarantine{Cause: "log_corrupt", Detail: "segment 000007.log, offset 4096: checksum mismatch at index 47,877,114", Since: at(50)}
 	r.Ready, r.AppliedIndex, r.AppliedEvents, r.LagEvents = new(false), nil, 0, s.RelayLogLen
+	r.Takes = &api.Takes{}
 	outvoted(s, r)
 	Because(s, api.HealthDegraded, "member_quarantined", "ap-south", "log_corrupt")
 }
