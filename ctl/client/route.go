@@ -172,7 +172,11 @@ func (c *Client) probe(ctx context.Context, address *url.URL, member string, own
 	route := relayTo(address, member)
 	err := c.ping(ctx, member, route)
 	_, foreign := errors.AsType[*foreignError](err) // a proxy may pass on only the paths that it knows
-	if own && foreign {
+
+	// The first releases have no relay route, and a backup before an upgrade must still reach their members.
+	refused, notRelayed := errors.AsType[*relayError](err)
+	lacksRoute := notRelayed && refused.problem.Code == api.CodeNoRoute
+	if own && (foreign || lacksRoute) {
 		return address, c.ping(ctx, member, address)
 	}
 	return route, err

@@ -185,6 +185,27 @@ func TestClient_PrefersTheAdvertisedAddress(t *testing.T) {
 	}
 }
 
+// A cluster must be backed up before an upgrade, even if its release has no relay route.
+func TestClient_ReachesAMemberWithoutTheRelayRoute(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ours := &trio{id: "ours"}
+		withoutRelay := func(name string) responder {
+			return func(r *http.Request) (*http.Response, error) {
+				if strings.HasPrefix(r.URL.Path, api.PathRelay) {
+					return refusal(name, api.CodeNoRoute, "there is no route"), nil
+				}
+				return ours.member(name)(r)
+			}
+		}
+
+		c := behind(t, withoutRelay("a"), withoutRelay)
+		if _, err := c.Snapshot(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // A proxy that blocks relay requests leaves only the member at the endpoint. The others are not reported as lost.
 func TestClient_SaysWhichMemberItCannotReach(t *testing.T) {
 	t.Parallel()
