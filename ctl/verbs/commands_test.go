@@ -178,7 +178,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"reconcile":        "",
 		"recover apply":    plan + " --confirm=a",
 		"reseed":           "a --confirm=a",
-		"rolling restart":  "--exec true --yes",
+		"rolling restart":  "--exec true --yes --override upgrade_path",
 		"shards reset":     "1 --confirm=1",
 		"upgrade finalize": "--yes",
 		"verify":           "--trust a --confirm=a",
