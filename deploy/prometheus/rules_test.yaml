@@ -442,7 +442,7 @@ tests:
               summary: sa-east (version 0.8.0) is 7000 entries behind, so reads from it are stale.
               command: tidalctl why sa-east
 
-  - name: the trouble of a non-voter is a ticket, and that of a voter a page; new has no role yet
+  - name: the trouble of a non-voter is a ticket, and that of a voter a page; the role of new is missing
     interval: 1m
     input_series:
       - {series: 'tidal_member_role{job="j", instance="a", role="voter"}', values: 1x20}

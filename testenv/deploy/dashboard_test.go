@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// During an upgrade, the dashboard names the members that export a name, and keeps the others under their addresses and ids.
+// The dashboard names the members, and keeps a peer without a name under its id.
 func TestDashboard_NamesMembers(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("promtool"); err != nil {
@@ -19,11 +19,10 @@ func TestDashboard_NamesMembers(t *testing.T) {
 	type object = map[string]any
 	var input, checks []object
 	for _, series := range []string{
-		`tidal_member_info{job="j", instance="a", member="us-east", version="0.2.0"}`,
+		`tidal_member_info{job="j", instance="a", member="us-east", version="0.8.0"}`,
 		`tidal_member_role{job="j", instance="a", role="voter"}`,
 		`tidal_peer_info{job="j", instance="a", peer="2", peer_name="us-west"}`,
-		`tidal_member_disk_full{job="j", instance="a"}`,
-		`tidal_member_disk_full{job="j", instance="b"}`,
+		`tidal_member_info{job="j", instance="b", member="b", version="0.8.0"}`,
 		`tidal_replica_is_leader{job="j", instance="a"}`,
 		`tidal_peer_rtt_seconds{job="j", instance="a", peer="2"}`,
 		`tidal_peer_rtt_seconds{job="j", instance="b", peer="1"}`,
@@ -33,7 +32,7 @@ func TestDashboard_NamesMembers(t *testing.T) {
 	all := queries(t)
 	for panel, want := range map[string][]string{
 		"Leader":                     {`{member="us-east"}`},
-		"Members and versions":       {`{member="us-east", version="0.2.0", role="voter"}`, `{member="b"}`},
+		"Members and versions":       {`{member="us-east", version="0.8.0", role="voter"}`, `{member="b", version="0.8.0"}`},
 		"Round trip between members": {`{member="us-east", peer_name="us-west"}`, `{member="b", peer_name="1"}`},
 	} {
 		var samples []object
