@@ -21,6 +21,7 @@ func TestDashboard_NamesMembers(t *testing.T) {
 	for _, series := range []string{
 		`tidal_member_info{job="j", instance="a", member="us-east", version="0.8.0"}`,
 		`tidal_member_role{job="j", instance="a", role="voter"}`,
+		`tidal_member_role{job="j", instance="b", role="learner"}`,
 		`tidal_peer_info{job="j", instance="a", peer="2", peer_name="us-west"}`,
 		`tidal_member_info{job="j", instance="b", member="b", version="0.8.0"}`,
 		`tidal_replica_is_leader{job="j", instance="a"}`,
@@ -32,7 +33,7 @@ func TestDashboard_NamesMembers(t *testing.T) {
 	all := queries(t)
 	for panel, want := range map[string][]string{
 		"Leader":                     {`{member="us-east"}`},
-		"Members and versions":       {`{member="us-east", version="0.8.0", role="voter"}`, `{member="b", version="0.8.0"}`},
+		"Members and versions":       {`{member="us-east", version="0.8.0", role="voter"}`, `{member="b", version="0.8.0", role="learner"}`},
 		"Round trip between members": {`{member="us-east", peer_name="us-west"}`, `{member="b", peer_name="1"}`},
 	} {
 		var samples []object
