@@ -20,7 +20,7 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep:   &api.Upkeep{Backups: backups, ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
+			Upkeep:   &api.Upkeep{Backups: backups, ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitHubClusters, Used: 80, Limit: 100}}},
 			IsLeader: name == "a", Progress: &api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true},
 		}
 	}
@@ -123,7 +123,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}}
 		}, "limit_near warning 97 tidalctl explain limit_near\n"},
 		{"many collections do not hide the keys", func(s *doctor.Input) {
-			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}, {Name: api.LimitKeys, Used: 9, Limit: 10}}
+			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}, {Name: api.LimitHubClusters, Used: 9, Limit: 10}}
 		}, "limit_near ticket 90 tidalctl explain limit_near\n"},
 		{"a feed that delays an erasure on all members", func(s *doctor.Input) {
 			for _, r := range s.Regions {

@@ -53,8 +53,6 @@ type Declared struct {
 	Name string `json:"name"`
 	// Version is the index of the entry that changed the schema last; null with ack=leader.
 	Version *uint64 `json:"version"`
-	// AnalysisIgnored reports that the collection does not have the analysis that the request names, because an upgrade is not final.
-	AnalysisIgnored bool `json:"analysis_ignored,omitempty"`
 	Written
 }
 

@@ -210,13 +210,3 @@ type Question struct {
 	Detail   string  `json:"detail"`
 	Checks   []Check `json:"checks"`
 }
-
-// History is the body of GET /cluster/history: changes of leadership and of membership, oldest first.
-type History struct {
-	Observer string `json:"observer"`
-	// Events are those of the members that responded, since each of them was started. If several members report the
-	// same fact, it is there once.
-	Events []Event `json:"events"`
-	// Missing names the members that did not answer.
-	Missing []string `json:"missing"`
-}

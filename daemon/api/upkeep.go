@@ -65,10 +65,8 @@ type Limit struct {
 	Limit      uint64 `json:"limit"`
 }
 
-// Limit names. The first two limits no longer apply once the applied capability is active.
+// Limit names.
 const (
-	LimitKeys        = "idempotency_keys"
-	LimitSources     = "sources"
 	LimitItemNumbers = "item_numbers"
 	LimitItemAliases = "item_aliases"
 	LimitCollections = "collections"

@@ -414,15 +414,15 @@ tests:
   - name: the keys are near their limit, and many collections are no alert
     interval: 1m
     input_series:
-      - {series: 'tidal_member_limit_used_ratio{job="j", instance="a", limit="idempotency_keys"}', values: 0.5+0.04x12}
+      - {series: 'tidal_member_limit_used_ratio{job="j", instance="a", limit="item_numbers"}', values: 0.5+0.04x12}
       - {series: 'tidal_member_limit_used_ratio{job="j", instance="a", limit="collections"}', values: 0.99x12}
     alert_rule_test:
       - {eval_time: 7m, alertname: TidalLimitNear}
       - eval_time: 10m
         alertname: TidalLimitNear
         exp_alerts:
-          - exp_labels: {severity: ticket, job: j, limit: idempotency_keys}
-            exp_annotations: {summary: "j is near its limit on idempotency_keys.", command: tidalctl explain limit_near}
+          - exp_labels: {severity: ticket, job: j, limit: item_numbers}
+            exp_annotations: {summary: "j is near its limit on item_numbers.", command: tidalctl explain limit_near}
 
   - name: one non-voter falls behind, and another is only far away
     interval: 1m

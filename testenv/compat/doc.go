@@ -2,8 +2,8 @@
 // released commits for the tests that upgrade a cluster.
 //
 // The file testdata/COMMIT.txt lists the surface of the last release, one fact a line: routes, JSON fields, error codes, exit codes,
-// commands, flags, variables, settings, events and metrics. This tree must have every line. The program in apidiff compares the
-// public Go packages with their source at that release.
+// commands, flags, variables, settings, events and metrics. The program in apidiff compares the Go packages that the guides use with
+// their source at that release. Whatever this tree lacks needs a row in removed_test.go, and an entry in the changelog.
 //
 //	go test -tags soak -run Soak ./testenv/compat
 //

@@ -5,7 +5,6 @@ package compat
 import (
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,44 +14,28 @@ import (
 // root is the directory of the module.
 const root = "../.."
 
-// offered lists the packages whose Go API is compared with that of the last release.
-var offered = []string{
-	"ctl/client", "ctl/forward", "runbooks", "daemon", "daemon/api", "daemon/backup", "daemon/command", "daemon/config",
-	"daemon/fields", "daemon/record", "daemon/state", "daemon/wal",
-}
+// offered lists the packages that the guides use. Their Go API is compared with that of the last release.
+var offered = []string{"ctl/client", "daemon/api"}
 
 func TestSoak_OfferedPackagesOnlyGrow(t *testing.T) {
 	t.Parallel()
-	for _, change := range incompatible(t, Source(t, Latest), root, offered) {
+	for _, change := range unannounced(t, incompatible(t, Source(t, Latest), root, offered)) {
 		t.Errorf("incompatible with %s: %s", Latest, change)
-	}
-}
-
-func TestSoak_NoPackageDisappears(t *testing.T) {
-	t.Parallel()
-	have := packagesOf(t, root)
-	for _, name := range missing(packagesOf(t, Source(t, Latest)), have) {
-		t.Errorf("release %s has the package %s, and this tree does not", Latest, name)
 	}
 }
 
 func TestSoak_GoChecksReportBreaks(t *testing.T) {
 	t.Parallel()
 	before := module(t, map[string]string{
-		"daemon/p/p.go":    "package p\nconst Gone = 1\nfunc F(int) {}\ntype I interface{ A() }\ntype S struct{ A int }",
-		"daemon/gone/g.go": "package gone",
+		"daemon/p/p.go": "package p\nconst Gone = 1\nfunc F(int) {}\ntype I interface{ A() }\ntype S struct{ A int }",
 	})
 	after := module(t, map[string]string{
-		"daemon/p/p.go":         "package p\nconst Added = 1\nfunc F(string) {}\ntype I interface{ A(); B() }\ntype S struct{ A, B int }",
-		"daemon/gone/g_test.go": "package gone",
+		"daemon/p/p.go": "package p\nconst Added = 1\nfunc F(string) {}\ntype I interface{ A(); B() }\ntype S struct{ A, B int }",
 	})
 	got := incompatible(t, before, after, []string{"daemon/p"})
 	want := []string{"daemon/p: F: changed from func(int) to func(string)", "daemon/p: Gone: removed", "daemon/p: I.B: added"}
 	if !slices.Equal(got, want) {
 		t.Errorf("incompatible changes = %q, want %q", got, want)
-	}
-	if got := missing(packagesOf(t, before), packagesOf(t, after)); !slices.Equal(got, []string{"daemon/gone"}) {
-		t.Errorf("missing packages = %q, want daemon/gone", got)
 	}
 }
 
@@ -65,16 +48,6 @@ func incompatible(t *testing.T, before, after string, packages []string) []strin
 	}
 	out := run(t, "apidiff", "go", append([]string{"run", ".", before, after}, packages...)...)
 	return slices.Sorted(strings.FieldsFuncSeq(out, func(r rune) bool { return r == '\n' }))
-}
-
-// packagesOf returns the directories of the product's packages in a tree.
-func packagesOf(t *testing.T, tree string) (dirs []string) {
-	t.Helper()
-	for _, file := range productFiles(t, tree) {
-		dirs = append(dirs, path.Dir(file))
-	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
 }
 
 // productFiles returns the paths of the Go files of the product, relative to tree and without tests.

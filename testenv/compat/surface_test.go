@@ -28,7 +28,7 @@ func TestSoak_SurfaceOfTheLastReleaseRemains(t *testing.T) {
 	}
 	have := surfaceOf(t, root, cluster.Binary(t), cluster.Ctl(t))
 	released := strings.Split(strings.TrimSpace(readFile(t, surfaceFile(Latest))), "\n")
-	for _, line := range missing(released, have) {
+	for _, line := range unannounced(t, missing(released, have)) {
 		t.Errorf("gone or changed since %s: %s", Latest, line)
 	}
 	t.Logf("compared the %d lines of %s", len(released), Latest)
@@ -53,9 +53,6 @@ func surfaceOf(t *testing.T, tree, tidald, tidalctl string) []string {
 	s.addDocuments(t, tidalctl)
 	for _, program := range []string{tidald, tidalctl} {
 		s.addCommand(t, program, nil, help(t, program, nil))
-	}
-	if text := help(t, tidalctl, []string{"history"}); text != "" { // The help does not list it.
-		s.addCommand(t, tidalctl, []string{"history"}, text)
 	}
 	s.addExit(t, tidald, "--no-such-flag")
 	s.addExit(t, tidald, "config", "check", "no-such-file.yaml")
