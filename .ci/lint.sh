@@ -1,9 +1,10 @@
 # shellcheck shell=bash
-# Runs golangci-lint on every Go file that the baseline does not have. .ci/stages.sh sources this file.
+# Runs golangci-lint on every Go file that is not listed as exempt. .ci/stages.sh sources this file.
 #
 # The option --new-from-rev of golangci-lint does something else: it also reports the changed lines of older files.
 
-readonly baseline=29bf1a5
+# These files predate the linters, because release 0.1.0 (29bf1a5) had them. Never add a file. If you move one, update its line.
+readonly exempt=.ci/lint-exempt.txt
 
 # module_of prints the directory of the module that a directory belongs to.
 module_of() {
@@ -58,14 +59,8 @@ lint_new_files() {
   # golangci-lint caches a finding with its absolute path, and would report it under that path in another clone.
   GOLANGCI_LINT_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/lint-$(pwd -P | cksum | cut -d' ' -f1)
   export GOLANGCI_LINT_CACHE
-  git cat-file -e "$baseline^{commit}" || { echo "this clone lacks commit $baseline; run git fetch --unshallow" >&2; return 1; }
-  # A file that was only moved is still an older file. Git recognizes it while half of its lines are unchanged.
-  {
-    git ls-tree -r --name-only "$baseline"
-    git -c diff.renameLimit=0 diff --find-renames --diff-filter=R --name-only "$baseline" -- '*.go'
-  } | sort > "$CI_TMP/lint-baseline"
-  go_files | comm -23 - "$CI_TMP/lint-baseline" > "$pending"
-  echo "$(wc -l < "$pending") Go files are newer than $baseline"
+  go_files | comm -23 - <(sort "$exempt") > "$pending"
+  echo "$(wc -l < "$pending") Go files are not exempt"
   xargs go run ./testenv/lint/statements -- < "$pending" || touch "$CI_TMP/lint-failed"
 
   # Nearly every file belongs to the first build. The others run only for the files that build constraints have left out.
