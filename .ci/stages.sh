@@ -76,7 +76,7 @@ stage_test() {
 readonly newest_go=go1.27.3
 
 stage_toolchain() {
-  local packages=(./daemon/{accept,api/...,change,events,httpd,proxy,record} ./ctl/{client,forward,output})
+  local packages=(./daemon/{api/...,record,server/httpd,stream/change,stream/eventhub,transport/accept,transport/proxy} ./ctl/{client,forward,base/output})
   if deep; then packages=(./...); fi
 
   export GOTOOLCHAIN=$newest_go
@@ -170,7 +170,7 @@ arm64_kernel() {
   fi
   deep || tests=$(any_of TestAbove_ TestEstimates_ TestAngles_ TestSetCode_ TestEncode_IsFrozen TestCentres_MatchTheirFixture)
   # Only the test is built for arm64, and not the program that reads its results.
-  GOOS=linux GOARCH=arm64 go test -tags full -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/vector |
+  GOOS=linux GOARCH=arm64 go test -tags full -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/index/vector |
     results -run "$tests"
 }
 
@@ -341,7 +341,7 @@ stage_scenarios() {
   packages=$(packages_with 'testenv\.(Long\(|Soak)|^//go:build .*soak' '*_test.go')
   for package in $packages; do
     case $package in
-      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./testenv/shapes | ./daemon/events/mysql) ;;
+      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./testenv/shapes | ./daemon/stream/eventhub/mysql) ;;
       ./testenv/guides | ./testenv/pages) ;; # the stage "hosts"
       ./testenv/clients) ;; # the stage "libraries"
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
@@ -420,13 +420,13 @@ stage_files() {
 }
 
 stage_mysql() {
-  TIDAL_TEST_MYSQLD="" soak -skip "$(by_form FleetFigures '^$')" ./daemon/events/mysql # The tests install MariaDB.
+  TIDAL_TEST_MYSQLD="" soak -skip "$(by_form FleetFigures '^$')" ./daemon/stream/eventhub/mysql # The tests install MariaDB.
   mysql_server
   if [ -z "${TIDAL_TEST_MYSQLD:-}" ]; then
     skip 'the tests against MySQL need micromamba, or the path of its server in TIDAL_TEST_MYSQLD'
     return
   fi
-  soak -run Soak -skip 'FleetFigures|TenMinutes' ./daemon/events/mysql
+  soak -run Soak -skip 'FleetFigures|TenMinutes' ./daemon/stream/eventhub/mysql
 }
 
 stage_s3() { go_test -C testenv/s3 -run . ./...; }

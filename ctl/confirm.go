@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/waits"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/waits"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // Summary returns the lines above a question. It may send requests to the cluster, so it is only called if there is a

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 )
 
 func TestConfirm(t *testing.T) {

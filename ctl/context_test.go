@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

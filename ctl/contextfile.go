@@ -12,8 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
-	"github.com/tidaldb/tidal/ctl/filelock"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

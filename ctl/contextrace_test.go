@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 )
 
 // contextsReader returns a function that reads one new file of contexts, as each command does when it starts.

@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Fault is an error as it is shown.

@@ -1,8 +1,8 @@
 package ctl
 
 import (
-	"github.com/tidaldb/tidal/ctl/iostreams"
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/output"
 )
 
 // Fork returns a factory for another command line in the same environment, with streams of its own.

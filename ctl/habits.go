@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // HostDir returns the directory into which a bundle is unpacked on this machine. It is empty if there is no home directory.

@@ -3,7 +3,7 @@ package ctl
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/ctl/manual"
+	"github.com/tidaldb/tidal/ctl/base/manual"
 )
 
 // ManPage is one page of the manual, section 1.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/ctl/effects"
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/effects"
+	"github.com/tidaldb/tidal/ctl/base/output"
 )
 
 // Run executes one command line (without the program's name) and returns the exit code. A signal

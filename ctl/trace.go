@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // trace writes a line for each request, for -v. It is safe for concurrent use.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // explainUnreachable fills in f for a request that no member responded to, and returns the reasons. Its hints

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 )
 
 // reportWaits reports cmd's long waits until stop is called, unless its notes are discarded. The flags must

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
 

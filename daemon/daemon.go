@@ -24,25 +24,25 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/dev/throttle"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/mysql"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/feed/round"
-	"github.com/tidaldb/tidal/daemon/httpd"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/journal/history"
-	"github.com/tidaldb/tidal/daemon/member"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/datadir/history"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
+	"github.com/tidaldb/tidal/daemon/server/ops"
+	"github.com/tidaldb/tidal/daemon/server/status"
+	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/server/throttle"
 	"github.com/tidaldb/tidal/daemon/state/budget"
-	"github.com/tidaldb/tidal/daemon/status"
-	"github.com/tidaldb/tidal/daemon/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/mysql"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // Options configures New.
@@ -80,7 +80,7 @@ type Daemon struct {
 
 	reads *budget.Pool // the cores that reads share, and that work in the background leaves to them
 
-	feeds      *feed.Source
+	feeds      *changefeed.Source
 	feedRounds *round.Monitor
 
 	reloader *auth.Reloader
@@ -107,7 +107,7 @@ type Daemon struct {
 	cluster  *status.Cluster
 	data     *data.Data
 	ops      *ops.Ops
-	hub      *events.Hub
+	hub      *eventhub.Hub
 	source   *mysql.Source // of the hub; nil: clusters publish their events
 	http     *httpd.Server
 

@@ -3,13 +3,13 @@ package daemon
 import (
 	"context"
 
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/feed/round"
-	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/server/status"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
 )
 
 // makeFeedRounds creates the monitor that publishes the health of the named change feeds.
-func (d *Daemon) makeFeedRounds(feeds *feed.Source, cluster *status.Cluster) {
+func (d *Daemon) makeFeedRounds(feeds *changefeed.Source, cluster *status.Cluster) {
 	d.feedRounds = &round.Monitor{Cluster: status.Feeds{Cluster: cluster, Measure: feeds.Report}, Feeds: feeds, Logger: d.log}
 	d.registry.MustRegister(d.feedRounds)
 	feeds.Rounds, d.feeds = d.feedRounds, feeds

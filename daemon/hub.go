@@ -3,12 +3,12 @@ package daemon
 import (
 	"net/http"
 
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // hubClient returns the client for the hubs in events.publish.
 func (d *Daemon) hubClient() *http.Client {
-	c := &http.Client{CheckRedirect: events.CheckRedirect}
+	c := &http.Client{CheckRedirect: eventhub.CheckRedirect}
 	if d.tls != nil {
 		c.Transport = d.tls.Outbound()
 	}
@@ -16,11 +16,11 @@ func (d *Daemon) hubClient() *http.Client {
 }
 
 // leaderContact implements events.Options.Contact.
-func (d *Daemon) leaderContact() events.Contact {
+func (d *Daemon) leaderContact() eventhub.Contact {
 	r, err := d.member.Replica()
 	if err != nil {
-		return events.Contact{}
+		return eventhub.Contact{}
 	}
 	s := r.Status()
-	return events.Contact{At: s.LeaderContact, Last: s.LeaderLast, Applied: s.Applied}
+	return eventhub.Contact{At: s.LeaderContact, Last: s.LeaderLast, Applied: s.Applied}
 }

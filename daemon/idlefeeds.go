@@ -7,7 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 )
 
 // advanceIdleFeeds starts a task that, while this member is the leader, advances the checkpoints of change

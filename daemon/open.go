@@ -19,36 +19,36 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/bootstrap"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/copies"
-	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/dev/throttle"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/mysql"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/feed/round"
-	"github.com/tidaldb/tidal/daemon/feed/scan"
-	"github.com/tidaldb/tidal/daemon/httpd"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/journal/history"
-	"github.com/tidaldb/tidal/daemon/journal/logqueue"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/member"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy"
-	"github.com/tidaldb/tidal/daemon/reach"
-	"github.com/tidaldb/tidal/daemon/restore"
-	"github.com/tidaldb/tidal/daemon/shard"
-	"github.com/tidaldb/tidal/daemon/status"
-	"github.com/tidaldb/tidal/daemon/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/datadir/history"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
+	"github.com/tidaldb/tidal/daemon/server/logqueue"
+	"github.com/tidaldb/tidal/daemon/server/ops"
+	"github.com/tidaldb/tidal/daemon/server/status"
+	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/server/throttle"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/mysql"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // New opens a member. When it returns nil, the data directory is locked and the ports are taken, but the member does
@@ -433,13 +433,13 @@ func (d *Daemon) makeSurface() error {
 		d.ops.Close()
 		return nil
 	})
-	feeds := &feed.Source{Replica: func() (feed.Replica, error) { return d.member.Replica() }, Cluster: d.self.Cluster}
+	feeds := &changefeed.Source{Replica: func() (changefeed.Replica, error) { return d.member.Replica() }, Cluster: d.self.Cluster}
 	feeds.AdvanceInterval, feeds.Logger = c.Feeds.AdvanceInterval, d.log
 	feeds.Scans = scan.New(scan.Limits{
 		Workers: cmp.Or(c.Feeds.ScanWorkers, max(runtime.GOMAXPROCS(0)/2, 1)), CatchUpPercent: cmp.Or(c.Feeds.CatchUpPercent, 10),
 	}, d.registry)
 	d.makeFeedRounds(feeds, cluster)
-	feeds.Snapshots = feed.Snapshots{KeepLog: d.member.KeepLogForFeed, Shards: d.data.Shards.Pages}
+	feeds.Snapshots = changefeed.Snapshots{KeepLog: d.member.KeepLogForFeed, Shards: d.data.Shards.Pages}
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}
@@ -484,21 +484,21 @@ func (d *Daemon) makeSurface() error {
 // makeHub makes the event hub.
 func (d *Daemon) makeHub(cluster *status.Cluster) error {
 	c := d.opts.Config.Events
-	var publish []events.Target
+	var publish []eventhub.Target
 	for _, h := range c.Publish {
-		t := events.Target{URL: h.URL}
+		t := eventhub.Target{URL: h.URL}
 		if h.KeyFile != "" {
 			t.Key = func() (string, error) { return auth.ReadAPIKey(h.KeyFile) }
 		}
 		publish = append(publish, t)
 	}
-	o := events.Options{
-		State: func() (events.State, error) {
+	o := eventhub.Options{
+		State: func() (eventhub.State, error) {
 			r, err := d.member.Replica()
 			if err != nil {
 				return nil, err
 			}
-			return events.StateOf(r.View(), d.self.Cluster())
+			return eventhub.StateOf(r.View(), d.self.Cluster())
 		},
 		Wait: func(ctx context.Context, index uint64) error {
 			r, err := d.member.Replica()
@@ -518,15 +518,15 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 			}
 			return 0
 		},
-		Retain:  events.Retain{Age: c.Retain, Bytes: uint64(c.RetainBytes)},
-		Self:    events.Self{Cluster: c.Cluster, Labels: c.Labels, Status: cluster.Status},
+		Retain:  eventhub.Retain{Age: c.Retain, Bytes: uint64(c.RetainBytes)},
+		Self:    eventhub.Self{Cluster: c.Cluster, Labels: c.Labels, Status: cluster.Status},
 		Publish: publish, HTTP: d.hubClient(), Contact: d.leaderContact, Source: c.MySQL.Addr != "",
 		Now: d.opts.Now, Logger: d.log, Metrics: d.registry,
 	}
 	if o.Source {
 		o.SourceError = func() string { return d.source.Status().Error }
 	}
-	d.hub = events.New(o)
+	d.hub = eventhub.New(o)
 	if !o.Source {
 		return nil
 	}

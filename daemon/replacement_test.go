@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/testenv"
 )
 

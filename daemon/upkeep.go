@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
 )
 
 // reportUpkeep collects this member's api.Upkeep from the parts that measure it. It does not block.

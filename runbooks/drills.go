@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // faultFor is how long the faults of built-in drills last without --hold: longer than their steps, and never above 30 s, so that a

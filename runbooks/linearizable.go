@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/runbooks/history"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // StepLinearizable is the name of the step that checks the history when Runbook.Linearizable is set.

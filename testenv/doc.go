@@ -37,7 +37,7 @@
 // The event hub copies clusters from a MariaDB, which its test installs (root) and starts, or from the MySQL whose
 // server is the program in TIDAL_TEST_MYSQLD:
 //
-//	go test -tags soak -run Soak -v ./daemon/events/mysql
+//	go test -tags soak -run Soak -v ./daemon/stream/eventhub/mysql
 //
 // The simulator plays a few seeds in every run. A soak plays new seeds on every processor, and fails if it does not
 // reach its minimum of seeds, simulated hours, faults and markers. To play one seed again, give its number:

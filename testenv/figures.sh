@@ -17,7 +17,7 @@ figures 'Writes, beside etcd' go -C testenv/duel run . -writes -rows requests,us
 figures 'Writes to a million items' go -C testenv/duel run . -writes -rows items -cache 256MiB
 cluster 'Non-voters' -run none -bench 'CostOfNonVoters|CostOfDistance' -benchtime 1x
 figures 'Clients' go test -tags soak ./testenv/clients -run none -bench Signals -benchtime 5x
-figures 'Beside an expensive key' go test ./daemon/httpd -run XXX -bench BesideAnExpensiveKey -benchtime 2000x
+figures 'Beside an expensive key' go test ./daemon/server/httpd -run XXX -bench BesideAnExpensiveKey -benchtime 2000x
 TIDAL_IMPORT_MB=32 cluster 'Import' -run none -bench CostOfImport -benchtime 1x
 figures 'Change feeds, beside etcd and NATS' go -C testenv/duel run . -rounds 3 -for 1s
 cluster 'Failures' -v -run 'Soak_FailsOver|Cluster_PromotesUnderLoad'

@@ -7,8 +7,8 @@ import (
 
 	tea "github.com/charmbracelet/bubbletea"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // output is the pager for a job's output, including member logs.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 )
 

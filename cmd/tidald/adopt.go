@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/daemon"
-	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/daemon"
+	"github.com/tidaldb/tidal/daemon/base/reach/loopback"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/reach/loopback"
 )
 
 func newConfig() *cobra.Command {

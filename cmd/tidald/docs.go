@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/ctl/manual"
+	"github.com/tidaldb/tidal/ctl/base/manual"
 )
 
 // newDocs returns the commands for packagers, which the help does not list.

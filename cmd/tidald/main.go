@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
-	"github.com/tidaldb/tidal/ctl/manual"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/manual"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // version is set by the linker.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/journal/logqueue"
+	"github.com/tidaldb/tidal/daemon/server/logqueue"
 )
 
 // flushWithin limits how long the process waits at exit to flush its output. Together with stopWithin, it

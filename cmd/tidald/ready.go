@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/reach"
 )
 
 // readyWithin is the request timeout. It is shorter than the image's health check timeout, so that this

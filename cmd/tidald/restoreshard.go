@@ -14,8 +14,8 @@ import (
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
-	"github.com/tidaldb/tidal/daemon/copies"
-	"github.com/tidaldb/tidal/daemon/restore"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
 )
 
 func newRestoreShard() *cobra.Command {

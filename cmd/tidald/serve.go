@@ -16,10 +16,10 @@ import (
 	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/reach"
 )
 
 // stopWithin bounds a stop: requests that run on are cut short then.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // UnknownOutcomeError is LostError under the name that the Python and TypeScript clients document.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // openingRoundTrips is how many round trips a new connection may add to a request: TCP, TLS, the check of an advertised address, and

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // ProblemError is a member's answer that it could or would not. It unwraps to the *api.Problem.

@@ -3,7 +3,7 @@ package client
 import (
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/daemon/api/position"
 )
 
 // maxBacklogBytes limits how far Follow reads ahead of its handler. A single batch from a member can be larger.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // This file is the retry policy: Retryable says which failures are retried, and backoff says after how long.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // stoppedBackups counts how many kinds of backup (full and continuous) have stopped, according to the

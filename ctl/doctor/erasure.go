@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // erasureCauses maps each api.ErasureHold cause to a message template.

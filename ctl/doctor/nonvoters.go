@@ -3,8 +3,8 @@ package doctor
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // WithoutNonVoters leaves out the rows of the non-voters, and the reasons that concern them.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // queuedTooLong is how long ack=local writes may wait before they are reported. It allows for an election.

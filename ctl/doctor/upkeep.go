@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // refusedFiles counts the key and certificate files that members have failed to reload.

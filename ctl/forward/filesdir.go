@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
 )
 
 // These are a directory's working files. A glob for the finished files matches none of them.

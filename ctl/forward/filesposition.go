@@ -1,7 +1,7 @@
 package forward
 
 import (
-	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/daemon/api/position"
 )
 
 // reaches reports whether position a is at or after position b. It returns false if they cannot be compared.

@@ -16,12 +16,12 @@ import (
 	"filippo.io/age"
 	"github.com/zeebo/blake3"
 
-	"github.com/tidaldb/tidal/ctl/backuplog"
+	"github.com/tidaldb/tidal/ctl/data/backuplog"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // changeLog is a history in which entry N is written N times 10 minutes after start.

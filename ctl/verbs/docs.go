@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/manual"
+	"github.com/tidaldb/tidal/ctl/base/manual"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 

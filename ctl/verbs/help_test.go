@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/testenv"
 )

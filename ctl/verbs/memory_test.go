@@ -7,7 +7,7 @@ import (
 	"weak"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/schema"
+	"github.com/tidaldb/tidal/daemon/base/schema"
 )
 
 // releasedOrder is the order in which "tidalctl schema" has always listed these kinds. A new kind needs no entry: it follows

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/auth/authtest"

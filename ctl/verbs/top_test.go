@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"

@@ -16,7 +16,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/base/closing"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"github.com/tidaldb/tidal/daemon/backup/place"
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // Dir is a store in a directory, which only its user and group can read. The contents of a file are on the disk when Put

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // admitOwner makes a new file or directory usable by the store's owner. inherited is the result of

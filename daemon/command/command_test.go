@@ -16,10 +16,10 @@ import (
 	"github.com/zeebo/blake3"
 	"pgregory.net/rapid"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 var update = flag.Bool("update", false, "rewrite the fixtures")

@@ -3,7 +3,7 @@ package command
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 func TestOnlyDeletes(t *testing.T) {

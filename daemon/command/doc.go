@@ -10,6 +10,6 @@
 // *MalformedError: no version writes them.
 //
 // Callers: record, feed, events, outbox and member encode writes; replica combines writes into one entry; apply, change,
-// the observers of applied entries and ctl/backuplog decode.
+// the observers of applied entries and ctl/data/backuplog decode.
 // README.md has the table of kinds; a test compares it with the code.
 package command

@@ -3,7 +3,7 @@ package command
 import (
 	"encoding/binary"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Event puts an event of a cluster into the event hub.

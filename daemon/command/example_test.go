@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"log"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // The records of one request are a write. The leader puts the writes that wait together into one log entry.

@@ -3,7 +3,7 @@ package command
 import (
 	"encoding/binary"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Interaction adds an item to a user's history as the newest entry, like a signal, but without affecting any

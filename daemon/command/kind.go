@@ -3,7 +3,7 @@ package command
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Kind is the kind of an entry: the first byte of its payload.

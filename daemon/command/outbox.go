@@ -6,8 +6,8 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Outbox delivers operations of an outbox into the log: consecutive operations of one chain. Delivering an

@@ -3,8 +3,8 @@ package command
 import (
 	"encoding/binary"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Record kinds that require the "purge" capability.

@@ -24,7 +24,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // The defaults of a member without a topology file: a cluster of one on loopback, at the address that tidalctl tries

@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // markerName names the marker of a group: an empty file whose own name says which generation is current. Renaming a

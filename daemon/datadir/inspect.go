@@ -3,7 +3,7 @@ package datadir
 import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Contents is what a data directory holds, as read from outside.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 )
 
 const (

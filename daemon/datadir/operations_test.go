@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 )
 
 // After a power failure the file holds the newest or the previous operations, and a damaged file is an error.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // reseedName names the file that exists while a reseed is pending, or if the replica must never be opened again.

@@ -3,7 +3,7 @@ package datadir
 import (
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 )
 
 // stampBytes is the maximum size of a Stamp's file.

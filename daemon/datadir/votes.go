@@ -10,8 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Vote is a term that a member has acknowledged in a group, and its vote in that term. The member never goes back to

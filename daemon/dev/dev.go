@@ -18,8 +18,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/reach"
 )
 
 // Names returns the names of the members, in the order they are used.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/supervise"
+	"github.com/tidaldb/tidal/daemon/base/supervise"
 )
 
 // exitConfig is tidald's exit code (EX_CONFIG) for a startup error that an operator must fix.

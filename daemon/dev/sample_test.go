@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/vector"
+	"github.com/tidaldb/tidal/daemon/index/vector"
 )
 
 func TestSample_IsWhatItsDocumentSays(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 )
 
 // Feeds differ visibly: similar users suggest other films to each user.

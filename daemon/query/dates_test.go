@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/query"
 )
 

@@ -1,10 +1,10 @@
 package query
 
 import (
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/present"
 	"github.com/tidaldb/tidal/daemon/query/rank"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // grouping applies a request's Distinct between the ranking and the page. A nil grouping leaves rankings unchanged.

@@ -2,13 +2,13 @@ package query
 
 import (
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/present"
 	"github.com/tidaldb/tidal/daemon/state/budget"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // describe computes the facets, numeric bounds and group count that r requests over items.

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/panel"
 	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // orderLike returns the order of a feed of items like others. Its lists are the same for all pages, so the items that were shown are

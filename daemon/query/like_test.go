@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/query/rank"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Items are left out before the list by text is cut to its length.

@@ -8,15 +8,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/vector"
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 	"github.com/tidaldb/tidal/testenv"
 )
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 func typedIn(input string) (r query.SearchRequest) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // SearchRequest requests the items in a collection that match a query and a filter. Round holds the

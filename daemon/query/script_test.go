@@ -12,10 +12,10 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // TestScripts runs the scripts in testdata/scripts. They record what searches and feeds return, so a change of any result is a line

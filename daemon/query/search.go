@@ -5,14 +5,14 @@ import (
 	"math"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/query/present"
 	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/query/selection"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. The best matches

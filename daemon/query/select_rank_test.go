@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/testenv"

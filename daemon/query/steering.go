@@ -3,9 +3,9 @@ package query
 import (
 	"math"
 
-	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/query/panel"
 	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )

@@ -1,11 +1,11 @@
 package query
 
 import (
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/panel"
-	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/index/postings"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/panel"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // copied tracks which changes a snapshot's rows already include, so that no change is applied twice.

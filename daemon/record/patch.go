@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Patch is a JSON Merge Patch (RFC 7396) for an item's attributes, in canonical form.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 func TestChange_PurgesOnlyWithTheCapability(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // PatchSchema applies a JSON Merge Patch (RFC 7396) to the settings of a collection, and reads the result as Schema does. A setting

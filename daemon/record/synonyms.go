@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // synonyms reads {words: [words, …], …}.

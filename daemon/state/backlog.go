@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 

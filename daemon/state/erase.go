@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/record"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 

@@ -11,7 +11,7 @@
 //
 // Callers: apply (batches), query (views), replica (positions, flushes), lifecycle (Open), bootstrap
 // (Create), copies (both, for shards). Keys
-// begin with a table byte. Table 0x00 belongs to this package; daemon/entity declares the others.
+// begin with a table byte. Table 0x00 belongs to this package; daemon/model/entity declares the others.
 package state
 
 import (
@@ -31,8 +31,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 	"github.com/tidaldb/tidal/daemon/state/memory"

@@ -3,8 +3,8 @@ package wal
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/base/metric"
 )
 
 type metrics struct {

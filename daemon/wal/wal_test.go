@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // Starver simulates CPU throttling by pausing a process for a third of the time. The zero value is stopped.

@@ -3,7 +3,7 @@ package faults
 import (
 	"encoding/json"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

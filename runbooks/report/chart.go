@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Chart geometry, in SVG viewBox units. The throughput panel is above the latency panel.

@@ -1,8 +1,8 @@
 package report
 
 import (
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Each probe gets a titled panel below the latency panel.

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // oneLine converts text to a single line of valid UTF-8, replacing line breaks, control characters and

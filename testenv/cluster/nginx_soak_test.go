@@ -146,7 +146,7 @@ func TestSoak_BehindNginx(t *testing.T) {
 // Each route gives the same status as without the proxy, and afterwards gives nothing to a caller without a key.
 func (p proxied) everyRoute(t *testing.T) {
 	wildcard := regexp.MustCompile(`{[^}]*}`)
-	table, err := os.ReadFile("../../daemon/httpd/ROUTES.md") // A test of that package keeps it complete.
+	table, err := os.ReadFile("../../daemon/server/httpd/ROUTES.md") // A test of that package keeps it complete.
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

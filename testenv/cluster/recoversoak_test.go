@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/runbooks"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 

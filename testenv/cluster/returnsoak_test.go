@@ -13,8 +13,8 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // A cluster goes from one release to the next, member by member, while clients write. What only the newer

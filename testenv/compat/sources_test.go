@@ -20,7 +20,7 @@ func (s surface) addTables(t *testing.T, tree string) {
 	for _, row := range table(t, tree, "daemon/api/CODES.md") {
 		s.add("error %s status %s exit %s retryable %s effect %s", row["code"], row["status"], row["exit"], row["retryable"], row["effect"])
 	}
-	for _, row := range table(t, tree, "daemon/httpd/ROUTES.md") {
+	for _, row := range table(t, tree, "daemon/server/httpd/ROUTES.md") {
 		s.add("route %s", row["route"])
 		for role := range strings.SplitSeq(row["role"], " or ") {
 			if role != "" {
@@ -28,7 +28,7 @@ func (s surface) addTables(t *testing.T, tree string) {
 			}
 		}
 	}
-	for _, row := range table(t, tree, "daemon/journal/EVENTS.md") {
+	for _, row := range table(t, tree, "daemon/model/journal/EVENTS.md") {
 		s.add("event %s", row["kind"])
 		for field := range strings.SplitSeq(row["fields"], ", ") {
 			s.add("event %s %s", row["kind"], field)

@@ -102,12 +102,12 @@ func fleet(ctx context.Context, bin string, rounds, clusters int, load time.Dura
 	ours.stop()
 	ours.dev = nil
 
-	memory, err := testFigures(ctx, `([\d.]+) x-payload`, "-run", "none", "-bench", "Hub/memory", "-benchtime", "1x", "./daemon/events")
+	memory, err := testFigures(ctx, `([\d.]+) x-payload`, "-run", "none", "-bench", "Hub/memory", "-benchtime", "1x", "./daemon/stream/eventhub")
 	if err != nil {
 		return err
 	}
 	row("memory of the window with three generations, to the payload", "≤ 3×", "%s×", strings.Join(memory, ""))
-	args := []string{"-tags", "soak", "-v", "-timeout", "30m", "-run", "Soak_(LateCommits|FleetFigures)", "./daemon/events/mysql"}
+	args := []string{"-tags", "soak", "-v", "-timeout", "30m", "-run", "Soak_(LateCommits|FleetFigures)", "./daemon/stream/eventhub/mysql"}
 	if clusters == 100_000 {
 		args = append(args, "-figures")
 	}

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
-	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/transport/proxy/proxypb"
 )
 
 var update = flag.Bool("update", false, "add new fields of messages to the fixture")

@@ -12,11 +12,11 @@ import (
 
 // mayMatch has the functions that may match the text of an error, each with the reason.
 var mayMatch = map[string]string{
-	"ctl.usageArgs":       "cobra gives its errors no types",
-	"ctl/client.classify": "net/http and crypto/tls give these errors no types",
-	"daemon/peer.worded":  "gRPC has one code for all failures of its transport",
-	"daemon/reach.Why":    "net/http gives no type to a response in another protocol",
-	"runbooks.syntax":     "the YAML library has the line of a syntax error only in its text",
+	"ctl.usageArgs":                "cobra gives its errors no types",
+	"ctl/client.classify":          "net/http and crypto/tls give these errors no types",
+	"daemon/transport/peer.worded": "gRPC has one code for all failures of its transport",
+	"daemon/base/reach.Why":        "net/http gives no type to a response in another protocol",
+	"runbooks.syntax":              "the YAML library has the line of a syntax error only in its text",
 }
 
 // The wording of an error may change in any version, so code tells errors apart by their codes and types.

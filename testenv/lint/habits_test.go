@@ -62,7 +62,7 @@ func TestProperties_AreSeeded(t *testing.T) {
 }
 
 // pure are the packages whose decisions depend on their inputs alone.
-var pure = []string{"daemon/consensus", "daemon/membership", "daemon/entity", "daemon/command", "daemon/shard", "daemon/apply", "daemon/change", "daemon/query", "daemon/recommend", "daemon/vector", "tui/view", "tui/viewmodel", "tui/viewmodel/shards", "tui/viewmodel/feeds", "tui/viewmodel/operations", "tui/viewmodel/checks", "tui/viewmodel/data", "tui/viewmodel/requests", "ctl/doctor/traffic", "tui/viewmodel/fleet", "tui/theme"}
+var pure = []string{"daemon/replication/consensus", "daemon/model/membership", "daemon/model/entity", "daemon/command", "daemon/model/shard", "daemon/replication/apply", "daemon/stream/change", "daemon/query", "daemon/query/recommend", "daemon/index/vector", "tui/view", "tui/viewmodel", "tui/viewmodel/shards", "tui/viewmodel/feeds", "tui/viewmodel/operations", "tui/viewmodel/checks", "tui/viewmodel/data", "tui/viewmodel/requests", "ctl/doctor/traffic", "tui/viewmodel/fleet", "tui/theme"}
 
 func TestPurePackages_StayPure(t *testing.T) {
 	forbidden := []string{"time.Now", "time.Since", "time.Until", "time.After", "time.AfterFunc", "time.NewTimer", "time.NewTicker", "time.Tick", "os.Getenv", "os.ReadFile"}

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/config"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	table "github.com/tidaldb/tidal/runbooks/faults"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // intensity is how much is written through each member.

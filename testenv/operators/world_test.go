@@ -17,8 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/hosts"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"

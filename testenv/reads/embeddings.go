@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
 )
 
 const (

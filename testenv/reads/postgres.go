@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
 	"github.com/tidaldb/tidal/testenv/gauge"
 )
 

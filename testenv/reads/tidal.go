@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
 	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/supervise"
+	"github.com/tidaldb/tidal/daemon/base/supervise"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 	"github.com/tidaldb/tidal/testenv/process"

@@ -11,10 +11,10 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // consumers follow the change feed as applications do: each reads from any member, loses its connection at any line,
@@ -25,7 +25,7 @@ type consumers struct {
 	all []*consumer
 
 	gateway gateway
-	sources map[*member]*feed.Source // where they read
+	sources map[*member]*changefeed.Source // where they read
 
 	history change.History
 	changes []seenChange // of the reference, in log order
@@ -102,13 +102,13 @@ func (f *consumers) canRead(m *member) bool {
 }
 
 // source returns where feeds read on m. It outlives the replicas of m, as in a real member.
-func (f *consumers) source(m *member) *feed.Source {
+func (f *consumers) source(m *member) *changefeed.Source {
 	if f.sources[m] == nil {
 		if f.sources == nil {
-			f.sources = map[*member]*feed.Source{}
+			f.sources = map[*member]*changefeed.Source{}
 		}
-		f.sources[m] = &feed.Source{
-			Replica: func() (feed.Replica, error) { return m.replica, nil },
+		f.sources[m] = &changefeed.Source{
+			Replica: func() (changefeed.Replica, error) { return m.replica, nil },
 			Cluster: func() ident.ClusterID { return f.c.oracle.cluster },
 		}
 	}
@@ -124,14 +124,14 @@ func (f *consumers) read(x *consumer, m *member, limit int) {
 	}
 	here, cancel := context.WithCancel(context.Background())
 	cancel() // a member that is behind is not waited for
-	r, err := f.source(m).Open(here, feed.Query{After: x.after.String(), Limit: limit})
+	r, err := f.source(m).Open(here, changefeed.Query{After: x.after.String(), Limit: limit})
 	var lines []*change.Line
 	for err == nil {
 		if lines, err = r.Next(here); err == nil && !f.receive(x, m, lines) {
 			err = io.EOF
 		}
 	}
-	compacted, lost := errors.AsType[*feed.CompactedError](err)
+	compacted, lost := errors.AsType[*changefeed.CompactedError](err)
 	switch {
 	case errors.Is(err, io.EOF):
 	case errors.Is(err, context.Canceled) && x.after.Index > m.applied.Index:

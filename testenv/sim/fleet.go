@@ -7,12 +7,12 @@ import (
 	"strconv"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 const (
@@ -57,7 +57,7 @@ func (m *model) event(index uint64, r command.Record) (created, is bool) {
 
 // hub is the event hub of a process.
 type hub struct {
-	*events.Hub
+	*eventhub.Hub
 	life uint64 // of the member
 }
 
@@ -68,8 +68,8 @@ func (cl *clients) serveFleet(o *op, view *state.View, at ident.EntryID) (seen u
 	}
 	m, c := o.member, cl.c
 	if m.hub.Hub == nil || m.hub.life != m.life {
-		m.hub = hub{life: m.life, Hub: events.New(events.Options{Now: m.wall, State: func() (events.State, error) {
-			return events.StateOf(m.replica.View(), c.oracle.cluster)
+		m.hub = hub{life: m.life, Hub: eventhub.New(eventhub.Options{Now: m.wall, State: func() (eventhub.State, error) {
+			return eventhub.StateOf(m.replica.View(), c.oracle.cluster)
 		}})}
 	}
 	p, err := m.hub.All()

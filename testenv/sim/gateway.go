@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // gateway follows single items over one connection, as a gateway with many clients does. When the connection breaks, it
@@ -20,10 +20,10 @@ import (
 type gateway struct {
 	f       *consumers
 	items   []*followed
-	conn    *feed.Gateway // nil: none
-	m       *member       // at the other end
-	replica feed.Replica  // of m when the connection was opened
-	lines   []api.Change  // received, and not checked yet
+	conn    *changefeed.Gateway // nil: none
+	m       *member             // at the other end
+	replica changefeed.Replica  // of m when the connection was opened
+	lines   []api.Change        // received, and not checked yet
 }
 
 // followed is one subscription.
@@ -45,7 +45,7 @@ func (g *gateway) turn() {
 	if x := f.changes[pick%uint64(len(f.changes))]; len(g.items) < 4 && x.item != "" && g.find(x.item) == nil {
 		g.items = append(g.items, &followed{item: x.item, consumer: consumer{after: change.Position{History: f.history, Index: f.c.oracle.first, Record: change.Whole}}})
 	}
-	if g.conn != nil && (breaks || !f.canRead(g.m) || feed.Replica(g.m.replica) != g.replica) {
+	if g.conn != nil && (breaks || !f.canRead(g.m) || changefeed.Replica(g.m.replica) != g.replica) {
 		g.close()
 	}
 	if g.conn == nil && f.canRead(next) {
@@ -64,7 +64,7 @@ func (g *gateway) find(item string) *followed {
 }
 
 func (g *gateway) open(m *member) {
-	conn, err := g.f.source(m).Gateway(context.Background(), feed.Query{Feed: api.DefaultFeed}, func(b []byte) error {
+	conn, err := g.f.source(m).Gateway(context.Background(), changefeed.Query{Feed: api.DefaultFeed}, func(b []byte) error {
 		for line := range strings.Lines(string(b)) {
 			var x api.Change
 			if err := json.Unmarshal([]byte(line), &x); err != nil {
@@ -93,7 +93,7 @@ func (g *gateway) close() {
 
 // failed judges an error of a member.
 func (g *gateway) failed(m *member, err error) {
-	if _, lost := errors.AsType[*feed.CompactedError](err); !lost && !m.damaged && m.trouble == nil {
+	if _, lost := errors.AsType[*changefeed.CompactedError](err); !lost && !m.damaged && m.trouble == nil {
 		g.f.c.violated("the subscriptions on member %d: %w", m.id, err)
 	}
 }

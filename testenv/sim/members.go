@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	daemon "github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/ident"
-	daemon "github.com/tidaldb/tidal/daemon/member"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 

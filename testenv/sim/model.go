@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // model is the surface as clients know it, in maps: what the writes of the log come to, written down a

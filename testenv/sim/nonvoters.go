@@ -9,10 +9,10 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 // nonVoters simulates an operator who manages non-voters, if Options.NonVoters is set. It adds machines in

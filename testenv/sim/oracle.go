@@ -6,13 +6,13 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/index/postings"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 

@@ -11,17 +11,17 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/restore"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -128,8 +128,8 @@ func (f *consumers) refuseFormer(m *member) {
 	here, cancel := context.WithCancel(context.Background())
 	cancel()
 	after := change.Position{History: change.HistoryOf(formerGenesis.ClusterID(), ident.History{}), Index: formerEntry.GetIndex(), Record: change.Whole}
-	_, err := f.source(m).Open(here, feed.Query{After: after.String(), Limit: 1})
-	if _, other := errors.AsType[*feed.HistoryError](err); !other && !m.damaged && m.trouble == nil {
+	_, err := f.source(m).Open(here, changefeed.Query{After: after.String(), Limit: 1})
+	if _, other := errors.AsType[*changefeed.HistoryError](err); !other && !m.damaged && m.trouble == nil {
 		f.c.violated("the feed of member %d after position %s of the former cluster: %v", m.id, after, err)
 	}
 	f.c.sometimes("former position refused")

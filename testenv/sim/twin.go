@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/daemon/supervise"
+	"github.com/tidaldb/tidal/daemon/base/supervise"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/process"
 )

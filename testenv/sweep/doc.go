@@ -1,7 +1,7 @@
 // Package sweep tests members against every failure of the disk: it cuts the power, or fails a call, at every disk
 // call of a member, and checks the disk afterwards.
 //
-// It runs the production code, from daemon/member and its first start down to datadir, wal, state, apply, replica and
+// It runs the production code, from daemon/cluster/member and its first start down to datadir, wal, state, apply, replica and
 // consensus, on testenv/simfs instead of a disk. A crash sweep runs a script once for every call that changes the
 // disk, and cuts the power at that call. For each kind of crash it makes an image of what the disk may have then,
 // boots it twice, and once more after a crash during that boot. An error sweep lets each of those calls fail once,

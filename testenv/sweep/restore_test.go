@@ -12,8 +12,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/restore"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )

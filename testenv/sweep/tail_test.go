@@ -11,11 +11,11 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/member"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )

@@ -1,7 +1,7 @@
 // Command protogen turns one .proto file into Go: protocompile parses it, the generators of
 // tools/go.mod write the code. No protoc is needed.
 //
-//	go -C tools run ./protogen ../daemon/peer/peerpb/peer.proto
+//	go -C tools run ./protogen ../daemon/transport/peer/peerpb/peer.proto
 //
 // The output is written beside the file. An import is looked up beside it and in the directories of
 // the modules that the file's own module requires.

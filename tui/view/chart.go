@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/tui/theme"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // flatLag is the lag in milliseconds up to which a chart stays at its lowest: a healthy cluster draws a flat

@@ -3,8 +3,8 @@ package view
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // DrillHeight returns the number of lines that Drill draws, or 0 if the screen is too small.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // FleetLayout is how the screen of a fleet shares its lines.

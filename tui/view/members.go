@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // memberColumns chooses the columns for a width. Their widths depend on the names alone, so that nothing moves

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // leastName is the minimum width to which a name is shortened to make a sentence fit.

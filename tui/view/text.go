@@ -6,8 +6,8 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/tui/theme"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Text from elsewhere becomes part of a frame through cut, cell, right and name alone, which make it harmless.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // catchUpRow summarizes c's phase, progress and remaining time in about 25 characters. It returns "" if c is

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // rateWindow is the averaging window for the current rate. It is long enough to smooth out jitter and short

@@ -3,7 +3,7 @@ package viewmodel
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // Question is something that a member may be able to do, with the checks that decide it, as `tidalctl why` prints them.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 const (

@@ -3,8 +3,8 @@ package viewmodel
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // notableLag is the lag, in entries, at which the chart starts naming the worst member. Below it, the name

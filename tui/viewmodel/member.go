@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // outboxMoment is how long writes may wait for a leader before it is worth a word: with one in reach

@@ -3,9 +3,9 @@ package viewmodel
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // stages builds the write latency breakdown and marks the bottleneck stage.

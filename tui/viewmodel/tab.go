@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Tab is any console tab other than Cluster. Its methods are pure functions, so a tab needs no code for

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/effects"
+	"github.com/tidaldb/tidal/ctl/base/effects"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

@@ -3,7 +3,7 @@ package iostreams_test
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 )
 
 func env(vars map[string]string) func(string) string {

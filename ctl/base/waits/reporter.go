@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 const (

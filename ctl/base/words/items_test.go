@@ -3,7 +3,7 @@ package words_test
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 func TestTitle(t *testing.T) {

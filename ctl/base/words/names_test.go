@@ -11,8 +11,8 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"pgregory.net/rapid"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/testenv/seeded"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 func TestMain(m *testing.M) {

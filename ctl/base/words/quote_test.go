@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 func TestQuote_TheShellReadsWhatIsShown(t *testing.T) {

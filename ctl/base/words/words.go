@@ -1,7 +1,7 @@
 // Package words writes what is known for people: counts, ages, what is not known, and text that came
 // from somewhere else, made harmless for a terminal.
 //
-// The tables of ctl/output and the screens of tui use the same words, so a number reads the same
+// The tables of ctl/base/output and the screens of tui use the same words, so a number reads the same
 // wherever it stands. It is pure and imports nothing of ours.
 package words
 

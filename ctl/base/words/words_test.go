@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 func TestAge_TwoUnits(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"log"
 	"os"
 
-	"github.com/tidaldb/tidal/daemon/httpd"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
 )
 
 //go:generate go run .

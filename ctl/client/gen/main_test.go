@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/httpd"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
 )
 
 func realDocument(t *testing.T) *document {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // requests is a two-generation cache that records when recent requests were first seen.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // restricted lists the settings that a collection may refuse to change, depending on its data.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/data/table"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

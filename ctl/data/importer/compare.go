@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Comparison describes how importing a file would affect a collection's existing items, which are passed to

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/ctl/load"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 // maxGuessBytes limits the size of a stored guess's value, so that all guesses fit in one note.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 // A search matches an id only as a whole, so an id column of names is also imported as an attribute.

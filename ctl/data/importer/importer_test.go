@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/data/table"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )

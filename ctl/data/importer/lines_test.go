@@ -3,8 +3,8 @@ package importer_test
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/importer"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/importer"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 func TestListNotes_NameTheFlagsAndSpareProse(t *testing.T) {

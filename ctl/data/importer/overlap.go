@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 // maxPeriods is the number of periods that fit into a note.

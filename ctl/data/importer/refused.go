@@ -14,9 +14,9 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/ctl/importer/table/formula"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/table"
+	"github.com/tidaldb/tidal/ctl/data/table/formula"
 )
 
 // Refusal is a row that was not imported.

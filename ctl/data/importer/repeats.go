@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 // A request whose response was lost can reach the cluster after later requests. To make the result

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/ctl/data/table"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // objectKind is the kind of a JSON object. Package table has no column type for it.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/table"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (

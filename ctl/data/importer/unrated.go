@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 // Many files mark a row without a rating with a sentinel value such as 0 or -1. The same values are real

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

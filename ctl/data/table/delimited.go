@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/importer/table/formula"
+	"github.com/tidaldb/tidal/ctl/data/table/formula"
 )
 
 // splitter divides delimited text into cells. Unlike encoding/csv, it accepts CR as a line ending, keeps the raw text,

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // column is a Column plus the state needed to convert its cells.

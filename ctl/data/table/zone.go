@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Filters and sorts treat a timestamp without an offset as UTC, so --time-zone adds an offset to such

@@ -10,8 +10,8 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // A transfer carries a collection's analyzer version separately from its lines, because snapshot rows omit it.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 )
 
 // ConflictSignals is the ConflictError reason for a copy or import that transferred all data, but cannot

@@ -12,7 +12,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/importer/table/formula"
+	"github.com/tidaldb/tidal/ctl/data/table/formula"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )

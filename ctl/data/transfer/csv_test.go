@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/importer/table/formula"
+	"github.com/tidaldb/tidal/ctl/data/table/formula"
 )
 
 func TestCSV_NoCellIsAFormula(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/ctl/importer/table/formula"
+	"github.com/tidaldb/tidal/ctl/data/table"
+	"github.com/tidaldb/tidal/ctl/data/table/formula"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )
 

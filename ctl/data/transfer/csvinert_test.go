@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/importer/table/formula"
+	"github.com/tidaldb/tidal/ctl/data/table/formula"
 )
 
 func TestInert_MarksEveryTabOfALongRun(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

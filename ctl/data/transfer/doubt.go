@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

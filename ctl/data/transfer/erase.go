@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // A snapshot represents a deleted user only by a tombstone, which stops older writes but removes nothing. A merge

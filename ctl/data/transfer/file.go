@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
 )
 
 // WriteFile atomically and durably replaces the file at path with the output of write, gzipped if path ends

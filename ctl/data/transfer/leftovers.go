@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 )
 
 // A leftover is a collection that an earlier run of a copy has filled, but that the source no longer lists. A resumed

@@ -11,10 +11,10 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/position"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
-	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 // Restore fills one collection from a cluster that was started from a backup and receives no writes.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/position"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
-	"github.com/tidaldb/tidal/daemon/change/position"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/daemon/api/position"
 )
 
 // watchEvery is the period of watch.tick, far below the ten minutes for which a member keeps its log for a snapshot.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/load"
 )
 
 // ConflictDeleted is the ConflictError reason for a collection that was deleted after an earlier run had

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // Damage is the sum of some members' counts of their clients' writes.

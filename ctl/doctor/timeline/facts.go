@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // narration words the records that each make a line of their own.

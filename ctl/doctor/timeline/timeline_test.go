@@ -12,7 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor/timeline"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 func second(n float64) time.Time {

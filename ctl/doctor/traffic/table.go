@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/latency"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Member holds one member's request statistics.

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
-	"github.com/tidaldb/tidal/daemon/reach/loopback"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach/loopback"
 )
 
 // Faults returns the injected faults that are active on any member.

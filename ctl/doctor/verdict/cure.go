@@ -3,7 +3,7 @@ package verdict
 import (
 	"strings"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // Runbooks that advice can refer to. Each has a page in the runbooks directory.

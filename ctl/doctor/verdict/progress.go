@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // suspects maps each write stage to the resources that can slow it down.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // Apply writes the files. The ones that tidald needs are readable by group or, with NoGroup, only by their

@@ -19,8 +19,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/edition"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

@@ -3,7 +3,7 @@ package bundle
 import (
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
 )
 
 // Convert upgrades a manifest without an edition by filling in the fields that later releases write, so that

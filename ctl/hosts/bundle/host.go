@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 )
 
 // SystemDir is the configuration directory that the OS packages create and tidald.service reads.

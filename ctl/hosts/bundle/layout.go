@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 )
 
 // PrivateKey is the Layout key for tls.key_file. In a bundle, the private key is part of Certificate.

@@ -3,7 +3,7 @@ package bundle
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

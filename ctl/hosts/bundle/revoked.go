@@ -3,8 +3,8 @@ package bundle
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
 )
 
 // noteRevocations adds the host's recorded revocations, and any made by this installation, to its next

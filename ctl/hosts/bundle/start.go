@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 const (

@@ -3,9 +3,9 @@ package bundle
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/ctl/setup/edition"
-	"github.com/tidaldb/tidal/ctl/setup/judge"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/judge"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 // ToJudge converts b to a judge.Bundle. name is what a refusal calls it.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // NoGroup tells WriteFile to inherit the directory's ownership instead of setting a group.

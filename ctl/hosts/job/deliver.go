@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
@@ -51,7 +51,7 @@ func (o Outcome) Done() bool { return o.State == Current || o.State == Installed
 
 func (o *Outcome) fail(err error) {
 	o.State = Failed
-	if reach.IsUnreached(err) {
+	if ssh.IsUnreached(err) {
 		o.State = Unreached
 	}
 	if errors.Is(err, errEmpty) {

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
 // Latest returns an up-to-date archive from which to build a cluster directory. archive comes from a single
 // host, which may have missed a change, so Latest also reads the other hosts that it lists.
-func Latest(ctx context.Context, runner *reach.Runner, archive []byte) ([]byte, error) {
+func Latest(ctx context.Context, runner *ssh.Runner, archive []byte) ([]byte, error) {
 	first, err := setup.ReadSource("-", bytes.NewReader(archive))
 	if err != nil || first.Origin == "" {
 		return archive, err
@@ -30,7 +30,7 @@ func Latest(ctx context.Context, runner *reach.Runner, archive []byte) ([]byte, 
 
 	read := make([]setup.Source, len(others))
 	runner.Each(others, func(i int, m bundle.Member) {
-		if files, err := runner.Archive(ctx, m); !reach.IsUnreached(err) {
+		if files, err := runner.Archive(ctx, m); !ssh.IsUnreached(err) {
 			read[i], _ = setup.ReadSource("-", bytes.NewReader(files)) // A host without files has nothing to add.
 		}
 	})

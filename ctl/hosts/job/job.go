@@ -23,11 +23,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 // maxRefreshes limits the number of rounds in Open. A refresh can discover more members, whose hosts are read
@@ -36,7 +36,7 @@ const maxRefreshes = 4
 
 // Options configures a job. Runner, Connect, Timeout and Note are required.
 type Options struct {
-	Runner *reach.Runner
+	Runner *ssh.Runner
 	// Connect returns a client for a directory's members that uses the directory's on-disk credentials.
 	Connect func(*setup.Dir) (survey.Cluster, error)
 	// Timeout is how long to wait for the members, which reload their files every five seconds.
@@ -224,7 +224,7 @@ func (j *Job) members() (all []bundle.Member) {
 func (j *Job) readHost(ctx context.Context, h *host) error {
 	m := h.Member
 	archive, runErr := j.Runner.Archive(ctx, m)
-	if reach.IsUnreached(runErr) {
+	if ssh.IsUnreached(runErr) {
 		return runErr
 	}
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
 // nextSources returns the files to refresh the directory from, or nil if it is up to date. An unnecessary

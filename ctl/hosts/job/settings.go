@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
-	"github.com/tidaldb/tidal/ctl/setup/settingsfile"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/settingsfile"
 	"github.com/tidaldb/tidal/daemon/config"
 )
 

@@ -1,9 +1,9 @@
 package judge
 
 import (
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/edition"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 // Purpose is what a command is about to do with a bundle.

@@ -3,8 +3,8 @@
 package judge
 
 import (
-	"github.com/tidaldb/tidal/ctl/setup/edition"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 // Judge returns a Refusal if c.Bundle must not be used, and nil otherwise.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/edition"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 // witness is a holder of the cluster's files that the bundle is compared with: a host, a group of members, or

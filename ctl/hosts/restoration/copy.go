@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // copies reports whether the named member's host gets a copy of the backup. A non-voter needs one only to

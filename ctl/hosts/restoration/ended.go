@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // completeEnded carries out the steps that an ended restore has left. It waits only briefly for a member, because the

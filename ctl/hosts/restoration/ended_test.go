@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/ctl/setup/restoration/onhost"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration/onhost"
 )
 
 // formedWithout returns a world whose restored cluster serves, although the voter at index has not loaded the backup yet.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 )
 
 // Step is one idempotent action on a host. The operator and the hosts may run different releases, so the

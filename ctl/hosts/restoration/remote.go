@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
 const (
@@ -23,11 +23,11 @@ const (
 // ErrTooOld is returned for a host whose release has none of the steps.
 var ErrTooOld = errors.New("its tidalctl is too old; upgrade the package there, or follow the steps that tidalctl backup restore prints")
 
-type remoteHosts struct{ runner *reach.Runner }
+type remoteHosts struct{ runner *ssh.Runner }
 
 // Over returns Hosts that run each step as "tidalctl backup restore-step". runner must not be used for
 // anything else during a step.
-func Over(runner *reach.Runner) Hosts { return remoteHosts{runner} }
+func Over(runner *ssh.Runner) Hosts { return remoteHosts{runner} }
 
 func (h remoteHosts) Each(step Step, members []bundle.Member, do func(int, bundle.Member)) {
 	usual := h.runner.Timeout

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/ctl/setup/restoration/onhost"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration/onhost"
 	"github.com/tidaldb/tidal/testenv"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // Files gives a restore access to the cluster directory.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 // CheckAbandon returns a *RefusedError unless the rotation can be rolled back.

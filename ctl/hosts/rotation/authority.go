@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"

@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/testenv"
 )
 

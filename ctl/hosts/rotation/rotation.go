@@ -14,9 +14,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

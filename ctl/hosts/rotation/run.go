@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/filelock"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/filelock"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // A rotation has opened the directory, and "bundle add" writes it before the rotation changes the authority.

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // renewAsReleased renews the certificate of a as 0.4.0 does, and returns it.

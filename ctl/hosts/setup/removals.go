@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/filelock"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/base/filelock"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 

@@ -1,10 +1,10 @@
-package reach
+package ssh
 
 import (
 	"context"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // This file contains all the commands that run on the hosts. During an upgrade, a host may still run the

@@ -1,4 +1,4 @@
-package reach
+package ssh
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 )
 
 // defaultResponseTimeout allows for a login that is delayed by a D-Bus timeout, which takes 25 seconds.

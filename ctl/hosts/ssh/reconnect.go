@@ -1,11 +1,11 @@
-package reach
+package ssh
 
 import (
 	"context"
 	"fmt"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 )
 
 // rateLimitWindow is slightly longer than the 30 seconds over which "ufw limit" counts connections. Refused ones

@@ -1,4 +1,4 @@
-package reach
+package ssh
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // maxQuotedLines limits how many lines of output an error includes.

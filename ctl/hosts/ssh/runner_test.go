@@ -1,4 +1,4 @@
-package reach
+package ssh
 
 import (
 	"archive/tar"
@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/testenv"
 )
 

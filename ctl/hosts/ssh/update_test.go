@@ -1,11 +1,11 @@
-package reach
+package ssh
 
 import (
 	"fmt"
 	"sync"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
 func TestUpdate_KeepsAllWaysThatAreSetAtOnce(t *testing.T) {

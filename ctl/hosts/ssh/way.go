@@ -1,9 +1,9 @@
-// Package reach runs commands as root on a cluster's hosts, usually over SSH.
+// Package ssh runs commands as root on a cluster's hosts, usually over SSH.
 //
 // The operator configures a command prefix, such as "ssh {host} sudo", to which the remote command is
 // appended. No shell runs locally, but one may run on the host, so the appended words never need quoting, and
 // files are passed on stdin and stdout.
-package reach
+package ssh
 
 import (
 	"cmp"
@@ -14,9 +14,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/filelock"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/base/filelock"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/edition"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

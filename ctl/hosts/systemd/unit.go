@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 )
 
 // Runs reports whether this machine was booted with systemd, like sd_booted(3).

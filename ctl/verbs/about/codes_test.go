@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
-	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )

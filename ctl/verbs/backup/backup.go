@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/waits"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
-	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // showEvery is how often the progress of a backup is shown.

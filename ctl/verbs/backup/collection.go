@@ -12,15 +12,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/load"
-	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // maxShownRefusals limits how many rejected rows are printed.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/transfer"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/transfer"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // deletedUsersNote explains what happens to users who were deleted after the restore target.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 

@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // metered wraps store to print periodic progress for files that are slow to read or write. A backup's overall

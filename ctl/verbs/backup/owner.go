@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // claim checks that the snapshot's cluster may save to store, and prepares saver to make its backup the newest.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // storeDirs returns the names of the directories that a store can have.

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // splitTarget splits the argument STORE@TARGET.

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/ctl/setup/restoration/onhost"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration/onhost"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 )
 

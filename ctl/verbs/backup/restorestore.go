@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/backup"

@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor/reading"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // doctor samples sampledItems items from each of up to sampledCollections collections.

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 const usageHoldShards = "let the non-voter hold shard replicas, as a voter does"

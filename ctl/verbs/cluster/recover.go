@@ -20,13 +20,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/iostreams"
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/recovery"
+	"github.com/tidaldb/tidal/ctl/doctor/recovery"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // recoverTimeout is the default timeout for "recover apply". The survivor needs time to try the lost members

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // The commands whose place in a menu depends on the state of the cluster.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
@@ -21,7 +22,6 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/data"
 	"github.com/tidaldb/tidal/tui/viewmodel/feeds"
 	"github.com/tidaldb/tidal/tui/viewmodel/requests"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Size limits that keep a report within a recording's maximum line length. The newest events and log lines

@@ -2,7 +2,7 @@ package console
 
 import (
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/daemon/api/position"
 )
 
 const (

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/past"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 func (t *consoleTool) PastDrills() (shown []viewmodel.PastDrill) {

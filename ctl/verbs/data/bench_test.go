@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/bench"
-	"github.com/tidaldb/tidal/ctl/iostreams"
-	"github.com/tidaldb/tidal/ctl/output"
 )
 
 // accepting is a transport that acknowledges every write after a millisecond.

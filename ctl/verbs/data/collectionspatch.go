@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/record"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // tryPatch applies patch to a copy of the collection now, using the server's own validation code. It returns

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/report"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (

@@ -11,8 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
@@ -20,7 +21,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/runbooks/harm"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // localFault describes the command for an action on the members of a local drill.

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // findBackup returns the data to restore, and its store. where is STORE or STORE@TARGET, and defaults to the

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // forwardProgress wraps a forwarder's client to track delivery, so that an error can report how far

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // isGap reports whether err means that a consumer cannot get every change after its position.

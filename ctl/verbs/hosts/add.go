@@ -9,15 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 type addOptions struct {
@@ -25,7 +25,7 @@ type addOptions struct {
 	join kit.Join
 
 	kit.JoinRequest
-	Way   reach.Way
+	Way   ssh.Way
 	Certs string
 	Yes   bool
 }
@@ -143,7 +143,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 
 // start starts the member with the cluster's current files. It never publishes the new member list: the
 // directory lists the member only once the roster does, so a restore cannot wait for an abandoned attempt.
-func (o *addOptions) start(ctx context.Context, d *setup.Dir, hosts *reach.Runner) error {
+func (o *addOptions) start(ctx context.Context, d *setup.Dir, hosts *ssh.Runner) error {
 	lock, err := o.task().lock(ctx, d)
 	if err != nil {
 		return err
@@ -190,8 +190,8 @@ func (o *addOptions) saveWay(d *setup.Dir) error {
 		return nil
 	}
 
-	_, err := reach.Update(d, func() (reach.Ways, error) {
-		ways, err := reach.Load(d)
+	_, err := ssh.Update(d, func() (ssh.Ways, error) {
+		ways, err := ssh.Load(d)
 		return o.withWay(ways), err
 	})
 	return err
@@ -200,7 +200,7 @@ func (o *addOptions) saveWay(d *setup.Dir) error {
 // updateHosts gives every host the new member list, and gives the new member any change that it missed before
 // it was in the roster. Another host's failure is only a warning, because members are often added to replace a
 // dead one.
-func (o *addOptions) updateHosts(ctx context.Context, d *setup.Dir, hosts *reach.Runner) ([]job.Outcome, error) {
+func (o *addOptions) updateHosts(ctx context.Context, d *setup.Dir, hosts *ssh.Runner) ([]job.Outcome, error) {
 	t := o.task()
 	lock, err := t.lock(ctx, d)
 	if err != nil {

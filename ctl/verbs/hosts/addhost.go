@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
 // checkHost refuses a host that is unreachable or belongs to another member, before it gets any secret.
@@ -80,11 +80,11 @@ func (o *addOptions) requiredCapabilities(ctx context.Context) []string {
 }
 
 // withdraw stops the member after its join was refused, and reports whether it is known to be stopped.
-func (o *addOptions) withdraw(ctx context.Context, hosts *reach.Runner) bool {
+func (o *addOptions) withdraw(ctx context.Context, hosts *ssh.Runner) bool {
 	_, err := o.onHost(ctx, hosts, restoration.Withdraw)
 	return err == nil
 }
 
-func (o *addOptions) onHost(ctx context.Context, hosts *reach.Runner, step restoration.Step) (restoration.Response, error) {
+func (o *addOptions) onHost(ctx context.Context, hosts *ssh.Runner, step restoration.Step) (restoration.Response, error) {
 	return restoration.Over(hosts).Do(ctx, o.Member, step, restoration.Request{Member: o.Member.Name})
 }

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -21,7 +21,7 @@ const notAdded = "no member was added"
 
 // prepare validates the command line and sets o.Member. It returns the cluster directory, and a runner that
 // also reaches the new host.
-func (o *addOptions) prepare(host string) (*setup.Dir, *reach.Runner, error) {
+func (o *addOptions) prepare(host string) (*setup.Dir, *ssh.Runner, error) {
 	m, err := bundle.ParseMember(host)
 	if err := errors.Join(err, o.Way.Check()); err != nil {
 		return nil, nil, kit.BadArgument(err.Error())
@@ -57,9 +57,9 @@ func (o *addOptions) prepare(host string) (*setup.Dir, *reach.Runner, error) {
 }
 
 // withWay returns ways with --via applied to the new member.
-func (o *addOptions) withWay(ways reach.Ways) reach.Ways {
+func (o *addOptions) withWay(ways ssh.Ways) ssh.Ways {
 	if ways.Members == nil {
-		ways.Members = map[string]reach.Way{}
+		ways.Members = map[string]ssh.Way{}
 	}
 
 	way := ways.Members[o.Member.Name]

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -26,7 +26,7 @@ restart as in "tidalctl rolling restart": one at a time, and only while the clus
 
 // Restart restarts the given members one at a time.
 // If members is empty, it only finishes an earlier restart by returning leadership to the original leader.
-type Restart func(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error
+type Restart func(ctx context.Context, f *kit.Factory, c *client.Client, hosts *ssh.Runner, members []string) error
 
 type configOptions struct {
 	f       *kit.Factory

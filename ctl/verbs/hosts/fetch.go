@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -24,7 +24,7 @@ const notFetched = "the directory was not written"
 type fetchOptions struct {
 	f *kit.Factory
 
-	reach.Way
+	ssh.Way
 	Path, CAFile, CAKeyFile string
 }
 
@@ -85,7 +85,7 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 	}
 
 	// Another command may have changed the connection settings while the files were being fetched.
-	if _, err := reach.Update(d, func() (reach.Ways, error) { return o.waysOf(name, members), nil }); err != nil {
+	if _, err := ssh.Update(d, func() (ssh.Ways, error) { return o.waysOf(name, members), nil }); err != nil {
 		return kit.Halfway(notStored, err, "the directory was written; it is safe to rerun the command")
 	}
 	return list(ctx, o.f, d, f.JobOptions(runner, true))
@@ -93,7 +93,7 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 
 // fetch passes a host's files to "tidalctl init --from". It returns the runner that it connected with, and
 // the members parsed from hosts.
-func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, flags ...string) (*reach.Runner, []bundle.Member, error) {
+func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, flags ...string) (*ssh.Runner, []bundle.Member, error) {
 	if err := errors.Join(bundle.CheckName("cluster", name), o.Check()); err != nil {
 		return nil, nil, kit.BadArgument(err.Error())
 	}
@@ -127,9 +127,9 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 }
 
 // waysOf returns the connection settings from the flags, applied on top of an existing directory's settings.
-func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways reach.Ways) {
+func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways ssh.Ways) {
 	if former, err := o.f.InContext(name).SetupDir(o.Path); err == nil {
-		if stored, err := reach.Load(former); err == nil {
+		if stored, err := ssh.Load(former); err == nil {
 			ways = stored
 		}
 	}
@@ -142,14 +142,14 @@ func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways reach.
 
 	// A command such as sudo reaches only one host, so it must not apply to the others.
 	if ways.Members == nil {
-		ways.Members = map[string]reach.Way{}
+		ways.Members = map[string]ssh.Way{}
 	}
-	ways.Members[members[0].Name] = reach.Way{Via: o.Via}
+	ways.Members[members[0].Name] = ssh.Way{Via: o.Via}
 	return ways
 }
 
 // firstArchive returns an archive from the first host that has a member's files.
-func firstArchive(ctx context.Context, runner *reach.Runner, members []bundle.Member) ([]byte, error) {
+func firstArchive(ctx context.Context, runner *ssh.Runner, members []bundle.Member) ([]byte, error) {
 	var reasons []string
 	for _, m := range members {
 		archive, runErr := runner.Archive(ctx, m)
@@ -158,7 +158,7 @@ func firstArchive(ctx context.Context, runner *reach.Runner, members []bundle.Me
 		}
 
 		_, err := setup.ReadSource("-", bytes.NewReader(archive))
-		if err == nil && !reach.IsUnreached(runErr) {
+		if err == nil && !ssh.IsUnreached(runErr) {
 			return archive, nil
 		}
 		reasons = append(reasons, m.Host()+": "+cmp.Or(runErr, err).Error())

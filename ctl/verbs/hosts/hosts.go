@@ -6,9 +6,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
@@ -20,7 +20,7 @@ func NewHostsCmd(f *kit.Factory) *cobra.Command {
 		Short: "Manage the cluster's hosts over SSH",
 		Long: `In a cluster created by "tidalctl init", each of these commands applies a change to all hosts: "keys issue",
 "keys revoke", "config set", "certificates renew", "rolling restart" and "rotate --install".
-They connect with "` + reach.DefaultVia + `" unless you configure another command with "tidalctl hosts set".`,
+They connect with "` + ssh.DefaultVia + `" unless you configure another command with "tidalctl hosts set".`,
 		Example: "  tidalctl hosts set --via 'ssh -J bastion admin@{host} sudo'\n  tidalctl hosts start\n  tidalctl hosts list",
 	}, newListCmd(f), newSetCmd(f), newStartCmd(f), newSyncCmd(f), newFetchCmd(f), newRestoreCmd(f))
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 )
 
 func (l *lab) blogRoles(dir string) string {

@@ -21,10 +21,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/iostreams"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/about"
 	"github.com/tidaldb/tidal/ctl/verbs/hosts"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
@@ -122,7 +122,7 @@ func (l *lab) commands(base *ctl.Factory) []*cobra.Command {
 }
 
 // restart stands in for the rolling restart, which needs real members.
-func (l *lab) restart(_ context.Context, _ *kit.Factory, _ *client.Client, _ *reach.Runner, members []string) error {
+func (l *lab) restart(_ context.Context, _ *kit.Factory, _ *client.Client, _ *ssh.Runner, members []string) error {
 	if len(members) == 0 {
 		l.write("leader-checked", "")
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
-	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 

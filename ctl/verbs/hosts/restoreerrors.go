@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -50,11 +50,11 @@ func (o *restoreOptions) explained(err error) error {
 		e.Try = append([]string{unfinished.line("", o.Without)}, e.Try...)
 	}
 
-	unreached := slices.DeleteFunc(slices.Sorted(maps.Keys(refused.Hosts)), func(name string) bool { return !reach.IsUnreached(refused.Hosts[name]) })
+	unreached := slices.DeleteFunc(slices.Sorted(maps.Keys(refused.Hosts)), func(name string) bool { return !ssh.IsUnreached(refused.Hosts[name]) })
 	e.Retryable = len(unreached) > 0
 
 	// A host on which sudo has refused is up, and leaving it out would keep its old member running.
-	unreached = slices.DeleteFunc(unreached, func(name string) bool { return reach.IsDenied(refused.Hosts[name]) })
+	unreached = slices.DeleteFunc(unreached, func(name string) bool { return ssh.IsDenied(refused.Hosts[name]) })
 	if len(unreached) > 0 {
 		e.Try = []string{
 			"tidalctl hosts list",

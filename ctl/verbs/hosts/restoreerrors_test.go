@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
 func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
@@ -15,8 +15,8 @@ func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
 	o := &restoreOptions{}
 	o.Source = "/backups/orders"
 	err := o.explained(&restoration.RefusedError{Code: restoration.CodeHostNotReady, Hosts: restoration.HostsError{
-		"a": &reach.Error{Unreached: true, Denied: true, Detail: "sudo: a password is required"},
-		"b": &reach.Error{Unreached: true, Detail: "ssh: no route to host"},
+		"a": &ssh.Error{Unreached: true, Denied: true, Detail: "sudo: a password is required"},
+		"b": &ssh.Error{Unreached: true, Detail: "ssh: no route to host"},
 	}})
 
 	refused, _ := errors.AsType[*ctl.RefusedError](err)

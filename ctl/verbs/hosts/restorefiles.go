@@ -10,13 +10,13 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -26,7 +26,7 @@ const clusterIDSetting = "cluster_id"
 // restoreFiles implements restoration.Files with host jobs.
 type restoreFiles struct {
 	f      *kit.Factory
-	runner *reach.Runner
+	runner *ssh.Runner
 	// original is the directory as the command found it.
 	original *setup.Dir
 	restore  *restoration.Restore

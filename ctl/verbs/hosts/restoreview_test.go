@@ -3,7 +3,7 @@ package hosts
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 )
 
 func TestRedeleteSource_NamesTheHistoryOfAnIndex(t *testing.T) {

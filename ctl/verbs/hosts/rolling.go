@@ -12,9 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/drains"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
@@ -22,7 +23,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 type rollingOptions struct {
@@ -35,7 +35,7 @@ type rollingOptions struct {
 	// Override lists the checks that are allowed to fail.
 	Override []string
 
-	hosts *reach.Runner // nil if Exec restarts the members
+	hosts *ssh.Runner // nil if Exec restarts the members
 }
 
 // NewRollingCmd makes "tidalctl rolling".

@@ -7,8 +7,8 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -18,7 +18,7 @@ import (
 // This file lets rolling restarts use the connection settings from "tidalctl hosts set" instead of --exec.
 
 // restartOnHosts makes a rolling restart run its restarts on the hosts. Its other commands run as before.
-func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *reach.Runner) {
+func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *ssh.Runner) {
 	hosts.Timeout += run.Args.Down
 
 	// A step's command line is only for display; no shell runs it.
@@ -59,7 +59,7 @@ func (o *rollingOptions) chooseHosts(hasExec bool) error {
 
 // RestartMembers performs a rolling restart of members. The caller must already have asked for confirmation.
 // If members is empty, it only returns leadership to a member that an unfinished restart has displaced.
-func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error {
+func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts *ssh.Runner, members []string) error {
 	if len(members) == 0 {
 		finishEarlierRestart(ctx, f, c)
 		return nil

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/runbooks"
@@ -87,7 +87,7 @@ type rotateOptions struct {
 	DryRun                 bool
 	Yes                    bool
 
-	hosts *reach.Runner // nil without Install
+	hosts *ssh.Runner // nil without Install
 
 	continues           bool // an earlier command has begun the rotation
 	revocationConfirmed bool // the operator knows that the secret is in use

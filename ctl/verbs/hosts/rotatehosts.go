@@ -4,8 +4,8 @@ import (
 	"context"
 	"os"
 
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
 // refresh returns a transaction on dir after updating it with the hosts' latest change.

@@ -10,16 +10,16 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/judge"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/judge"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -20,13 +20,13 @@ const notStored = "the connection settings were not saved"
 type setOptions struct {
 	f *kit.Factory
 
-	reach.Way
+	ssh.Way
 	Reset bool
 }
 
 // addWayFlags adds the --via and --host-dir flags to cmd.
-func addWayFlags(cmd *cobra.Command, way *reach.Way) {
-	cmd.Flags().StringVar(&way.Via, "via", "", "`command` prefix that runs its arguments as root on a host; default: "+reach.DefaultVia)
+func addWayFlags(cmd *cobra.Command, way *ssh.Way) {
+	cmd.Flags().StringVar(&way.Via, "via", "", "`command` prefix that runs its arguments as root on a host; default: "+ssh.DefaultVia)
 	cmd.Flags().StringVar(&way.Dir, "host-dir", "", "the member's configuration `directory` on a host; default: /etc/tidal")
 }
 
@@ -59,12 +59,12 @@ These settings are saved in the cluster directory and not in the bundles, so eac
 			if err != nil {
 				return ctl.Failed(notStored, err)
 			}
-			ways, err := reach.Update(d, func() (reach.Ways, error) { return o.plan(d, args) })
+			ways, err := ssh.Update(d, func() (ssh.Ways, error) { return o.plan(d, args) })
 			if err != nil {
 				return ctl.Failed(notStored, err)
 			}
 
-			f.Note("the connection settings are saved in " + d.File(reach.File))
+			f.Note("the connection settings are saved in " + d.File(ssh.File))
 			return list(cmd.Context(), f, d, f.JobOptions(f.HostsBy(ways), true))
 		},
 	}
@@ -89,14 +89,14 @@ These settings are saved in the cluster directory and not in the bundles, so eac
 			}
 			checks = append(checks, kit.Passed("host", "%s would be reached with: %s", m.Name, strings.Join(words, " ")))
 		}
-		return append(checks, kit.Effect("the connection settings would be saved in %s", d.File(reach.File))), nil
+		return append(checks, kit.Effect("the connection settings would be saved in %s", d.File(ssh.File))), nil
 	})
 }
 
 // openDir validates the flags and opens the cluster directory.
 func (o *setOptions) openDir() (*setup.Dir, error) {
-	if given := (o.Way != reach.Way{}); given == o.Reset {
-		return nil, kit.BadArgument("pass --via or --host-dir, or else --reset on its own", "tidalctl hosts set --via '"+reach.DefaultVia+"'")
+	if given := (o.Way != ssh.Way{}); given == o.Reset {
+		return nil, kit.BadArgument("pass --via or --host-dir, or else --reset on its own", "tidalctl hosts set --via '"+ssh.DefaultVia+"'")
 	}
 	if err := o.Check(); err != nil {
 		return nil, kit.BadArgument(err.Error())
@@ -105,10 +105,10 @@ func (o *setOptions) openDir() (*setup.Dir, error) {
 }
 
 // plan returns d's connection settings with the command line's change applied.
-func (o *setOptions) plan(d *setup.Dir, args []string) (reach.Ways, error) {
+func (o *setOptions) plan(d *setup.Dir, args []string) (ssh.Ways, error) {
 	hosts, err := o.f.Hosts(d)
 	if err != nil {
-		return reach.Ways{}, err
+		return ssh.Ways{}, err
 	}
 	ways := hosts.Ways
 
@@ -127,21 +127,21 @@ func (o *setOptions) plan(d *setup.Dir, args []string) (reach.Ways, error) {
 	}
 
 	if ways.Members == nil {
-		ways.Members = map[string]reach.Way{}
+		ways.Members = map[string]ssh.Way{}
 	}
 	ways.Members[name] = o.appliedTo(ways.Members[name])
 	return ways, nil
 }
 
-func (o *setOptions) appliedTo(former reach.Way) reach.Way {
+func (o *setOptions) appliedTo(former ssh.Way) ssh.Way {
 	if o.Reset {
-		return reach.Way{}
+		return ssh.Way{}
 	}
-	return reach.Way{Via: cmp.Or(o.Via, former.Via), Dir: cmp.Or(o.Dir, former.Dir)}
+	return ssh.Way{Via: cmp.Or(o.Via, former.Via), Dir: cmp.Or(o.Dir, former.Dir)}
 }
 
 // checkShared rejects a cluster-wide command prefix that always connects to the same host.
-func checkShared(way reach.Way, members int) error {
+func checkShared(way ssh.Way, members int) error {
 	if way.Via == "" || way.NamesHost() || members < 2 {
 		return nil
 	}

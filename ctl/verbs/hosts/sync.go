@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 

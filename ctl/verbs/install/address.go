@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach/loopback"
+	"github.com/tidaldb/tidal/daemon/base/reach/loopback"
 )
 
 // resolveWithin is the timeout for resolving the member's own host name. The result only affects a warning.

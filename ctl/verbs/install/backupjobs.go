@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
-	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 )
 
 // backupSettings is the file in which "tidalctl backup enable" configures the backup jobs.

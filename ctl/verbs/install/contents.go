@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 )
 
 // contentsFile, in the member's directory, stores the contents record from its last start.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 )
 
 func TestCompareFile_GoesByContents(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"os/user"
 	"strconv"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 )
 
 // serviceUser is the user and the group that tidald.service runs as.

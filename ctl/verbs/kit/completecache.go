@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/atomicfile"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

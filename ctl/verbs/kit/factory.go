@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
 // Factory extends ctl.Factory with the state shared by all commands in one command tree.
@@ -18,7 +18,7 @@ type Factory struct {
 	// Schemas holds the output schemas declared with Prints, keyed by document kind.
 	Schemas map[string]Schema
 
-	connections *reach.Connections // see sharedConnections
+	connections *ssh.Connections // see sharedConnections
 }
 
 // Schema describes a kind of document.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // FilterFlag adds --filter. If it is repeated, combined becomes a filter that requires all of its values.

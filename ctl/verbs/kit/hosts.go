@@ -11,14 +11,14 @@ import (
 	"github.com/charmbracelet/x/term"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/job"
-	"github.com/tidaldb/tidal/ctl/setup/judge"
-	"github.com/tidaldb/tidal/ctl/setup/reach"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
-	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/judge"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
+	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -33,18 +33,18 @@ const (
 )
 
 // Hosts returns a runner that connects to d's hosts as configured by "tidalctl hosts set".
-func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
-	ways, err := reach.Load(d)
+func (f *Factory) Hosts(d *setup.Dir) (*ssh.Runner, error) {
+	ways, err := ssh.Load(d)
 	if err != nil {
-		unreadable := &ctl.ConfigError{Where: d.File(reach.File), Err: err}
+		unreadable := &ctl.ConfigError{Where: d.File(ssh.File), Err: err}
 		return nil, &ctl.ActionError{What: "the hosts could not be reached", Err: unreadable, Try: []string{"tidalctl hosts set --help  # delete the file and configure the hosts again"}}
 	}
 	return f.HostsBy(ways), nil
 }
 
 // HostsBy returns a runner that connects to hosts using the settings in ways.
-func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
-	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0)), HasAgent: f.Env("SSH_AUTH_SOCK") != ""}
+func (f *Factory) HostsBy(ways ssh.Ways) *ssh.Runner {
+	r := &ssh.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0)), HasAgent: f.Env("SSH_AUTH_SOCK") != ""}
 	r.Connections = f.sharedConnections()
 	if timeout := f.Timeout(0); timeout > 0 {
 		r.ResponseTimeout = min(max(timeout, minResponseTimeout), hostTimeout)
@@ -57,9 +57,9 @@ func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
 }
 
 // sharedConnections returns the command's SSH connections, which are closed when it ends.
-func (f *Factory) sharedConnections() *reach.Connections {
+func (f *Factory) sharedConnections() *ssh.Connections {
 	if f.connections == nil {
-		f.connections = &reach.Connections{}
+		f.connections = &ssh.Connections{}
 		f.AtExit(f.connections.Close)
 	}
 	return f.connections
@@ -122,7 +122,7 @@ func (f *Factory) ConnectTo(d *setup.Dir) (*client.Client, error) {
 }
 
 // JobOptions returns the options for a job that runs its commands through hosts.
-func (f *Factory) JobOptions(hosts *reach.Runner, dryRun bool) job.Options {
+func (f *Factory) JobOptions(hosts *ssh.Runner, dryRun bool) job.Options {
 	return job.Options{
 		Runner: hosts, DryRun: dryRun, Timeout: f.Timeout(MembersTimeout), Note: f.Note,
 		Connect: func(d *setup.Dir) (survey.Cluster, error) { return f.ConnectTo(d) },

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // StallTimeout is the default for how long a command watches a join that makes no progress.

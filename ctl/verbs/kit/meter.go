@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
 )
 
 // Work describes the progress of a long-running task.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // pollInterval is how often an operation's state is polled.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 )
 
 // A line that is redrawn must not wrap, wherever the data goes.

@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/setup"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/judge"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
-	"github.com/tidaldb/tidal/tui/words"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/judge"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
 // UsageSetupDir is the help text for the --dir flag, whose value is passed to SetupDir.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )

@@ -12,14 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/evaluate"
-	"github.com/tidaldb/tidal/ctl/importer"
+	"github.com/tidaldb/tidal/ctl/data/evaluate"
+	"github.com/tidaldb/tidal/ctl/data/importer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/record"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (

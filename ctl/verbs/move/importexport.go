@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/base/waits"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 func newImportExportCmd(f *kit.Factory) *cobra.Command {

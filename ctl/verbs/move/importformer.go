@@ -7,7 +7,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/importer"
+	"github.com/tidaldb/tidal/ctl/data/importer"
 )
 
 // The cluster recognizes a signals file by the lines that were sent. If an earlier release read the file by

@@ -8,9 +8,9 @@ import (
 	"os"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/base/waits"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/ctl/waits"
 )
 
 // tableInput is an import's input file, which is read in several passes.

@@ -13,16 +13,16 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/importer"
-	tabular "github.com/tidaldb/tidal/ctl/importer/table"
-	"github.com/tidaldb/tidal/ctl/iostreams"
-	"github.com/tidaldb/tidal/ctl/load"
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/data/importer"
+	"github.com/tidaldb/tidal/ctl/data/load"
+	tabular "github.com/tidaldb/tidal/ctl/data/table"
+	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/importer"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/importer"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 

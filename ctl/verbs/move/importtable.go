@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/importer"
-	tabular "github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/data/importer"
+	tabular "github.com/tidaldb/tidal/ctl/data/table"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/importer"
-	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/data/importer"
+	"github.com/tidaldb/tidal/ctl/data/load"
 )
 
 func TestImport_SaysWhereEarlierRefusalsAre(t *testing.T) {

@@ -13,13 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/load"
-	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // showEvery is the interval between progress lines when stderr is not a terminal.

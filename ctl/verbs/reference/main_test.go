@@ -14,7 +14,7 @@ func TestPage_IsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != render(newRoot()) {
-		t.Error("docs/reference/tidalctl.md differs from the help texts: run go generate ./ctl/reference")
+		t.Error("docs/reference/tidalctl.md differs from the help texts: run go generate ./ctl/verbs/reference")
 	}
 }
 

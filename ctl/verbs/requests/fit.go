@@ -5,9 +5,9 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // shortenNames abbreviates the route, collection and key columns of t until it fits the terminal. Otherwise

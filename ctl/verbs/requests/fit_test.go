@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
-	"github.com/tidaldb/tidal/ctl/output"
 )
 
 func TestRowsView_KeepsTheNumbersAt80Columns(t *testing.T) {

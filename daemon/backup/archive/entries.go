@@ -9,8 +9,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // The format of a segment, and of the log file in a backup. Integers are little-endian. The checksum is kept

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Resolved is a Location whose log was read up to the target.

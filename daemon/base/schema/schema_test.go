@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/schema"
+	"github.com/tidaldb/tidal/daemon/base/schema"
 )
 
 type embedded struct {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"log/slog"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // Called records that a member of an existing cluster connected to this uninitialized member and addressed it

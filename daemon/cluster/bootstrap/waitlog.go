@@ -6,7 +6,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // waitLogInterval is the pause between two log lines about the same reason for waiting.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // A joiner that is refused by two members, ten times a second for two minutes, logs each refusal once a minute, and a

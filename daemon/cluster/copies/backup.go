@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 )
 
 // backupPatience is how long a backup waits until a copy has applied what it needs.

@@ -3,7 +3,7 @@ package copies
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 func TestRight(t *testing.T) {

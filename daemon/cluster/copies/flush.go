@@ -3,7 +3,7 @@ package copies
 import (
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 )
 
 // The disk's reserved space is sized for one store. The shard copies must therefore keep their combined

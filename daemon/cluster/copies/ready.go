@@ -6,11 +6,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
 )
 
 // errDamaged: a scrub has found that a copy is no longer as it was written.

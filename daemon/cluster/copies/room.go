@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Shard copies apply entries that have already been accepted, and index their items immediately. They

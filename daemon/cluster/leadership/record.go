@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // handovers deduplicates the leadership transfer events in a term, because a failed transfer is retried every

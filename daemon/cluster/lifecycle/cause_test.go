@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 

@@ -3,7 +3,7 @@ package lifecycle
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // Digests of data that a member has replaced, or of a replica that was opened again, no longer count.

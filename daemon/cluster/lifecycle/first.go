@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 )
 
 // Receive fetches the first data of a member that has joined its cluster. No member replays a log from its beginning, so a

@@ -9,9 +9,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/snapshot"
-	"github.com/tidaldb/tidal/daemon/snapshot/remote"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // onCreate is a file system that says which file is made next.

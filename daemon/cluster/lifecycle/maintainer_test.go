@@ -6,9 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/tracker"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // If raft waits for a peer and no transfer to it is in progress, the peer is notified again within a few rounds: the

@@ -3,7 +3,7 @@ package lifecycle
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/metric"
 )
 
 // label is the value of the metrics label `group`. There is only one replicated log, but the label must stay.

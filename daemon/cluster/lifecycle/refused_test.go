@@ -3,7 +3,7 @@ package lifecycle
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // If a peer refuses a member whose replica is closed for an install, the replica is not opened again, not even after

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // A reopener counts its backoff in maintainer rounds, one per second, so that setting the wall clock back

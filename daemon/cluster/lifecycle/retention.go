@@ -9,14 +9,14 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/replica"
-	"github.com/tidaldb/tidal/daemon/shard"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 const (
@@ -111,7 +111,7 @@ func (s *supplier) feedsNeed(o *Opening) uint64 {
 	if s.opts.Space.Now().ShortBytes() > 0 {
 		return 0
 	}
-	index, needed, err := feed.NeedFrom(o.Replica, s.opts.ClusterID)
+	index, needed, err := changefeed.NeedFrom(o.Replica, s.opts.ClusterID)
 	if err != nil {
 		s.opts.Logger.Error("the checkpoints of change feeds were not read", slog.Any("err", err))
 	}

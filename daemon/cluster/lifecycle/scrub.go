@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/snapshot"
-	"github.com/tidaldb/tidal/daemon/snapshot/remote"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // supplier supplies the other members with what they lack: it keeps the log for those that are behind, sends snapshots to

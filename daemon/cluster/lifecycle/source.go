@@ -5,11 +5,11 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/snapshot"
-	"github.com/tidaldb/tidal/daemon/snapshot/remote"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // sourcePatience is how many attempts in a row to fetch a snapshot from the leader may bring nothing, before others

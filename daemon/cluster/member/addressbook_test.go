@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // haveAt waits until every member has all of them at these addresses, and the log says so, too.

@@ -3,7 +3,7 @@ package member
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // A peer's handshake may arrive before the member has opened anything.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // A flapping peer would push everything else out of the journal overnight. After mostLosses disconnects

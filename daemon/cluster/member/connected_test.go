@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 func TestConnected_APeerThatFlapsLeavesRoomInTheJournal(t *testing.T) {

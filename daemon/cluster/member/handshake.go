@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/bootstrap"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
+	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/reconfig"
-	"github.com/tidaldb/tidal/daemon/rollback"
-	"github.com/tidaldb/tidal/daemon/space"
+	"github.com/tidaldb/tidal/daemon/datadir/space"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/rollback"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // handshakes says what this member is, and decides which members may connect to it.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // An old copy of a disk accepts no messages before the others have received its handshake. So it is still in the term

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // meetingLasts is how long a member of another cluster stays in the status after its last contact. Peers

@@ -10,18 +10,18 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/outbox"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 const (

@@ -5,11 +5,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // Kubernetes restarts the next member when this one is ready. So a member that cannot reach the others after its restart is

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/space"
+	"github.com/tidaldb/tidal/daemon/datadir/space"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // recorded returns the events of one kind that a member has recorded since its start.

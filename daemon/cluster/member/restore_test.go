@@ -10,13 +10,13 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/bootstrap"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/restore"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // staged gives the files of a snapshot that a member has made.
@@ -62,7 +62,7 @@ func TestRestore_BeginsANewCluster(t *testing.T) {
 	}
 	// A reader of the old cluster's changes must not continue here: other changes follow.
 	newest, _ := old.leader().follow(t, "")
-	if _, err := leader.follow(t, newest); !isType[*feed.HistoryError](err) {
+	if _, err := leader.follow(t, newest); !isType[*changefeed.HistoryError](err) {
 		t.Errorf("after position %s of the old cluster: %v", newest, err)
 	}
 	l.write()
@@ -86,12 +86,12 @@ func TestRestore_BeginsANewCluster(t *testing.T) {
 // follow opens the change feed of n after a position, and returns the position at its end.
 func (n *node) follow(t *testing.T, after string) (newest string, err error) {
 	t.Helper()
-	s := &feed.Source{Replica: func() (feed.Replica, error) { return n.m.Replica() }, Cluster: func() ident.ClusterID { return n.dir.Member().Cluster }}
+	s := &changefeed.Source{Replica: func() (changefeed.Replica, error) { return n.m.Replica() }, Cluster: func() ident.ClusterID { return n.dir.Member().Cluster }}
 	f, err := s.Show(api.DefaultFeed)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = s.Open(t.Context(), feed.Query{After: after, Limit: 1})
+	_, err = s.Open(t.Context(), changefeed.Query{After: after, Limit: 1})
 	return f.Newest, err
 }
 

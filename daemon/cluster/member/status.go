@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/bootstrap"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/outbox"
-	"github.com/tidaldb/tidal/daemon/space"
+	"github.com/tidaldb/tidal/daemon/datadir/space"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // readyLag is how far behind the leader a member may be to become ready. It is not 0, because under

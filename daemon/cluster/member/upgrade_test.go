@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
 )
 
 // A log that makes use of what this binary does not understand: the replica stops before it, says what is

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Snapshot returns all stored operations, as runs. Read-only.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/replica/progress"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/progress"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 func TestConfirmed_DoesNotCountOnAStuckVoter(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api/forecast"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 // DrainOptions varies Drain.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 // maxRequests is how many requests may wait for their turn.

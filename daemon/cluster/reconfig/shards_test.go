@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api/forecast"
-	"github.com/tidaldb/tidal/daemon/copies"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // A shard gives up a copy only for one that certainly exists, and was up to date when it was reported.

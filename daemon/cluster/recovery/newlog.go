@@ -7,13 +7,13 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/datadir"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/shard"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
 )

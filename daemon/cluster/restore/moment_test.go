@@ -17,7 +17,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/daemon/restore"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/testenv"
 )
 

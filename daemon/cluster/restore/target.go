@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Open opens the backup at place, which is DIRECTORY for the newest full backup, or DIRECTORY@TARGET as in

@@ -13,7 +13,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/base/durable"
 )
 
 // FileBytes is the size at which the current file is rotated. It holds about 12,000 events.

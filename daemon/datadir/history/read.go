@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // Read returns the newest limit events from since to until inclusive, oldest first. A zero until means no upper

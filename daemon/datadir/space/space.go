@@ -20,8 +20,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/metric"
 )
 
 // How often the free space is measured, which costs microseconds. The reserve has to last for what is written in between.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // BlockItems is the number of consecutive item numbers in a block. Item n is at offset n % BlockItems in

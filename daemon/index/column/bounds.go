@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Bounds is the range of abbreviations in a block, also known as a zone map. It may be wider than necessary.

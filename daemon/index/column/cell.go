@@ -3,7 +3,7 @@ package column
 import (
 	"bytes"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // A cell holds one item's values in one column. Its size is limited, because full descriptions and long lists

@@ -35,8 +35,8 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // ID identifies a column within its collection. An attribute's ID is a hash of its path, so all keys have the

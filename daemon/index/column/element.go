@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // ElementTest pairs a condition on an array element with the block that holds the values to test.

@@ -3,7 +3,7 @@ package column
 import (
 	"encoding/binary"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // encoder builds block segments. Values passed to it must remain valid until finish is called. The zero value

@@ -3,7 +3,7 @@ package column
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 const (

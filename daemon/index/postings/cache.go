@@ -4,10 +4,10 @@ import (
 	"iter"
 	"math/bits"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 const (

@@ -3,10 +3,10 @@ package postings
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // The kinds of cache entries that this package creates.

@@ -1,6 +1,6 @@
 package postings
 
-import "github.com/tidaldb/tidal/daemon/text"
+import "github.com/tidaldb/tidal/daemon/model/text"
 
 // Confined returns a view of the index restricted to items. It does not recall or keep values, because they
 // would depend on the items. Only Walk also visits other items' terms, because it skips most terms without

@@ -1,8 +1,8 @@
 package postings
 
 import (
-	"github.com/tidaldb/tidal/daemon/postings/list"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/index/postings/list"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // List returns term's postings. If h refers to blocks, it must be the term's head in this view. Otherwise it

@@ -3,7 +3,7 @@ package postings
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // Each record is put in order now and then, also if the items with its term have numbers at regular distances.

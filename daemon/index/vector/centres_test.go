@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
 )
 
 // sampleCodes returns codes of vectors whose numbers are the same on every machine.

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // Limits of the model. Weights are in thousandths ("milli").

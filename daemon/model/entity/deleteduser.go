@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // tableDeletedUser holds user tombstones. It requires the applied capability.

@@ -3,8 +3,8 @@ package entity
 import (
 	"encoding/binary"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Delivered records which operations of one outbox chain the log contains.

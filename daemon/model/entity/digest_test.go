@@ -3,7 +3,7 @@ package entity_test
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Every table of keys.go counts in a sum that has a name, but those that are derived.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // EncodeFeatures returns the record of the capabilities that a log has used: u64, little-endian.

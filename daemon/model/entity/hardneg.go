@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"encoding/binary"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // HardNeg records whether a user hides an item, and by which operation. It is an element of a CRDT set: operations

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 func TestNote_MatchesItsFixture(t *testing.T) {

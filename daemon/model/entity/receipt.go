@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Idempotency keys are stored for two periods of log time: the one in which they were first used, and the next.

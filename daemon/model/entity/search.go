@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // Limits and defaults of Search.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"iter"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // AppendCanonical appends the form of the JSON scalar raw that all values have which a facet counts as one, such as 1,

@@ -3,7 +3,7 @@ package filter
 import (
 	"regexp"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Kinds is a bitmask of scalar kinds. Members exchange it as a number, so the bit assignments must not

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Matches reports whether an item satisfies all conditions. attrs is an object in canonical form. For many items, use Matcher.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Range matches the values between two bounds. An empty bound is open-ended.

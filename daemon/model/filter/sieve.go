@@ -3,7 +3,7 @@ package filter
 import (
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Sieve evaluates a range condition for most values using only their abbreviations.

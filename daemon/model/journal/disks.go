@@ -3,7 +3,7 @@ package journal
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // PeerRefused: this member refuses messages from another one.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // KindLeaderIgnored is the kind of LeaderIgnored.

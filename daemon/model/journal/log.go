@@ -3,7 +3,7 @@ package journal
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // KindPinEnded is the kind of PinEnded.

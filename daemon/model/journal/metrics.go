@@ -3,7 +3,7 @@ package journal
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/metric"
 )
 
 type metrics struct {

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 	"pgregory.net/rapid"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // noon is when the decisions of the tests are made; its leader has led for an hour.

@@ -3,8 +3,8 @@ package membership
 import (
 	"encoding/binary"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Both records begin with a version; integers are little-endian; a text is its length and its bytes.

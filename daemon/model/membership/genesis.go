@@ -9,7 +9,7 @@ import (
 	"github.com/zeebo/blake3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Genesis is the first record of a cluster. The member that is declared first creates it, and the other first voters

@@ -3,7 +3,7 @@ package membership
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Majority returns how many of n voters decide: more than half of them, at least one.

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/quorum"
 	"pgregory.net/rapid"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 func TestRoster_FindsMembers(t *testing.T) {

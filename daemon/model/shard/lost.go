@@ -1,6 +1,6 @@
 package shard
 
-import "github.com/tidaldb/tidal/daemon/ident"
+import "github.com/tidaldb/tidal/daemon/base/ident"
 
 // Loss is a running member's description of a shard that has lost all its replicas. A replica rebuilt from a
 // backup must match it.

@@ -3,7 +3,7 @@ package shard
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Progress is the leader's view of one copy that the placement names.

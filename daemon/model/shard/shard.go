@@ -17,9 +17,9 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 const (

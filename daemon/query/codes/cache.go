@@ -3,10 +3,10 @@ package codes
 import (
 	"iter"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
-	"github.com/tidaldb/tidal/daemon/vector"
 )
 
 // slotBytes is the approximate size of a slot, excluding its segment.

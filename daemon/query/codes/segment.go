@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/vector"
+	"github.com/tidaldb/tidal/daemon/index/vector"
 )
 
 const (

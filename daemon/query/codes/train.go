@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math/rand/v2"
 
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/vector"
 )
 
 const (

@@ -3,9 +3,9 @@ package columns
 import (
 	"iter"
 
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // Attribute reads one column in the view that its Columns was opened on.

@@ -25,11 +25,11 @@ import (
 	"math"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Columns reads the columns of one collection in one view. It is owned by the view's goroutine.

@@ -3,10 +3,10 @@ package columns
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // test evaluates a condition on an attribute, ignoring its Not field.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // compareCounts returns an error unless Count gives what plain counting of the values gives, for all items and for sparse sets.

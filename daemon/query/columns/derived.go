@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // derivedIn returns the items of a block whose values must be read from the items themselves. stored is the block in the store.

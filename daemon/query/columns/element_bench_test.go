@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // BenchmarkGroups reports the time of a group divided by that of its conditions, at a million products with one to five variants. A new

@@ -1,9 +1,9 @@
 package columns
 
 import (
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // SoleValue returns the value of item n in the form of filter.AppendCanonical. It returns false unless the item has

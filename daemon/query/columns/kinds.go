@@ -3,8 +3,8 @@ package columns
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // ExistingIn returns the part of Exists that is in a block, without the cost of the whole set. REQUIRES: c is Converted.

@@ -1,8 +1,8 @@
 package columns
 
 import (
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // paired returns the items in block whose latitude and longitude are known to belong together. The cells

@@ -3,7 +3,7 @@ package columns
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )

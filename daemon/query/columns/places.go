@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/filter/geo"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter/geo"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // This file implements geo search. No spatial index is stored. A reader parses a block's locations once,

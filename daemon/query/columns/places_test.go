@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/testenv"
 )

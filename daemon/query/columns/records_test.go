@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
 // compareRecords returns an error unless Get returns what the view has, for the first items of a collection and its other records.

@@ -3,10 +3,10 @@ package columns
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // maxEdits limits the edits buffered by set and bounds trackers. A bulk load makes about this many in two

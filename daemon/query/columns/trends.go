@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // A trend score peaks at the item's latest signal and then falls at a known minimum rate. Each slot stores

@@ -6,13 +6,13 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/index/postings"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/columns"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Scope is the part of a collection that a request may see. A scoped query takes its dictionary and

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Items reads a collection's records by item id.

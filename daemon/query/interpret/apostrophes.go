@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // This file boosts matches that spell possessives and elisions as the query does, such as "Baker's" and

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/index/postings"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // dictionary looks up terms in the index for one query. It also derives postings for terms that are not

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // This file boosts exact matches: the word as typed ranks above other words with the same stem, and an item

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // maxDividedBytes is the maximum length of a word that may be split in two.

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // This file keeps the guesses of begunHalves plausible. Nearly every long text contains some word and the start

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 func TestAdmitsHalves_ReportsThatItStoppedTokenizing(t *testing.T) {

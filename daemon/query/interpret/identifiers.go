@@ -6,9 +6,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // Ids are not in the full-text index, so a search also looks up its query as an id and as a value of

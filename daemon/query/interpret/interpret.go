@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/postings/list"
+	"github.com/tidaldb/tidal/daemon/index/postings/list"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // MaxWords is the maximum number of query words that are searched. It also limits the total number of words

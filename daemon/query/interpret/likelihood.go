@@ -3,7 +3,7 @@ package interpret
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // This file weights single-typo corrections by how likely each is to have produced the input, as in a noisy

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/postings"
-	"github.com/tidaldb/tidal/daemon/postings/list"
+	"github.com/tidaldb/tidal/daemon/index/postings"
+	"github.com/tidaldb/tidal/daemon/index/postings/list"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // separateTerms is the maximum number of equally scored terms that keep separate posting lists. Beyond that,

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // A word of letters and digits, such as 12v or 2x4x8, also finds the items that write its parts apart: "12 V", "2 in. x 4 in. x 8 ft.".

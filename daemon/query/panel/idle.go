@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

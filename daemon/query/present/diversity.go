@@ -3,8 +3,8 @@ package present
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // Diversity limits how many items of a page share a value of an attribute or a path. An item without a value is never limited; one

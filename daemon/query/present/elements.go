@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"iter"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // elementsAt iterates over the values that filter.Values finds at path, with their array indexes. Elements

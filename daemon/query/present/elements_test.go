@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 func TestElementsAt_CountsTheElementsWithoutAValue(t *testing.T) {

@@ -1,10 +1,10 @@
 package present
 
 import (
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/query/rank"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // TextExplanation breaks a score into its components. Members exchange it as JSON, so its field names must

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // MaxFacetValues limits the distinct values that a facet counts in one store. It is several times the roughly

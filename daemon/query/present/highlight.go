@@ -9,10 +9,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // PlaceBytes is the size of an api.Highlight.

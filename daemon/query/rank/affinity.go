@@ -1,9 +1,9 @@
 package rank
 
 import (
-	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/query/panel"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 )
 
 // Explanation breaks down an item's score in a personalized feed. The score is Personal + Popularity, before

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/panel"
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 

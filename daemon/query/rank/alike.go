@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/postings/list"
+	"github.com/tidaldb/tidal/daemon/index/postings/list"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 const (

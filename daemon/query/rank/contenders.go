@@ -3,7 +3,7 @@ package rank
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // The contenders are the rescoring window: the top results by text score and popularity. Only they get the

@@ -3,7 +3,7 @@ package rank
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // leastEstimatedDimension is the lowest dimension at which codes are accurate enough to stand in for embeddings.

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/tidaldb/tidal/daemon/index/vector"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/recommend"
-	"github.com/tidaldb/tidal/daemon/vector"
 )
 
 // ByUsers returns up to limit selected items that enough users of the seed items also interacted with, best

@@ -8,11 +8,11 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/vector"
 )
 
 // Neighbourhood holds a vector's approximate nearest neighbours, as estimated from their quantized codes.

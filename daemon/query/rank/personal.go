@@ -1,11 +1,11 @@
 package rank
 
 import (
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/recommend"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // ForUser returns the top limit selected items for a personalized feed, scored by collaborative filtering and

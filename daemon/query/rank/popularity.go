@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 )

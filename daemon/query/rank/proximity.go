@@ -3,7 +3,7 @@ package rank
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/postings/list"
+	"github.com/tidaldb/tidal/daemon/index/postings/list"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 )
 

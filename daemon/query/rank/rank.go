@@ -10,7 +10,7 @@ package rank
 import (
 	"cmp"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 

@@ -1,8 +1,8 @@
 package rank
 
 import (
-	"github.com/tidaldb/tidal/daemon/panel"
-	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/query/panel"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/recommend"
 )
 
 // This file handles cold start: it fills a personalized feed with content-based recommendations when

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 )
 

@@ -3,10 +3,10 @@ package rank
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // scorer computes scores for the items of a sorted list. The score may also be a sort key.

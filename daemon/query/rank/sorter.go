@@ -6,11 +6,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // sorter finds the top items in the order of a Sort.

@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/recommend"
 )
 
 // This file applies boosts exactly to popularity and personalized feeds. Their scans are unaware of factors.

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // This file applies boosts and personalization exactly to relevance ranking: each item's score is its

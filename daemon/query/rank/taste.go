@@ -3,11 +3,11 @@ package rank
 import (
 	"iter"
 
-	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
-	"github.com/tidaldb/tidal/daemon/recommend"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/query/panel"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 )
 
 // These factors compete: votes help where users want something new, as with films, and interests help where they

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // This file weights a seed item's title against its other words. A description contains many incidental rare

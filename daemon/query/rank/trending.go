@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/selection"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Trending orders items by descending entity.Trend score, then by descending mass. It must be the only key in

@@ -2,8 +2,8 @@ package selection
 
 import (
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Bounds on what a search reads to check its phrases, in each shard. The index has no positions, so it reads the items that have

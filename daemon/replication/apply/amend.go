@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // amend changes the schema of a collection, unless another change has come first.

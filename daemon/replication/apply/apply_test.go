@@ -18,15 +18,15 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/column"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/index/column"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 const now = 1_760_000_000_000

@@ -1,8 +1,8 @@
 package apply
 
 import (
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

@@ -6,11 +6,11 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/vector"
-	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/index/vector/vectortest"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 func TestCentres_AreCheckedAndPartOfTheDigest(t *testing.T) {

@@ -3,9 +3,9 @@ package apply
 import (
 	"fmt"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/vector"
 )
 
 // blockKey identifies a block of the codes of embeddings.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // interaction stores an interaction that was copied from another cluster.

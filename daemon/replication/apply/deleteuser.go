@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // endOfTime is the cutoff of a deletion that removes all of a user's rows.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // A kind that is added to the decoder and forgotten in a dispatch must stop the replica or the copy. The record here has the

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/base/closing"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

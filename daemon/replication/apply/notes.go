@@ -1,8 +1,8 @@
 package apply
 
 import (
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // moveToNote moves the details of the record that is about to be stored under key into its note, if the log uses notes. An entry

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // A token's signal is counted once in the totals for as long as the receipt for its command.OnceKey is kept.

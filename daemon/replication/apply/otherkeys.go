@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // A client whose API key has several secrets may have used its idempotency key with any of them. See command.OtherKeys.

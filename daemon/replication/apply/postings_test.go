@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/postings"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/index/postings"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/testenv"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // maxReadAheadBytes bounds the items that a bulk write reads ahead. Large items have blocks of their own, and gain nothing from it.

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

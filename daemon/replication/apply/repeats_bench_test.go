@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // BenchmarkApply_Repeats measures what counting repeats adds to the CPU time of a signal. Each of 2,000 users chooses among

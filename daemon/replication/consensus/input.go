@@ -3,7 +3,7 @@ package consensus
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Token names one caller that waits. The driver makes it, never 0 and never twice; the machine only

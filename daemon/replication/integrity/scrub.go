@@ -12,10 +12,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/nice"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/nice"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

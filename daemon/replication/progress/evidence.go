@@ -2,7 +2,7 @@ package progress
 
 import (
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // leader returns the current leader, or 0.

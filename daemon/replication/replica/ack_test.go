@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 // begin begins a write and waits for it elsewhere.

@@ -3,9 +3,9 @@ package replica
 import (
 	"errors"
 
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 // Driver runs a replica without goroutines, in place of Start: its caller decides when each worker and the loop run.

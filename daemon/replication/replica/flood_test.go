@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 // While the applier makes no progress, a flood stays in the queue, and leaves no work behind when its callers give up.

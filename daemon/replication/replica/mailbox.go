@@ -3,7 +3,7 @@ package replica
 import (
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // mailbox is a queue whose put never blocks, so that workers and loop can always pass work to each other. Its content

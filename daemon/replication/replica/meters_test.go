@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 func TestMeters_RememberABurstLongerThanItsTimes(t *testing.T) {

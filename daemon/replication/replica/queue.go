@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 const (

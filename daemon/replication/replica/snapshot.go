@@ -5,8 +5,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 // ask is a question for the loop; its channel has room for the answer. It is closed without one when

@@ -5,9 +5,9 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/space"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/datadir/space"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 // Status returns the position of the replica. It never blocks, even if the loop does.

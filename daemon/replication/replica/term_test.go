@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 func TestReplica_BeginInProposesOnlyInItsTerm(t *testing.T) {

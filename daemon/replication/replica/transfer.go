@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
 // ErrTransferInProgress: leadership is moving already. Nothing was begun.

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 // another returns a member that is not r.

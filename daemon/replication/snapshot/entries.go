@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/daemon/nice"
+	"github.com/tidaldb/tidal/daemon/base/nice"
 )
 
 // EntrySource returns the log entries in [lo, hi), at least one, up to maxBytes.

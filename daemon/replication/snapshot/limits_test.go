@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/outbox"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/cluster/outbox"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // The messages of the service Peer whose size depends on data fit into what a member receives. Raft messages are checked when

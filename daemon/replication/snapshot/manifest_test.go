@@ -14,9 +14,9 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/tidaldb/tidal/daemon/durable"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/seeded"

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Unpinned is the result of Pinned if there is no pin.

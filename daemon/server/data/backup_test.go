@@ -3,8 +3,8 @@ package data
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 )
 
 func TestResetAfter_RefusesALogInWhichAShardBegins(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Restore targets name a history by its abbreviation.

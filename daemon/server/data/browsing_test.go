@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/filter/geo"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/filter/geo"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/testenv"
 )

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
-	"github.com/tidaldb/tidal/daemon/proxy"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 func newData(t *testing.T, m *opstest.Member) *data.Data {

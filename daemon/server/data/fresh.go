@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // This file implements bounded staleness reads. The only proof of freshness is a completed linearizable read,

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 type withoutRoster struct{ Member }

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/proxy"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // gathering holds the state for one call to Shards.gather. It is confined to the calling goroutine.

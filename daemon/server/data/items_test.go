@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/consensus"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/consensus"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 	"github.com/tidaldb/tidal/testenv"
 )
 

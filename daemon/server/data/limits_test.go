@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 func jsonBytes(t *testing.T, v any) int {

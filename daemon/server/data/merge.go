@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // mergeBytes limits the size of the existing items merged in one write. It is below listBytes, so a single

@@ -3,7 +3,7 @@ package data
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 )
 

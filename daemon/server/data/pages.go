@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // Pages returns the first key-value pairs in keys from every shard, for a change feed snapshot. Each page

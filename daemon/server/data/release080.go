@@ -1,7 +1,7 @@
 package data
 
 import (
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // recordingHolder passes the queries of shards to a pair, and keeps each query and its response as JSON.

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 

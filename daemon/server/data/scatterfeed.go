@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/recommend"
-	"github.com/tidaldb/tidal/daemon/vector"
+	"github.com/tidaldb/tidal/daemon/query/recommend"
 )
 
 // feedShards computes req's feed across all shards. The result is the same as for a replicated collection

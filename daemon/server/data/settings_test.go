@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // searching returns a collection record that searches the given attributes.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // shardMessages maps the fixtures of each message of a shard read to its type. A fixture is a message as a release encodes

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 const (

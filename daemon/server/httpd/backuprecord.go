@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/record"
-	"github.com/tidaldb/tidal/daemon/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
 )
 
 // pathBackups is where backup commands report what their store has accepted.

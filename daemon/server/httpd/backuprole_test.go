@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/httpd"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
 )
 
 // The role backup permits these routes and no other, on the member that is asked and through its relay.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 const clipsSettings = `{"half_life":"30d","signals":{"view":{"weight":1},"share":{"weight":20}},"attributes":{"genre":"strings"},"search":{"synonyms":{"tv":["television"]}}}`

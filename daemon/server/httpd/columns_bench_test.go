@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // BenchmarkIngest_Columns sends the same lines in turns to a member that has no columns, and to one that keeps them for a reader.

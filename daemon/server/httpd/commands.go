@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/server/ops"
 )
 
 // verbGrace is what a verb's answer may take beyond the time that the verb was given: members confirm

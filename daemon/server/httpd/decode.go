@@ -16,8 +16,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/server/data"
 )
 
 // readBody reads the whole body, at most limit bytes; a longer one is refused before it is read

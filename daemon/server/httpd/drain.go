@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 const (

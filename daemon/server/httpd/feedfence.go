@@ -12,13 +12,13 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // feedLocks serializes the writes to each feed, using locks striped by feed name.
-type feedLocks [64]feed.Lock
+type feedLocks [64]changefeed.Lock
 
 // lock lets the leader do a read-modify-write on the named feed. It ensures that the feed's state is current,
 // even just after an election, and stays so until unlock is called.
@@ -75,7 +75,7 @@ func (s *changeFeeds) checkpoint(ctx context.Context, key auth.Principal, name s
 // takeUp notifies the leader that r's client has resumed a rewound feed from its checkpoint, so that its
 // checkpoints are accepted even without an epoch. Errors are ignored, because the client's next checkpoint is
 // then rejected and it reads again.
-func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence feed.Fence) {
+func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence changefeed.Fence) {
 	c := api.Checkpoint{Epoch: fence.Epoch()}
 	_ = s.router.OnLeader(ctx, false, func() error {
 		_, err := s.checkpoint(ctx, r.key, name, c)
@@ -97,8 +97,8 @@ func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence
 // Such a member still sends the changes that it has.
 type guardedReader struct {
 	feeds  *changeFeeds
-	reader *feed.Reader
-	fence  feed.Fence
+	reader *changefeed.Reader
+	fence  changefeed.Fence
 	cutOff bool // whether the member was cut off when the request arrived
 
 	first []*change.Line // read by begin
@@ -129,7 +129,7 @@ func (g *guardedReader) next(ctx context.Context) (lines []*change.Line, more bo
 	}
 	// Check the epoch after reading, so that no line from after a rewind is sent.
 	over := g.feeds.source.Within(g.fence)
-	if rewound, ok := errors.AsType[*feed.RewoundError](over); ok {
+	if rewound, ok := errors.AsType[*changefeed.RewoundError](over); ok {
 		return []*change.Line{rewound.Line()}, false
 	}
 	switch {

@@ -3,7 +3,7 @@ package httpd
 import (
 	"net/http"
 
-	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/server/status"
 )
 
 // getFeedReport serves this member's change feed report to a peer.

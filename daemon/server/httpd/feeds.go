@@ -12,13 +12,13 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // feedParams select what a client receives of a change feed.
@@ -28,7 +28,7 @@ var feedParams = []string{"after", "limit", "follow", "mode", "collection", "kin
 type changeFeeds struct {
 	*forwarder
 	*followers
-	source  *feed.Source
+	source  *changefeed.Source
 	data    *data.Data
 	client  *proxy.Client
 	request time.Duration // how long another member may take to respond
@@ -60,7 +60,7 @@ func (s *changeFeeds) getFeedState(w http.ResponseWriter, r *request) error {
 
 	// Consumers give up on a 404, so rule out that this member has merely missed the feed's creation.
 	_, err := s.source.Fence(name)
-	if _, unknown := errors.AsType[*feed.NotFoundError](err); unknown && !s.caughtUp(r.Context()) {
+	if _, unknown := errors.AsType[*changefeed.NotFoundError](err); unknown && !s.caughtUp(r.Context()) {
 		return cutOff(s.self.Name())
 	}
 	return s.feedState(w, r, http.StatusOK, name)
@@ -195,7 +195,7 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 		}
 	}
 	fence, err := s.source.Fence(q.Feed)
-	if _, unknown := errors.AsType[*feed.NotFoundError](err); unknown { // The majority may have created it.
+	if _, unknown := errors.AsType[*changefeed.NotFoundError](err); unknown { // The majority may have created it.
 		if !reached || !s.caughtUp(ctx) {
 			return cutOff(s.self.Name())
 		}
@@ -205,7 +205,7 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	reader, err := s.source.Open(ctx, q)
-	if lost, ok := errors.AsType[*feed.CompactedError](err); ok && !r.marked {
+	if lost, ok := errors.AsType[*changefeed.CompactedError](err); ok && !r.marked {
 		return s.feedOfOther(ctx, w, r, lost)
 	}
 	if err != nil {
@@ -241,7 +241,7 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 
 // feedOfOther answers with the feed of a member whose log still has the changes that this one's, by here, has not: a
 // member that was installed from a snapshot has a short log. Only if all members have responded, the changes are lost.
-func (s *changeFeeds) feedOfOther(ctx context.Context, w http.ResponseWriter, r *request, here *feed.CompactedError) error {
+func (s *changeFeeds) feedOfOther(ctx context.Context, w http.ResponseWriter, r *request, here *changefeed.CompactedError) error {
 	oldest, self := here.Oldest, s.self.Position().Member
 	var silent []string
 	for _, m := range s.self.Members().Roster.Members {
@@ -270,7 +270,7 @@ func (s *changeFeeds) feedOfOther(ctx context.Context, w http.ResponseWriter, r 
 	if len(silent) > 0 {
 		return api.NewProblem(api.CodeMemberUnreached, fmt.Sprintf("changes after %s are no longer stored on %s; %s may have them, but did not respond", here.After, self, strings.Join(silent, ", ")))
 	}
-	return &feed.CompactedError{After: here.After, Oldest: oldest}
+	return &changefeed.CompactedError{After: here.After, Oldest: oldest}
 }
 
 // streamOf runs r on the member at addr; the response may have no end.
@@ -289,7 +289,7 @@ func (s *changeFeeds) streamOf(ctx context.Context, r *request, addr string) (*p
 	return there, a, err
 }
 
-func feedQuery(r *request) (q feed.Query, err error) {
+func feedQuery(r *request) (q changefeed.Query, err error) {
 	limit, err := r.params.uint("limit", api.DefaultEventsLimit, 1, api.MaxEventsLimit)
 	if err != nil {
 		return q, err

@@ -10,14 +10,14 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // fleet serves the event hub.
 type fleet struct {
 	*followers
-	hub    *events.Hub
+	hub    *eventhub.Hub
 	access Access
 	// pages has buffers, *[]byte. Otherwise a client that lists a large fleet causes several garbage collections a second.
 	pages sync.Pool
@@ -72,7 +72,7 @@ func (s *fleet) eventsPage(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	began := time.Now()
-	p, err := s.hub.AwaitPage(r.Context(), events.PageQuery{Epoch: r.params["epoch"], Snapshot: r.params["snapshot"], Cursor: r.params["cursor"], Limit: int(limit)})
+	p, err := s.hub.AwaitPage(r.Context(), eventhub.PageQuery{Epoch: r.params["epoch"], Snapshot: r.params["snapshot"], Cursor: r.params["cursor"], Limit: int(limit)})
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (s *fleet) eventChanges(w http.ResponseWriter, r *request) error {
 	})
 }
 
-func (s *fleet) sendPage(w http.ResponseWriter, p events.Page, began time.Time) {
+func (s *fleet) sendPage(w http.ResponseWriter, p eventhub.Page, began time.Time) {
 	b, ok := s.pages.Get().(*[]byte)
 	if !ok {
 		b = new([]byte)
@@ -139,7 +139,7 @@ func (s *fleet) fleetStatus(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	out, err := s.hub.Status(events.StatusQuery{By: r.params["by"], Match: r.params["match"], Limit: int(limit)})
+	out, err := s.hub.Status(eventhub.StatusQuery{By: r.params["by"], Match: r.params["match"], Limit: int(limit)})
 	if err != nil {
 		return err
 	}

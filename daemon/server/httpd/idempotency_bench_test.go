@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // BenchmarkOtherSecrets sends signals with a new idempotency key each, from an API key with some other secrets, to a member that applies

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/testenv"
 )
 

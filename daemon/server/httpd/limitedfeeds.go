@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // byFeed is the guard of the routes for one change feed. It admits the default feed, which confineQuery
@@ -33,7 +33,7 @@ func byFeed(s *Server, r *request) error {
 // other feed as for one that does not exist, because feeds are often named after their collections.
 func (s *changeFeeds) ownSettings(key auth.Principal, name string) (api.FeedSettings, error) {
 	settings, err := s.source.Settings(name)
-	_, missing := errors.AsType[*feed.NotFoundError](err)
+	_, missing := errors.AsType[*changefeed.NotFoundError](err)
 	foreign := err == nil && !key.MayUseAll(settings.Collections)
 	if missing || foreign {
 		return api.FeedSettings{}, foreignFeed(key, name)
@@ -68,7 +68,7 @@ func visibleFeed(key auth.Principal, f api.Feed) (api.Feed, bool) {
 }
 
 // confineQuery restricts q to the collections of r's key. It returns an error if r asks for any other.
-func confineQuery(r *request, q *feed.Query) error {
+func confineQuery(r *request, q *changefeed.Query) error {
 	if !r.key.Limited() {
 		return nil
 	}

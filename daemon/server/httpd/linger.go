@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // Closing a connection with unread data resets it. Most clients only read after sending their whole body, so

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/tidaldb/tidal/daemon/accept"
+	"github.com/tidaldb/tidal/daemon/transport/accept"
 )
 
 type metrics struct {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/openapi"
+	"github.com/tidaldb/tidal/daemon/server/openapi"
 )
 
 // openAPI makes the document of the routes that clients use.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -80,12 +80,12 @@ func TestOpenAPI_DescribesEverything(t *testing.T) {
 	for name, s := range doc.Components.Schemas {
 		used[name+": "+s.Description] = true
 		if s.Description == "" {
-			t.Errorf("daemon/openapi/fields.txt lacks the schema %s", name)
+			t.Errorf("daemon/server/openapi/fields.txt lacks the schema %s", name)
 		}
 		for field, p := range s.Properties {
 			used[field+": "+p.Description] = true
 			if p.Description == "" {
-				t.Errorf("daemon/openapi/fields.txt lacks the field %s.%s", name, field)
+				t.Errorf("daemon/server/openapi/fields.txt lacks the field %s.%s", name, field)
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func TestOpenAPI_DescribesEverything(t *testing.T) {
 	for line := range strings.Lines(string(table)) {
 		line = strings.TrimSpace(line)
 		if line != "" && line[0] != '#' && !strings.HasSuffix(line, ":") && !used[line] {
-			t.Errorf("daemon/openapi/fields.txt has an unused line: %s", line)
+			t.Errorf("daemon/server/openapi/fields.txt has an unused line: %s", line)
 		}
 	}
 	for path, methods := range doc.Paths {

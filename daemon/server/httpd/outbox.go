@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/server/ops"
 )
 
 // orLocal is h for a route that also accepts ack=local: then this member accepts the records without a leader.

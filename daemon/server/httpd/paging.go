@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/server/data"
 )
 
 // pageParams lists the sorting and pagination parameters shared by searches and feeds.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // The test sends the requests of the shop page in the manual, and compares the fields of the responses that the manual shows.
@@ -17,7 +17,7 @@ func TestServer_ShopPageOfTheManual(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
 	n.member.Activate(t, ident.CapSearch)
-	manual, err := os.ReadFile("../../docs/build/search.md")
+	manual, err := os.ReadFile("../../../docs/build/search.md")
 	if err != nil {
 		t.Fatal(err)
 	}

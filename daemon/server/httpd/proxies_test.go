@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/httpd"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
 )
 
 func TestServer_LetsNoCacheStoreAResponse(t *testing.T) {

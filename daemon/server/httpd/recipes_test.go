@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
 )
 
 // This file tests the ranking recipes in docs/build/steering.md and docs/build/personal-feeds.md. A mean score over a data

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
-	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
 )
 
 func TestHeal_RegionEndsOnlyItsPartitions(t *testing.T) {

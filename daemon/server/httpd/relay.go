@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // relayBytes is how much of a stream is sent to the leader at once, at most.

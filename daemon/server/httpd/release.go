@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // releaseClient closes the connection after the response if another member would serve the client better. A

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/server/status"
 )
 
 // reports serves what a member reports of itself and of its cluster.

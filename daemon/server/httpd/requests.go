@@ -14,7 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/server/data"
 )
 
 // mostLogged limits how many requests of one kind are logged in ten seconds, so that a client cannot flood

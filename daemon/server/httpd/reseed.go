@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/record"
-	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // reseedWithin is how long the answer of a reseed may take in all: it ends when there is no progress.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
+	"github.com/tidaldb/tidal/daemon/transport/accept"
 )
 
 // This file is a fast JSON encoder for feed and search results, whose output is identical to writeJSON's.

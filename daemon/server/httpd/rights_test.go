@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 )
 
 // Only the consumers of a feed move its checkpoint, through any member. A feed keeps them until a request has an empty list.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/ops"
+	"github.com/tidaldb/tidal/daemon/server/status"
 )
 
 // class says where a request runs.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/httpd"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
 )
 
 func TestSearchRole_Routes(t *testing.T) {

@@ -30,20 +30,20 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/ops"
+	"github.com/tidaldb/tidal/daemon/server/status"
+	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
 	"github.com/tidaldb/tidal/daemon/state/budget"
-	"github.com/tidaldb/tidal/daemon/status"
-	"github.com/tidaldb/tidal/daemon/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/transport/accept"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 const (
@@ -67,7 +67,7 @@ type Options struct {
 	// KeepAlive is how long a connection may wait for its next request. 0: 2 minutes.
 	KeepAlive time.Duration
 	// Feeds is where change feeds read. Required.
-	Feeds *feed.Source
+	Feeds *changefeed.Source
 	// Election is the election timeout. A member that has no majority for several of them tells the readers of feeds.
 	Election time.Duration
 
@@ -78,7 +78,7 @@ type Options struct {
 	Backups *upkeep.Backups
 
 	// Events is the event hub. Required.
-	Events *events.Hub
+	Events *eventhub.Hub
 
 	// AwaitBaseline delays a request for data until the member's state has ident.Baseline. nil: no request waits.
 	AwaitBaseline func(context.Context) error

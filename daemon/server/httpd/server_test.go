@@ -22,20 +22,20 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/httpd"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy"
-	"github.com/tidaldb/tidal/daemon/replica"
-	"github.com/tidaldb/tidal/daemon/space"
+	"github.com/tidaldb/tidal/daemon/datadir/space"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/httpd"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -160,17 +160,17 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 		}
 	}
 	otherSecrets := func(secret string) []string { return o.others[secret] }
-	feeds := &feed.Source{Cluster: parts.Self.Cluster, Replica: func() (feed.Replica, error) {
+	feeds := &changefeed.Source{Cluster: parts.Self.Cluster, Replica: func() (changefeed.Replica, error) {
 		_, err := m.Open()
 		return m.Replica(), err
 	}}
-	hub := events.New(events.Options{
-		State: func() (events.State, error) {
+	hub := eventhub.New(eventhub.Options{
+		State: func() (eventhub.State, error) {
 			r, err := m.Open()
 			if err != nil {
 				return nil, err
 			}
-			return events.StateOf(r.View(), parts.Self.Cluster())
+			return eventhub.StateOf(r.View(), parts.Self.Cluster())
 		},
 		Wait:     func(ctx context.Context, index uint64) error { return m.Replica().WaitApplied(ctx, index) },
 		Activate: func(context.Context) error { return nil },

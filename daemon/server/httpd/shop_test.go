@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 func TestServer_SearchFillsAProductPage(t *testing.T) {

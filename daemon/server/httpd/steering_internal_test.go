@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/filter/geo"
+	"github.com/tidaldb/tidal/daemon/model/filter/geo"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/server/data"
 )
 
 func TestConfine_RefusesABoostByAHiddenAttribute(t *testing.T) {

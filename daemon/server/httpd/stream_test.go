@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // A stream outlives what bounds a request and its answer.

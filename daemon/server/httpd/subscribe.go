@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 const (
@@ -94,7 +94,7 @@ type subscriptionLine struct {
 }
 
 // take passes on the requests that have arrived.
-func take(requests <-chan subscriptionLine, to *feed.Gateway) error {
+func take(requests <-chan subscriptionLine, to *changefeed.Gateway) error {
 	for range maxWaitingSubscriptions {
 		var err error
 		select {

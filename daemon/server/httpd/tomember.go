@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // maxRelayed limits the requests that a member relays concurrently. Each can buffer a full gRPC flow control

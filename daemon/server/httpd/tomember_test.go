@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/ops"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
 )
 
 func TestRelay_RunsOnTheNamedMember(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/ops/opstest"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
 )
 
 // orderOf returns the ids of a feed or a search, separated by spaces.

@@ -4,11 +4,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/status"
-	"github.com/tidaldb/tidal/daemon/status/failures"
+	"github.com/tidaldb/tidal/daemon/server/status"
+	"github.com/tidaldb/tidal/daemon/server/status/failures"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/status/vitals"
+	"github.com/tidaldb/tidal/daemon/server/status/vitals"
 )
 
 // recordVitals counts a request that reads or writes data. A forwarded request only counts towards the leader's

@@ -7,8 +7,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // errCertificate is no api.CodeUnauthorized: a client whose certificate was renewed tries again on a new connection.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // described is what the OpenAPI document says of a route beyond the table of routes.

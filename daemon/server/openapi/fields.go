@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/schema"
+	"github.com/tidaldb/tidal/daemon/base/schema"
 )
 
 //go:embed fields.txt

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/schema"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/base/schema"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // rule adds constraints that a Go type cannot express to a field's schema.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/schema"
+	"github.com/tidaldb/tidal/daemon/base/schema"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 )
 
 func TestMovement_EndsIfEveryAttemptFails(t *testing.T) {

@@ -15,11 +15,11 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/outbox"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // PathExchange is where members exchange outboxes.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 )
 
 // newestPlacement returns the newer of the replicated state's placement and followed, the one that the shard

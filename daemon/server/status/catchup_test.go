@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 )
 
 func TestShardsBehind(t *testing.T) {

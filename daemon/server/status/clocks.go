@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/member"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
 )
 
 // clocks returns the clocks of other members as clients see them.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // Events returns what this member saw, oldest first: the first limit events after the id, or the

@@ -6,8 +6,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
-	"github.com/tidaldb/tidal/daemon/feed/round"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // Paths at which a member serves its change feed report, and the round that it has gathered, to its peers.

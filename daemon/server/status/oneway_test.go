@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 func TestOneWayPeers_CountsWhileThePeerMakesContact(t *testing.T) {

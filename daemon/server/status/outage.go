@@ -2,7 +2,7 @@ package status
 
 import (
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/member/outage"
+	"github.com/tidaldb/tidal/daemon/cluster/member/outage"
 )
 
 // outage returns the ongoing outage, or nil. While there is a leader, only its own mark counts, because the

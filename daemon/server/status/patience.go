@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/member"
-	"github.com/tidaldb/tidal/daemon/replica/progress"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/replication/progress"
 )
 
 // justNow is how recent the leader's last message must be to show that its messages are not being delayed in

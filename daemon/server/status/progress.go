@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/replica/progress"
+	"github.com/tidaldb/tidal/daemon/replication/progress"
 )
 
 // Progress returns this member's assessment of its own health.

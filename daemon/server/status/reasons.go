@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/integrity"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
 )
 
 // This file holds the checks that healthRules lists, in the same order.

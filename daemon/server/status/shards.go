@@ -9,10 +9,10 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/copies"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/member"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 )
 
 // shardsOf describes the shards as one member knows them: of its own copies the state, of others that they should be there.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/copies"
-	"github.com/tidaldb/tidal/daemon/member"
+	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
 )
 
 // changes tracks when a member's situation last changed.

@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/status/failures"
+	"github.com/tidaldb/tidal/daemon/server/status/failures"
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
-	"github.com/tidaldb/tidal/daemon/status/vitals"
+	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/server/status/vitals"
 )
 
 // PathSamples is the path at which a member serves its local status to its peers, with samples for the

@@ -7,8 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/member"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/cluster/member"
 )
 
 // fixedMember is a member whose status does not change.

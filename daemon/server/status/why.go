@@ -12,11 +12,11 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/proxy"
-	"github.com/tidaldb/tidal/daemon/reconfig"
-	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // Why returns the checks that keep the member called name from serving, which it knows itself, and from voting, leading

@@ -5,8 +5,8 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/tidaldb/tidal/daemon/change/position"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/api/position"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Package position defines these types, so that tidalctl can use them without the state.

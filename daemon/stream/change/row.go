@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Row returns a pair of the state as a line of a snapshot; false if it is no data that clients see. collections has the

@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"bytes"
@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // Filtering lines is not enough for Query.Confined. A position within a snapshot contains the last state key

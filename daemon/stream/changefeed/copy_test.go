@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"bytes"
@@ -12,16 +12,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // data returns the rows of a snapshot of r, without their positions.
 func (r *replica) data(t rapid.TB) (rows []api.Change) {
-	reader, err := r.source().Open(context.Background(), feed.Query{After: api.AfterSnapshot, Limit: 10_000})
+	reader, err := r.source().Open(context.Background(), changefeed.Query{After: api.AfterSnapshot, Limit: 10_000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func TestSnapshot_CopiesACluster(t *testing.T) {
 		write(8)
 		var d record.Decoder
 		for after, copied := api.AfterSnapshot, false; !copied; {
-			reader, err := r.source().Open(t.Context(), feed.Query{After: after, Limit: rapid.IntRange(1, 4).Draw(rt, "limit")})
+			reader, err := r.source().Open(t.Context(), changefeed.Query{After: after, Limit: rapid.IntRange(1, 4).Draw(rt, "limit")})
 			if err != nil {
 				rt.Fatalf("open after %s: %v", after, err)
 			}

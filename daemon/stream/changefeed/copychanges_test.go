@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"bytes"
@@ -11,13 +11,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -55,7 +55,7 @@ func (c *copier) write(records ...command.Record) {
 
 // page copies up to limit lines. It reports whether some were rows of the snapshot, and whether the log has ended.
 func (c *copier) page(t rapid.TB, limit int) (rows, done bool) {
-	reader, err := c.from.source().Open(context.Background(), feed.Query{After: c.after, Limit: limit, Filter: change.Filter{Interactions: true}})
+	reader, err := c.from.source().Open(context.Background(), changefeed.Query{After: c.after, Limit: limit, Filter: change.Filter{Interactions: true}})
 	if err != nil {
 		t.Fatalf("open after %s: %v", c.after, err)
 	}
@@ -107,7 +107,7 @@ func (c *copier) compare(t rapid.TB, exact bool) {
 
 // interactions returns which user has interacted with which item.
 func (r *replica) interactions(t rapid.TB) (all []string) {
-	reader, err := r.source().Open(context.Background(), feed.Query{After: api.AfterSnapshot, Limit: 10_000, Filter: change.Filter{Interactions: true}})
+	reader, err := r.source().Open(context.Background(), changefeed.Query{After: api.AfterSnapshot, Limit: 10_000, Filter: change.Filter{Interactions: true}})
 	if err != nil {
 		t.Fatal(err)
 	}

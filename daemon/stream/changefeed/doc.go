@@ -1,4 +1,4 @@
-// Package feed reads change feeds (/feeds; the ranked GET /feed is package query): the log of this member's replica as events, from any position on.
+// Package changefeed reads change feeds (/feeds; the ranked GET /feed is package query): the log of this member's replica as events, from any position on.
 //
 // Guarantees: a Reader returns every change after its position that took effect, once and in log order; it skips no part
 // of the log that may have one, but returns an error that says why it cannot continue. The positions are the same on every member.
@@ -8,4 +8,4 @@
 // log still has an entry, the view taken before has its void records.
 //
 // Callers: httpd, and lifecycle (NeedFrom).
-package feed
+package changefeed

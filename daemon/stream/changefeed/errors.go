@@ -1,11 +1,11 @@
-package feed
+package changefeed
 
 import (
 	"fmt"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // PositionError refuses a cursor that is not a position.

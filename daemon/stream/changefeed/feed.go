@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"cmp"
@@ -13,12 +13,12 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/feed/round"
-	"github.com/tidaldb/tidal/daemon/feed/scan"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
 )
 
 const (

@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"context"
@@ -17,15 +17,15 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/feed/scan"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
 )
 
 // replica is a real state with a log in memory, which begins after index 1. It implements feed.Replica.
@@ -40,7 +40,7 @@ type replica struct {
 	broken  error // of the log
 	reads   int   // of the log
 
-	feeds *feed.Source
+	feeds *changefeed.Source
 }
 
 const now = 1_760_000_000_000
@@ -54,7 +54,7 @@ func newReplica(t testing.TB) *replica {
 		t.Fatal(err)
 	}
 	r := &replica{first: 2, applied: make(chan struct{})}
-	r.feeds = &feed.Source{Replica: func() (feed.Replica, error) { return r, nil }, Cluster: func() ident.ClusterID { return ident.ClusterID{1} }}
+	r.feeds = &changefeed.Source{Replica: func() (changefeed.Replica, error) { return r, nil }, Cluster: func() ident.ClusterID { return ident.ClusterID{1} }}
 	r.feeds.Scans = scan.New(scan.Limits{Workers: 1, CatchUpPercent: 100}, nil)
 	var err error
 	if r.store, err = state.Open(opts); err != nil {
@@ -67,7 +67,7 @@ func newReplica(t testing.TB) *replica {
 	return r
 }
 
-func (r *replica) source() *feed.Source { return r.feeds }
+func (r *replica) source() *changefeed.Source { return r.feeds }
 
 func (r *replica) View() *state.View { return r.store.NewView() }
 
@@ -143,7 +143,7 @@ func (r *replica) compact(first uint64) {
 }
 
 // page reads a page to its end, and checks that its messages are consistent with its changes.
-func (r *replica) page(t interface{ Fatalf(string, ...any) }, q feed.Query) []api.Change {
+func (r *replica) page(t interface{ Fatalf(string, ...any) }, q changefeed.Query) []api.Change {
 	reader, err := r.source().Open(context.Background(), q)
 	if err != nil {
 		t.Fatalf("open after %s: %v", q.After, err)
@@ -220,7 +220,7 @@ func TestReader_ChangesGiveTheState(t *testing.T) {
 		for range rapid.IntRange(1, 12).Draw(rt, "entries") {
 			r.write(rapid.SliceOfN(rapid.Custom(drawWrite), 1, 3).Draw(rt, "writes")...)
 		}
-		all := r.page(rt, feed.Query{After: position(1), Limit: 1000})
+		all := r.page(rt, changefeed.Query{After: position(1), Limit: 1000})
 
 		items, views := map[string]string{}, map[string]uint64{}
 		for _, c := range all {
@@ -255,7 +255,7 @@ func TestReader_ChangesGiveTheState(t *testing.T) {
 		limit := rapid.IntRange(1, 5).Draw(rt, "limit")
 		var rest []string
 		for after := all[cut].ID; ; {
-			page := ids(r.page(rt, feed.Query{After: after, Limit: limit}))
+			page := ids(r.page(rt, changefeed.Query{After: after, Limit: limit}))
 			if len(page) == 0 {
 				break
 			}
@@ -296,7 +296,7 @@ func TestOpen_RefusesWhatItCannotContinue(t *testing.T) {
 			{"3-17", api.CodeBadRequest, ""},
 			{"", "", ""},
 		} {
-			_, err := r.source().Open(t.Context(), feed.Query{After: tc.after, Limit: 100})
+			_, err := r.source().Open(t.Context(), changefeed.Query{After: tc.after, Limit: 100})
 			var code api.Code
 			var floor string
 			if e, ok := errors.AsType[api.ClientError](err); ok {
@@ -315,17 +315,17 @@ func TestReader_EndsAtACompactedEntry(t *testing.T) {
 	r := newReplica(t)
 	defer r.store.Close()
 	r.put("a")
-	reader, err := r.source().Open(t.Context(), feed.Query{After: position(1), Limit: 100, Follow: true})
+	reader, err := r.source().Open(t.Context(), changefeed.Query{After: position(1), Limit: 100, Follow: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.put("b")
 	r.compact(3)
 	lines, err := reader.Next(t.Context())
-	if e, ok := errors.AsType[*feed.CompactedError](err); !ok || e.Oldest.Index != 2 {
+	if e, ok := errors.AsType[*changefeed.CompactedError](err); !ok || e.Oldest.Index != 2 {
 		t.Errorf("%v, %v, want the loss of entry 2", lines, err)
 	}
-	if page := r.page(t, feed.Query{After: position(2), Limit: 100}); len(page) != 1 {
+	if page := r.page(t, changefeed.Query{After: position(2), Limit: 100}); len(page) != 1 {
 		t.Errorf("after the gap: %v", page)
 	}
 }
@@ -343,11 +343,11 @@ func TestOpen_RefusesEntriesWithoutVoidRecords(t *testing.T) {
 	r.compact(4)
 	r.put("a") // with it, the void records of dropped entries go
 	r.first, r.log = 2, append(whole, r.log[1])
-	_, err := r.source().Open(t.Context(), feed.Query{After: position(1), Limit: 100})
-	if e, ok := errors.AsType[*feed.CompactedError](err); !ok || e.Oldest.Index != 3 {
+	_, err := r.source().Open(t.Context(), changefeed.Query{After: position(1), Limit: 100})
+	if e, ok := errors.AsType[*changefeed.CompactedError](err); !ok || e.Oldest.Index != 3 {
 		t.Errorf("after entry 1: %v", err)
 	}
-	if page := r.page(t, feed.Query{After: position(3), Limit: 100}); len(page) != 1 || page[0].Item != "a" {
+	if page := r.page(t, changefeed.Query{After: position(3), Limit: 100}); len(page) != 1 || page[0].Item != "a" {
 		t.Errorf("after entry 3: %v", page)
 	}
 }
@@ -359,7 +359,7 @@ func TestOpen_WaitsForAPositionAhead(t *testing.T) {
 		r := newReplica(t)
 		defer r.store.Close()
 		time.AfterFunc(3*time.Second, func() { r.put("a"); r.put("b") })
-		reader, err := r.source().Open(t.Context(), feed.Query{After: position(2), Limit: 1})
+		reader, err := r.source().Open(t.Context(), changefeed.Query{After: position(2), Limit: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -383,7 +383,7 @@ func TestReader_Follows(t *testing.T) {
 				r := newReplica(t)
 				defer r.store.Close()
 				began := time.Now()
-				reader, err := r.source().Open(t.Context(), feed.Query{Follow: true, Mode: mode})
+				reader, err := r.source().Open(t.Context(), changefeed.Query{Follow: true, Mode: mode})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -422,7 +422,7 @@ func TestReader_ReadsInBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplica(t)
 		defer r.store.Close()
-		reader, err := r.source().Open(t.Context(), feed.Query{Follow: true, Filter: change.Filter{Kinds: []string{api.KindDelete}}})
+		reader, err := r.source().Open(t.Context(), changefeed.Query{Follow: true, Filter: change.Filter{Kinds: []string{api.KindDelete}}})
 		if err != nil {
 			t.Fatal(err)
 		}

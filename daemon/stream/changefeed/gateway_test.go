@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -27,11 +27,11 @@ type client struct {
 		Helper()
 		Fatalf(string, ...any)
 	}
-	*feed.Gateway
+	*changefeed.Gateway
 	got []api.Change
 }
 
-func (r *replica) gateway(t *testing.T, q feed.Query) *client {
+func (r *replica) gateway(t *testing.T, q changefeed.Query) *client {
 	t.Helper()
 	c := &client{t: t}
 	g, err := r.source().Gateway(t.Context(), q, func(b []byte) error {
@@ -97,7 +97,7 @@ func TestGateway_States(t *testing.T) {
 			r.put("a") // entries 2 to 10
 		}
 		r.compact(4)
-		c := r.gateway(t, feed.Query{Feed: api.DefaultFeed})
+		c := r.gateway(t, changefeed.Query{Feed: api.DefaultFeed})
 		defer c.Close()
 		for _, step := range []struct {
 			do   func()
@@ -147,7 +147,7 @@ func TestGateway_SendsWhatEachSelects(t *testing.T) {
 			}
 		}
 		write()
-		c := r.gateway(t, feed.Query{Feed: api.DefaultFeed})
+		c := r.gateway(t, changefeed.Query{Feed: api.DefaultFeed})
 		defer c.Close()
 		id := rapid.SampledFrom([]string{"", "a", "b"})
 		subs := map[string]api.Subscription{}
@@ -185,7 +185,7 @@ func TestGateway_SendsWhatEachSelects(t *testing.T) {
 			receive()
 		}
 		for name, q := range subs {
-			want := ids(r.page(rt, feed.Query{After: q.After, Limit: 10_000, Filter: change.Filter{Item: q.Item, Prefix: q.Prefix}}))
+			want := ids(r.page(rt, changefeed.Query{After: q.After, Limit: 10_000, Filter: change.Filter{Item: q.Item, Prefix: q.Prefix}}))
 			if !covered[name] || !slices.Equal(got[name], want) {
 				rt.Fatalf("%+v got %v, want %v", q, got[name], want)
 			}
@@ -198,7 +198,7 @@ func TestGateway_Memory(t *testing.T) {
 	testenv.Slow(t)
 	r := newReplica(t)
 	defer r.store.Close()
-	g, err := r.source().Gateway(t.Context(), feed.Query{Feed: api.DefaultFeed}, func([]byte) error { return nil })
+	g, err := r.source().Gateway(t.Context(), changefeed.Query{Feed: api.DefaultFeed}, func([]byte) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,9 +227,9 @@ func TestReader_ManyReadTheLogOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReplica(t)
 		defer r.store.Close()
-		var readers []*feed.Reader
+		var readers []*changefeed.Reader
 		for range 50 {
-			reader, err := r.source().Open(t.Context(), feed.Query{Follow: true, After: position(1)})
+			reader, err := r.source().Open(t.Context(), changefeed.Query{Follow: true, After: position(1)})
 			if err != nil {
 				t.Fatal(err)
 			}

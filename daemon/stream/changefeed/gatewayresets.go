@@ -1,10 +1,10 @@
-package feed
+package changefeed
 
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // noticeResets ends the subscriptions that a new shard reset affects. It must be called after each scan of the

@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"cmp"
@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // A feed with HoldOnSchema sends nothing after a schema change until its checkpoint has passed it, so that the consumer

@@ -1,11 +1,11 @@
-package feed
+package changefeed
 
 import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 const (

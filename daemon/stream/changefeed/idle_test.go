@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"slices"
@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 func TestAdvanceIdle_SkipsNoChange(t *testing.T) {
@@ -38,9 +38,9 @@ func TestReader_DoesNotServeDroppedEntriesFromMemory(t *testing.T) {
 	defer func() { _ = r.store.Close() }()
 	r.put("a")
 	r.put("b")
-	var readers [2]*feed.Reader
+	var readers [2]*changefeed.Reader
 	for i := range readers {
-		reader, err := r.source().Open(t.Context(), feed.Query{Follow: true, After: position(1)})
+		reader, err := r.source().Open(t.Context(), changefeed.Query{Follow: true, After: position(1)})
 		if err != nil {
 			t.Fatal(err)
 		}

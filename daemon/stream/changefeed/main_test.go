@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"testing"

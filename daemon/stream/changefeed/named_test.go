@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"errors"
@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // apply applies an encoded write as the next entry.
@@ -40,7 +40,7 @@ func (r *replica) feed(t *testing.T, name string) api.Feed {
 // neededFrom returns the first entry that feeds need; 0: none.
 func (r *replica) neededFrom(t *testing.T) uint64 {
 	t.Helper()
-	index, _, err := feed.NeedFrom(r, r.feeds.Cluster())
+	index, _, err := changefeed.NeedFrom(r, r.feeds.Cluster())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func (r *replica) neededFrom(t *testing.T) uint64 {
 // items returns the items in a page of a feed that begins at its checkpoint.
 func (r *replica) items(t *testing.T, name string) (items []string) {
 	t.Helper()
-	reader, err := r.source().Open(t.Context(), feed.Query{Feed: name, Limit: 100})
+	reader, err := r.source().Open(t.Context(), changefeed.Query{Feed: name, Limit: 100})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func TestNamed_FromItsCheckpointOn(t *testing.T) {
 	}
 	write, err = s.Remove("search")
 	r.apply(t, write, err)
-	if _, err := s.Open(t.Context(), feed.Query{Feed: "search", Limit: 1}); code(err) != api.CodeNotFound {
+	if _, err := s.Open(t.Context(), changefeed.Query{Feed: "search", Limit: 1}); code(err) != api.CodeNotFound {
 		t.Errorf("removed: %v", err)
 	}
 	if from := r.neededFrom(t); from != 0 {
@@ -194,7 +194,7 @@ func TestHold_UntilTheCheckpointHasPassedTheChange(t *testing.T) {
 		}
 	}
 	want("at first", api.FeedBlocked, "schema films@4", "a", "") // the schema has no item
-	reader, err := s.Open(t.Context(), feed.Query{Feed: "search", After: position(4), Limit: 10})
+	reader, err := s.Open(t.Context(), changefeed.Query{Feed: "search", After: position(4), Limit: 10})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,7 @@ func TestFeed_States(t *testing.T) {
 		want("without a change", api.FeedNormal)
 		r.put("a")
 		want("with a change", api.FeedUnread)
-		reader, err := s.Open(t.Context(), feed.Query{Feed: "search", Follow: true})
+		reader, err := s.Open(t.Context(), changefeed.Query{Feed: "search", Follow: true})
 		if err != nil {
 			t.Fatal(err)
 		}

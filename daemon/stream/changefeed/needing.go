@@ -1,9 +1,9 @@
-package feed
+package changefeed
 
 import (
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // Needing returns the names of the feeds whose checkpoints prevent the log entry at index from being

@@ -1,12 +1,12 @@
-package feed
+package changefeed
 
 import (
 	"fmt"
 	"hash/fnv"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // quiet is the stretch of log before a checkpoint in which the feed had no changes. A reader can resume from

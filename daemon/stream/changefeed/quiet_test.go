@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"errors"
@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -55,14 +55,14 @@ func (r *replica) advance(t *testing.T, before time.Time) {
 }
 
 func (r *replica) isGone(t *testing.T, name, after string) bool {
-	_, err := r.source().Open(t.Context(), feed.Query{Feed: name, After: after, Limit: 1})
-	return errors.As(err, new(*feed.CompactedError))
+	_, err := r.source().Open(t.Context(), changefeed.Query{Feed: name, After: after, Limit: 1})
+	return errors.As(err, new(*changefeed.CompactedError))
 }
 
 // wantResume checks that a page and a subscription continue from last with the item "new", and that both refuse the position missed.
 func (r *replica) wantResume(t *testing.T, name, last, missed string) {
 	t.Helper()
-	if got := r.page(t, feed.Query{Feed: name, After: last, Limit: 10}); len(got) != 1 || got[0].Item != "new" {
+	if got := r.page(t, changefeed.Query{Feed: name, After: last, Limit: 10}); len(got) != 1 || got[0].Item != "new" {
 		t.Errorf("after %s, the page has %+v, want the new item", last, got)
 	}
 	if !r.isGone(t, name, missed) {
@@ -70,7 +70,7 @@ func (r *replica) wantResume(t *testing.T, name, last, missed string) {
 	}
 
 	r.source().Scans = nil
-	c := r.gateway(t, feed.Query{Feed: name})
+	c := r.gateway(t, changefeed.Query{Feed: name})
 	defer c.Close()
 	c.subscribe(api.Subscription{Sub: "current", After: last}, api.Subscription{Sub: "late", After: missed})
 	var got string
@@ -162,7 +162,7 @@ func TestCheckpoint_MovesOnALeaderWithAShortLog(t *testing.T) {
 	if got := r.feed(t, "items").Checkpoint.After; got != position(5) || !r.isGone(t, "items", "") {
 		t.Errorf("the checkpoint is %s; want %s, which this member cannot serve", got, position(5))
 	}
-	if _, err := r.source().Checkpoint("items", api.Checkpoint{After: position(4)}); !errors.As(err, new(*feed.CompactedError)) {
+	if _, err := r.source().Checkpoint("items", api.Checkpoint{After: position(4)}); !errors.As(err, new(*changefeed.CompactedError)) {
 		t.Errorf("a move back out of the log returned %v, want a CompactedError", err)
 	}
 }
@@ -201,7 +201,7 @@ func TestQuiet_NeverHidesAChange(t *testing.T) {
 		for range 25 {
 			before := position(r.last())
 			steps[rapid.IntRange(0, len(steps)-1).Draw(rt, "step")]()
-			added := r.page(rt, feed.Query{After: before, Limit: 1000})
+			added := r.page(rt, changefeed.Query{After: before, Limit: 1000})
 			all = append(all, added...)
 			positions = append(append(positions, ids(added)...), position(r.last()))
 
@@ -218,7 +218,7 @@ func TestQuiet_NeverHidesAChange(t *testing.T) {
 						at, _ := change.ParsePosition(c.ID)
 						return at.Compare(from) <= 0 || name == "items" && c.Kind != kind
 					})
-					if got := r.page(rt, feed.Query{Feed: name, After: after, Limit: 1000}); !slices.Equal(ids(got), ids(want)) {
+					if got := r.page(rt, changefeed.Query{Feed: name, After: after, Limit: 1000}); !slices.Equal(ids(got), ids(want)) {
 						rt.Fatalf("%s after %s has %q, want %q", name, after, ids(got), ids(want))
 					}
 				}

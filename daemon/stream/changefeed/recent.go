@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"errors"
@@ -8,9 +8,9 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // entry is a log entry as lines.

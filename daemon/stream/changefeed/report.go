@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"context"
@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed/round"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
 )
 
 // AnyNamed implements round.Feeds.

@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 func TestReport_LagsAndExpiry(t *testing.T) {
@@ -21,7 +21,7 @@ func TestReport_LagsAndExpiry(t *testing.T) {
 		r.apply(t, write, err)
 		r.put("a")
 		time.Sleep(time.Until(time.UnixMilli(now).Add(time.Hour)))
-		reader, err := s.Open(t.Context(), feed.Query{Feed: "search", Follow: true})
+		reader, err := s.Open(t.Context(), changefeed.Query{Feed: "search", Follow: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"cmp"
@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // A shard reset discards data without writing a deletion to the log, because nobody knows what the lost

@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"errors"
@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // newShardedReplica returns a replica with the sharded collection "parts". Its log ends at index 4.
@@ -83,8 +83,8 @@ func TestReset_ExpiresOnlyTheFeedsThatMirrorShards(t *testing.T) {
 			t.Errorf("%s is %s, and its oldest position is %s: %v", name, f.State, f.Oldest, err)
 		}
 
-		_, err = r.source().Open(t.Context(), feed.Query{Feed: name, Limit: 1})
-		missed, rejected := errors.AsType[*feed.ResetError](err)
+		_, err = r.source().Open(t.Context(), changefeed.Query{Feed: name, Limit: 1})
+		missed, rejected := errors.AsType[*changefeed.ResetError](err)
 		if rejected != tc.expires || rejected && missed.Problem().Floor != reset {
 			t.Errorf("open %s: %v", name, err)
 		}
@@ -95,10 +95,10 @@ func TestReset_ExpiresOnlyTheFeedsThatMirrorShards(t *testing.T) {
 		}
 	}
 
-	if got := r.page(t, feed.Query{After: reset, Limit: 10}); len(got) != 1 || got[0].Item != "b" {
+	if got := r.page(t, changefeed.Query{After: reset, Limit: 10}); len(got) != 1 || got[0].Item != "b" {
 		t.Errorf("after the reset, the default feed has %v, want only b", ids(got))
 	}
-	if _, err := r.source().Open(t.Context(), feed.Query{Limit: 100}); err != nil {
+	if _, err := r.source().Open(t.Context(), changefeed.Query{Limit: 100}); err != nil {
 		t.Errorf("open the default feed without a position: %v", err)
 	}
 }
@@ -108,8 +108,8 @@ func TestReset_EndsAStreamThatReadsFromMemory(t *testing.T) {
 	t.Parallel()
 	r := newShardedReplica(t)
 	defer func() { _ = r.store.Close() }()
-	open := func(collection string) *feed.Reader {
-		q := feed.Query{After: position(4), Follow: true, Filter: change.Filter{Collections: []string{collection}}}
+	open := func(collection string) *changefeed.Reader {
+		q := changefeed.Query{After: position(4), Follow: true, Filter: change.Filter{Collections: []string{collection}}}
 		reader, err := r.source().Open(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
@@ -135,7 +135,7 @@ func TestReset_EndsOnlyTheAffectedSubscriptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newShardedReplica(t)
 		defer func() { _ = r.store.Close() }()
-		c := r.gateway(t, feed.Query{Feed: api.DefaultFeed})
+		c := r.gateway(t, changefeed.Query{Feed: api.DefaultFeed})
 		defer c.Close()
 		c.subscribe(api.Subscription{Sub: "sharded", Collection: "parts"}, api.Subscription{Sub: "other", Collection: api.DefaultCollection})
 		c.next()

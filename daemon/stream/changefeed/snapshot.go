@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 	"sort"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // snapshotRows is about how many rows of a snapshot one Read returns.

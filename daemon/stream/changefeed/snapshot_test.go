@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"testing"
@@ -6,9 +6,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // copied is the data of a consumer. It ignores an event at or below the as_of of the row that the event changes.
@@ -59,7 +59,7 @@ func TestSnapshot_ThenTheLog(t *testing.T) {
 		write(8)
 		var d copied
 		for after, settled := api.AfterSnapshot, false; ; {
-			reader, err := r.source().Open(t.Context(), feed.Query{After: after, Limit: rapid.IntRange(1, 4).Draw(rt, "limit")})
+			reader, err := r.source().Open(t.Context(), changefeed.Query{After: after, Limit: rapid.IntRange(1, 4).Draw(rt, "limit")})
 			if err != nil {
 				rt.Fatalf("open after %s: %v", after, err)
 			}

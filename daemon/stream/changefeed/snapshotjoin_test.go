@@ -1,11 +1,11 @@
-package feed
+package changefeed
 
 import (
 	"slices"
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 func TestJoinUsers_EachItemKeepsItsTimeAndMeaning(t *testing.T) {

@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"bytes"
@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // readShards returns the first pairs in a range of a sharded collection, as if they came from one store.

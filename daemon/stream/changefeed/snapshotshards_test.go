@@ -1,12 +1,12 @@
-package feed
+package changefeed
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // Shards at different indexes give one page whose as_of is exact and never decreases.

@@ -1,4 +1,4 @@
-package feed
+package changefeed
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // expiringPercent is the share of its log retention at which a feed counts as about to expire.

@@ -1,11 +1,11 @@
-package feed
+package changefeed
 
 import (
 	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
 // phase is where a subscription is:

@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"bytes"
@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/feed/scan"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
 )
 
 // scheduled returns a replica with one worker and a log of 100 changes, and a function that counts deferred scans.
@@ -52,7 +52,7 @@ func (r *replica) occupy() (release func()) {
 	return func() { close(over); synctest.Wait() }
 }
 
-func (r *replica) reader(t *testing.T, q feed.Query) *feed.Reader {
+func (r *replica) reader(t *testing.T, q changefeed.Query) *changefeed.Reader {
 	t.Helper()
 	reader, err := r.source().Open(t.Context(), q)
 	if err != nil {
@@ -68,30 +68,30 @@ func TestTurns_WhileTheWorkerIsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, deferred := scheduled(t)
 		release := r.occupy()
-		next := func(reader *feed.Reader, wantLines int, wantTime time.Duration) {
+		next := func(reader *changefeed.Reader, wantLines int, wantTime time.Duration) {
 			t.Helper()
 			began := time.Now()
 			if lines, err := reader.Next(t.Context()); err != nil || len(lines) != wantLines || time.Since(began) != wantTime {
 				t.Fatalf("%d lines after %s, %v; want %d after %s", len(lines), time.Since(began), err, wantLines, wantTime)
 			}
 		}
-		behind := r.reader(t, feed.Query{Follow: true, After: position(1)})
+		behind := r.reader(t, changefeed.Query{Follow: true, After: position(1)})
 		next(behind, 1, time.Second)
 		next(behind, 1, time.Second)
 		if n := deferred(scan.Busy); n != 1 {
 			t.Errorf("%v scans count as deferred, want 1", n)
 		}
-		next(r.reader(t, feed.Query{Follow: true, After: api.AfterSnapshot}), 1, time.Second)
-		next(r.reader(t, feed.Query{Follow: true, After: position(100)}), 2, 0)
+		next(r.reader(t, changefeed.Query{Follow: true, After: api.AfterSnapshot}), 1, time.Second)
+		next(r.reader(t, changefeed.Query{Follow: true, After: position(100)}), 2, 0)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if _, err := r.reader(t, feed.Query{After: position(1), Limit: 1}).Next(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := r.reader(t, changefeed.Query{After: position(1), Limit: 1}).Next(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a page without a worker: %v", err)
 		}
 		release()
 		next(behind, 4, 0)
 		// The client of that reader now accepts nothing, although there is more for it.
-		next(r.reader(t, feed.Query{After: position(1), Limit: 1}), 2, 0)
+		next(r.reader(t, changefeed.Query{After: position(1), Limit: 1}), 2, 0)
 	})
 }
 
@@ -100,7 +100,7 @@ func TestTurns_TheTailOfAGatewayDoesNotWaitForItsSweep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := scheduled(t)
 		release := r.occupy()
-		c := r.gateway(t, feed.Query{Feed: api.DefaultFeed, Mode: api.ModeLowLatency})
+		c := r.gateway(t, changefeed.Query{Feed: api.DefaultFeed, Mode: api.ModeLowLatency})
 		defer c.Close()
 		c.subscribe(api.Subscription{Sub: "now", Item: "a"}, api.Subscription{Sub: "late", Item: "old", After: position(100)})
 		began := time.Now()
@@ -124,7 +124,7 @@ func TestTurns_NoTightLoopAfterAnError(t *testing.T) {
 		r.feeds.Logger, r.broken = slog.New(slog.NewTextHandler(&logged, nil)), errors.New("the disk is broken")
 		began := time.Now()
 		for range 5 {
-			q := feed.Query{Follow: true, After: position(1), Filter: change.Filter{Prefix: "m", User: "secret"}}
+			q := changefeed.Query{Follow: true, After: position(1), Filter: change.Filter{Prefix: "m", User: "secret"}}
 			if _, err := r.reader(t, q).Next(t.Context()); !errors.Is(err, r.broken) {
 				t.Fatal(err)
 			}
@@ -145,7 +145,7 @@ func TestReader_GathersForTheAdvanceInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := scheduled(t)
 		r.feeds.AdvanceInterval = 300 * time.Millisecond
-		reader, began := r.reader(t, feed.Query{Follow: true}), time.Now()
+		reader, began := r.reader(t, changefeed.Query{Follow: true}), time.Now()
 		for range 2 {
 			r.put("a")
 			if lines, err := reader.Next(t.Context()); err != nil || len(lines) != 2 {
@@ -162,11 +162,11 @@ func TestReader_GathersForTheAdvanceInterval(t *testing.T) {
 func TestReader_APageReachesBeyondWhatStreamsHaveRead(t *testing.T) {
 	t.Parallel()
 	r, _ := scheduled(t)
-	if _, err := r.reader(t, feed.Query{Follow: true, After: position(100)}).Next(t.Context()); err != nil {
+	if _, err := r.reader(t, changefeed.Query{Follow: true, After: position(100)}).Next(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	r.put("new")
-	if got := r.page(t, feed.Query{After: position(100), Limit: 10}); len(got) != 2 {
+	if got := r.page(t, changefeed.Query{After: position(100), Limit: 10}); len(got) != 2 {
 		t.Errorf("got %+v, want 2 changes", got)
 	}
 }

@@ -1,4 +1,4 @@
-package feed_test
+package changefeed_test
 
 import (
 	"fmt"
@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // The log is asked for from the first page of a snapshot to its last, and not for a reader that has no snapshot.
@@ -24,7 +24,7 @@ func TestSnapshot_KeepsItsLog(t *testing.T) {
 	var first uint64
 	for after := api.AfterSnapshot; after == api.AfterSnapshot || strings.Contains(after, "@"); r.put("a") {
 		kept = nil
-		reader, err := r.source().Open(t.Context(), feed.Query{After: after, Limit: 1})
+		reader, err := r.source().Open(t.Context(), changefeed.Query{After: after, Limit: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,7 @@ func TestSnapshot_KeepsItsLog(t *testing.T) {
 		}
 	}
 	kept = nil
-	if r.page(t, feed.Query{After: position(1), Limit: 10}); kept != nil {
+	if r.page(t, changefeed.Query{After: position(1), Limit: 10}); kept != nil {
 		t.Errorf("without a snapshot the log was kept from %v", kept)
 	}
 }
@@ -54,7 +54,7 @@ func TestReader_ReportsDeletedUsers(t *testing.T) {
 	r.write(command.Write{Records: []command.Record{command.HardNeg{Item: "a", User: "ada", Hide: true}}})
 	r.write(command.Write{Records: []command.Record{command.DeleteUser{User: "ada"}}})
 	for kind, want := range map[string]bool{api.KindSignal: true, api.KindHardNeg: true, api.KindItem: false} {
-		changes := r.page(t, feed.Query{After: position(1), Limit: 10, Filter: change.Filter{Kinds: []string{kind}, Item: "a"}})
+		changes := r.page(t, changefeed.Query{After: position(1), Limit: 10, Filter: change.Filter{Kinds: []string{kind}, Item: "a"}})
 		if slices.ContainsFunc(changes, func(c api.Change) bool { return c.Kind == api.KindDeleteUser }) != want {
 			t.Errorf("kind=%s has %+v, want the deletion: %t", kind, changes, want)
 		}
@@ -67,7 +67,7 @@ func TestGateway_ListsAndDeletedUsers(t *testing.T) {
 	r := newReplica(t)
 	defer func() { _ = r.store.Close() }()
 	var out string
-	g, err := r.source().Gateway(t.Context(), feed.Query{Feed: api.DefaultFeed}, func(b []byte) error { out += string(b); return nil })
+	g, err := r.source().Gateway(t.Context(), changefeed.Query{Feed: api.DefaultFeed}, func(b []byte) error { out += string(b); return nil })
 	if err != nil {
 		t.Fatal(err)
 	}

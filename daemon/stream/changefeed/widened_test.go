@@ -1,14 +1,14 @@
-package feed_test
+package changefeed_test
 
 import (
 	"slices"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // Readers share decoded entries, so one of them can be offered entries that are newer than its view of the feed's settings.
@@ -20,7 +20,7 @@ func TestReader_SkipsNoChangeOfAFeedThatIsWidenedDuringARead(t *testing.T) {
 		write, err := r.source().Put("blog", api.FeedSettings{Collections: collections}, "")
 		r.apply(t, write, err)
 	}
-	open := func(q feed.Query) *feed.Reader {
+	open := func(q changefeed.Query) *changefeed.Reader {
 		q.Follow = true
 		reader, err := r.source().Open(t.Context(), q)
 		if err != nil {
@@ -29,7 +29,7 @@ func TestReader_SkipsNoChangeOfAFeedThatIsWidenedDuringARead(t *testing.T) {
 		t.Cleanup(reader.Close)
 		return reader
 	}
-	readAll := func(reader *feed.Reader) (items []string) {
+	readAll := func(reader *changefeed.Reader) (items []string) {
 		for more := true; more; {
 			var lines []*change.Line
 			var err error
@@ -45,11 +45,11 @@ func TestReader_SkipsNoChangeOfAFeedThatIsWidenedDuringARead(t *testing.T) {
 	}
 
 	selects(api.DefaultCollection)
-	other := open(feed.Query{Feed: "blog"})
+	other := open(changefeed.Query{Feed: "blog"})
 
 	// Scope is called between taking the view and reading the entries.
 	widened := false
-	reader := open(feed.Query{Feed: "blog", Scope: func([]string) ([]string, error) {
+	reader := open(changefeed.Query{Feed: "blog", Scope: func([]string) ([]string, error) {
 		if !widened {
 			widened = true
 			selects(api.DefaultCollection, "comments")

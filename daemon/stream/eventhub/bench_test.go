@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // cpu is the processor time that this process has used: the clock says little on a machine that is busy.
@@ -39,13 +39,13 @@ func BenchmarkHub(b *testing.B) {
 		began := cpu()
 		defer func() { b.ReportMetric(float64((cpu()-began).Milliseconds())/float64(b.N), "cpu-ms/op") }()
 		for b.Loop() {
-			if _, err := events.New(events.Options{State: func() (events.State, error) { return l.state, nil }}).Page(events.PageQuery{Limit: 1}); err != nil {
+			if _, err := eventhub.New(eventhub.Options{State: func() (eventhub.State, error) { return l.state, nil }}).Page(eventhub.PageQuery{Limit: 1}); err != nil {
 				b.Fatal(err)
 			}
 		}
 	})
 	list := func(b *testing.B) (size int) {
-		q := events.PageQuery{Limit: 1000}
+		q := eventhub.PageQuery{Limit: 1000}
 		for {
 			p, err := l.Page(q)
 			if err != nil {
@@ -68,7 +68,7 @@ func BenchmarkHub(b *testing.B) {
 	b.Run("memory", func(b *testing.B) {
 		var before, after runtime.MemStats
 		for b.Loop() {
-			l.Hub = events.New(events.Options{State: func() (events.State, error) { return l.state, nil }, Now: l.time})
+			l.Hub = eventhub.New(eventhub.Options{State: func() (eventhub.State, error) { return l.state, nil }, Now: l.time})
 			runtime.GC()
 			runtime.ReadMemStats(&before)
 			size := list(b)

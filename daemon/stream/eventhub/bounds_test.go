@@ -1,11 +1,11 @@
-package events
+package eventhub
 
 import (
 	"fmt"
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // What a member keeps does not grow with the number of events, nor with names that the hub has refused.

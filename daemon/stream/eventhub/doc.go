@@ -1,4 +1,4 @@
-// Package events is the event hub: it shows the latest event of each cluster of a fleet.
+// Package eventhub is the event hub: it shows the latest event of each cluster of a fleet.
 //
 // Package apply keeps the rows in the replicated state. This package publishes events, and serves what clients read: pages
 // of an immutable generation, changes after a cursor, a summary, and the history of a cluster. On the leader, it also reports
@@ -12,4 +12,4 @@
 // silently.
 //
 // Callers: httpd, daemon (wiring).
-package events
+package eventhub

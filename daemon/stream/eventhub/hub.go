@@ -1,4 +1,4 @@
-package events
+package eventhub
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 const (

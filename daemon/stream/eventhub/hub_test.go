@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"bytes"
@@ -12,8 +12,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -100,7 +100,7 @@ func TestPublish_Refuses(t *testing.T) {
 	}
 }
 
-func (l *lone) page(t *testing.T, q events.PageQuery) (out api.EventsPage) {
+func (l *lone) page(t *testing.T, q eventhub.PageQuery) (out api.EventsPage) {
 	t.Helper()
 	p, err := l.Page(q)
 	if err == nil {
@@ -172,7 +172,7 @@ func TestTick_TrimsHistory(t *testing.T) {
 	if _, err := l.Forget(t.Context(), "c4"); err != nil {
 		t.Fatal(err)
 	}
-	begin := l.page(t, events.PageQuery{Limit: 10})
+	begin := l.page(t, eventhub.PageQuery{Limit: 10})
 	l.now = l.now.Add(4*24*time.Hour + time.Hour)
 	tick()
 	if first, n := l.state.Head.First, len(l.state.Changes); first != 4 || n != 3 {
@@ -214,16 +214,16 @@ func TestStatus(t *testing.T) {
 		l.publish(t, fmt.Sprintf(`{"cluster":"c%d","kind":"k","health":"%s","labels":{"region":"r%d"}}`, i, health, i%2))
 	}
 	for _, tc := range []struct {
-		q              events.StatusQuery
+		q              eventhub.StatusQuery
 		health, counts string
 		rows           string
 		more           int
 	}{
-		{events.StatusQuery{Limit: 9}, "critical", "map[critical:1 degraded:2 ok:2 unknown:1]", "c3 c5 c4 c2 c1 c0", 0},
-		{events.StatusQuery{Limit: 3}, "critical", "map[critical:1 degraded:2 ok:2 unknown:1]", "c3 c5 c4", 3},
-		{events.StatusQuery{Limit: 9, Match: "region=r0"}, "degraded", "map[critical:0 degraded:2 ok:1 unknown:0]", "c4 c2 c0", 0},
-		{events.StatusQuery{Limit: 9, Match: "c[0-1],region=r1"}, "ok", "map[critical:0 degraded:0 ok:1 unknown:0]", "c1", 0},
-		{events.StatusQuery{Limit: 9, Match: "d*"}, "unknown", "map[critical:0 degraded:0 ok:0 unknown:0]", "", 0},
+		{eventhub.StatusQuery{Limit: 9}, "critical", "map[critical:1 degraded:2 ok:2 unknown:1]", "c3 c5 c4 c2 c1 c0", 0},
+		{eventhub.StatusQuery{Limit: 3}, "critical", "map[critical:1 degraded:2 ok:2 unknown:1]", "c3 c5 c4", 3},
+		{eventhub.StatusQuery{Limit: 9, Match: "region=r0"}, "degraded", "map[critical:0 degraded:2 ok:1 unknown:0]", "c4 c2 c0", 0},
+		{eventhub.StatusQuery{Limit: 9, Match: "c[0-1],region=r1"}, "ok", "map[critical:0 degraded:0 ok:1 unknown:0]", "c1", 0},
+		{eventhub.StatusQuery{Limit: 9, Match: "d*"}, "unknown", "map[critical:0 degraded:0 ok:0 unknown:0]", "", 0},
 	} {
 		s, err := l.Status(tc.q)
 		var rows []string
@@ -234,11 +234,11 @@ func TestStatus(t *testing.T) {
 			t.Errorf("%+v: %s %v %v, %d more, %v", tc.q, s.Health, s.Counts, rows, s.More, err)
 		}
 	}
-	s, err := l.Status(events.StatusQuery{By: "region"})
+	s, err := l.Status(eventhub.StatusQuery{By: "region"})
 	if err != nil || len(s.Groups) != 2 || s.Groups[1].Value != "r1" || s.Groups[1].Counts["critical"] != 1 {
 		t.Errorf("by region: %+v, %v", s.Groups, err)
 	}
-	if _, err := l.Status(events.StatusQuery{Match: "["}); problemOf(err).Field != "match" {
+	if _, err := l.Status(eventhub.StatusQuery{Match: "["}); problemOf(err).Field != "match" {
 		t.Errorf("a pattern that is none: %v", err)
 	}
 }
@@ -253,20 +253,20 @@ func TestPage_Generations(t *testing.T) {
 		}
 	}
 	publish(0)
-	first := l.page(t, events.PageQuery{Limit: 2})
+	first := l.page(t, eventhub.PageQuery{Limit: 2})
 	for n := 1; n <= 5; n++ {
 		publish(n)
 		l.now = l.now.Add(11 * time.Second)
-		if p := l.page(t, events.PageQuery{Limit: 2}); (p.Events[0].Kind == fmt.Sprintf("k%d", n)) != (n <= 2) {
+		if p := l.page(t, eventhub.PageQuery{Limit: 2}); (p.Events[0].Kind == fmt.Sprintf("k%d", n)) != (n <= 2) {
 			t.Errorf("generation %d has %s", n, p.Events[0].Kind)
 		}
 	}
-	rest := events.PageQuery{Epoch: first.Epoch, Snapshot: first.Snapshot, Cursor: first.NextCursor, Limit: 2}
+	rest := eventhub.PageQuery{Epoch: first.Epoch, Snapshot: first.Snapshot, Cursor: first.NextCursor, Limit: 2}
 	if p := l.page(t, rest); first.Complete || !p.Complete || len(p.Events) != 1 || p.Events[0].Kind != "k0" || p.RewindLowerBound != p.HighWatermark+1 {
 		t.Errorf("%+v and then %+v, want three events of the same state", first, p)
 	}
 	l.now = l.now.Add(time.Hour)
-	l.page(t, events.PageQuery{Limit: 2})
+	l.page(t, eventhub.PageQuery{Limit: 2})
 	_, err := l.Page(rest)
 	if p := problemOf(err); p.Code != api.CodeRestart || p.Epoch != first.Epoch || p.Snapshot == "" {
 		t.Errorf("a generation that is gone: %v", err)
@@ -279,7 +279,7 @@ func TestPage_Generations(t *testing.T) {
 // A hub that copies a source accepts nothing else, and serves nothing until it has everything.
 func TestHub_CopiesASource(t *testing.T) {
 	t.Parallel()
-	l := newLone(func(o *events.Options) { o.Source = true })
+	l := newLone(func(o *eventhub.Options) { o.Source = true })
 	add := func(r command.Record) { l.state.Apply(r, l.now.UnixMilli()) }
 	add(command.Event{HubEvent: entity.HubEvent{ID: 7, Event: entity.Event{Cluster: "a", Kind: "k", Health: entity.HealthOK, Expect: 1}}})
 	if _, err := l.Publish(t.Context(), []byte(`{"cluster":"a","kind":"k","health":"ok"}`), anyCluster); problemOf(err).Code != api.CodeHubReadOnly {
@@ -288,11 +288,11 @@ func TestHub_CopiesASource(t *testing.T) {
 	if _, err := l.Forget(t.Context(), "a"); problemOf(err).Code != api.CodeHubReadOnly {
 		t.Errorf("forget: %v", err)
 	}
-	if _, err := l.Page(events.PageQuery{Limit: 1}); problemOf(err).Code != api.CodeNotReady || !strings.Contains(err.Error(), "1 of them") {
+	if _, err := l.Page(eventhub.PageQuery{Limit: 1}); problemOf(err).Code != api.CodeNotReady || !strings.Contains(err.Error(), "1 of them") {
 		t.Errorf("a page while the hub loads: %v", err)
 	}
 	add(command.EventTrim{HubTrim: entity.HubTrim{Settled: 5}})
-	if p := l.page(t, events.PageQuery{Limit: 1}); len(p.Events) != 1 || p.RewindLowerBound != 5 || p.HighWatermark != 7 {
+	if p := l.page(t, eventhub.PageQuery{Limit: 1}); len(p.Events) != 1 || p.RewindLowerBound != 5 || p.HighWatermark != 7 {
 		t.Errorf("%+v", p)
 	}
 	for range 3 {
@@ -315,7 +315,7 @@ func TestHub_Full(t *testing.T) {
 	if _, err := l.Publish(t.Context(), []byte(extra), anyCluster); problemOf(err).Code != api.CodeTooManyClusters {
 		t.Errorf("cluster 250,001: %v", err)
 	}
-	q, n := events.PageQuery{Limit: api.MaxSnapshotLimit}, 0
+	q, n := eventhub.PageQuery{Limit: api.MaxSnapshotLimit}, 0
 	for more := true; more; {
 		p, err := l.Page(q)
 		if err != nil || !bytes.HasSuffix(p.JSON(), []byte(`,"full":true}`+"\n")) {
@@ -325,7 +325,7 @@ func TestHub_Full(t *testing.T) {
 		q.Epoch, q.Snapshot, q.Cursor = p.Position()
 		more = !p.Complete()
 	}
-	if s, err := l.Status(events.StatusQuery{}); err != nil || !s.Full || s.More != n || n != api.MaxClusters {
+	if s, err := l.Status(eventhub.StatusQuery{}); err != nil || !s.Full || s.More != n || n != api.MaxClusters {
 		t.Errorf("%d clusters in pages, %d in the status, full %t, %v", n, s.More, s.Full, err)
 	}
 	if _, err := l.Forget(t.Context(), "c000007"); err != nil {
@@ -351,7 +351,7 @@ func TestTick_ManySilentClusters(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if s, err := l.Status(events.StatusQuery{}); err != nil || s.Counts[health] != n {
+		if s, err := l.Status(eventhub.StatusQuery{}); err != nil || s.Counts[health] != n {
 			t.Errorf("%v, %v; want all to be %s", s.Counts, err, health)
 		}
 	}

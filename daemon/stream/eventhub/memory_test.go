@@ -1,17 +1,17 @@
-package events_test
+package eventhub_test
 
 import (
 	"context"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/eventstest"
 )
 
 // lone is a hub with one member, which leads in a term.
 type lone struct {
-	*events.Hub
+	*eventhub.Hub
 	state *eventstest.Memory
 	now   time.Time // zero: the clock runs
 	term  uint64
@@ -24,10 +24,10 @@ func (l *lone) time() time.Time {
 	return l.now
 }
 
-func newLone(with ...func(*events.Options)) *lone {
+func newLone(with ...func(*eventhub.Options)) *lone {
 	l := &lone{state: eventstest.New(1), now: time.UnixMilli(1_760_000_000_000), term: 1}
-	o := events.Options{
-		State:    func() (events.State, error) { return l.state, nil },
+	o := eventhub.Options{
+		State:    func() (eventhub.State, error) { return l.state, nil },
 		Wait:     func(ctx context.Context, _ uint64) error { <-ctx.Done(); return ctx.Err() },
 		Activate: func(context.Context) error { return nil },
 		Term:     func() uint64 { return l.term },
@@ -39,6 +39,6 @@ func newLone(with ...func(*events.Options)) *lone {
 	for _, f := range with {
 		f(&o)
 	}
-	l.Hub = events.New(o)
+	l.Hub = eventhub.New(o)
 	return l
 }

@@ -1,11 +1,11 @@
-package events
+package eventhub
 
 import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/metric"
 )
 
 type metrics struct {

@@ -1,21 +1,21 @@
-package events_test
+package eventhub_test
 
 import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 func TestMetrics_CountTheFleetWithoutReadingTheState(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	reads := 0
-	l := newLone(func(o *events.Options) {
+	l := newLone(func(o *eventhub.Options) {
 		open := o.State
 		o.Metrics = registry
-		o.State = func() (events.State, error) {
+		o.State = func() (eventhub.State, error) {
 			reads++
 			return open()
 		}

@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/eventstest"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -41,7 +41,7 @@ type world struct {
 }
 
 type replica struct {
-	*events.Hub
+	*eventhub.Hub
 	state *eventstest.Memory
 	taken int // of the log
 }
@@ -57,7 +57,7 @@ func newWorld(seed uint64) *world {
 	w := &world{r: rand.New(rand.NewPCG(seed, 1)), now: time.UnixMilli(1_760_000_000_000), life: 1, top: eventstest.New(1)}
 	for range 3 {
 		m := &replica{state: eventstest.New(1)}
-		m.Hub = events.New(events.Options{State: func() (events.State, error) { return m.state, nil }, Now: func() time.Time { return w.now }})
+		m.Hub = eventhub.New(eventhub.Options{State: func() (eventhub.State, error) { return m.state, nil }, Now: func() time.Time { return w.now }})
 		w.members = append(w.members, m)
 	}
 	for range 2 {
@@ -175,7 +175,7 @@ func (c *mirror) changed() {
 
 // EventsPage implements client.EventSource.
 func (c *mirror) EventsPage(_ context.Context, q client.EventsQuery) (api.EventsPage, error) {
-	return c.received(c.member().Page(events.PageQuery{Epoch: q.Epoch, Snapshot: q.Snapshot, Cursor: q.Cursor, Limit: q.Limit}))
+	return c.received(c.member().Page(eventhub.PageQuery{Epoch: q.Epoch, Snapshot: q.Snapshot, Cursor: q.Cursor, Limit: q.Limit}))
 }
 
 // EventChanges implements client.EventSource.
@@ -192,7 +192,7 @@ func (c *mirror) member() *replica {
 }
 
 // received is what a client gets of a response.
-func (c *mirror) received(p events.Page, err error) (out api.EventsPage, _ error) {
+func (c *mirror) received(p eventhub.Page, err error) (out api.EventsPage, _ error) {
 	if refused, ok := errors.AsType[api.ClientError](err); ok {
 		if refused.Problem().Code == api.CodeRestart {
 			c.w.restarts++

@@ -1,4 +1,4 @@
-package events
+package eventhub
 
 import (
 	"encoding/json"

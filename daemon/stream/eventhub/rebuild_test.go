@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"bytes"
@@ -9,12 +9,12 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
-func nextQuery(p events.Page) events.PageQuery {
-	q := events.PageQuery{Limit: 1}
+func nextQuery(p eventhub.Page) eventhub.PageQuery {
+	q := eventhub.PageQuery{Limit: 1}
 	q.Epoch, q.Snapshot, q.Cursor = p.Position()
 	return q
 }
@@ -35,7 +35,7 @@ func TestPage_OnAnotherMember(t *testing.T) {
 			}
 		}
 		change(20)
-		want, err := first.Page(events.PageQuery{Limit: 1})
+		want, err := first.Page(eventhub.PageQuery{Limit: 1})
 		for err == nil && !want.Complete() {
 			change(r.IntN(5))
 			q, other := nextQuery(want), newLone()
@@ -54,13 +54,13 @@ func TestPage_OnAnotherMember(t *testing.T) {
 func TestPage_OnAMemberThatCannotServeIt(t *testing.T) {
 	t.Parallel()
 	first := newLone()
-	lagging := newLone(func(o *events.Options) {
+	lagging := newLone(func(o *eventhub.Options) {
 		state := first.state.Clone()
-		o.State = func() (events.State, error) { return state, nil }
+		o.State = func() (eventhub.State, error) { return state, nil }
 		o.Wait = func(context.Context, uint64) error { state = first.state; return nil }
 	})
 	first.publish(t, `{"cluster":"a","kind":"k","health":"ok"}{"cluster":"b","kind":"k","health":"ok"}`)
-	p, err := first.Page(events.PageQuery{Limit: 1})
+	p, err := first.Page(eventhub.PageQuery{Limit: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"net/http"
@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/eventstest"
 )
 
 type roundTripFunc func(*http.Request) (*http.Response, error)
@@ -26,9 +26,9 @@ func TestSender_RepairsAHubThatLostEvents(t *testing.T) {
 				p := &pair{to: to}
 				var replace atomic.Pointer[eventstest.Memory]
 				var seen atomic.Pointer[eventstest.Memory]
-				hub := events.New(events.Options{
-					State: func() (events.State, error) { return from.state, nil }, Term: func() uint64 { return 1 }, Source: true,
-					Publish: []events.Target{{URL: "http://hub"}},
+				hub := eventhub.New(eventhub.Options{
+					State: func() (eventhub.State, error) { return from.state, nil }, Term: func() uint64 { return 1 }, Source: true,
+					Publish: []eventhub.Target{{URL: "http://hub"}},
 					HTTP: &http.Client{Transport: roundTripFunc(func(r *http.Request) (*http.Response, error) {
 						if m := replace.Swap(nil); m != nil {
 							to.state = m
@@ -50,7 +50,7 @@ func TestSender_RepairsAHubThatLostEvents(t *testing.T) {
 				time.Sleep(time.Minute)
 				after := newLone()
 				after.state = seen.Load()
-				if s, err := after.Status(events.StatusQuery{}); err != nil || s.Counts[api.HealthCritical] != 1 || s.Counts[api.HealthOK] != 1 {
+				if s, err := after.Status(eventhub.StatusQuery{}); err != nil || s.Counts[api.HealthCritical] != 1 || s.Counts[api.HealthOK] != 1 {
 					t.Errorf("a minute later the hub has %v, %v", s.Counts, err)
 				}
 				time.Sleep(time.Hour)
@@ -64,7 +64,7 @@ func TestSender_RepairsAHubThatLostEvents(t *testing.T) {
 
 func TestCheckRedirect(t *testing.T) {
 	t.Parallel()
-	if events.CheckRedirect(&http.Request{Method: http.MethodGet}, nil) == nil || events.CheckRedirect(&http.Request{Method: http.MethodPost}, nil) != nil {
+	if eventhub.CheckRedirect(&http.Request{Method: http.MethodGet}, nil) == nil || eventhub.CheckRedirect(&http.Request{Method: http.MethodPost}, nil) != nil {
 		t.Error("only a redirect that keeps the events may be followed")
 	}
 }

@@ -1,4 +1,4 @@
-package events
+package eventhub
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // selfExpect is how long a hub expects the next event or heartbeat of a Tidal cluster at most.

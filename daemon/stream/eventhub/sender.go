@@ -1,4 +1,4 @@
-package events
+package eventhub
 
 import (
 	"bytes"
@@ -16,8 +16,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/verbatim"
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 const (

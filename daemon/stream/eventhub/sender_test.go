@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // pair is a hub that sends its events to another one. The clocks of both run.
@@ -32,12 +32,12 @@ type pair struct {
 func newPair(key func() (string, error)) *pair {
 	p := &pair{to: newLone()}
 	p.term.Store(1)
-	p.from = newLone(func(o *events.Options) {
-		o.Publish, o.HTTP = []events.Target{{URL: "http://hub", Key: key}}, &http.Client{Transport: p}
+	p.from = newLone(func(o *eventhub.Options) {
+		o.Publish, o.HTTP = []eventhub.Target{{URL: "http://hub", Key: key}}, &http.Client{Transport: p}
 		o.Term = p.term.Load
 		// A running hub reads and writes in several goroutines. A reader gets a snapshot, as it does from the real store.
 		var mu sync.Mutex
-		o.State = func() (events.State, error) {
+		o.State = func() (eventhub.State, error) {
 			mu.Lock()
 			defer mu.Unlock()
 			return p.from.state.Clone(), nil
@@ -158,7 +158,7 @@ func TestSender_LargeEvents(t *testing.T) {
 		stop := p.run(t)
 		time.Sleep(time.Minute)
 		stop()
-		s, err := p.to.Status(events.StatusQuery{Limit: 9})
+		s, err := p.to.Status(eventhub.StatusQuery{Limit: 9})
 		var got []string
 		for _, r := range s.Rows {
 			got = append(got, r.Cluster)

@@ -1,4 +1,4 @@
-package events
+package eventhub
 
 import (
 	"cmp"
@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // staleAfter is how long data may go unconfirmed before responses are marked as stale. It is longer than an

@@ -1,4 +1,4 @@
-package events_test
+package eventhub_test
 
 import (
 	"context"
@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 func TestStale_Member(t *testing.T) {
 	t.Parallel()
-	var contact events.Contact
-	l := newLone(func(o *events.Options) { o.Contact = func() events.Contact { return contact } })
+	var contact eventhub.Contact
+	l := newLone(func(o *eventhub.Options) { o.Contact = func() eventhub.Contact { return contact } })
 	l.publish(t, `{"cluster":"a","kind":"k","health":"ok"}`)
 	for i := range uint64(20) { // under steady writes
 		l.now = l.now.Add(time.Second)
-		contact = events.Contact{At: l.now, Last: 10*i + 3, Applied: 10 * i}
+		contact = eventhub.Contact{At: l.now, Last: 10*i + 3, Applied: 10 * i}
 		if s := l.Stale(); s != nil {
 			t.Fatalf("second %d: %+v", i, s)
 		}
@@ -29,11 +29,11 @@ func TestStale_Member(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.now = l.now.Add(6 * time.Second)
-	s, err := l.Status(events.StatusQuery{})
+	s, err := l.Status(eventhub.StatusQuery{})
 	if err != nil || s.Health != api.HealthUnknown || s.Stale == nil || s.Stale.Cause != api.StaleMember || !s.Stale.Since.Equal(contact.At) {
 		t.Errorf("cut off: %+v, %v", s, err)
 	}
-	if p, err := l.All(); err != nil || p.Tag() == fresh.Tag() || l.page(t, events.PageQuery{Limit: 1}).Stale == nil {
+	if p, err := l.All(); err != nil || p.Tag() == fresh.Tag() || l.page(t, eventhub.PageQuery{Limit: 1}).Stale == nil {
 		t.Errorf("a client that polls does not learn of it: %v", err)
 	}
 	stream := l.Follow(fresh.Next(), 10)
@@ -57,9 +57,9 @@ func TestStale_Source(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var source atomic.Pointer[api.HubSource]
 		source.Store(&api.HubSource{OverdueMS: new(int64(0))})
-		l := newLone(func(o *events.Options) {
+		l := newLone(func(o *eventhub.Options) {
 			o.Source, o.Now = true, time.Now
-			o.Contact = func() events.Contact { return events.Contact{At: time.Now()} }
+			o.Contact = func() eventhub.Contact { return eventhub.Contact{At: time.Now()} }
 			o.Self.Status = func(context.Context) api.Status {
 				return api.Status{Leader: new("a"), Regions: []api.Region{{Name: "a", Version: new("1"), Upkeep: &api.Upkeep{HubSource: source.Load()}}}}
 			}

@@ -1,4 +1,4 @@
-package events
+package eventhub
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // row is the latest event of a cluster, or its removal. Only replaced changes, under the lock of the Hub.

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // slowStartTrips is an upper bound on the round trips that TCP slow start needs to reach a one-megabyte

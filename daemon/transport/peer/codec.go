@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // codec is protobuf, and moves the data of an artifact with one copy on each side: as generated code does it

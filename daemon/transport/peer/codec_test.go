@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // pieces cuts b up as frames of HTTP/2 do.

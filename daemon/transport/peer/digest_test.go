@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // A ping has the digests of states, and a peer can ask for a permit.

@@ -3,7 +3,7 @@ package peer
 import (
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 const (

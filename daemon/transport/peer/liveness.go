@@ -8,8 +8,8 @@ import (
 
 	grpcpeer "google.golang.org/grpc/peer"
 
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // On a slow link, pings wait behind bulk data (head-of-line blocking): one full frame takes 3.5 s at 300 kB/s. The

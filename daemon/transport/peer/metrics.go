@@ -3,9 +3,9 @@ package peer
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/accept"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/base/metric"
+	"github.com/tidaldb/tidal/daemon/transport/accept"
 )
 
 // metrics of all links. The label peer is a member id, bounded by the roster; all others are enums.

@@ -16,11 +16,11 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
 
-	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/accept"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // Handler receives the messages of peers. Its methods are called from many goroutines and must not block.

@@ -3,8 +3,8 @@ package peer
 import (
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // Progress supplies and receives the health measurements that members exchange. Its methods must not block.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // reporter is a member that says how far its replicas are, and hands on what others say.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 )
 
 // A caller without the key is refused before its request arrives, which would be stored first.

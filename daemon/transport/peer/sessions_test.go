@@ -3,8 +3,8 @@ package peer
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/peer/peerpb"
 	"github.com/tidaldb/tidal/testenv"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // shelf serves one artifact, and records the notices that it received.

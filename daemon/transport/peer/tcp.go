@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // lastChance is how long the remaining IP addresses are tried once the member is most likely gone. Waiting

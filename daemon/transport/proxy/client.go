@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy/proxypb"
 )
 
 var errClosed = errors.New("this member is stopping")

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // UnreachedError: the member at Addr was not reached, or refused the request before it ran. Nothing happened.

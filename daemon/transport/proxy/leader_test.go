@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // A request goes to the same leader again if that was not reached, but not if it no longer leads.

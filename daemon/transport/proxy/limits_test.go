@@ -14,10 +14,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy/proxypb"
 )
 
 // headerBytes is more than the request line and the headers of a client can have.

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

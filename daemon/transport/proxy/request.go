@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
+	"github.com/tidaldb/tidal/daemon/transport/proxy/proxypb"
 )
 
 // Request is a request of the HTTP interface for another member.

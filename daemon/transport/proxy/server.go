@@ -17,8 +17,8 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy/proxypb"
 )
 
 // partBytes is the size of the parts in which a response is sent, unless it is flushed earlier.

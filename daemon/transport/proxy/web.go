@@ -16,8 +16,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // idleWeb is how long a connection for HTTP is kept unused: shorter than a member keeps it.

@@ -11,10 +11,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/transport/proxy/proxypb"
 )
 
 // Write is one write on its way into the log.

@@ -2,8 +2,8 @@ package replay
 
 import (
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // textsOfAnalysis4 has cases on both sides of each rule that analysis 4 has added.

@@ -3,8 +3,8 @@ package replay
 import (
 	"fmt"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 const dayMillis = 24 * 60 * 60 * 1000

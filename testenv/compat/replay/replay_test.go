@@ -16,8 +16,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 var record = flag.Bool("record", false, "append the new steps of the script to the recorded log, and their facts to the recorded states")

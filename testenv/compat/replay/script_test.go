@@ -14,13 +14,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/shard"
-	"github.com/tidaldb/tidal/daemon/text"
-	"github.com/tidaldb/tidal/daemon/vector"
+	"github.com/tidaldb/tidal/daemon/index/vector"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/shard"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // script writes the steps of the log. Only -record runs it: the tests apply the recorded bytes, which no change of an encoder or
@@ -522,7 +522,7 @@ func (s *script) languages() {
 		words := []byte("Running")
 		if language != text.NoLanguage {
 			var err error
-			words, err = os.ReadFile(filepath.Join("../../../daemon/text/testdata/stems", language+".txt"))
+			words, err = os.ReadFile(filepath.Join("../../../daemon/model/text/testdata/stems", language+".txt"))
 			if err != nil {
 				s.t.Fatal(err)
 			}

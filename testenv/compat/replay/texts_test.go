@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // textsOfAnalysis3 has texts for each rule that analysis 3 has added, with cases on both sides of the rule.

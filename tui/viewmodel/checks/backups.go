@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // BackupsReport lists a backup store's contents. It is the Checks tab's poll result.

@@ -1,9 +1,9 @@
 package checks
 
 import (
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Passing and unknown checks are each collapsed into one row, so that they do not bury the failing ones.

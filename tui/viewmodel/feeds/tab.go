@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/daemon/api/position"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Tab shows the change feeds, how far their consumers are behind, and the newest changes of the selected one.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Tab shows the grid of shards and members, using only the status. TabChoices.Subject is the member whose

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // root is the repository root, relative to this directory.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/durable/owner"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // maxSendBytes limits the content in one response, so that its JSON stays within a command's output limit.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 )
 
 func TestPieces_CarryAStoreAtAnyLimit(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/tidaldb/tidal/ctl/filelock"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/base/filelock"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 )
 
 // resumeLock, in the member's configuration directory, keeps the host and the operator from both saving the new

@@ -14,9 +14,9 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/tidaldb/tidal/ctl/filelock"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
+	"github.com/tidaldb/tidal/ctl/base/filelock"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 )
 
 // recordFile, in the member's configuration directory, stores the restoration.Record.

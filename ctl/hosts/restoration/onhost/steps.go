@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/restoration"
-	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 func (h Host) inspect(ctx context.Context, record restoration.Record) restoration.Report {

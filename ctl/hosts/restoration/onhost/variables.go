@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/supervise"
+	"github.com/tidaldb/tidal/daemon/base/supervise"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/faults"
 )

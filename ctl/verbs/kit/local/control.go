@@ -14,7 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // EnvControl is the environment variable that passes the Cluster's control socket to the commands in a local

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/supervise"
+	"github.com/tidaldb/tidal/daemon/base/supervise"
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks/faults"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"

@@ -11,8 +11,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/client/resume"
-	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/s3"
 )

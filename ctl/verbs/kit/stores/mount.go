@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/place"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // codeNotMounted is the error code for an attempt to create a store on the wrong file system.

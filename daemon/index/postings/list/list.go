@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // searchSteps is the approximate number of array postings that can be scanned in the time of one binary

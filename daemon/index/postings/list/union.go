@@ -3,7 +3,7 @@ package list
 import (
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/model/text"
 )
 
 // United is the union of several lists, in which each item gets the highest score that any of them would give

@@ -1,6 +1,6 @@
 package list
 
-import "github.com/tidaldb/tidal/daemon/text"
+import "github.com/tidaldb/tidal/daemon/model/text"
 
 // scoreBits is the maximum width of one word's score.
 const scoreBits = 25

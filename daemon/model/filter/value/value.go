@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // Kind determines how a scalar is compared. Different kinds sort in the order of their constants, which are

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/filter/value"
 )
 
 // Each element has the spellings of one value, and each list ascends.

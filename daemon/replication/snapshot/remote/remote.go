@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // Source adapts a function that requests snapshots from another member to snapshot.Source. The function must

@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/journal"
-	"github.com/tidaldb/tidal/daemon/ops"
-	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/server/ops"
+	"github.com/tidaldb/tidal/daemon/server/status"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
 // Options is what a test changes of the parts of a member.

@@ -7,8 +7,8 @@ import (
 	"net/http"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
 // Statuses responds for other members with their local status, by address. A member whose address is missing never

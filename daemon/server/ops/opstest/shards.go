@@ -3,9 +3,9 @@ package opstest
 import (
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 )
 
 // PlaceShards writes a placement of count shards to the log, so that sharded collections can be created. No

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
 // leastWait is how long a failed write must have waited to count as timed out. It excludes writes that were rejected

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/change"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 const maxWrite = 1 << 20
@@ -38,8 +38,8 @@ func (m *Memory) Clone() *Memory {
 	return &c
 }
 
-func (m *Memory) Epoch() events.Epoch {
-	return events.Epoch{History: change.History(fmt.Sprintf("%08x", m.Life)), Breaks: m.Head.Breaks}
+func (m *Memory) Epoch() eventhub.Epoch {
+	return eventhub.Epoch{History: change.History(fmt.Sprintf("%08x", m.Life)), Breaks: m.Head.Breaks}
 }
 func (m *Memory) Hub() entity.Hub                       { return m.Head }
 func (m *Memory) Applied() uint64                       { return m.entries }

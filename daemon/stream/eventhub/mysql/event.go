@@ -13,8 +13,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // maxKindBytes is the capacity of a 64-character column. The limit stops a wider column from making a record
@@ -74,7 +74,7 @@ func (e event) hubEvent() entity.HubEvent {
 		at := time.UnixMilli(e.at)
 		p.At = &at
 	}
-	out := events.Published(p)
+	out := eventhub.Published(p)
 	out.ID = e.id
 	return out
 }

@@ -21,9 +21,9 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/eventstest"
 )
 
 // figures selects the load of the published figures, instead of a small part of it.
@@ -40,8 +40,8 @@ func newCopier(t testing.TB, p *controlPlane, now func() time.Time) *copier {
 	t.Helper()
 	c := &copier{hub: eventstest.New(1), now: now}
 	o := p.opts
-	o.Hub = events.Options{
-		State: func() (events.State, error) { return c.hub, nil },
+	o.Hub = eventhub.Options{
+		State: func() (eventhub.State, error) { return c.hub, nil },
 		Write: func(_ context.Context, write []byte) ([]command.Refusal, error) { return c.hub.Write(write, now()) },
 		Term:  func() uint64 { return 1 }, Activate: func(context.Context) error { return nil },
 		Now: now, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),

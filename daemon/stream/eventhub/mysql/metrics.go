@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/base/metric"
 )
 
 type metrics struct {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/events"
-	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub/eventstest"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -83,8 +83,8 @@ func newWorld(seed uint64) *world {
 		hub: eventstest.New(1), changed: map[string]int{}, metrics: newMetrics(nil, 0),
 	}
 	w.backup = w.data.clone()
-	w.opts = Options{Poll: time.Second, Scan: 30 * time.Second, Hub: events.Options{
-		State: func() (events.State, error) { return w.hub, nil },
+	w.opts = Options{Poll: time.Second, Scan: 30 * time.Second, Hub: eventhub.Options{
+		State: func() (eventhub.State, error) { return w.hub, nil },
 		Write: w.write, Now: func() time.Time { return w.now }, Logger: slog.New(slog.DiscardHandler),
 	}}
 	w.reader = newReader(w, &w.opts, w.metrics)
@@ -318,7 +318,7 @@ func (d data) after(name string) (all []latest) {
 
 // watcher reads the hub's rows by event id, from rewind_lower_bound on, as programs do that also read MySQL.
 type watcher struct {
-	epoch events.Epoch
+	epoch eventhub.Epoch
 	bound uint64
 	rows  map[string]string
 }

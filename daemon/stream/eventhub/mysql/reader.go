@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 const (
@@ -348,7 +348,7 @@ func (r *reader) page(ctx context.Context) error {
 			continue
 		case !fits(s.Hub(), row.Exists()):
 			c.without++
-		case c.whole || !row.Exists() || row.ID != e.id || row.Labels != events.Labels(labelsOf(e.labels)):
+		case c.whole || !row.Exists() || row.ID != e.id || row.Labels != eventhub.Labels(labelsOf(e.labels)):
 			was[e.cluster] = row
 			ids = append(ids, e.id)
 		}

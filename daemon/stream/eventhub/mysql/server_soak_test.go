@@ -137,7 +137,7 @@ func startServer(t testing.TB) *server {
 // schema is what a control plane writes, as in the documentation.
 func schema(t testing.TB) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/operate/mysql.md")
+	page, err := os.ReadFile("../../../../docs/operate/mysql.md")
 	if err != nil {
 		t.Fatal(err)
 	}

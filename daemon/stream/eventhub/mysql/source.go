@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // longestPause is the longest one between two attempts to read MySQL.
@@ -27,7 +27,7 @@ type Options struct {
 	Poll       time.Duration // how often new events are read
 	Scan       time.Duration // how often all clusters are compared
 
-	Hub events.Options // of the hub into which the clusters are copied
+	Hub eventhub.Options // of the hub into which the clusters are copied
 }
 
 // Source copies the clusters in MySQL into the hub, while this member leads.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
-	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // with returns the same control plane, as a hub with other options sees it.

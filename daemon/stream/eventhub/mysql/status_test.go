@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/daemon/stream/eventhub"
 )
 
 // A leader that has never reached MySQL has no poll to count from, and must be reported all the same.
@@ -20,7 +20,7 @@ func TestSource_ReportsAPollThatIsOverdue(t *testing.T) {
 		s, err := New(Options{
 			Addr: "127.0.0.1:1", Poll: time.Second,
 			Password: func() (string, error) { return "", errors.New("no password") }, // fails before any connection is made
-			Hub:      events.Options{Term: term.Load, Now: time.Now, Logger: slog.New(slog.DiscardHandler)},
+			Hub:      eventhub.Options{Term: term.Load, Now: time.Now, Logger: slog.New(slog.DiscardHandler)},
 		})
 		if err != nil {
 			t.Fatal(err)

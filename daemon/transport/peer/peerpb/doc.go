@@ -2,4 +2,4 @@
 // what arrives here has not been checked.
 package peerpb
 
-//go:generate go -C ../../../tools run ./protogen ../daemon/peer/peerpb/peer.proto
+//go:generate go -C ../../../../tools run ./protogen ../daemon/transport/peer/peerpb/peer.proto

@@ -2305,7 +2305,7 @@ const file_peer_proto_rawDesc = "" +
 	"\x06Permit\x12\x1c.tidal.peer.v1.PermitRequest\x1a\x1a.tidal.peer.v1.PermitReply\x12F\n" +
 	"\n" +
 	"TakeOutbox\x12\x1c.tidal.peer.v1.OutboxRequest\x1a\x1a.tidal.peer.v1.OutboxReply\x12=\n" +
-	"\aReadLog\x12\x19.tidal.peer.v1.LogRequest\x1a\x17.tidal.peer.v1.LogReplyB-Z+github.com/tidaldb/tidal/daemon/peer/peerpbb\x06proto3"
+	"\aReadLog\x12\x19.tidal.peer.v1.LogRequest\x1a\x17.tidal.peer.v1.LogReplyB7Z5github.com/tidaldb/tidal/daemon/transport/peer/peerpbb\x06proto3"
 
 var (
 	file_peer_proto_rawDescOnce sync.Once

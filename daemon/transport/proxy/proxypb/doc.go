@@ -2,4 +2,4 @@
 // here has not been checked.
 package proxypb
 
-//go:generate go -C ../../../tools run ./protogen ../daemon/proxy/proxypb/proxy.proto
+//go:generate go -C ../../../../tools run ./protogen ../daemon/transport/proxy/proxypb/proxy.proto

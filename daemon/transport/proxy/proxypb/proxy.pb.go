@@ -624,7 +624,7 @@ const file_proxy_proto_rawDesc = "" +
 	"\bRequests\x12>\n" +
 	"\aForward\x12\x17.tidal.proxy.v1.Request\x1a\x18.tidal.proxy.v1.Response0\x01\x12?\n" +
 	"\x06Stream\x12\x17.tidal.proxy.v1.Request\x1a\x18.tidal.proxy.v1.Response(\x010\x01\x12:\n" +
-	"\x05Write\x12\x16.tidal.proxy.v1.Writes\x1a\x17.tidal.proxy.v1.Results0\x01B/Z-github.com/tidaldb/tidal/daemon/proxy/proxypbb\x06proto3"
+	"\x05Write\x12\x16.tidal.proxy.v1.Writes\x1a\x17.tidal.proxy.v1.Results0\x01B9Z7github.com/tidaldb/tidal/daemon/transport/proxy/proxypbb\x06proto3"
 
 var (
 	file_proxy_proto_rawDescOnce sync.Once
