@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/daemon"
-	"github.com/tidaldb/tidal/daemon/base/reach/loopback"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
@@ -102,5 +102,5 @@ func settingsWarnings(c *config.Config) []string {
 	for _, m := range c.Members {
 		peerAddrs = append(peerAddrs, m.GRPCAddr)
 	}
-	return slices.Concat(c.Warnings, loopback.Warnings(peerAddrs))
+	return slices.Concat(c.Warnings, reach.LoopbackWarnings(peerAddrs))
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/reach"
-	"github.com/tidaldb/tidal/daemon/base/reach/loopback"
 )
 
 // Faults returns the injected faults that are active on any member.
@@ -86,7 +85,7 @@ func unpermittedCluster(s *situation) *found {
 // loopbackBesideOthers finds voters with a loopback address while all other voters are waiting for them with
 // empty disks. The value is the first such address.
 func loopbackBesideOthers(s *situation) *found {
-	onLoopback := func(_ *situation, r api.Region) bool { return loopback.Is(r.GRPCAddr) }
+	onLoopback := func(_ *situation, r api.Region) bool { return reach.IsLoopback(r.GRPCAddr) }
 	isVoter := func(_ *situation, r api.Region) bool { return r.Role == api.RoleVoter }
 	waits := func(s *situation, r api.Region) bool {
 		return r.Reachable && r.Identity != nil && (s.ClusterID == "" || r.Identity.Awaited != "")

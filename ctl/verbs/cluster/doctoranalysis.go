@@ -11,7 +11,6 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/doctor/reading"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
@@ -25,7 +24,7 @@ const sampledItems, sampledCollections = 50, 20
 type analysisAdvice struct {
 	Collection string `json:"collection"`
 	Analysis   int    `json:"analysis"`
-	reading.Gains
+	Gains
 	Command string `json:"command"`
 }
 
@@ -73,7 +72,7 @@ func adviseOnAnalysis(ctx context.Context, c *client.Client, name string) (analy
 		items = append(items, r.Attrs)
 	}
 	return analysisAdvice{
-		Collection: name, Analysis: settings.Analysis, Gains: reading.Compare(settings, items),
+		Collection: name, Analysis: settings.Analysis, Gains: compareAnalyses(settings, items),
 		Command: fmt.Sprintf("tidalctl collections set %s --analysis %d", words.Quote(name), latestAnalysis),
 	}, nil
 }

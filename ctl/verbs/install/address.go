@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/base/reach/loopback"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
 // resolveWithin is the timeout for resolving the member's own host name. The result only affects a warning.
@@ -54,7 +54,7 @@ func isLocal(ip string) bool {
 
 // addressWarnings returns the reasons why members may not reach each other.
 func addressWarnings(members []bundle.Member) []string {
-	return loopback.Warnings(kit.NamesOf(members, func(m bundle.Member) string { return m.GRPCAddr }))
+	return reach.LoopbackWarnings(kit.NamesOf(members, func(m bundle.Member) string { return m.GRPCAddr }))
 }
 
 // addressChecks is addressWarnings for a dry run.

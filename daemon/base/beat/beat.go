@@ -2,7 +2,7 @@
 // multiples of d since the beat began, so that a process with nothing else to do wakes once for all of it.
 // The beats of different processes have nothing to do with each other: members must not campaign in step.
 //
-// The package also has the two other steps of a background loop: Sleep, which a context can end, and Wake.
+// The package also has the other parts of a background loop: Sleep, which a context can end, Wake, and Nice.
 package beat
 
 import "time"

@@ -18,7 +18,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/replication/integrity"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
-	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
@@ -295,7 +294,7 @@ func (o *Options) adopt(n int) error {
 }
 
 // source returns a member from which copies are fetched.
-func (o *Options) source(from ident.MemberID) remote.Source {
+func (o *Options) source(from ident.MemberID) snapshot.PeerSource {
 	return func(ctx context.Context, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
 		return o.Fetch(ctx, from, r)
 	}
@@ -327,9 +326,9 @@ func (m *Manager) Send(ctx context.Context, r peer.SnapshotRequest, s peer.Snaps
 	}
 	lease, err := h.stager.LendFitting(0, r.Least, snapshot.Fit{Room: r.Room}) // the log that the caller will need is its own
 	if err != nil {
-		return remote.Refuse(err, s)
+		return snapshot.Refuse(err, s)
 	}
 	defer func() { lease.Close(err == nil) }()
-	err = remote.Response{Lease: lease, Term: h.store.Position().Applied.Term}.Send(ctx, r, s)
+	err = snapshot.Response{Lease: lease, Term: h.store.Position().Applied.Term}.Send(ctx, r, s)
 	return err
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
-	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
@@ -39,7 +38,7 @@ func (s sourceOf) Open(ctx context.Context, r snapshot.Request) (snapshot.Header
 		out.chunks = out.chunks[1:]
 		return x, nil
 	}
-	return remote.Source(func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
+	return snapshot.PeerSource(func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
 		return out.header, peer.NewSnapshotStream(next), err
 	}).Open(ctx, r)
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
-	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
@@ -46,9 +45,9 @@ func (s *supplier) FetchSnapshot(ctx context.Context, r peer.SnapshotRequest, to
 	}
 	lease, err := o.Stager.LendFitting(r.Hello.Member, r.Least, fit)
 	if err != nil {
-		return remote.Refuse(err, to)
+		return snapshot.Refuse(err, to)
 	}
-	response := remote.Response{Lease: lease, Term: term, LogFrom: s.shardsNeed(o, o.Replica.Status())}
+	response := snapshot.Response{Lease: lease, Term: term, LogFrom: s.shardsNeed(o, o.Replica.Status())}
 	response.Check = func() error {
 		if now := o.Replica.Status().Term; now != term {
 			return fmt.Errorf("the term has changed to %d since the transfer started in term %d: try again", now, term)

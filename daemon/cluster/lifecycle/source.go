@@ -8,7 +8,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
-	"github.com/tidaldb/tidal/daemon/replication/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
@@ -134,5 +133,5 @@ func (s source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, 
 		r.Hello = s.m.opts.Cluster.Hello()
 		return s.m.opts.Network.FetchSnapshot(ctx, s.Addr, r)
 	}
-	return remote.Source(fetch).Open(ctx, r)
+	return snapshot.PeerSource(fetch).Open(ctx, r)
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
-	"github.com/tidaldb/tidal/daemon/base/nice"
 	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/index/postings"
 	"github.com/tidaldb/tidal/daemon/model/entity"
@@ -43,7 +43,7 @@ func Digest(view *state.View, readers int) (state.Digest, error) {
 	parts, errs := make([]scanned, len(bounds)-1), make([]error, len(bounds)-1)
 	var others sync.WaitGroup
 	for i := range parts[1:] {
-		others.Go(func() { nice.Do(func() { parts[i+1], errs[i+1] = scan(view, bounds[i+1], bounds[i+2], false, nil) }) })
+		others.Go(func() { beat.Nice(func() { parts[i+1], errs[i+1] = scan(view, bounds[i+1], bounds[i+2], false, nil) }) })
 	}
 	parts[0], errs[0] = scan(view, bounds[0], bounds[1], false, nil)
 	others.Wait()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/tidaldb/tidal/daemon/base/nice"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -86,7 +86,7 @@ func (l *lookahead) advance(store *state.Store, tasks state.Tasks, c *entity.Col
 	added := &lot{from: uint32(from), to: uint32(to), changed: text.NewSet(uint32(to - from))}
 	l.schema, l.lots = *c, append(l.lots, added)
 	schema := l.schema
-	tasks.Start(0, func(view *state.View) { nice.Do(func() { added.analyse(view, &schema, memory) }) })
+	tasks.Start(0, func(view *state.View) { beat.Nice(func() { added.analyse(view, &schema, memory) }) })
 }
 
 // drop drops the first n lots.

@@ -13,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/base/beat"
-	"github.com/tidaldb/tidal/daemon/base/nice"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -111,7 +110,7 @@ func (s *Scrubber) attempt(ctx context.Context, store *state.Store, rate int64, 
 		onRead(bytes)
 		return limit.wait(ctx, bytes)
 	}
-	nice.Do(func() {
+	beat.Nice(func() {
 		err = apply.Scrub(view, func(bytes int) error {
 			if view.RoomWanted() {
 				return errRoomWanted
@@ -154,7 +153,7 @@ func VerifyArtifact(fs vfs.FS, dir string, manifest *snapshot.Manifest, foregrou
 		at := view.Position()
 		var tables sync.WaitGroup
 		var damage error
-		tables.Go(func() { nice.Do(func() { damage = view.VerifyTables(nil) }) })
+		tables.Go(func() { beat.Nice(func() { damage = view.VerifyTables(nil) }) })
 		defer tables.Wait()
 		if foreground {
 			tables.Wait()

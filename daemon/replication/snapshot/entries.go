@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/daemon/base/nice"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 // EntrySource returns the log entries in [lo, hi), at least one, up to maxBytes.
@@ -59,7 +59,7 @@ func (e Entries) Write(ctx context.Context, from EntrySource, w io.Writer) (size
 func (e Entries) write(ctx context.Context, from EntrySource, w io.Writer, more func(*pb.Entry) bool) (size int64, err error) {
 	b := []byte(archive.EntriesHeader)
 	for done := e.After; ; {
-		nice.Do(func() { _, err = w.Write(b) })
+		beat.Nice(func() { _, err = w.Write(b) })
 		size, b = size+int64(len(b)), b[:0]
 		if err != nil || done >= e.Last {
 			return size, err

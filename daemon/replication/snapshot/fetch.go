@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/base/ident"
-	"github.com/tidaldb/tidal/daemon/base/nice"
 )
 
 // Source is a member from which artifacts are fetched.
@@ -130,7 +130,7 @@ type Artifact struct {
 // needed entries. After an error Fetch may be called again, with any source: received data is kept, and is not
 // sent again if the source still has the same artifact. Fetch runs at a low priority.
 func (f *Fetcher) Fetch(ctx context.Context, src Source, r Request) (a *Artifact, err error) {
-	nice.Do(func() { a, err = f.fetch(ctx, src, r) })
+	beat.Nice(func() { a, err = f.fetch(ctx, src, r) })
 	return a, err
 }
 

@@ -18,10 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/closing"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/base/ident"
-	"github.com/tidaldb/tidal/daemon/base/nice"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -401,7 +401,7 @@ func (l *Lease) WriteFile(ctx context.Context, name string, w io.Writer) (err er
 		return fmt.Errorf("artifact %s has no file %q", l.a.id, name)
 	}
 	buf := make([]byte, min(chunkBytes, max(l.a.manifest.Files[i].Bytes, 1)))
-	nice.Do(func() {
+	beat.Nice(func() {
 		err = l.sendFile(ctx, i, 0, buf, func(c Chunk) error {
 			_, err := w.Write(c.Data)
 			return err
@@ -414,7 +414,7 @@ func (l *Lease) WriteFile(ctx context.Context, name string, w io.Writer) (err er
 // of a chunk is valid until send returns. Send ends with the first error of send, with ctx, or when the stager is
 // closed. It runs at a low priority.
 func (l *Lease) Send(ctx context.Context, from Cursor, send func(Chunk) error) (err error) {
-	nice.Do(func() { err = l.send(ctx, from, send) })
+	beat.Nice(func() { err = l.send(ctx, from, send) })
 	return err
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/closing"
-	"github.com/tidaldb/tidal/daemon/base/nice"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -50,10 +50,10 @@ func (s *Stager) sumAll(dir string, names []string) ([]File, error) {
 	}
 	var others sync.WaitGroup
 	for i := 1; i < workers; i++ {
-		others.Go(func() { nice.Do(func() { sum(i) }) })
+		others.Go(func() { beat.Nice(func() { sum(i) }) })
 	}
 	if workers > 0 {
-		nice.Do(func() { sum(0) })
+		beat.Nice(func() { sum(0) })
 	}
 	others.Wait()
 	return files, errors.Join(errs...)

@@ -1,5 +1,5 @@
 //go:build !linux
 
-package nice
+package beat
 
 func lower() {}

@@ -1,4 +1,4 @@
-package nice
+package beat
 
 import (
 	"runtime"
@@ -16,11 +16,11 @@ func priority(t *testing.T) int {
 	return p
 }
 
-func TestDo_LowersItsOwnThreadOnly(t *testing.T) {
+func TestNice_LowersItsOwnThreadOnly(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	before, within := priority(t), 0
-	Do(func() { within = priority(t) })
+	Nice(func() { within = priority(t) })
 	if want := min(before, 20-niceness); within != want {
 		t.Errorf("priority %d within Do, want %d", within, want)
 	}
@@ -30,11 +30,11 @@ func TestDo_LowersItsOwnThreadOnly(t *testing.T) {
 }
 
 // Goroutines that others start meanwhile run on threads that are not lowered.
-func TestDo_LowersNobodyElse(t *testing.T) {
+func TestNice_LowersNobodyElse(t *testing.T) {
 	runtime.LockOSThread()
 	before := priority(t)
 	runtime.UnlockOSThread()
-	Do(func() {
+	Nice(func() {
 		const others = 50
 		all := make(chan int, others)
 		for range others {

@@ -1,8 +1,4 @@
-// Package reading estimates whether the latest analyzer version would improve search on a collection.
-//
-// It compares the words that the collection's analyzer and the latest one extract from a sample of items. It
-// does no I/O.
-package reading
+package cluster
 
 import (
 	"bytes"
@@ -30,9 +26,9 @@ type Gains struct {
 // Any reports whether the latest analyzer version would help.
 func (g Gains) Any() bool { return g.HiddenWords+g.Times+g.Compounds > 0 }
 
-// Compare returns the gains for a sample of a collection's items. Each element of items holds one item's
+// compareAnalyses returns the gains for a sample of a collection's items. Each element of items holds one item's
 // attributes.
-func Compare(settings api.CollectionAnswer, items []json.RawMessage) (g Gains) {
+func compareAnalyses(settings api.CollectionAnswer, items []json.RawMessage) (g Gains) {
 	version, isKnown := text.VersionOf(settings.Analysis)
 	if !isKnown || version == text.Latest {
 		return g

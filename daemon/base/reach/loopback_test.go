@@ -1,11 +1,11 @@
-package loopback
+package reach
 
 import (
 	"strings"
 	"testing"
 )
 
-func TestWarnings(t *testing.T) {
+func TestLoopbackWarnings(t *testing.T) {
 	for addrs, want := range map[string]string{
 		"localhost:1":                      "",
 		"localhost:1 127.0.0.2:1 [::1]:1":  "",
@@ -14,7 +14,7 @@ func TestWarnings(t *testing.T) {
 		"db1:1 LocalHost.:1":               "cannot reach LocalHost.:1 from",
 		"127.0.1.1:1 10.0.0.2:1 [::1]:1":   "cannot reach 127.0.1.1:1 or [::1]:1 from",
 	} {
-		got := strings.Join(Warnings(strings.Fields(addrs)), "\n")
+		got := strings.Join(LoopbackWarnings(strings.Fields(addrs)), "\n")
 		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", addrs, got, want)
 		}

@@ -1,4 +1,4 @@
-package reading
+package cluster
 
 import (
 	"encoding/json"
@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func TestCompare_CountsWhatTheLatestAnalysisChanges(t *testing.T) {
+func TestCompareAnalyses_CountsWhatTheLatestAnalysisChanges(t *testing.T) {
 	t.Parallel()
 	items := []json.RawMessage{
 		[]byte(`{"title": "Kettle", "note": "<p>See https://example.com</p>"}`),
@@ -30,7 +30,7 @@ func TestCompare_CountsWhatTheLatestAnalysisChanges(t *testing.T) {
 			api.CollectionAnswer{Analysis: 3, Search: api.SearchSettings{Fields: map[string]int{"title": 3, "created_at": 1}}}, Gains{Sampled: 6},
 		},
 	} {
-		if got := Compare(tc.settings, items); got != tc.want {
+		if got := compareAnalyses(tc.settings, items); got != tc.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tc.want)
 		}
 	}

@@ -1,6 +1,4 @@
-// Package loopback detects members that advertise a loopback address, which members on other machines cannot
-// reach.
-package loopback
+package reach
 
 import (
 	"fmt"
@@ -9,8 +7,8 @@ import (
 	"strings"
 )
 
-// Is reports whether the host in addr (HOST:PORT) is localhost or a loopback address. It does not use DNS.
-func Is(addr string) bool {
+// IsLoopback reports whether the host in addr (HOST:PORT) is localhost or a loopback address. It does not use DNS.
+func IsLoopback(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr) // An invalid address has no host.
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.IsLoopback()
@@ -18,12 +16,12 @@ func Is(addr string) bool {
 	return strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
 }
 
-// Warnings returns a warning if peerAddrs mixes loopback and other addresses. This is not an error, because
+// LoopbackWarnings returns a warning if peerAddrs mixes loopback and other addresses. This is not an error, because
 // the other addresses may belong to the same machine, or the members may be connected by tunnels.
-func Warnings(peerAddrs []string) []string {
+func LoopbackWarnings(peerAddrs []string) []string {
 	var local, others []string
 	for _, addr := range peerAddrs {
-		if Is(addr) {
+		if IsLoopback(addr) {
 			local = append(local, addr)
 		} else {
 			others = append(others, addr)

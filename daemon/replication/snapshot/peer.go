@@ -1,49 +1,46 @@
-// Package remote transfers package snapshot's artifacts over package peer's streams, so that neither package
-// has to import the other.
-package remote
+package snapshot
 
 import (
 	"context"
 	"errors"
 
-	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
-// Source adapts a function that requests snapshots from another member to snapshot.Source. The function must
+// PeerSource adapts a function that requests snapshots from another member to Source. The function must
 // fill in the request's Hello.
-type Source func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error)
+type PeerSource func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error)
 
-// Open implements snapshot.Source.
-func (s Source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, snapshot.Stream, error) {
+// Open implements Source.
+func (s PeerSource) Open(ctx context.Context, r Request) (Header, Stream, error) {
 	h, stream, err := s(ctx, peer.SnapshotRequest{
 		Group: r.Group, From: r.From, Always: r.Always, Least: r.Least, Have: r.Have, Resume: peer.SnapshotCursor(r.Resume), Room: r.Room,
 	})
 	if err != nil {
-		return snapshot.Header{}, nil, err
+		return Header{}, nil, err
 	}
-	header := snapshot.Header{
-		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From), LogFrom: h.LogFrom, TooLarge: h.TooLarge,
+	header := Header{
+		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: Cursor(h.From), LogFrom: h.LogFrom, TooLarge: h.TooLarge,
 	}
 	if stream == nil {
 		return header, nil, nil
 	}
-	return header, chunks{stream}, nil
+	return header, peerChunks{stream}, nil
 }
 
-// chunks adapts a peer.SnapshotStream to snapshot.Stream.
-type chunks struct{ *peer.SnapshotStream }
+// peerChunks adapts a peer.SnapshotStream to Stream.
+type peerChunks struct{ *peer.SnapshotStream }
 
-// Next implements snapshot.Stream.
-func (c chunks) Next() (snapshot.Chunk, error) {
+// Next implements Stream.
+func (c peerChunks) Next() (Chunk, error) {
 	x, err := c.SnapshotStream.Next()
-	return snapshot.Chunk{Cursor: snapshot.Cursor(x.At), Data: x.Data, Sum: x.Sum, Term: x.Term}, err
+	return Chunk{Cursor: Cursor(x.At), Data: x.Data, Sum: x.Sum, Term: x.Term}, err
 }
 
 // Response streams an artifact to the member that requested it.
 type Response struct {
-	Lease *snapshot.Lease
-	// Term and LogFrom are sent in the snapshot.Header fields with the same names.
+	Lease *Lease
+	// Term and LogFrom are sent in the Header fields with the same names.
 	Term, LogFrom uint64
 	// Check, if set, is called before each chunk. An error aborts the transfer.
 	Check func() error
@@ -53,13 +50,13 @@ type Response struct {
 // the position in r.
 func (x Response) Send(ctx context.Context, r peer.SnapshotRequest, to peer.SnapshotSender) error {
 	h := peer.SnapshotHeader{Needed: true, Term: x.Term, Manifest: x.Lease.Manifest(), LogFrom: x.LogFrom}
-	if snapshot.ID(r.Have) == x.Lease.ID() {
+	if ID(r.Have) == x.Lease.ID() {
 		h.From = r.Resume
 	}
 	if err := to.Header(h); err != nil {
 		return err
 	}
-	return x.Lease.Send(ctx, snapshot.Cursor(h.From), func(c snapshot.Chunk) error {
+	return x.Lease.Send(ctx, Cursor(h.From), func(c Chunk) error {
 		if x.Check != nil {
 			if err := x.Check(); err != nil {
 				return err
@@ -72,7 +69,7 @@ func (x Response) Send(ctx context.Context, r peer.SnapshotRequest, to peer.Snap
 // Refuse handles an error from the stager. If err means that the artifact is too large, Refuse sends its size
 // to the requester. Any other error is returned unchanged.
 func Refuse(err error, to peer.SnapshotSender) error {
-	if tooLarge, ok := errors.AsType[*snapshot.TooLargeError](err); ok {
+	if tooLarge, ok := errors.AsType[*TooLargeError](err); ok {
 		return to.Header(peer.SnapshotHeader{Needed: true, TooLarge: tooLarge.Bytes})
 	}
 	return err

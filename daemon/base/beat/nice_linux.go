@@ -1,4 +1,4 @@
-package nice
+package beat
 
 import "syscall"
 
