@@ -612,7 +612,7 @@ func (cl *clients) failed(o *op, err error) {
 func (cl *clients) explain(err error) outcome {
 	c := cl.c
 	var full *space.FullError
-	if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); ok {
+	if _, ok := errors.AsType[*command.UnknownOutcomeError](err); ok {
 		c.sometimes("outcome unknown")
 		return unknown
 	}
@@ -627,9 +627,9 @@ func (cl *clients) explain(err error) outcome {
 			c.sometimes("write refused for the disks of others")
 		}
 	default:
-		if _, ok := errors.AsType[*replica.NotLeaderError](err); ok {
+		if _, ok := errors.AsType[*command.NotLeaderError](err); ok {
 			c.sometimes("not leader")
-		} else if over, ok := errors.AsType[*replica.OverloadedError](err); ok {
+		} else if over, ok := errors.AsType[*command.OverloadedError](err); ok {
 			c.sometimes("overloaded: " + over.Queue)
 		} else if _, ok := errors.AsType[*replica.NotProposedError](err); ok {
 			c.sometimes("given up before it was proposed")

@@ -69,7 +69,7 @@ func (s *stream) step() {
 	c.note(s.member.id, "part", s.id, p.from, p.to)
 	if err != nil {
 		c.clients.explain(err)
-		if _, full := errors.AsType[*replica.OverloadedError](err); !full {
+		if _, full := errors.AsType[*command.OverloadedError](err); !full {
 			s.end() // it waits for a queue that is full
 		}
 		return

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/restore"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/testenv"
@@ -34,7 +35,7 @@ func fateOf(err error) fate {
 	if err == nil {
 		return acked
 	}
-	if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); ok {
+	if _, ok := errors.AsType[*command.UnknownOutcomeError](err); ok {
 		return unknown
 	}
 	return failed

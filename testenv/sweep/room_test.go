@@ -19,7 +19,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
@@ -239,7 +238,7 @@ func write(ctx context.Context, item string, nodes ...*node) error {
 				continue
 			}
 			_, err = r.Write(ctx, signal(item))
-			if _, elsewhere := errors.AsType[*replica.NotLeaderError](err); !elsewhere {
+			if _, elsewhere := errors.AsType[*command.NotLeaderError](err); !elsewhere {
 				return err
 			}
 		}

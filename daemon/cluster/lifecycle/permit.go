@@ -13,8 +13,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
@@ -104,7 +104,7 @@ func (s *supplier) Permit(ctx context.Context, r peer.PermitRequest) (peer.Permi
 	}
 	now := o.Replica.Status()
 	if now.State != raft.StateLeader {
-		return peer.PermitReply{}, &replica.NotLeaderError{Term: now.Term, Leader: now.Leader}
+		return peer.PermitReply{}, &command.NotLeaderError{Term: now.Term, Leader: now.Leader}
 	}
 	p := permission{self: s.opts.Self, asker: r.Hello.Member, conf: now.Conf}
 	if r.GiveUp && !s.dispensable(ctx, now, p.asker) {

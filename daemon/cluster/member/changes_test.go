@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -295,7 +295,7 @@ func TestCoordinator_RemovesTheLeader(t *testing.T) {
 	_, err := l.do(func(m *Member) (*reconfig.Request, error) {
 		return m.Changes().BeginRemove(old.name, reconfig.RemoveOptions{})
 	}).Change()
-	e, ok := errors.AsType[*replica.NotLeaderError](err)
+	e, ok := errors.AsType[*command.NotLeaderError](err)
 	if !ok || e.Leader == old.id() {
 		t.Fatalf("the leader removes itself: %v", err)
 	}
@@ -631,7 +631,7 @@ func TestCoordinator_AMemberThatIsBehindAcceptsANewLeader(t *testing.T) {
 	if l.leader() == away {
 		if _, err := l.do(func(m *Member) (*reconfig.Request, error) {
 			return m.Changes().BeginRemove("n3", reconfig.RemoveOptions{})
-		}).Change(); !isType[*replica.NotLeaderError](err) {
+		}).Change(); !isType[*command.NotLeaderError](err) {
 			t.Fatal(err)
 		}
 		l.until("another leader", func() bool { return l.leader() != away })

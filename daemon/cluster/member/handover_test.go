@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/command"
 )
 
 // beginner begins a change of the member of a name.
@@ -31,7 +31,7 @@ func (l *lab) atOnce(begin beginner, names ...string) map[string]error {
 		for _, name := range names {
 			if x := asking[name]; x != nil && over(x) {
 				delete(asking, name)
-				if _, err := x.Change(); !isType[*replica.NotLeaderError](err) {
+				if _, err := x.Change(); !isType[*command.NotLeaderError](err) {
 					ended[name] = err
 				}
 			}

@@ -10,8 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -201,7 +201,7 @@ func TestDemote_TheLeaderHandsOverAndTheLastVoterStays(t *testing.T) {
 	if c, err := l.demote(old.name, reconfig.DemoteOptions{Plan: reconfig.Plan{DryRun: true}}); err != nil || len(c.Checks) == 0 || old.features().Has(ident.CapNonVoters) || l.leader() != old {
 		t.Fatalf("dry run: %+v, %v; capabilities: %s", c, err, old.features())
 	}
-	if _, err := l.demote(old.name, reconfig.DemoteOptions{}); !isType[*replica.NotLeaderError](err) || l.leader() == old {
+	if _, err := l.demote(old.name, reconfig.DemoteOptions{}); !isType[*command.NotLeaderError](err) || l.leader() == old {
 		t.Fatalf("the leader demotes itself: %v", err)
 	}
 	if c, err := l.demote(old.name, reconfig.DemoteOptions{}); err != nil || !c.Settled || c.Index == 0 {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
@@ -173,7 +173,7 @@ func (l *lab) remove(name string) {
 		c, err := l.do(func(m *Member) (*reconfig.Request, error) {
 			return m.Changes().BeginRemove(name, reconfig.RemoveOptions{})
 		}).Change()
-		if isType[*replica.NotLeaderError](err) {
+		if isType[*command.NotLeaderError](err) {
 			leader := l.leader()
 			l.until("another leader", func() bool { n := l.leading(); return n != nil && (n != leader || n.name != name) })
 			continue

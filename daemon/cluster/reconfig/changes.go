@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
@@ -84,8 +85,8 @@ type ReplaceOptions = RemoveOptions
 // The methods below run on the leader. Each returns when the change is settled: a majority of the voters has applied it
 // and has its commit on disk. All of them are idempotent.
 //
-// After these errors nothing happened: *replica.NotLeaderError, *replica.NotProposedError (ctx ended before the
-// request's turn), *membership.ChangeInProgressError, and the errors of each method. After *replica.UnknownOutcomeError
+// After these errors nothing happened: *command.NotLeaderError, *replica.NotProposedError (ctx ended before the
+// request's turn), *membership.ChangeInProgressError, and the errors of each method. After *command.UnknownOutcomeError
 // the change may have happened, or may still happen; it is safe to repeat the call.
 
 // Join makes a candidate a learner or a non-voter, or returns the member that it already is. Joins wait for each other.
@@ -115,7 +116,7 @@ func (c *Coordinator) Demote(ctx context.Context, name string, o DemoteOptions) 
 }
 
 // Remove removes a member from the cluster. It succeeds if the member was removed before. If the member leads, it
-// transfers its leadership first, and Remove returns the *replica.NotLeaderError that names the new leader; the
+// transfers its leadership first, and Remove returns the *command.NotLeaderError that names the new leader; the
 // caller has to repeat the request there. If it responds, its copies of shards move to other members before it is removed;
 // otherwise they are replaced afterwards. Errors: *membership.UnknownMemberError, *membership.UnsafeError, *ShardsMovingError, ErrHandOver.
 func (c *Coordinator) Remove(ctx context.Context, name string, o RemoveOptions) (Change, error) {
@@ -188,7 +189,7 @@ func (c *Coordinator) await(ctx context.Context, x *Request) error {
 	if c.requests.drop(x) {
 		return &replica.NotProposedError{Cause: context.Cause(ctx)}
 	}
-	return &replica.UnknownOutcomeError{Cause: context.Cause(ctx)}
+	return &command.UnknownOutcomeError{Cause: context.Cause(ctx)}
 }
 
 // BeginJoin begins a Join.

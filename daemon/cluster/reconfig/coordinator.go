@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
@@ -116,7 +117,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			c.leader.abort(&replica.UnknownOutcomeError{Cause: replica.ErrClosed}, replica.ErrClosed)
+			c.leader.abort(&command.UnknownOutcomeError{Cause: replica.ErrClosed}, replica.ErrClosed)
 			return
 		case <-c.leader.outcome():
 			c.leader.take()
@@ -149,12 +150,12 @@ func (c *Coordinator) Reconcile() {
 	c.opts.BeforeReconcile()
 	o, err := c.opts.Replica()
 	if err != nil {
-		c.leader.abort(&replica.UnknownOutcomeError{Cause: replica.ErrClosed}, replica.ErrClosed)
+		c.leader.abort(&command.UnknownOutcomeError{Cause: replica.ErrClosed}, replica.ErrClosed)
 		return
 	}
 	s := o.Replica.Status()
 	if s.State != raft.StateLeader {
-		c.leader.abort(&replica.UnknownOutcomeError{Cause: notLeader(s)}, notLeader(s))
+		c.leader.abort(&command.UnknownOutcomeError{Cause: notLeader(s)}, notLeader(s))
 		return
 	}
 	c.leader.reconcile(o, s)
@@ -246,7 +247,7 @@ func (c *Coordinator) Membership() (MembershipStatus, bool) {
 // notLeader returns the error that names the leader.
 func notLeader(s replica.Status) error {
 	if s.State == raft.StateLeader {
-		return fmt.Errorf("the leader, member %s in term %d, has not applied an entry of this term yet: %w", s.Leader, s.Term, &replica.NotLeaderError{Term: s.Term})
+		return fmt.Errorf("the leader, member %s in term %d, has not applied an entry of this term yet: %w", s.Leader, s.Term, &command.NotLeaderError{Term: s.Term})
 	}
-	return &replica.NotLeaderError{Term: s.Term, Leader: s.Leader}
+	return &command.NotLeaderError{Term: s.Term, Leader: s.Leader}
 }

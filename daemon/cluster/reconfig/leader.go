@@ -63,7 +63,7 @@ func (l *leader) outcome() <-chan struct{} {
 // reconcile does what can be done now. REQUIRES: this member leads.
 func (l *leader) reconcile(o *lifecycle.Opening, s replica.Status) {
 	if s.Term != l.term {
-		l.abort(&replica.UnknownOutcomeError{Cause: notLeader(s)}, nil) // what waits may have been asked of this very leader
+		l.abort(&command.UnknownOutcomeError{Cause: notLeader(s)}, nil) // what waits may have been asked of this very leader
 		l.term, l.led = s.Term, l.opts.Now()
 	}
 	if done := l.outcome(); done != nil {
@@ -119,7 +119,7 @@ func (l *leader) take() {
 	p, log := l.proposed, l.opts.Logger
 	id, err := p.change.Result()
 	refused, isRefused := errors.AsType[*replica.ChangeRefusedError](err)
-	_, overloaded := errors.AsType[*replica.OverloadedError](err)
+	_, overloaded := errors.AsType[*command.OverloadedError](err)
 	switch {
 	case err == nil:
 		p.index, p.applied = id.Index, true

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 // maxRequests is how many requests may wait for their turn.
@@ -72,7 +72,7 @@ func (q *requests) add(x *Request) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) >= maxRequests {
-		return &replica.OverloadedError{Queue: "membership", RetryAfter: time.Second}
+		return &command.OverloadedError{Queue: "membership", RetryAfter: time.Second}
 	}
 	q.waiting = append(q.waiting, x)
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
@@ -170,11 +171,11 @@ func (c *Call) Done() (res Result, done bool, err error) {
 }
 
 // GiveUp is the end of the caller's patience with a call that is not Done: *NotProposedError or
-// *UnknownOutcomeError.
+// *command.UnknownOutcomeError.
 func (c *Call) GiveUp() error {
 	cause := errors.New("the caller gave up")
 	if c.write != nil && c.r.queue.abandon(c.write) {
 		return &NotProposedError{Cause: cause}
 	}
-	return &UnknownOutcomeError{Cause: cause}
+	return &command.UnknownOutcomeError{Cause: cause}
 }

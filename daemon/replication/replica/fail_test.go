@@ -56,11 +56,11 @@ func TestReplica_FailsClosed(t *testing.T) {
 				t.Errorf("OnFail(%v), want stage %s", failed, tc.stage)
 			}
 			err := (<-proposed).err
-			if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); !ok || !errors.Is(err, failed) {
+			if _, ok := errors.AsType[*command.UnknownOutcomeError](err); !ok || !errors.Is(err, failed) {
 				t.Errorf("a proposed write ended with %v", err)
 			}
 			err = (<-queued).err
-			if _, ok := errors.AsType[*replica.NotLeaderError](err); !ok && err != error(failed) {
+			if _, ok := errors.AsType[*command.NotLeaderError](err); !ok && err != error(failed) {
 				t.Errorf("a queued write ended with %v", err)
 			}
 			if _, err := r.Write(t.Context(), signal("late")); err != error(failed) {

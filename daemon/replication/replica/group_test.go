@@ -57,7 +57,7 @@ func TestGroup_FollowersRefuseWritesAndNameTheLeader(t *testing.T) {
 		for _, f := range g.others(leader) {
 			eventually(t, "follower", func() bool { return f.Status().Leader == id })
 			_, err := f.Write(t.Context(), signal("a"))
-			if e, ok := errors.AsType[*replica.NotLeaderError](err); !ok || e.Leader != id || e.Term == 0 {
+			if e, ok := errors.AsType[*command.NotLeaderError](err); !ok || e.Leader != id || e.Term == 0 {
 				t.Errorf("Write on a follower = %v", err)
 			}
 		}
@@ -152,7 +152,7 @@ func TestGroup_AnIsolatedLeaderAcknowledgesNothing(t *testing.T) {
 		}
 		g.net.isolate(id, false)
 		got := <-lost
-		_, refused := errors.AsType[*replica.NotLeaderError](got.err) // it noticed before it proposed
+		_, refused := errors.AsType[*command.NotLeaderError](got.err) // it noticed before it proposed
 		if !refused && got.err != replica.ErrLost {
 			t.Errorf("a write of the isolated leader ended with %v, want ErrLost", got.err)
 		}
@@ -227,7 +227,7 @@ func TestGroup_AcknowledgedWritesSurvive(t *testing.T) {
 				if err == nil {
 					fate = "done"
 					acked.Add(1)
-				} else if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); ok {
+				} else if _, ok := errors.AsType[*command.UnknownOutcomeError](err); ok {
 					fate = "unknown"
 				}
 				if fate != "none" || err == replica.ErrLost || i%8 == 0 {

@@ -383,7 +383,7 @@ func (l *loop) endState() {
 func (l *loop) settlePending(cause error) {
 	for token, b := range l.pending {
 		delete(l.pending, token)
-		b.settle(&UnknownOutcomeError{Cause: cause})
+		b.settle(&command.UnknownOutcomeError{Cause: cause})
 	}
 }
 

@@ -91,7 +91,7 @@ func (l *loop) refuseOutdated(w *write) bool {
 	if w.term == role.Term {
 		return false
 	}
-	w.settle(Result{}, &NotLeaderError{Term: role.Term, Leader: role.Leader})
+	w.settle(Result{}, &command.NotLeaderError{Term: role.Term, Leader: role.Leader})
 	return true
 }
 
@@ -141,7 +141,7 @@ func (l *loop) answer(a consensus.Answer) {
 		outcomes := l.applying.outcomes(a.ID.Index)
 		if len(outcomes) != len(b.writes) {
 			l.fail(StageMachine, fmt.Errorf("entry %s of %d writes has %d outcomes", a.ID, len(b.writes), len(outcomes)))
-			b.settle(&UnknownOutcomeError{Cause: l.cause()})
+			b.settle(&command.UnknownOutcomeError{Cause: l.cause()})
 			return
 		}
 		for i, w := range b.writes {
@@ -155,15 +155,15 @@ func (l *loop) answer(a consensus.Answer) {
 func errorOf(err error, role *consensus.Role) error {
 	switch {
 	case errors.Is(err, consensus.ErrNotLeader):
-		return &NotLeaderError{Term: role.Term, Leader: role.Leader}
+		return &command.NotLeaderError{Term: role.Term, Leader: role.Leader}
 	case errors.Is(err, consensus.ErrDropped):
-		return &OverloadedError{Queue: QueueUncommitted, RetryAfter: retryAfter}
+		return &command.OverloadedError{Queue: QueueUncommitted, RetryAfter: retryAfter}
 	case errors.Is(err, consensus.ErrConfBusy):
 		return ErrChangeInProgress
 	case errors.Is(err, consensus.ErrLost):
 		return ErrLost
 	default:
-		return &UnknownOutcomeError{Cause: err}
+		return &command.UnknownOutcomeError{Cause: err}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
@@ -12,7 +13,7 @@ const (
 	// the number of callers.
 	waiterBytes = 256
 
-	// retryAfter is what an OverloadedError advises: long enough for several batches.
+	// retryAfter is what an command.OverloadedError advises: long enough for several batches.
 	retryAfter = 100 * time.Millisecond
 )
 
@@ -62,7 +63,7 @@ type queue struct {
 	}
 }
 
-// admit appends w, or refuses with an *OverloadedError or the reason of close. wake says that the
+// admit appends w, or refuses with an *command.OverloadedError or the reason of close. wake says that the
 // queue was empty, so that its owner may be asleep.
 func (q *queue) admit(w *write) (wake bool, err error) {
 	q.mu.Lock()
@@ -71,7 +72,7 @@ func (q *queue) admit(w *write) (wake bool, err error) {
 		return false, q.mu.closed
 	}
 	if bytes := q.mu.bytes + w.size(); bytes > q.limit {
-		return false, &OverloadedError{Queue: QueueWrites, Bytes: q.mu.bytes, Limit: q.limit, RetryAfter: retryAfter}
+		return false, &command.OverloadedError{Queue: QueueWrites, Bytes: q.mu.bytes, Limit: q.limit, RetryAfter: retryAfter}
 	}
 	wake = q.mu.head == nil
 	w.queued, w.prev, w.next = true, q.mu.tail, nil

@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
 
@@ -19,7 +20,7 @@ func TestQueue_RefusesAboveItsBound(t *testing.T) {
 		}
 	}
 	_, err := q.admit(queued(0))
-	full, ok := errors.AsType[*OverloadedError](err)
+	full, ok := errors.AsType[*command.OverloadedError](err)
 	if !ok || full.Bytes != q.limit || full.Limit != q.limit || full.RetryAfter == 0 {
 		t.Fatalf("admit above the bound = %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
@@ -19,13 +20,13 @@ type waiters struct {
 	}
 }
 
-// enter counts a waiting caller, or refuses it with an *OverloadedError. After a successful enter the caller must
+// enter counts a waiting caller, or refuses it with an *command.OverloadedError. After a successful enter the caller must
 // call leave.
 func (w *waiters) enter() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.bytes+waiterBytes > w.limit {
-		return &OverloadedError{Queue: QueueWaiters, Bytes: w.mu.bytes, Limit: w.limit, RetryAfter: retryAfter}
+		return &command.OverloadedError{Queue: QueueWaiters, Bytes: w.mu.bytes, Limit: w.limit, RetryAfter: retryAfter}
 	}
 	w.mu.bytes += waiterBytes
 	return nil
@@ -109,7 +110,7 @@ func (r *reads) close(err error) {
 // acknowledged anywhere before the call. Callers that arrive together share one round to a quorum.
 //
 // Without a leader it waits for one until ctx ends, and then returns the cause of ctx. Other errors:
-// *OverloadedError, ErrClosed, *FailedError.
+// *command.OverloadedError, ErrClosed, *FailedError.
 func (r *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 	if err := r.waiters.enter(); err != nil {
 		return 0, err
@@ -200,7 +201,7 @@ func (a *appliedIndex) get() uint64 {
 }
 
 // WaitApplied returns when state here reflects index: every View taken afterwards does. It returns
-// the cause of ctx, *OverloadedError, ErrClosed or *FailedError instead.
+// the cause of ctx, *command.OverloadedError, ErrClosed or *FailedError instead.
 func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 	w, err := r.applied.wait(index)
 	if w == nil {

@@ -264,7 +264,7 @@ func TestReal_AcknowledgedWritesSurvivePowerLossOfAll(t *testing.T) {
 				}
 				for item, fate := range fates {
 					got := m.count(t, item)
-					_, unknown := errors.AsType[*replica.UnknownOutcomeError](fate)
+					_, unknown := errors.AsType[*command.UnknownOutcomeError](fate)
 					if fate == nil && got != 1 || fate != nil && !unknown && got != 0 || got > 1 {
 						t.Errorf("member %s holds %s %d times, its writer got %v", m.id, item, got, fate)
 					}
@@ -299,7 +299,7 @@ func work(t *testing.T, round int, members []*member, fates map[string]error, wa
 					cancel() // the others are left in the middle
 				}
 				mu.Unlock()
-				if _, ok := errors.AsType[*replica.NotLeaderError](err); ok {
+				if _, ok := errors.AsType[*command.NotLeaderError](err); ok {
 					return
 				}
 			}

@@ -106,7 +106,7 @@ func TestReplica_RefusesWritesAboveItsQueueBeforeProposingThem(t *testing.T) {
 	waiting := []<-chan result{write(deadline(t), r, "0"), write(deadline(t), r, "1")}
 	eventually(t, "full queue", func() bool { return r.Status().QueueBytes == 2*cost })
 	_, err := r.Write(t.Context(), signal("2"))
-	full, ok := errors.AsType[*replica.OverloadedError](err)
+	full, ok := errors.AsType[*command.OverloadedError](err)
 	if !ok || full.Queue != replica.QueueWrites || full.Bytes != 2*cost || full.Limit != 2*cost {
 		t.Errorf("Write with a full queue = %v", err)
 	}
@@ -135,7 +135,7 @@ func TestReplica_SaysWhatIsKnownWhenACallerGivesUp(t *testing.T) {
 	cancel(gaveUp)
 
 	err := (<-proposed).err
-	if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); !ok || !errors.Is(err, gaveUp) {
+	if _, ok := errors.AsType[*command.UnknownOutcomeError](err); !ok || !errors.Is(err, gaveUp) {
 		t.Errorf("a proposed write ended with %v", err)
 	}
 	err = (<-queued).err
@@ -224,7 +224,7 @@ func TestReplica_CloseTellsEveryCallerWhatIsKnown(t *testing.T) {
 	go func() { closed <- r.Close() }()
 
 	err := (<-proposed).err
-	if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); !ok || !errors.Is(err, replica.ErrClosed) {
+	if _, ok := errors.AsType[*command.UnknownOutcomeError](err); !ok || !errors.Is(err, replica.ErrClosed) {
 		t.Errorf("a proposed write ended with %v", err)
 	}
 	if err := (<-queued).err; err != replica.ErrClosed {
@@ -281,7 +281,7 @@ func TestReplica_WaitersAreBounded(t *testing.T) {
 	}()
 	eventually(t, "proposal", func() bool { return r.Status().Last > last })
 	err := r.WaitApplied(t.Context(), last+1)
-	if full, ok := errors.AsType[*replica.OverloadedError](err); !ok || full.Queue != replica.QueueWaiters {
+	if full, ok := errors.AsType[*command.OverloadedError](err); !ok || full.Queue != replica.QueueWaiters {
 		t.Errorf("WaitApplied above the bound = %v", err)
 	}
 	if _, err := r.ReadIndex(t.Context()); err == nil {

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir/space"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
@@ -132,7 +133,7 @@ func (x *shared) leads() error {
 		return f
 	}
 	if role := x.role.Load(); role.State != raft.StateLeader {
-		return &NotLeaderError{Term: role.Term, Leader: role.Leader}
+		return &command.NotLeaderError{Term: role.Term, Leader: role.Leader}
 	}
 	return nil
 }

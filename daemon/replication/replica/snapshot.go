@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 )
 
@@ -16,7 +17,7 @@ type ask chan consensus.Status
 // Barrier returns the leader's term and the last index of its log. The caller is a member that acknowledged entries
 // in terms up to term, no longer has a record of them, and acknowledges nothing now. Every committed one of them is
 // in the log of a leader that has committed in its own term, up to that index. If this replica is no such leader, the
-// error is a *NotLeaderError.
+// error is a *command.NotLeaderError.
 func (r *Replica) Barrier(ctx context.Context, term uint64) (ident.EntryID, error) {
 	led, err := r.leadsFrom(term)
 	if err != nil {
@@ -44,7 +45,7 @@ func (r *Replica) Barrier(ctx context.Context, term uint64) (ident.EntryID, erro
 func (r *Replica) leadsFrom(term uint64) (uint64, error) {
 	s := r.Status()
 	if s.State != raft.StateLeader || s.Term < term {
-		return 0, &NotLeaderError{Term: s.Term, Leader: s.Leader}
+		return 0, &command.NotLeaderError{Term: s.Term, Leader: s.Leader}
 	}
 	return s.Term, nil
 }
@@ -53,7 +54,7 @@ func (r *Replica) leadsFrom(term uint64) (uint64, error) {
 // a moment ago.
 func barrier(s consensus.Status, term uint64) (ident.EntryID, error) {
 	if s.State != raft.StateLeader || s.Term != term {
-		return ident.EntryID{}, &NotLeaderError{Term: s.Term, Leader: s.Leader}
+		return ident.EntryID{}, &command.NotLeaderError{Term: s.Term, Leader: s.Leader}
 	}
 	return ident.EntryID{Term: s.Term, Index: s.Last}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
@@ -24,8 +25,8 @@ func TestBarrier(t *testing.T) {
 		}
 		refused := func(what string, r *replica.Replica, mine uint64) {
 			t.Helper()
-			if b, err := r.Barrier(deadline(t), mine); !errors.As(err, new(*replica.NotLeaderError)) {
-				t.Errorf("%s: Barrier = %s, %v, want a *NotLeaderError", what, b, err)
+			if b, err := r.Barrier(deadline(t), mine); !errors.As(err, new(*command.NotLeaderError)) {
+				t.Errorf("%s: Barrier = %s, %v, want a *command.NotLeaderError", what, b, err)
 			}
 		}
 		refused("of a lower term", leader, term+1)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
@@ -22,8 +23,8 @@ func TestReplica_BeginInProposesOnlyInItsTerm(t *testing.T) {
 		return wait(deadline(t))
 	}
 	_, err := write(first.res.ID.Term + 1)
-	if _, refused := errors.AsType[*replica.NotLeaderError](err); !refused {
-		t.Errorf("in another term: %v, want a NotLeaderError", err)
+	if _, refused := errors.AsType[*command.NotLeaderError](err); !refused {
+		t.Errorf("in another term: %v, want a command.NotLeaderError", err)
 	}
 	if res, err := write(first.res.ID.Term); err != nil || res.ID.Index != first.res.ID.Index+1 {
 		t.Errorf("in its term: entry %s, %v; want the one after %s", res.ID, err, first.res.ID)

@@ -79,7 +79,7 @@ type endTransfer struct {
 // held, not refused, for at most an election timeout; then this replica continues to lead. If ctx ends, the transfer
 // is cancelled. Every member records why as the reason for the change of leader.
 //
-// Errors after which nothing changed: *NotLeaderError, ErrTransferInProgress, ErrNoTarget, a *TransferError without
+// Errors after which nothing changed: *command.NotLeaderError, ErrTransferInProgress, ErrNoTarget, a *TransferError without
 // Asked, ErrClosed, *FailedError. Otherwise a *TransferError has the current leader, if there is one.
 func (r *Replica) TransferLeader(ctx context.Context, to ident.MemberID, why api.Succession) (Transferred, error) {
 	t := &transfer{transferRequest: transferRequest{to: to, why: why}, done: make(chan struct{})}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
@@ -39,8 +40,8 @@ func TestTransferLeader_ReturnsWhenTheTargetLeads(t *testing.T) {
 		if _, err := next.Write(deadline(t), signal("a")); err != nil {
 			t.Errorf("a write on the new leader: %v", err)
 		}
-		if _, err := old.TransferLeader(t.Context(), to, api.Succession{}); !errors.As(err, new(*replica.NotLeaderError)) {
-			t.Errorf("a transfer by the former leader: %v, want a *NotLeaderError", err)
+		if _, err := old.TransferLeader(t.Context(), to, api.Succession{}); !errors.As(err, new(*command.NotLeaderError)) {
+			t.Errorf("a transfer by the former leader: %v, want a *command.NotLeaderError", err)
 		}
 		if h, err := next.TransferLeader(t.Context(), to, api.Succession{}); err != nil || h.Pause != 0 {
 			t.Errorf("a transfer to the leader itself: %+v, %v", h, err)

@@ -43,15 +43,15 @@ func (r *Replica) Write(ctx context.Context, data []byte) (Result, error) {
 // one after the other are in the log in this order; those that wait together share an entry. wait returns when the write is
 // acknowledged as ack says; it is called once or never.
 //
-// After an error of Begin or wait nothing happened: *TooLargeError, the errors of command.CheckWrite, *NotLeaderError,
-// *OverloadedError, *space.FullError, *NotProposedError, ErrLost, ErrClosed, *FailedError. The exception is
-// *UnknownOutcomeError: the write may have happened, or still happen.
+// After an error of Begin or wait nothing happened: *TooLargeError, the errors of command.CheckWrite, *command.NotLeaderError,
+// *command.OverloadedError, *space.FullError, *NotProposedError, ErrLost, ErrClosed, *FailedError. The exception is
+// *command.UnknownOutcomeError: the write may have happened, or still happen.
 func (r *Replica) Begin(data []byte, ack consensus.Ack) (wait func(context.Context) (Result, error), err error) {
 	return r.begin(data, ack, 0)
 }
 
 // BeginIn is Begin with consensus.AckQuorum for a write that was computed from the state in term. In another term it is not
-// proposed, and fails with a *NotLeaderError: another leader may have changed that state.
+// proposed, and fails with a *command.NotLeaderError: another leader may have changed that state.
 func (r *Replica) BeginIn(term uint64, data []byte) (wait func(context.Context) (Result, error), err error) {
 	return r.begin(data, consensus.AckQuorum, term)
 }
@@ -108,7 +108,7 @@ func (r *Replica) await(ctx context.Context, w *write) (Result, error) {
 		select {
 		case <-w.done: // the answer came too
 		default:
-			return Result{}, &UnknownOutcomeError{Cause: context.Cause(ctx)} // w stays with the loop
+			return Result{}, &command.UnknownOutcomeError{Cause: context.Cause(ctx)} // w stays with the loop
 		}
 	}
 	res, err := w.result, w.err
@@ -149,7 +149,7 @@ func (r *Replica) Propose(ctx context.Context, payload []byte, conf *pb.ConfChan
 	case <-c.Done():
 		return c.Result()
 	case <-ctx.Done():
-		return ident.EntryID{}, &UnknownOutcomeError{Cause: context.Cause(ctx)}
+		return ident.EntryID{}, &command.UnknownOutcomeError{Cause: context.Cause(ctx)}
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
@@ -105,10 +104,10 @@ func TestData_DeadlinesAreTheirOwn(t *testing.T) {
 	d := m.Parts(t, opstest.Options{QuorumTimeout: 10 * time.Millisecond}).Data
 	m.BeforeWrite(func(ctx context.Context) error {
 		<-ctx.Done()
-		return &replica.UnknownOutcomeError{Cause: context.Cause(ctx)}
+		return &command.UnknownOutcomeError{Cause: context.Cause(ctx)}
 	})
 	_, err := d.Write(t.Context(), write(command.Item{ID: "i", Attrs: []byte(`{}`)}))
-	if _, ok := errors.AsType[*replica.UnknownOutcomeError](err); !ok || !errors.Is(err, data.ErrQuorumTimeout) {
+	if _, ok := errors.AsType[*command.UnknownOutcomeError](err); !ok || !errors.Is(err, data.ErrQuorumTimeout) {
 		t.Errorf("Write = %v, want an unknown outcome by ErrQuorumTimeout", err)
 	}
 	_, _, err = d.Item(t.Context(), "default", "i", data.Read{MinIndex: 7})

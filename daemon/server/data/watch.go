@@ -143,7 +143,7 @@ func (d *Data) watch(ctx context.Context, of watched) (*watch, error) {
 	res, err := d.Write(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{}), Ack: api.AckQuorum})
 	if err != nil {
 		d.watches.remove(w)
-		if _, unknown := errors.AsType[*replica.UnknownOutcomeError](err); unknown { // The barrier changes nothing, so report a plain timeout.
+		if _, unknown := errors.AsType[*command.UnknownOutcomeError](err); unknown { // The barrier changes nothing, so report a plain timeout.
 			err = readTimeout(start)
 		}
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
 )
@@ -305,17 +306,17 @@ func TestServer_GatheredErrorsAreEachsOwn(t *testing.T) {
 	nodes := start(t, options{leaderWait: 50 * time.Millisecond}, "a", "b")
 	a, b := nodes[0], nodes[1]
 	a.member.BeforeWrite(func(context.Context) error {
-		return &replica.OverloadedError{Queue: replica.QueueWrites, RetryAfter: 1200 * time.Millisecond}
+		return &command.OverloadedError{Queue: replica.QueueWrites, RetryAfter: 1200 * time.Millisecond}
 	})
 	g := b.do("POST", "/signals", view)
 	if p := wantProblem(t, g, api.CodeOverloaded); p.RetryAfterMS != 1200 || g.header.Get("Retry-After") != "2" || g.header.Get("Tidal-Member") != "a" {
 		t.Errorf("an overloaded leader: %+v, %v", p, g.header)
 	}
 	a.member.BeforeWrite(func(context.Context) error {
-		return &replica.UnknownOutcomeError{Cause: replica.ErrClosed}
+		return &command.UnknownOutcomeError{Cause: replica.ErrClosed}
 	})
 	wantProblem(t, b.do("POST", "/signals", view), api.CodeOutcomeUnknown)
-	a.member.BeforeWrite(func(context.Context) error { return &replica.NotLeaderError{Term: 3} })
+	a.member.BeforeWrite(func(context.Context) error { return &command.NotLeaderError{Term: 3} })
 	wantProblem(t, b.do("POST", "/signals", view), api.CodeNoLeader)
 	p := wantProblem(t, b.do("POST", "/signals", `[`+view+`,{"item":"a","signal":"view","ts":`+fmt.Sprint(opstest.Start.UnixMilli()+501)+`}]`), api.CodeBadRequest)
 	if p.Field != "[1].ts" || *p.Measured != 501 {

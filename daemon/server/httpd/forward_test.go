@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/httpd"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
@@ -151,7 +152,7 @@ func TestForwarding_EndsWithTheCallersTime(t *testing.T) {
 	a.member.BeforeWrite(func(ctx context.Context) error {
 		<-ctx.Done()
 		ended <- struct{}{}
-		return &replica.UnknownOutcomeError{Cause: context.Cause(ctx)}
+		return &command.UnknownOutcomeError{Cause: context.Cause(ctx)}
 	})
 	release := make(chan struct{})
 	defer close(release)

@@ -19,7 +19,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/record"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
@@ -383,7 +382,7 @@ func (st *stream) begin(ctx context.Context, p *part) {
 		if p.wait, p.err = st.put(ctx, w); p.err == nil {
 			return
 		}
-		if _, full := errors.AsType[*replica.OverloadedError](p.err); !full || st.body.cause() != nil {
+		if _, full := errors.AsType[*command.OverloadedError](p.err); !full || st.body.cause() != nil {
 			return
 		}
 		if !beat.Sleep(ctx, overloadPoll) {

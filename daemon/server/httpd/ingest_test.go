@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/testenv"
@@ -296,7 +297,7 @@ func TestIngest_EndsWhereAPartFails(t *testing.T) {
 		{"the write is lost", func(a *node) { a.member.BeforeWrite(func(context.Context) error { return replica.ErrLost }) }, api.CodeWriteLost},
 		{"unknown outcome", func(a *node) {
 			a.member.BeforeWrite(func(context.Context) error {
-				return &replica.UnknownOutcomeError{Cause: data.ErrQuorumTimeout}
+				return &command.UnknownOutcomeError{Cause: data.ErrQuorumTimeout}
 			})
 		}, api.CodeOutcomeUnknown},
 	} {
@@ -354,7 +355,7 @@ func TestIngest_WaitsForRoom(t *testing.T) {
 	refusals := 3
 	n.member.BeforeBegin(func() error {
 		if refusals--; refusals >= 0 {
-			return &replica.OverloadedError{Queue: replica.QueueWrites}
+			return &command.OverloadedError{Queue: replica.QueueWrites}
 		}
 		return nil
 	})

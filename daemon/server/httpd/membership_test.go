@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/ops/opstest"
@@ -231,7 +232,7 @@ func TestMembers_RemoveFollowsTheLeader(t *testing.T) {
 			n.member.OnMembership(done)
 			n.member.Lead(3, 2)
 		}
-		return reconfig.Change{}, &replica.NotLeaderError{Term: 3, Leader: 2}
+		return reconfig.Change{}, &command.NotLeaderError{Term: 3, Leader: 2}
 	}})
 	for _, n := range nodes {
 		g := n.do("POST", "/cluster/members/remove", `{"name":"a","operation_id":"op-9"}`)

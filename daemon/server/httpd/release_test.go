@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/command"
 )
 
 // neverCommits is a write that waits until its context ends.
 func neverCommits(ctx context.Context) error {
 	<-ctx.Done()
-	return &replica.UnknownOutcomeError{Cause: context.Cause(ctx)}
+	return &command.UnknownOutcomeError{Cause: context.Cause(ctx)}
 }
 
 func TestRefusal_ClosesTheConnectionIfAnotherMemberMayAccept(t *testing.T) {
@@ -53,7 +53,7 @@ func TestRefusal_ClosesTheConnectionIfAnotherMemberMayAccept(t *testing.T) {
 			return write(leader, api.HeaderTimeout, "20")
 		}, api.CodeOutcomeUnknown, false},
 		{"the member is overloaded", options{}, func(leader, _ *node) got {
-			leader.member.BeforeBegin(func() error { return &replica.OverloadedError{Queue: "proposals"} })
+			leader.member.BeforeBegin(func() error { return &command.OverloadedError{Queue: "proposals"} })
 			return write(leader)
 		}, api.CodeOverloaded, false},
 		{"the request is wrong", options{}, func(leader, _ *node) got {

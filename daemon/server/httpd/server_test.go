@@ -497,7 +497,7 @@ func TestServer_ForwardsToTheLeader(t *testing.T) {
 	}
 	wantProblem(t, b.get("/items/i"), api.CodeNotFound) // a read is local; b of this test applies nothing
 	a.member.BeforeWrite(func(context.Context) error {
-		return &replica.OverloadedError{Queue: replica.QueueWrites, RetryAfter: 1200 * time.Millisecond}
+		return &command.OverloadedError{Queue: replica.QueueWrites, RetryAfter: 1200 * time.Millisecond}
 	})
 	g = b.do("POST", "/signals", view)
 	if p := wantProblem(t, g, api.CodeOverloaded); p.RetryAfterMS != 1200 || g.header.Get("Retry-After") != "2" {
@@ -587,7 +587,7 @@ func TestServer_WaitsForALeader(t *testing.T) {
 			b.member.BeforeWrite(func(context.Context) error {
 				b.member.BeforeWrite(nil)
 				b.member.Lead(7, 0)
-				return &replica.NotLeaderError{Term: 7}
+				return &command.NotLeaderError{Term: 7}
 			})
 		}, func() { a.member.Lead(8, 1); b.member.Lead(8, 1) }},
 	} {
@@ -625,8 +625,8 @@ func TestServer_EngineErrorsAreCodes(t *testing.T) {
 		err  error
 		code api.Code
 	}{
-		{&replica.UnknownOutcomeError{Cause: data.ErrQuorumTimeout}, api.CodeOutcomeUnknown},
-		{&replica.UnknownOutcomeError{Cause: replica.ErrClosed}, api.CodeOutcomeUnknown},
+		{&command.UnknownOutcomeError{Cause: data.ErrQuorumTimeout}, api.CodeOutcomeUnknown},
+		{&command.UnknownOutcomeError{Cause: replica.ErrClosed}, api.CodeOutcomeUnknown},
 		{&replica.NotProposedError{Cause: data.ErrQuorumTimeout}, api.CodeNoQuorum},
 		{&replica.TooLargeError{Bytes: 2, Limit: 1}, api.CodeTooLarge},
 		{&replica.FailedError{Stage: replica.StageLog, Err: io.ErrShortWrite}, api.CodeQuarantined},
@@ -728,7 +728,7 @@ func TestServer_Stop(t *testing.T) {
 		close(entered)
 		<-ctx.Done()
 		close(ended)
-		return &replica.UnknownOutcomeError{Cause: context.Cause(ctx)}
+		return &command.UnknownOutcomeError{Cause: context.Cause(ctx)}
 	})
 	go n.http.Post("http://"+n.addr+"/signals", "application/json", strings.NewReader(view))
 	<-entered

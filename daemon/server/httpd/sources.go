@@ -16,7 +16,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/record"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
@@ -195,7 +194,7 @@ func (s *sources) begin(ctx context.Context, write []byte) (wait func() (proxy.W
 	}
 	for deadline := time.Now().Add(overloadWait); ; {
 		wait, err = s.data.Begin(ctx, proxy.Write{Data: write, Ack: api.AckQuorum})
-		if _, full := errors.AsType[*replica.OverloadedError](err); !full || time.Now().After(deadline) {
+		if _, full := errors.AsType[*command.OverloadedError](err); !full || time.Now().After(deadline) {
 			return wait, err
 		}
 		if !beat.Sleep(ctx, overloadPoll) {

@@ -13,8 +13,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/status"
 )
 
@@ -27,7 +27,7 @@ const (
 )
 
 // Changes changes the membership of the cluster, on the leader. On other members its verbs return
-// *replica.NotLeaderError.
+// *command.NotLeaderError.
 type Changes interface {
 	Join(ctx context.Context, c membership.Candidate) (reconfig.Admission, error)
 	Promote(ctx context.Context, name string, p reconfig.Plan) (reconfig.Change, error)
@@ -119,7 +119,7 @@ func (o Membership) seeded(accepted bool) api.Seeded {
 }
 
 // ChangeMember promotes, demotes, removes or replaces a member, from here, the leader. It returns the operation:
-// Wait for it, or ask for it by its id. Errors: *replica.NotLeaderError, those of Options.Replica, of an
+// Wait for it, or ask for it by its id. Errors: *command.NotLeaderError, those of Options.Replica, of an
 // operation's id.
 func (o Membership) ChangeMember(ctx context.Context, verb string, req api.MemberRequest) (*Started, error) {
 	r, err := o.opts.Replica()
@@ -127,7 +127,7 @@ func (o Membership) ChangeMember(ctx context.Context, verb string, req api.Membe
 		return nil, err
 	}
 	if s := r.Status(); s.State != raft.StateLeader {
-		return nil, &replica.NotLeaderError{Term: s.Term, Leader: s.Leader}
+		return nil, &command.NotLeaderError{Term: s.Term, Leader: s.Leader}
 	}
 	in := purpose{
 		verb: opMembers + verb, id: req.OperationID, request: fmt.Sprintf("%s dry_run=%t override=%s", req.Name, req.DryRun, strings.Join(req.Override, ",")),
@@ -239,7 +239,7 @@ func (o Membership) changeProblem(ctx context.Context, verb string, req api.Memb
 	if cause := context.Cause(ctx); !errors.Is(cause, ErrTimeout) && !errors.Is(cause, ErrStopping) {
 		return err
 	}
-	if _, lost := errors.AsType[*replica.NotLeaderError](err); lost {
+	if _, lost := errors.AsType[*command.NotLeaderError](err); lost {
 		return err
 	}
 	p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("%s %s: %v; the change may still take effect", verb, req.Name, err))

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
@@ -32,7 +33,7 @@ type Leadership struct{ *shared }
 
 // Promote transfers the leadership to a member. It runs on the leader or, without a known leader, on the member
 // itself, which then campaigns. It returns the operation: call Wait, or ask for it by its id. Errors: *api.NotFoundError,
-// *replica.NotLeaderError, those of Options.Replica, of an operation's id.
+// *command.NotLeaderError, those of Options.Replica, of an operation's id.
 func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Started, error) {
 	target, ok := o.opts.Member.Roster().Named(req.Region)
 	if !ok {
@@ -52,7 +53,7 @@ func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Start
 	case s.Leader == 0 && target.ID == self:
 		run = o.campaign
 	default:
-		return nil, &replica.NotLeaderError{Term: s.Term, Leader: s.Leader}
+		return nil, &command.NotLeaderError{Term: s.Term, Leader: s.Leader}
 	}
 	in := plainPurpose(opPromote, req.OperationID, req.Region, req.DryRun)
 	in.target = target.ID

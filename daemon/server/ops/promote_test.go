@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/server/ops"
@@ -176,7 +177,7 @@ func TestPromote_Refuses(t *testing.T) {
 		t.Errorf("promote d = %v, want not found", err)
 	}
 	_, o = promoter(t, "b", opstest.Statuses{})
-	if _, err := promote(t, o, api.PromoteRequest{Region: "c"}); !errors.As(err, new(*replica.NotLeaderError)) {
+	if _, err := promote(t, o, api.PromoteRequest{Region: "c"}); !errors.As(err, new(*command.NotLeaderError)) {
 		t.Errorf("promote on a follower = %v, want not leader", err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/beat"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/command"
 )
 
 // Bounds of gathered writes. What is under way and what waits is bounded together.
@@ -75,7 +75,7 @@ type sharedRequest struct {
 func (h *forwardedWrite) size() int64 { return int64(len(h.Data)) + waitingBytes }
 
 // WriteTo sends w to l, together with other writes, and returns its outcome. Errors after which nothing happened:
-// *replica.NotLeaderError (l does not lead), *UnreachedError, *replica.OverloadedError. *LostError: the outcome is
+// *command.NotLeaderError (l does not lead), *UnreachedError, *command.OverloadedError. *LostError: the outcome is
 // unknown. *api.Problem: the response of the leader.
 func (r *Router) WriteTo(ctx context.Context, l Leader, w Write) (Written, error) {
 	g := &r.gather
@@ -97,7 +97,7 @@ func (g *gatherer) admit(h *forwardedWrite) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.mu.bytes+h.size() > gatherQueue {
-		return &replica.OverloadedError{Queue: "forwards", Bytes: g.mu.bytes, Limit: gatherQueue, RetryAfter: gatherRetryAfter}
+		return &command.OverloadedError{Queue: "forwards", Bytes: g.mu.bytes, Limit: gatherQueue, RetryAfter: gatherRetryAfter}
 	}
 	g.mu.bytes += h.size()
 	g.mu.waiting = append(g.mu.waiting, h)

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
+	"github.com/tidaldb/tidal/daemon/command"
 )
 
 // leaderPoll is how often a request that waits for a leader looks for one.
@@ -69,12 +69,12 @@ func (r *Router) Stop(cause error) {
 }
 
 // ErrNotLeader: the member that was asked does not lead. Nothing happened.
-var ErrNotLeader = &replica.NotLeaderError{}
+var ErrNotLeader = &command.NotLeaderError{}
 
 // OnLeader does something on the leader, once: with here, if this member leads, or with there, which asks the leader.
 //
 // What certainly had no effect is tried again, for RouterOptions.Wait: no leader is known, it cannot be reached
-// (*UnreachedError), or it does not lead (*replica.NotLeaderError). So an application sees an election as a slow write.
+// (*UnreachedError), or it does not lead (*command.NotLeaderError). So an application sees an election as a slow write.
 // As soon as anything of a request was sent and no complete response came, the error is outcome_unknown. With forwarded,
 // another member sent the request: it runs here or nowhere.
 func (r *Router) OnLeader(ctx context.Context, forwarded bool, here func() error, there func(Leader) error) error {
@@ -90,12 +90,12 @@ func (r *Router) OnLeader(ctx context.Context, forwarded bool, here func() error
 		switch {
 		case l.Self:
 			err := here()
-			if _, moved := errors.AsType[*replica.NotLeaderError](err); !moved || forwarded || mayHaveHappened(err) {
+			if _, moved := errors.AsType[*command.NotLeaderError](err); !moved || forwarded || mayHaveHappened(err) {
 				return err
 			}
 			tried, refusal = l, noLeader(l)
 		case forwarded:
-			return &replica.NotLeaderError{Term: l.Term, Leader: l.ID}
+			return &command.NotLeaderError{Term: l.Term, Leader: l.ID}
 		case l.ID == 0:
 			refusal = noLeader(l)
 		case l == tried && (retry.IsZero() || time.Now().Before(retry)): // nothing new
@@ -104,7 +104,7 @@ func (r *Router) OnLeader(ctx context.Context, forwarded bool, here func() error
 		default:
 			err := there(l)
 			tried, retry = l, time.Time{}
-			if _, moved := errors.AsType[*replica.NotLeaderError](err); moved {
+			if _, moved := errors.AsType[*command.NotLeaderError](err); moved {
 				refusal = noLeader(l)
 			} else if unreached, ok := errors.AsType[*UnreachedError](err); ok {
 				refusal, retry = leaderUnreached(l, unreached), time.Now().Add(leaderRetry)
@@ -226,7 +226,7 @@ func (r *Router) Follow(ctx context.Context, l Leader) (_ context.Context, stop 
 
 // mayHaveHappened reports whether a request that failed here was proposed: then it is not asked again.
 func mayHaveHappened(err error) bool {
-	_, unknown := errors.AsType[*replica.UnknownOutcomeError](err)
+	_, unknown := errors.AsType[*command.UnknownOutcomeError](err)
 	return unknown
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
-	"github.com/tidaldb/tidal/daemon/replication/replica"
 )
 
 // Membership is what a test has the verbs of membership do; nil: nothing is refused and nothing happens.
@@ -36,7 +36,7 @@ func (m *Member) verbs() (Membership, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.mu.role; r.Leader != m.mu.status.ID {
-		return Membership{}, &replica.NotLeaderError{Term: r.Term, Leader: r.Leader}
+		return Membership{}, &command.NotLeaderError{Term: r.Term, Leader: r.Leader}
 	}
 	return m.mu.membership, nil
 }

@@ -259,7 +259,7 @@ func (r Replica) BeginIn(term uint64, data []byte) (func(context.Context) (repli
 	role := r.m.mu.role
 	r.m.mu.Unlock()
 	if role.Term != term {
-		return nil, &replica.NotLeaderError{Term: role.Term, Leader: role.Leader}
+		return nil, &command.NotLeaderError{Term: role.Term, Leader: role.Leader}
 	}
 	return r.Begin(data, consensus.AckQuorum)
 }
@@ -271,7 +271,7 @@ func (r Replica) Begin(data []byte, ack consensus.Ack) (func(context.Context) (r
 	before, begin, role := r.m.mu.write, r.m.mu.begin, r.m.mu.role
 	r.m.mu.Unlock()
 	if role.State != raft.StateLeader {
-		return nil, &replica.NotLeaderError{Term: role.Term, Leader: role.Leader}
+		return nil, &command.NotLeaderError{Term: role.Term, Leader: role.Leader}
 	}
 	if begin != nil {
 		if err := begin(); err != nil {
