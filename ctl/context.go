@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
@@ -222,7 +223,7 @@ func (f *Factory) ContextInUse() (string, error) {
 		if len(f.flags.endpoints) > 0 || f.Env(EnvEndpoints) != "" {
 			why = "--endpoint or " + EnvEndpoints + " takes precedence"
 		}
-		return "", &ActionError{What: "no context is in use", Err: errors.New(why), Exit: ExitNotFound, Try: []string{"tidalctl context list"}}
+		return "", &ActionError{What: "no context is in use", Err: errors.New(why), Exit: exitcode.NotFound, Try: []string{"tidalctl context list"}}
 	}
 	return c.Name, nil
 }

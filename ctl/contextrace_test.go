@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 )
 
@@ -80,7 +81,7 @@ func TestContexts_DecideByThePresentFile(t *testing.T) {
 	}
 
 	succeed(read().Add(contextAt("d"), false))
-	if fault := ctl.Explain(stale.Add(contextAt("d"), false), ctl.ImpactChange); fault.Exit != ctl.ExitRefused {
+	if fault := ctl.Explain(stale.Add(contextAt("d"), false), ctl.ImpactChange); fault.Exit != exitcode.Refused {
 		t.Errorf("the second addition of a name: %+v", fault)
 	}
 

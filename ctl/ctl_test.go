@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -40,7 +41,7 @@ func runVerb(t *testing.T, impact ctl.Impact, vars map[string]string, act func(*
 func TestExitCodes_OfProblems(t *testing.T) {
 	t.Parallel()
 	classes := map[int]bool{}
-	for _, c := range ctl.ExitClasses() {
+	for _, c := range exitcode.Classes() {
 		if classes[c.Code] || c.Class == "" || c.Means == "" {
 			t.Errorf("row %+v is double or not whole", c)
 		}
@@ -93,7 +94,7 @@ func TestHelp_ExitCodesNameEveryCode(t *testing.T) {
 			t.Errorf("%s stands under %q, want %d", spec.Code, got, spec.Exit)
 		}
 	}
-	for _, c := range ctl.ExitClasses() {
+	for _, c := range exitcode.Classes() {
 		if !strings.Contains(out.String(), fmt.Sprintf("%4d  %s", c.Code, c.Class)) {
 			t.Errorf("exit code %d is not on the page", c.Code)
 		}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -138,9 +139,9 @@ func (e *InterruptedError) Error() string {
 // Exit returns the code a shell gives to a program that the signal killed.
 func (e *InterruptedError) Exit() int {
 	if e.Signal == syscall.SIGTERM {
-		return ExitTerminated
+		return exitcode.Terminated
 	}
-	return ExitInterrupted
+	return exitcode.Interrupted
 }
 
 // RefusedError: the work makes no sense as things are; nothing was begun.
@@ -157,7 +158,7 @@ func (e *RefusedError) Error() string { return e.Detail }
 // ConditionError only sets the exit code: the printed data already shows the reason.
 type ConditionError struct{ Exit int }
 
-func (e *ConditionError) Error() string { return classOf(e.Exit) }
+func (e *ConditionError) Error() string { return exitcode.ClassOf(e.Exit) }
 
 // bugError is a panic that Run caught.
 type bugError struct {

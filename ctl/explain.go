@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -33,7 +34,7 @@ type Fault struct {
 // Explain is the one place where errors become words and exit codes. impact is that of the command
 // that failed: one that only reads has changed nothing, whatever went wrong.
 func Explain(err error, impact Impact) Fault {
-	f := Fault{Exit: ExitFailed, Code: "failed", What: err.Error(), Effect: api.EffectNone}
+	f := Fault{Exit: exitcode.Failed, Code: "failed", What: err.Error(), Effect: api.EffectNone}
 	cause := err
 	action, _ := errors.AsType[*ActionError](err)
 	if action != nil {
@@ -49,48 +50,48 @@ func Explain(err error, impact Impact) Fault {
 	// The order matters where one error wraps another: what the user did comes before what the
 	// network did.
 	if e, ok := errors.AsType[*UsageError](err); ok {
-		f.Exit, f.Code, f.Try = ExitUsage, e.Code, e.Try
+		f.Exit, f.Code, f.Try = exitcode.Usage, e.Code, e.Try
 	} else if e, ok := errors.AsType[*output.FormatError](err); ok {
-		f.Exit, f.Code, f.Try = ExitUsage, "unknown_format", []string{"tidalctl help formatting"}
+		f.Exit, f.Code, f.Try = exitcode.Usage, "unknown_format", []string{"tidalctl help formatting"}
 		f.Details = map[string]any{"formats": output.Formats()}
 		why(e.Error())
 	} else if e, ok := errors.AsType[*FaultsRemainError](err); ok {
-		f.Exit, f.Code, f.Effect, f.Retryable = ExitFaultsRemain, "faults_remain", api.EffectUnknown, true
+		f.Exit, f.Code, f.Effect, f.Retryable = exitcode.FaultsRemain, "faults_remain", api.EffectUnknown, true
 		f.Details = map[string]any{"faults_until": e.Until.UTC()}
 		f.Try = []string{"tidalctl faults list", "tidalctl heal --all"}
 		f.State = fmt.Sprintf("faults may remain until %s (%s), when they end automatically", e.Until.UTC().Format(time.RFC3339), words.Age(max(time.Until(e.Until), 0)))
 		why(e.Why...)
 	} else if _, ok := errors.AsType[*ConfigError](err); ok {
-		f.Exit, f.Code, f.Try = ExitConfig, "bad_config", []string{"tidalctl help environment"}
+		f.Exit, f.Code, f.Try = exitcode.Config, "bad_config", []string{"tidalctl help environment"}
 	} else if e, ok := errors.AsType[*InterruptedError](err); ok {
 		f.Exit, f.Code, f.Retryable = e.Exit(), "interrupted", true
 		why(e.Error())
 	} else if e, ok := errors.AsType[*client.ReleaseError](err); ok {
 		why(explainRelease(&f, e)...)
 	} else if e, ok := errors.AsType[*TimeoutError](err); ok {
-		f.Exit, f.Code, f.Try, f.Retryable = ExitTimeout, "timeout", e.Try, true
+		f.Exit, f.Code, f.Try, f.Retryable = exitcode.Timeout, "timeout", e.Try, true
 	} else if e, ok := errors.AsType[*NotFoundError](err); ok {
-		f.Exit, f.Code, f.Try = ExitNotFound, strings.ReplaceAll(e.Kind, " ", "_")+"_not_found", e.Try
+		f.Exit, f.Code, f.Try = exitcode.NotFound, strings.ReplaceAll(e.Kind, " ", "_")+"_not_found", e.Try
 		f.Details = map[string]any{"name": e.Name, "nearest": nonNil(e.Nearest)}
 	} else if e, ok := errors.AsType[*RefusedError](err); ok {
-		f.Exit, f.Code, f.Try, f.Retryable = ExitRefused, e.Code, e.Try, e.Retryable
+		f.Exit, f.Code, f.Try, f.Retryable = exitcode.Refused, e.Code, e.Try, e.Retryable
 	} else if _, ok := errors.AsType[*crypt.RecipientsError](err); ok {
-		f.Exit, f.Code = ExitRefused, "recipients_differ"
+		f.Exit, f.Code = exitcode.Refused, "recipients_differ"
 	} else if e, ok := errors.AsType[*ConditionError](err); ok {
-		f.Exit, f.Code = e.Exit, classOf(e.Exit)
+		f.Exit, f.Code = e.Exit, exitcode.ClassOf(e.Exit)
 	} else if e, ok := errors.AsType[*bugError](err); ok {
-		f.Exit, f.Code, f.Effect = ExitBug, "panic", api.EffectUnknown
+		f.Exit, f.Code, f.Effect = exitcode.Bug, "panic", api.EffectUnknown
 		f.What = "tidalctl stopped because of a bug"
 		f.Why = append([]string{e.Error()}, e.report...)
 	} else if _, ok := errors.AsType[*DeclinedError](err); ok {
 		f.Code = "declined"
 	} else if e, ok := errors.AsType[*UnknownError](err); ok {
-		f.Exit, f.Code, f.Effect = ExitUnknown, string(api.CodeOutcomeUnknown), api.EffectUnknown
+		f.Exit, f.Code, f.Effect = exitcode.Unknown, string(api.CodeOutcomeUnknown), api.EffectUnknown
 		f.Details = map[string]any{"operation": e.Operation}
 		f.Try = []string{"tidalctl ops show " + e.Operation, "tidalctl status"}
 		why(e.Err.Error(), fmt.Sprintf("looking up operation %s failed: %v", e.Operation, e.Asked))
 	} else if e, ok := errors.AsType[*client.LostError](err); ok {
-		f.Exit, f.Code, f.Effect = ExitUnknown, string(api.CodeOutcomeUnknown), api.EffectUnknown
+		f.Exit, f.Code, f.Effect = exitcode.Unknown, string(api.CodeOutcomeUnknown), api.EffectUnknown
 		f.Try = []string{"tidalctl status"}
 		if e.Operation != "" {
 			f.Try = append([]string{"tidalctl ops show " + e.Operation}, f.Try...)
@@ -101,7 +102,7 @@ func Explain(err error, impact Impact) Fault {
 	} else if e, ok := errors.AsType[*client.ProblemError](err); ok {
 		explainProblem(&f, e)
 	} else if errors.Is(err, context.DeadlineExceeded) {
-		f.Exit, f.Code, f.Retryable = ExitTimeout, "timeout", true
+		f.Exit, f.Code, f.Retryable = exitcode.Timeout, "timeout", true
 		why("no response in time; --timeout sets a longer limit")
 	} else if errors.Is(err, syscall.EACCES) && os.Geteuid() > 0 { // In a container, nothing else shows the user.
 		f.Why = append(f.Why, fmt.Sprintf("tidalctl runs as user %d and group %d, which need access to that path", os.Geteuid(), os.Getegid()))
@@ -222,7 +223,7 @@ func explainProblem(f *Fault, e *client.ProblemError) {
 		f.Try = []string{"TIDALCTL_TOKEN_FILE=FILE tidalctl status"}
 	case p.Code == api.CodeInternal && p.RequestID != "":
 		f.Try = []string{"tidalctl requests " + words.Quote(p.RequestID)}
-	case f.Exit == ExitNoLeader:
+	case f.Exit == exitcode.NoLeader:
 		f.Try = []string{"tidalctl status"}
 	}
 }
@@ -245,7 +246,7 @@ func (f Fault) text(w io.Writer, color, ascii bool) {
 		word = "\x1b[1;31m" + word + "\x1b[0m"
 	}
 	clean := func(s string) string { return words.Clean(s, ascii) }
-	fmt.Fprintf(&b, "%s %s  [%s: %s]\n", word, clean(f.What), classOf(f.Exit), clean(f.Code))
+	fmt.Fprintf(&b, "%s %s  [%s: %s]\n", word, clean(f.What), exitcode.ClassOf(f.Exit), clean(f.Code))
 	part := func(label string, lines ...string) {
 		for i, line := range lines {
 			if i > 0 {
@@ -264,7 +265,7 @@ func (f Fault) text(w io.Writer, color, ascii bool) {
 func (f Fault) json(w io.Writer) {
 	p := output.Printer{Out: w, Format: output.Format{Name: output.JSON}, Compact: true}
 	_ = p.Print(output.Document{Kind: "error", Value: ErrorDocument{ // as above
-		f.Code, classOf(f.Exit), f.Exit, f.What, strings.Join(f.Why, "\n"), f.State,
+		f.Code, exitcode.ClassOf(f.Exit), f.Exit, f.What, strings.Join(f.Why, "\n"), f.State,
 		f.Effect, f.Retryable, f.Details, nonNil(f.Try),
 	}})
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/effects"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -344,7 +345,7 @@ func (f *Factory) Caution(code, text string) {
 		return
 	}
 
-	warning := Fault{Exit: ExitOK, Code: code, What: f.Commands(text), State: "this is only a warning", Effect: f.effects.Effect()}
+	warning := Fault{Exit: exitcode.OK, Code: code, What: f.Commands(text), State: "this is only a warning", Effect: f.effects.Effect()}
 	warning.json(f.IO.Err)
 }
 

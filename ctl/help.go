@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/manual"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -146,12 +147,12 @@ failure. Error messages also include the code's class.
 
   CODE  CLASS               MEANS
 `)
-	for _, c := range ExitClasses() {
+	for _, c := range exitcode.Classes() {
 		fmt.Fprintf(&b, "  %4d  %-18s  %s\n", c.Code, c.Class, c.Means)
 	}
 	b.WriteString("\nServer error codes, by exit code:\n\n")
 	specs := api.Codes()
-	for _, c := range ExitClasses() {
+	for _, c := range exitcode.Classes() {
 		line := fmt.Sprintf("  %4d ", c.Code)
 		for _, spec := range specs {
 			if spec.Exit != c.Code {

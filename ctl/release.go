@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -44,7 +45,7 @@ func (f *Factory) blameRelease(ctx context.Context, err error) error {
 
 // explainRelease fills f for a member that runs an unsupported release, and returns the lines that say why.
 func explainRelease(f *Fault, e *client.ReleaseError) []string {
-	f.Exit = ExitRefused
+	f.Exit = exitcode.Refused
 	f.Code = CodeReleaseUnsupported
 	f.Details = map[string]any{"member": e.Member, "oldest_release": client.OldestRelease}
 	f.Try = []string{"tidalctl version", "tidalctl backup save STORE  # before the upgrade"}

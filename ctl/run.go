@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl/base/effects"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 )
 
@@ -29,7 +30,7 @@ func Run(ctx context.Context, f *Factory, verbs Verbs, args []string) int {
 		f.trace.end()
 	}
 	if err == nil {
-		return ExitOK
+		return exitcode.OK
 	}
 	fault := Explain(err, impact)
 	if _, quiet := errors.AsType[*ConditionError](err); !quiet {

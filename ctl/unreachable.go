@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 )
@@ -14,7 +15,7 @@ import (
 // explainUnreachable fills in f for a request that no member responded to, and returns the reasons. Its hints
 // are derived from the endpoints that were tried, so they apply to the same cluster.
 func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
-	f.Exit, f.Code, f.Retryable = ExitUnreachable, "no_endpoint", client.Retryable(e)
+	f.Exit, f.Code, f.Retryable = exitcode.Unreachable, "no_endpoint", client.Retryable(e)
 	f.Details = map[string]any{"endpoints": e.Tried}
 
 	endpoint, remark := otherEndpoint(e)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -127,7 +127,7 @@ func (r *Run) transferBack(ctx context.Context, leader string) (attempted bool, 
 		}
 
 		_, lastFailure = r.judge(ctx, err)
-		if failed, ok := errors.AsType[*CommandError](err); !ok || failed.Exit != ctl.ExitRefused {
+		if failed, ok := errors.AsType[*CommandError](err); !ok || failed.Exit != exitcode.Refused {
 			failures++
 		}
 		see(lastFailure)

@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
 func TestRun_ReturnsLeadershipHoweverItEnds(t *testing.T) {
-	for exit, want := range map[int]Verdict{0: Pass, 1: Fail, ctl.ExitRefused: Inconclusive, ctl.ExitInterrupted: Aborted} {
+	for exit, want := range map[int]Verdict{0: Pass, 1: Fail, exitcode.Refused: Inconclusive, exitcode.Interrupted: Aborted} {
 		for _, tc := range []struct{ drill, refused bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
@@ -29,7 +29,7 @@ func TestRun_ReturnsLeadershipHoweverItEnds(t *testing.T) {
 					return &CommandError{Exit: exit}
 				}}
 				if tc.refused {
-					f.does["promote"] = exits(ctl.ExitRefused)
+					f.does["promote"] = exits(exitcode.Refused)
 				}
 				book := Script("mine", "disturb")
 				book.Drill = tc.drill
@@ -80,9 +80,9 @@ func TestReturnLeadership_LimitsTheAttemptsThatPauseWrites(t *testing.T) {
 		exits []int // of the first attempts
 		want  bool
 	}{
-		{slices.Repeat([]int{ctl.ExitRefused}, 5), true},
-		{[]int{ctl.ExitFailed}, true},
-		{[]int{ctl.ExitFailed, ctl.ExitUnknown}, false},
+		{slices.Repeat([]int{exitcode.Refused}, 5), true},
+		{[]int{exitcode.Failed}, true},
+		{[]int{exitcode.Failed, exitcode.Unknown}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake()

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -120,7 +120,7 @@ func (l *Loss) compare(ctx context.Context) error {
 		return err
 	}
 	if difference := firstDifference(l.before, after); difference != "" {
-		return &CommandError{Exit: ctl.ExitDrillFailed, Why: difference}
+		return &CommandError{Exit: exitcode.DrillFailed, Why: difference}
 	}
 	return nil
 }

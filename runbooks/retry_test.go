@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func TestStep_RetriesItsCommandWithinItsLimit(t *testing.T) {
@@ -19,7 +19,7 @@ func TestStep_RetriesItsCommandWithinItsLimit(t *testing.T) {
 			start := time.Now()
 			r := Run{Command: func(context.Context, string) error {
 				if time.Since(start) < c.failsFor {
-					return &CommandError{Exit: ctl.ExitDrillFailed, Why: "not yet"}
+					return &CommandError{Exit: exitcode.DrillFailed, Why: "not yet"}
 				}
 				return nil
 			}}

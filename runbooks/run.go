@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/runbooks/faults"
 
-	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -41,27 +41,27 @@ func (v Verdict) Compare(other Verdict) int {
 func (v Verdict) Exit() int {
 	switch v {
 	case Pass:
-		return ctl.ExitOK
+		return exitcode.OK
 	case Inconclusive:
-		return ctl.ExitInconclusive
+		return exitcode.Inconclusive
 	case Aborted:
-		return ctl.ExitDrillAborted
+		return exitcode.DrillAborted
 	case FaultsRemain:
-		return ctl.ExitFaultsRemain
+		return exitcode.FaultsRemain
 	}
-	return ctl.ExitDrillFailed
+	return exitcode.DrillFailed
 }
 
 // Judge returns the verdict on a step from the exit code of its command. A command that was refused, or that reached
 // no member, had no effect to judge. Any other failure is one of the cluster, or of the operator's script.
 func Judge(exit int) Verdict {
 	switch exit {
-	case ctl.ExitOK:
+	case exitcode.OK:
 		return Pass
-	case ctl.ExitInterrupted, ctl.ExitTerminated:
+	case exitcode.Interrupted, exitcode.Terminated:
 		return Aborted
-	case ctl.ExitPartial, ctl.ExitAuth, ctl.ExitNotFound, ctl.ExitRefused, ctl.ExitUnreachable, ctl.ExitUnknown,
-		ctl.ExitInconclusive, ctl.ExitFaultsRemain, ctl.ExitUsage, ctl.ExitBug, ctl.ExitConfig,
+	case exitcode.Partial, exitcode.Auth, exitcode.NotFound, exitcode.Refused, exitcode.Unreachable, exitcode.Unknown,
+		exitcode.Inconclusive, exitcode.FaultsRemain, exitcode.Usage, exitcode.Bug, exitcode.Config,
 		126, 127: // the shell: it cannot be run, it does not exist
 		return Inconclusive
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -77,7 +77,7 @@ func (r *Run) heal(ctx context.Context) Result {
 	if r.Repair != nil { // No fault outlasts a cluster that ends with the drill.
 		step.Within, step.Do = steadyWithin, func(ctx context.Context) error {
 			if err := r.Repair(ctx); err != nil {
-				return &CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
+				return &CommandError{Exit: exitcode.DrillFailed, Why: err.Error()}
 			}
 			for { // A member that has just started may not respond yet.
 				err := r.Command(ctx, step.Command)

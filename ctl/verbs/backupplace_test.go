@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 )
@@ -22,7 +23,7 @@ func TestBackup_NoCommandTakesARemotePlaceForADirectory(t *testing.T) {
 	} {
 		io, out, errs := iostreams.Test()
 		exit := ctl.Run(t.Context(), withContexts(t, io, contexts), verbs.All, strings.Fields(args))
-		if exit != ctl.ExitUsage || !strings.Contains(strings.Join(strings.Fields(errs.String()), " "), "on another machine") {
+		if exit != exitcode.Usage || !strings.Contains(strings.Join(strings.Fields(errs.String()), " "), "on another machine") {
 			t.Errorf("tidalctl %s: exit %d\n%s%s", args, exit, out, errs)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -287,8 +287,8 @@ func TestBackupRestore_ExitsWithTheCodeOfDamageForADescription(t *testing.T) {
 
 	for _, target := range []string{"", "@latest", "@03030303"} {
 		exit, out, errs := run(t, []string{dead(t)}, "backup", "restore", dir+target)
-		if exit != ctl.ExitDiffers || !strings.Contains(errs, "tidalctl backup verify") {
-			t.Errorf("target %q: exit %d, want %d and the advice to verify\n%s%s", target, exit, ctl.ExitDiffers, out, errs)
+		if exit != exitcode.Differs || !strings.Contains(errs, "tidalctl backup verify") {
+			t.Errorf("target %q: exit %d, want %d and the advice to verify\n%s%s", target, exit, exitcode.Differs, out, errs)
 		}
 		if strings.Contains(errs, "has no log") {
 			t.Errorf("target %q: the store has a log\n%s", target, errs)

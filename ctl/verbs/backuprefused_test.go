@@ -8,7 +8,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func TestBackup_RecipientsForAPlainStoreAreRefused(t *testing.T) {
@@ -26,7 +26,7 @@ func TestBackup_RecipientsForAPlainStoreAreRefused(t *testing.T) {
 	}
 	for _, args := range []string{"save", "save --dry-run", "follow", "follow --dry-run"} {
 		exit, _, errs := run(t, []string{dead(t)}, append(strings.Fields("backup "+args), store, "--recipient", key.Recipient().String())...)
-		if exit != ctl.ExitRefused || !strings.Contains(errs, "[refused: recipients_differ]") {
+		if exit != exitcode.Refused || !strings.Contains(errs, "[refused: recipients_differ]") {
 			t.Errorf("backup %s: exit %d, want 6\n%s", args, exit, errs)
 		}
 	}

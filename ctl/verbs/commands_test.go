@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -254,7 +255,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		}
 		io, out, errs := iostreams.Test()
 		exit := ctl.Run(t.Context(), withContexts(t, io, contexts), verbs.All, append(strings.Fields(path), strings.Fields(args)...))
-		if exit != ctl.ExitUsage || !strings.Contains(errs.String(), "the context prod is protected") || len(changed) > 0 {
+		if exit != exitcode.Usage || !strings.Contains(errs.String(), "the context prod is protected") || len(changed) > 0 {
 			t.Errorf("%s %s: exit %d, sent %q\n%s%s", path, args, exit, changed, out, errs)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -96,23 +96,23 @@ func TestDrain(t *testing.T) {
 		promoted []string
 		waits    bool
 	}{
-		"the leader":     {&drainable{voters: 3}, "db1 --yes", ctl.ExitOK, "has moved from db1 to db2", []string{"db2"}, false},
-		"a follower":     {&drainable{voters: 3}, "db3 --yes", ctl.ExitOK, "db3 can be stopped now", nil, false},
-		"a dry run":      {&drainable{voters: 3}, "db1 --dry-run", ctl.ExitOK, "after  db2 leads; 2 of 3 accept writes, not db1", nil, false},
-		"a dead member":  {&drainable{voters: 3, down: "db3"}, "db3 --yes", ctl.ExitOK, "db3 can be stopped now", nil, false},
-		"the best links": {&drainable{voters: 5, links: apart}, "db1 --yes", ctl.ExitOK, "from db1 to db4", []string{"db4"}, false},
+		"the leader":     {&drainable{voters: 3}, "db1 --yes", exitcode.OK, "has moved from db1 to db2", []string{"db2"}, false},
+		"a follower":     {&drainable{voters: 3}, "db3 --yes", exitcode.OK, "db3 can be stopped now", nil, false},
+		"a dry run":      {&drainable{voters: 3}, "db1 --dry-run", exitcode.OK, "after  db2 leads; 2 of 3 accept writes, not db1", nil, false},
+		"a dead member":  {&drainable{voters: 3, down: "db3"}, "db3 --yes", exitcode.OK, "db3 can be stopped now", nil, false},
+		"the best links": {&drainable{voters: 5, links: apart}, "db1 --yes", exitcode.OK, "from db1 to db4", []string{"db4"}, false},
 
-		"beside a member that returns": {&drainable{voters: 3, down: "db3", downFor: 20 * time.Second}, "db1 --yes", ctl.ExitOK, "to db2", []string{"db2"}, true},
-		"beside a dead member":         {&drainable{voters: 3, down: "db3"}, "db1 --yes", ctl.ExitRefused, "writes would stop", nil, true},
+		"beside a member that returns": {&drainable{voters: 3, down: "db3", downFor: 20 * time.Second}, "db1 --yes", exitcode.OK, "to db2", []string{"db2"}, true},
+		"beside a dead member":         {&drainable{voters: 3, down: "db3"}, "db1 --yes", exitcode.Refused, "writes would stop", nil, true},
 		"between followers that are apart": {
-			&drainable{voters: 3, links: apart}, "db1 --yes", ctl.ExitRefused, "repair the link between db2 and db3 first", nil, true,
+			&drainable{voters: 3, links: apart}, "db1 --yes", exitcode.Refused, "repair the link between db2 and db3 first", nil, true,
 		},
 
-		"while the successor is drained": {&drainable{voters: 3, drainedTransfers: 60}, "db1 --yes", ctl.ExitOK, "to db2", []string{"db2"}, true},
+		"while the successor is drained": {&drainable{voters: 3, drainedTransfers: 60}, "db1 --yes", exitcode.OK, "to db2", []string{"db2"}, true},
 
-		"one of two voters":        {&drainable{voters: 2}, "db1 --yes", ctl.ExitRefused, "1 of 2 voters are up", nil, false},
-		"the only copy of a shard": {&drainable{voters: 3, shards: onlyOnTwo}, "db2 --yes", ctl.ExitRefused, "db2 has the only readable replica", nil, false},
-		"a typo":                   {&drainable{voters: 3}, "bd1 --yes", ctl.ExitNotFound, "did you mean: db1", nil, false},
+		"one of two voters":        {&drainable{voters: 2}, "db1 --yes", exitcode.Refused, "1 of 2 voters are up", nil, false},
+		"the only copy of a shard": {&drainable{voters: 3, shards: onlyOnTwo}, "db2 --yes", exitcode.Refused, "db2 has the only readable replica", nil, false},
+		"a typo":                   {&drainable{voters: 3}, "bd1 --yes", exitcode.NotFound, "did you mean: db1", nil, false},
 	} {
 		exit, out, errs, took := runInFakeTime(t, c.cluster, append([]string{"members", "drain"}, strings.Fields(c.args)...)...)
 		if exit != c.exit || !strings.Contains(out+errs, c.says) {
@@ -133,16 +133,16 @@ func TestDrain_OnShutdownWaitsOnlyWhileThatKeepsWritesAvailable(t *testing.T) {
 		least, most time.Duration
 	}{
 		"another member returns": {
-			&drainable{voters: 3, down: "db3", downFor: 90 * time.Second}, ctl.ExitOK, "db1 can be stopped now", 90 * time.Second, 95 * time.Second,
+			&drainable{voters: 3, down: "db3", downFor: 90 * time.Second}, exitcode.OK, "db1 can be stopped now", 90 * time.Second, 95 * time.Second,
 		},
 		"another member stays down": {
-			&drainable{voters: 3, down: "db3"}, ctl.ExitRefused, "writes would stop", 115 * time.Second, 2 * time.Minute,
+			&drainable{voters: 3, down: "db3"}, exitcode.Refused, "writes would stop", 115 * time.Second, 2 * time.Minute,
 		},
 		"the quorum is lost": {
-			&drainable{voters: 3, down: "db3", alsoDown: "db2"}, ctl.ExitRefused, "already accepts no writes", 10 * time.Second, 15 * time.Second,
+			&drainable{voters: 3, down: "db3", alsoDown: "db2"}, exitcode.Refused, "already accepts no writes", 10 * time.Second, 15 * time.Second,
 		},
 		"the quorum is lost for a moment": {
-			&drainable{voters: 3, down: "db3", downFor: 5 * time.Second, alsoDown: "db2"}, ctl.ExitRefused, "writes would stop", 115 * time.Second, 2 * time.Minute,
+			&drainable{voters: 3, down: "db3", downFor: 5 * time.Second, alsoDown: "db2"}, exitcode.Refused, "writes would stop", 115 * time.Second, 2 * time.Minute,
 		},
 	} {
 		exit, out, errs, took := runInFakeTime(t, c.cluster, "members", "drain", "db1", "--on-shutdown", "--yes", "--timeout", "2m")
@@ -157,7 +157,7 @@ func TestDrain_OnShutdownWaitsOnlyWhileThatKeepsWritesAvailable(t *testing.T) {
 
 func TestMembersRemove_SaysThatTheLeadershipHasMovedBeforeARefusal(t *testing.T) {
 	exit, _, errs, _ := runInFakeTime(t, &drainable{voters: 3}, "members", "remove", "db1", "--confirm=db1")
-	if exit != ctl.ExitRefused || !strings.Contains(errs, "leadership has moved from db1 to db2") || strings.Contains(errs, "nothing changed") {
+	if exit != exitcode.Refused || !strings.Contains(errs, "leadership has moved from db1 to db2") || strings.Contains(errs, "nothing changed") {
 		t.Errorf("exit %d:\n%s", exit, errs)
 	}
 }

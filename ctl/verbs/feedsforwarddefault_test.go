@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -55,7 +55,7 @@ func TestFeedsForward_RefusesTheDefaultFeedBeforeItSends(t *testing.T) {
 	for _, target := range []string{webhookArgs(t, func(*http.Request) { requests.Add(1) }), "file://" + dir + "/changes", "-- tee " + dir + "/got"} {
 		exit, _, errs := run(t, []string{oneChange(t, func() {})}, strings.Fields("feeds forward default "+target)...)
 		written, _ := os.ReadDir(dir)
-		if exit != ctl.ExitUsage || !strings.Contains(errs, "has no checkpoint") || requests.Swap(0) > 0 || len(written) > 0 {
+		if exit != exitcode.Usage || !strings.Contains(errs, "has no checkpoint") || requests.Swap(0) > 0 || len(written) > 0 {
 			t.Errorf("%s: exit %d, files %v; want 64 and no delivery\n%s", target, exit, written, errs)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func TestFeedsForward_TakesAURLFileInsteadOfATarget(t *testing.T) {
@@ -22,7 +22,7 @@ func TestFeedsForward_TakesAURLFileInsteadOfATarget(t *testing.T) {
 		"-- cat":                    "only for a webhook",
 	} {
 		exit, _, errs := run(t, []string{oneChange(t, func() {})}, strings.Fields("feeds forward default --url-file "+file+" "+rest)...)
-		if exit != ctl.ExitUsage || !strings.Contains(errs, want) || strings.Contains(errs, "token") {
+		if exit != exitcode.Usage || !strings.Contains(errs, want) || strings.Contains(errs, "token") {
 			t.Errorf("%s: exit %d, want 64 and %q\n%s", rest, exit, want, errs)
 		}
 	}

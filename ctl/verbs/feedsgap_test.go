@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -43,7 +43,7 @@ func TestFeeds_AConsumerAdmitsAGapAndSuggestsACommand(t *testing.T) {
 		} {
 			exit, _, errs := run(t, []string{endingFeed(t, problem)}, strings.Fields(line)...)
 			said := strings.Join(strings.Fields(errs), " ")
-			if exit == ctl.ExitOK || strings.Contains(said, "nothing is lost") || strings.Contains(said, "after=") {
+			if exit == exitcode.OK || strings.Contains(said, "nothing is lost") || strings.Contains(said, "after=") {
 				t.Errorf("%s: %s exits with %d:\n%s", code, line, exit, errs)
 			}
 			if offersGap := strings.Contains(said, "--after "+problem.Floor); offersGap != (code == api.CodeCompacted) {

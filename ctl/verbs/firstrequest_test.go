@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -68,7 +68,7 @@ func TestFirstRequest_ARefusedConnectionIsRetried(t *testing.T) {
 	t.Parallel()
 	for _, command := range commandsThatMoveData(t) {
 		exit, _, errs := run(t, []string{dead(t)}, strings.Fields("--timeout 2s "+command)...)
-		if exit != ctl.ExitUnreachable || !strings.Contains(errs, "trying again") {
+		if exit != exitcode.Unreachable || !strings.Contains(errs, "trying again") {
 			t.Errorf("%s: exit %d, want 7 after a retry\n%s", command, exit, errs)
 		}
 	}
@@ -84,7 +84,7 @@ func TestFirstRequest_ABadCertificateEndsTheCommand(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		exit, _, errs := runContext(ctx, t, []string{s.URL}, strings.Fields(command)...)
 		cancel()
-		if exit != ctl.ExitUnreachable || strings.Contains(errs, "trying again") {
+		if exit != exitcode.Unreachable || strings.Contains(errs, "trying again") {
 			t.Errorf("%s: exit %d, want 7 without a retry\n%s", command, exit, errs)
 		}
 	}

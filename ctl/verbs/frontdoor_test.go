@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/testenv"
@@ -123,7 +124,7 @@ contexts:
 		if len(sent.first) > 0 {
 			got = <-sent.first
 		}
-		if got != want || (exit == ctl.ExitUsage) != (want == "") {
+		if got != want || (exit == exitcode.Usage) != (want == "") {
 			t.Errorf("%s: exit %d after a request to %q, want %q\n%s", flags, exit, got, want, errs)
 		}
 	}

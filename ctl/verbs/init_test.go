@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -103,8 +104,8 @@ func TestInit_KeepsSecretsPrivateAndOverwritesNothing(t *testing.T) {
 		t.Error("the bundle has another private key than that of its member")
 	}
 
-	m.want(ctl.ExitRefused, "directory_exists", "init other a --dir ~/prod")
-	m.want(ctl.ExitRefused, "context_exists", "init prod a --dir ~/second")
+	m.want(exitcode.Refused, "directory_exists", "init other a --dir ~/prod")
+	m.want(exitcode.Refused, "context_exists", "init prod a --dir ~/second")
 	if _, err := os.Stat(m.path("second")); err == nil || !bytes.Equal(key, m.read("prod/authority.key")) {
 		t.Error("a refused init has written files")
 	}
@@ -140,7 +141,7 @@ func TestRotate_WarnsOfTheDirectoryOfAnotherCluster(t *testing.T) {
 	m := newMachine(t)
 	m.want(0, "", "init prod a b c --dir ~/prod")
 	m.want(0, "", "init stage d e f --dir ~/stage")
-	m.want(ctl.ExitUnreachable, "warning: --dir is the directory of prod, but the current context belongs to stage", "rotate certificates --dir ~/prod --yes")
+	m.want(exitcode.Unreachable, "warning: --dir is the directory of prod, but the current context belongs to stage", "rotate certificates --dir ~/prod --yes")
 }
 
 func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
@@ -158,7 +159,7 @@ func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 		"prod a --certs ~":                    "need --ca-file",
 		"db1.example db2.example db3.example": "the first argument must be the cluster's name",
 	} {
-		m.want(ctl.ExitUsage, want, "init --dir ~/prod "+args)
+		m.want(exitcode.Usage, want, "init --dir ~/prod "+args)
 	}
 	if entries, _ := os.ReadDir(m.home); len(entries) > 0 {
 		t.Errorf("refused commands have written %v", entries)
@@ -173,8 +174,8 @@ func TestInit_TakesAnAuthorityWithItsKey(t *testing.T) {
 	authtest.SaveAsPowerShell(t, filepath.Join(own, setup.AuthorityCert), filepath.Join(own, setup.AuthorityKey))
 	flags := " --dir ~/prod --ca-file " + own + "/authority.pem --ca-key-file " + own
 
-	m.want(ctl.ExitUsage, "does not match", "init prod a"+flags+"/members/a.pem")
-	m.want(ctl.ExitUsage, "not a CA", "init prod a --dir ~/prod --ca-file "+own+"/members/a.pem --ca-key-file "+own+"/members/a.pem")
+	m.want(exitcode.Usage, "does not match", "init prod a"+flags+"/members/a.pem")
+	m.want(exitcode.Usage, "not a CA", "init prod a --dir ~/prod --ca-file "+own+"/members/a.pem --ca-key-file "+own+"/members/a.pem")
 	m.want(0, "a.bundle", "init prod a"+flags+"/authority.key")
 	m.want(0, "b.bundle", "bundle add b")
 
@@ -221,10 +222,10 @@ func TestInit_TakesCertificatesThatWereIssuedElsewhere(t *testing.T) {
 	ca.Issue(m.path("b.pem"), m.path("b.key"), time.Hour, "b.example")
 	flags := " --dir ~/prod --certs ~ --ca-file " + ca.File
 
-	m.want(ctl.ExitUsage, "it must be valid for a.other", "init prod a.other"+flags)
-	m.want(ctl.ExitUsage, "c.pem", "init prod a.example c.example"+flags)
+	m.want(exitcode.Usage, "it must be valid for a.other", "init prod a.other"+flags)
+	m.want(exitcode.Usage, "c.pem", "init prod a.example c.example"+flags)
 	m.want(0, "a.bundle", "init prod a.example"+flags)
-	m.want(ctl.ExitConfig, "--certs", "bundle add b.example")
+	m.want(exitcode.Config, "--certs", "bundle add b.example")
 	m.want(0, "b.bundle", "bundle add b.example --certs ~")
 }
 
@@ -232,16 +233,16 @@ func TestBundle_AddMoveAndRemoveKeepTheContextCurrent(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	m := newMachine(t)
-	m.want(ctl.ExitUsage, "no context created by tidalctl init", "bundle add d")
+	m.want(exitcode.Usage, "no context created by tidalctl init", "bundle add d")
 	m.want(0, "", "init prod a b --dir ~/prod")
 
 	m.want(0, "d.bundle", "bundle add d")
-	m.want(ctl.ExitRefused, "already has a bundle", "bundle add d")
-	m.want(ctl.ExitRefused, "--move", "bundle add d.other")
-	m.want(ctl.ExitUsage, "would both use", "bundle add e=d")
+	m.want(exitcode.Refused, "already has a bundle", "bundle add d")
+	m.want(exitcode.Refused, "--move", "bundle add d.other")
+	m.want(exitcode.Usage, "would both use", "bundle add e=d")
 	m.want(0, "https://x:9500", "bundle add a=x --move")
 	m.want(0, "removed the bundle of b", "bundle remove b")
-	m.want(ctl.ExitNotFound, `no bundle "b"`, "bundle remove b")
+	m.want(exitcode.NotFound, `no bundle "b"`, "bundle remove b")
 
 	if contexts := m.read(".config/tidalctl/config.yaml"); !bytes.Contains(contexts, []byte("['https://d:9500', 'https://x:9500']")) {
 		t.Errorf("the contexts are\n%s", contexts)
@@ -263,7 +264,7 @@ func TestBundleWrite_RefusesWhatTheMembersWould(t *testing.T) {
 	} {
 		original := m.read(c.file)
 		m.write(c.file, []byte(c.content))
-		m.want(ctl.ExitConfig, c.want, "bundle write")
+		m.want(exitcode.Config, c.want, "bundle write")
 		if !bytes.Equal(before, m.read("prod/a.bundle")) {
 			t.Error("a refused command has changed the bundle")
 		}
@@ -284,16 +285,16 @@ func TestBundleInstall_GivesTheHostAContext(t *testing.T) {
 	t.Parallel()
 	host := newMachine(t)
 	own := initializedDir(t)
-	host.want(ctl.ExitConfig, "it is not a tidalctl bundle", "bundle install "+own+"/ca.pem")
+	host.want(exitcode.Config, "it is not a tidalctl bundle", "bundle install "+own+"/ca.pem")
 	host.want(0, "had no member", "bundle install "+own+"/a.bundle")
 	host.want(0, "installed", "bundle install "+own+"/a.bundle")
-	host.want(ctl.ExitRefused, "belongs to a, but this bundle is for b", "bundle install "+own+"/b.bundle")
+	host.want(exitcode.Refused, "belongs to a, but this bundle is for b", "bundle install "+own+"/b.bundle")
 	host.want(0, "a would ask", "join --dry-run --seed https://b:9500")
 	host.want(0, "a would ask", "-c prod join --dry-run --seed https://b:9500")
 	host.want(0, "cluster c0ffee", "status")
 
 	// The default context of the user comes first, except for a command that is about this machine.
 	host.want(0, "", "context add other https://elsewhere:1 --use")
-	host.want(ctl.ExitUnreachable, "https://elsewhere:1", "status")
+	host.want(exitcode.Unreachable, "https://elsewhere:1", "status")
 	host.want(0, "a would ask", "join --dry-run --seed https://b:9500")
 }

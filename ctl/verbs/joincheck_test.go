@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -25,8 +26,8 @@ func TestJoin_DryRunFailsIfTheJoinWould(t *testing.T) {
 		want   string
 	}{
 		"a good seed":       {&changing{seedChecks: []api.Check{good}}, running, 0, "would admit"},
-		"a silent seed":     {&changing{seedChecks: []api.Check{silent}}, running, ctl.ExitRefused, "no response"},
-		"an old peer key":   {&changing{seedChecks: []api.Check{{Code: string(api.CodeUnauthorized)}}}, running, ctl.ExitRefused, "refuses the peer key"},
+		"a silent seed":     {&changing{seedChecks: []api.Check{silent}}, running, exitcode.Refused, "no response"},
+		"an old peer key":   {&changing{seedChecks: []api.Check{{Code: string(api.CodeUnauthorized)}}}, running, exitcode.Refused, "refuses the peer key"},
 		"one of two":        {&changing{seedChecks: []api.Check{silent, good}}, running, 0, "WARN"},
 		"an earlier leader": {&changing{seedChecks: []api.Check{unknown}}, running, 0, "WARN"},
 	} {

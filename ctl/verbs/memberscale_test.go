@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -61,15 +61,15 @@ func TestMembersScale(t *testing.T) {
 		{remove, nil, 0, 1, "removed db-1"},
 		{remove, nil, 0, 1, "only copy of queued ack=local writes"},
 		{remove, []api.Code{api.CodeChangeInProgress}, 0, 2, "removed db-1"},
-		{remove, []api.Code{api.CodeRemoved}, ctl.ExitRefused, 1, "were not scaled"},
+		{remove, []api.Code{api.CodeRemoved}, exitcode.Refused, 1, "were not scaled"},
 		{"db --voters 1 --dry-run", nil, 0, 0, "would remove: db-1"},
-		{"db --voters 3 --confirm=db --override=healthy", []api.Code{api.CodeRemoved}, ctl.ExitRefused, 1, "were not scaled"}, // It promotes db-1.
+		{"db --voters 3 --confirm=db --override=healthy", []api.Code{api.CodeRemoved}, exitcode.Refused, 1, "were not scaled"}, // It promotes db-1.
 		{"db --voters 3 --confirm=db --timeout 1m", nil, 124, 0, "db-2 has not joined"},
-		{"db --voters 1", nil, ctl.ExitUsage, 0, "--confirm=db"},
-		{"db --confirm=db", nil, ctl.ExitUsage, 0, "--voters is 0; expected 1 to 1000"},
-		{"db --voters 1 --non-voters -1 --confirm=db", nil, ctl.ExitUsage, 0, "--non-voters is -1"},
-		{"db --voters 1 --override=last_copy --confirm=db", nil, ctl.ExitUsage, 0, "expected healthy"},
-		{"tidal --voters 1 --confirm=tidal", nil, ctl.ExitUsage, 0, `"tidal-0"`},
+		{"db --voters 1", nil, exitcode.Usage, 0, "--confirm=db"},
+		{"db --confirm=db", nil, exitcode.Usage, 0, "--voters is 0; expected 1 to 1000"},
+		{"db --voters 1 --non-voters -1 --confirm=db", nil, exitcode.Usage, 0, "--non-voters is -1"},
+		{"db --voters 1 --override=last_copy --confirm=db", nil, exitcode.Usage, 0, "expected healthy"},
+		{"tidal --voters 1 --confirm=tidal", nil, exitcode.Usage, 0, `"tidal-0"`},
 	} {
 		var changes atomic.Int32
 		exit, out, errs, _ := runInFakeTime(t, oversized(&changes, c.refusals...), strings.Fields("members scale "+c.args)...)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -46,12 +46,12 @@ func TestRecover_SaysToStopAMemberWithoutALog(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "plan.json")
 
 		exit, out, errs := run(t, endpoints, "recover", "plan", "--out", file)
-		if exit != ctl.ExitOK || strings.Contains(out, "stop it before you apply") != mustStop {
+		if exit != exitcode.OK || strings.Contains(out, "stop it before you apply") != mustStop {
 			t.Errorf("id %q: recover plan exits with %d\n%s%s", id, exit, out, errs)
 		}
 
 		exit, out, errs = run(t, endpoints, "recover", "apply", file, "--dry-run")
-		if isRefused := exit == ctl.ExitRefused; isRefused != mustStop {
+		if isRefused := exit == exitcode.Refused; isRefused != mustStop {
 			t.Errorf("id %q: the dry run exits with %d\n%s%s", id, exit, out, errs)
 		}
 	}
@@ -63,7 +63,7 @@ func TestRecover_SaysThatNoMemberHasALog(t *testing.T) {
 
 	exit, _, errs := run(t, []string{memberWithoutLog(t, "3")}, "recover", "plan", "--out", file)
 	namesCause := strings.Contains(errs, "no member that responds has a log") && !strings.Contains(errs, "no endpoint responded")
-	if exit != ctl.ExitUnreachable || !namesCause || !strings.Contains(errs, "tidald inspect") {
+	if exit != exitcode.Unreachable || !namesCause || !strings.Contains(errs, "tidald inspect") {
 		t.Errorf("recover plan exits with %d\n%s", exit, errs)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
@@ -45,14 +45,14 @@ func TestRelease_IsChecked(t *testing.T) {
 		exit              int
 		isReported        bool
 	}{
-		{"b", "doctor", ctl.ExitRefused, true},
-		{"b", "feeds list", ctl.ExitRefused, true},
-		{"b", "export -", ctl.ExitRefused, true},
-		{"a", "members remove c --confirm c", ctl.ExitRefused, true},
-		{"b", "status", ctl.ExitOK, true},
-		{"b", "version", ctl.ExitOK, false},
-		{"c", "wait --for=leader", ctl.ExitOK, false},
-		{"c", "feeds list", ctl.ExitNotFound, false},
+		{"b", "doctor", exitcode.Refused, true},
+		{"b", "feeds list", exitcode.Refused, true},
+		{"b", "export -", exitcode.Refused, true},
+		{"a", "members remove c --confirm c", exitcode.Refused, true},
+		{"b", "status", exitcode.OK, true},
+		{"b", "version", exitcode.OK, false},
+		{"c", "wait --for=leader", exitcode.OK, false},
+		{"c", "feeds list", exitcode.NotFound, false},
 	} {
 		exit, out, errs := run(t, []string{withOutdated(t, c.outdated)}, strings.Fields(c.command)...)
 		isReported := strings.Contains(errs, c.outdated+" runs a release of tidald older than 0.8.0")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs"
@@ -169,10 +170,10 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 	m.wantFindings(map[string]string{"restart_fails": `b would not come back after a restart: ` + m.path("b/tidal.yaml") + `:10: unknown key "copeis"`})
 	m.want(0, "config show shards", "b would not start")
 	m.want(0, "members drain b --dry-run", "b would not come back", "copeis")
-	m.want(ctl.ExitRefused, rollingDryRun, "restart_fails", "copeis")
-	m.want(ctl.ExitRefused, "rolling restart --exec false --yes", "restart_fails", "nothing changed")
+	m.want(exitcode.Refused, rollingDryRun, "restart_fails", "copeis")
+	m.want(exitcode.Refused, "rolling restart --exec false --yes", "restart_fails", "nothing changed")
 	m.want(0, rollingDryRun+" --override restart_fails", "warning: b would not come back")
-	m.want(ctl.ExitUsage, rollingDryRun+" --override restart", "restart_fails")
+	m.want(exitcode.Usage, rollingDryRun+" --override restart", "restart_fails")
 
 	m.write("b/tidal.yaml", m.topology+"cluster_id: 5f0c9e7a41d2b8366a0e1c94d7b3f285\n")
 	m.wantFindings(map[string]string{"restart_fails": "5f0c9e7a41d2b8366a0e1c94d7b3f285"})
@@ -191,12 +192,12 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 	m.write("b/tidal.yaml", m.topology+"shards: {copies: 1}\n")
 	m.wantFindings(map[string]string{"settings_differ": "after a restart, shards.copies is 0 on a, c and 1 on b", "restart_pending": "from 0 to 1"})
 	m.want(0, "config show --differences", "a restart would change settings", "shards.copies 0 all 1 after a restart of b; MUST BE EQUAL")
-	m.want(ctl.ExitRefused, rollingDryRun, "settings_differ")
+	m.want(exitcode.Refused, rollingDryRun, "settings_differ")
 
 	m.write("b/tidal.yaml", m.topology)
 	m.firewall.Store(true)
 	m.wantFindings(map[string]string{"connections_fail": "from a to b: "})
-	m.want(ctl.ExitRefused, rollingDryRun, "connections_fail")
+	m.want(exitcode.Refused, rollingDryRun, "connections_fail")
 }
 
 func TestRollingRestart_AllowsForTheDrain(t *testing.T) {
@@ -215,7 +216,7 @@ func TestDoctor_SeesItsOwnCertificateExpire(t *testing.T) {
 		m.env["TIDALCTL_KEY_FILE"] = m.path("client.key")
 	})
 	m.wantFindings(map[string]string{"certificate_expires": "in this command's client certificate"})
-	m.want(ctl.ExitDegraded, "doctor", "in this command's client certificate")
+	m.want(exitcode.Degraded, "doctor", "in this command's client certificate")
 }
 
 func TestDoctor_SeesMembersThatDiffer(t *testing.T) {
@@ -229,7 +230,7 @@ func TestDoctor_SeesMembersThatDiffer(t *testing.T) {
 		"certificate_expires": "CN=ca expires",
 	})
 	m.want(0, "config show", "the members differ in shards.copies", "shards.copies 1 c MUST BE EQUAL", "state.cache 64MiB c")
-	m.want(ctl.ExitNotFound, "config show shard", "shards")
+	m.want(exitcode.NotFound, "config show shard", "shards")
 	m.want(0, "keys list", "api_key former write", "c NOT ON a,b", "sent by all", "authority CN=ca")
 
 	all := schemas(t)
@@ -247,7 +248,7 @@ func TestDoctor_SeesMembersThatDiffer(t *testing.T) {
 	}
 
 	// A rolling restart is the cure once the file is right.
-	m.want(ctl.ExitRefused, rollingDryRun, "settings_differ")
+	m.want(exitcode.Refused, rollingDryRun, "settings_differ")
 	m.write("c/tidal.yaml", m.topology)
 	m.want(0, rollingDryRun, "warning: Members accept different keys", "warning: Restarting c will change a setting")
 }
@@ -262,10 +263,10 @@ func TestReconcile_TakesEachMemberOfAContext(t *testing.T) {
 		m.want(0, "reconcile "+name, " and "+name+" already had the same writes")
 	}
 	m.want(0, "reconcile a --with c", "c and a already had the same writes")
-	m.want(ctl.ExitUsage, "reconcile a --with a", "needs two members")
-	m.want(ctl.ExitNotFound, "reconcile a --with d", "member_not_found")
+	m.want(exitcode.Usage, "reconcile a --with a", "needs two members")
+	m.want(exitcode.NotFound, "reconcile a --with d", "member_not_found")
 
 	m.want(0, "partition --isolate a --for 10m --confirm a")
-	m.want(ctl.ExitNoLeader, "reconcile b --with a", "cuts b off from a")
+	m.want(exitcode.NoLeader, "reconcile b --with a", "cuts b off from a")
 	m.want(0, "reconcile b --with c", "c and b already had the same writes")
 }

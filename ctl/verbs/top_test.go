@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/testenv"
@@ -61,16 +62,16 @@ func TestTop_Refuses(t *testing.T) {
 		exit int
 		errs []string
 	}{
-		{[]string{"top"}, ctl.ExitUsage, []string{"needs a terminal", "tidalctl status --watch", "tidalctl top --once"}},
-		{[]string{"top", "--interval", "10ms"}, ctl.ExitUsage, []string{"expected 250ms to 1m0s"}},
-		{[]string{"top", "--theme", "pink"}, ctl.ExitUsage, []string{"expected auto, dark, light"}},
-		{[]string{"top", "--speed", "2"}, ctl.ExitUsage, []string{"--speed needs --replay"}},
-		{[]string{"top", "--once", "--replay", exists, "--record", "x"}, ctl.ExitUsage, []string{"cannot be combined"}},
-		{[]string{"top", "--once", "--replay", exists, "--speed", "NaN"}, ctl.ExitUsage, []string{"--speed"}},
-		{[]string{"top", "--once", "--replay", exists}, ctl.ExitFailed, []string{"line 1 of the recording"}},
-		{[]string{"top", "--once", "--replay", filepath.Join(dir, "none")}, ctl.ExitNotFound, []string{"there is no recording"}},
-		{[]string{"top", "--once", "--record", exists}, ctl.ExitUsage, []string{"the file exists"}},
-		{[]string{"top", "--once"}, ctl.ExitUnreachable, []string{"refused"}},
+		{[]string{"top"}, exitcode.Usage, []string{"needs a terminal", "tidalctl status --watch", "tidalctl top --once"}},
+		{[]string{"top", "--interval", "10ms"}, exitcode.Usage, []string{"expected 250ms to 1m0s"}},
+		{[]string{"top", "--theme", "pink"}, exitcode.Usage, []string{"expected auto, dark, light"}},
+		{[]string{"top", "--speed", "2"}, exitcode.Usage, []string{"--speed needs --replay"}},
+		{[]string{"top", "--once", "--replay", exists, "--record", "x"}, exitcode.Usage, []string{"cannot be combined"}},
+		{[]string{"top", "--once", "--replay", exists, "--speed", "NaN"}, exitcode.Usage, []string{"--speed"}},
+		{[]string{"top", "--once", "--replay", exists}, exitcode.Failed, []string{"line 1 of the recording"}},
+		{[]string{"top", "--once", "--replay", filepath.Join(dir, "none")}, exitcode.NotFound, []string{"there is no recording"}},
+		{[]string{"top", "--once", "--record", exists}, exitcode.Usage, []string{"the file exists"}},
+		{[]string{"top", "--once"}, exitcode.Unreachable, []string{"refused"}},
 	} {
 		exit, out, errs := run(t, []string{dead(t)}, tc.args...)
 		if exit != tc.exit || out != "" {
@@ -100,7 +101,7 @@ func TestTop_RefusesADumbTerminal(t *testing.T) {
 		}
 		return env(name)
 	}
-	if exit := ctl.Run(t.Context(), f, verbs.All, []string{"top"}); exit != ctl.ExitUsage || !strings.Contains(errs.String(), "needs a terminal") {
+	if exit := ctl.Run(t.Context(), f, verbs.All, []string{"top"}); exit != exitcode.Usage || !strings.Contains(errs.String(), "needs a terminal") {
 		t.Errorf("exit %d, stderr %q", exit, errs)
 	}
 }
@@ -144,7 +145,7 @@ func TestTop_AdvisesCommandsThatExist(t *testing.T) {
 			continue
 		}
 		// A terminal asks for the confirmation.
-		if exit, _, errs := run(t, []string{dead(t)}, append(strings.Fields(args), "--timeout", "300ms", "--endpoint", dead(t))...); exit == ctl.ExitUsage && !strings.Contains(errs, "confirmation_missing") {
+		if exit, _, errs := run(t, []string{dead(t)}, append(strings.Fields(args), "--timeout", "300ms", "--endpoint", dead(t))...); exit == exitcode.Usage && !strings.Contains(errs, "confirmation_missing") {
 			t.Errorf("%q is refused as wrong usage: %s", command, errs)
 		}
 	}
@@ -161,8 +162,8 @@ func TestTop_ReportsAPanic(t *testing.T) {
 	io, _, errs := iostreams.Test()
 	f := newFactory(t, io, []string{dead(t)})
 	f.Transport = panics{}
-	if exit := ctl.Run(t.Context(), f, verbs.All, []string{"top", "--once"}); exit != ctl.ExitBug {
-		t.Errorf("exit %d, want %d: %s", exit, ctl.ExitBug, errs)
+	if exit := ctl.Run(t.Context(), f, verbs.All, []string{"top", "--once"}); exit != exitcode.Bug {
+		t.Errorf("exit %d, want %d: %s", exit, exitcode.Bug, errs)
 	}
 	_, path, _ := strings.Cut(errs.String(), "report: ")
 	path, _, _ = strings.Cut(path, "\n")

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -94,7 +94,7 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		{"blog", "import signals views.csv --collection posts --yes", "", 0},
 		{"blog", "collections list", "comments", 0},
 		{"blog", "search raft --collection posts", "", 0},
-		{"blog", "search raft", "is limited to", ctl.ExitAuth},
+		{"blog", "search raft", "is limited to", exitcode.Auth},
 		{"blog", "recommend --user ann --collection posts", "Paxos", 0},
 		{"blog", "items set a year=2014 --collection posts --yes", "", 0},
 		{"blog", "items show a --collection posts", "Raft", 0},
@@ -102,14 +102,14 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		{"blog", "users show ann --collection posts", "Raft", 0},
 		{"blog", "users delete ann --all-collections --confirm=ann", "limited to its own collections", 0},
 		{"blog", "export --format csv --collection posts", "Paxos", 0},
-		{"blog", "export --format csv", "this API key can read only", ctl.ExitNotFound},
+		{"blog", "export --format csv", "this API key can read only", exitcode.NotFound},
 		{"blog", "export blog.ndjson", "", 0},
 
 		// The key loads its own export, although it cannot store a cursor in the default collection.
 		{"operator", "export all.ndjson", "", 0},
 		{"operator", "collections delete comments --confirm=comments", "", 0},
 		{"operator", "collections delete posts --confirm=posts", "", 0},
-		{"blog", "import export all.ndjson", "was not started", ctl.ExitAuth},
+		{"blog", "import export all.ndjson", "was not started", exitcode.Auth},
 		{"blog", "import export blog.ndjson", "is complete", 0},
 		{"blog", "import export blog.ndjson", "already complete", 0},
 		{"blog", "export", "2014", 0},

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/testenv"
@@ -21,9 +22,9 @@ func TestBackup_NeedsOnlyItsRole(t *testing.T) {
 	s.run("backup save store --dry-run")
 	s.run("backup save store")
 	s.run("backup verify store", "1 backup")
-	s.exits(ctl.ExitAuth, "promote b --yes", "not_allowed")
-	s.exits(ctl.ExitAuth, "feeds list", "not_allowed")
+	s.exits(exitcode.Auth, "promote b --yes", "not_allowed")
+	s.exits(exitcode.Auth, "feeds list", "not_allowed")
 
 	s.write("token", readerKey)
-	s.exits(ctl.ExitAuth, "backup save store --dry-run", "the role operate or backup")
+	s.exits(exitcode.Auth, "backup save store --dry-run", "the role operate or backup")
 }

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
@@ -156,7 +156,7 @@ func TestCatchUp_AfterACopy(t *testing.T) {
 	const copying = "-c old copy --to new"
 	s.must(s.old, "DELETE", "/users/visitor-1?collection=*", "null")
 	s.interrupt(copying+" --collection whole", 1, func() bool { return true })
-	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 10), "was interrupted")
+	s.exits(exitcode.Refused, s.importLine("new", "whole", 10), "was interrupted")
 	s.exits(0, copying+" --collection whole", "")
 	s.exits(0, copying+" --collection parts", "")
 
@@ -173,7 +173,7 @@ func TestCatchUp_AfterACopy(t *testing.T) {
 	s.sendKeyed("old", "parts", 20)
 	s.exits(0, copying+" --collection parts", "continuing")
 	s.send("old", "parts", 20)
-	s.exits(ctl.ExitFailed, copying+" --collection parts", "on both sides")
+	s.exits(exitcode.Failed, copying+" --collection parts", "on both sides")
 	if err := s.counted("new", "parts", 20); err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestCatchUp_AfterACopy(t *testing.T) {
 	s.must(s.new, "DELETE", "/collections/whole", "null")
 	s.must(s.new, "PUT", "/collections/whole", "{}")
 	s.addItems(s.new, "whole")
-	s.exits(ctl.ExitRefused, copying+" --collection whole", "recreated or restored")
+	s.exits(exitcode.Refused, copying+" --collection whole", "recreated or restored")
 }
 
 func TestCatchUp_AfterAnExport(t *testing.T) {
@@ -207,7 +207,7 @@ func TestCatchUp_AfterAnExport(t *testing.T) {
 	s.must(s.new, "DELETE", "/collections/parts", "null")
 	s.exits(0, "-c new import export DIR/earlier.ndjson", "not carried over")
 	s.lacks("new", "whole", 1)
-	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 12), "without its import positions")
+	s.exits(exitcode.Refused, s.importLine("new", "whole", 12), "without its import positions")
 	s.exits(0, s.importLine("new", "whole", 12)+" --source other-events", "")
 }
 
@@ -222,7 +222,7 @@ func TestCatchUp_AfterAMerge(t *testing.T) {
 	// The target has loaded the file further in "whole", and as far as the input in "parts".
 	for _, merge := range []string{"-c new import export DIR/early.ndjson --merge --yes", "-c old copy --to new --again --merge --yes"} {
 		s.exits(0, merge, "is complete")
-		s.exits(ctl.ExitRefused, s.importLine("new", "whole", 13), "a merge")
+		s.exits(exitcode.Refused, s.importLine("new", "whole", 13), "a merge")
 		s.exits(0, s.importLine("new", "parts", 10), "")
 	}
 	s.send("new", "parts", 12)
@@ -231,7 +231,7 @@ func TestCatchUp_AfterAMerge(t *testing.T) {
 	s.exits(0, "-c new export DIR/merged.ndjson --collection whole", "")
 	s.must(s.new, "DELETE", "/collections/whole", "null")
 	s.exits(0, "-c new import export DIR/merged.ndjson", "")
-	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 13), "a merge")
+	s.exits(exitcode.Refused, s.importLine("new", "whole", 13), "a merge")
 
 	// An input that has loaded the file further replaces all totals with events of it.
 	s.send("old", "whole", 15)
@@ -251,7 +251,7 @@ func TestCatchUp_AfterACopyHasStopped(t *testing.T) {
 
 	for range 2 {
 		exit, printed := s.run(t.Context(), nil, copying)
-		if exit != ctl.ExitFailed || !strings.Contains(printed, "on both sides") || strings.Contains(printed, " unknown") {
+		if exit != exitcode.Failed || !strings.Contains(printed, "on both sides") || strings.Contains(printed, " unknown") {
 			t.Errorf("the copy exits with %d, want a deliberate stop with a known state:\n%s", exit, printed)
 		}
 	}

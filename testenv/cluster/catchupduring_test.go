@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
@@ -113,7 +113,7 @@ func TestCatchUp_ACopyReportsSignalsThatCountTwice(t *testing.T) {
 	s := startEventSender(t)
 	const copying = "-c old copy --to new --no-personal-feeds"
 	exit, printed := s.pause(copying, secondSchema, false, func() { s.sendKeyed("new", "parts", 3) })
-	if exit != ctl.ExitPartial || !strings.Contains(printed, "6 signals") || !strings.Contains(printed, "twice") {
+	if exit != exitcode.Partial || !strings.Contains(printed, "6 signals") || !strings.Contains(printed, "twice") {
 		t.Errorf("the copy exits with %d, want a report of 6 signals that count twice:\n%s", exit, printed)
 	}
 
@@ -131,7 +131,7 @@ func TestCatchUp_WhenTheLogOfTheTargetIsGone(t *testing.T) {
 	const copying = "-c old copy --to new --collection whole --no-personal-feeds"
 	s.pause(copying, firstTotals, true, func() { s.sendKeyed("new", "whole", 12) })
 	dropLog(s.new)
-	if exit, printed := s.run(t.Context(), nil, copying); exit != ctl.ExitPartial || !strings.Contains(printed, unknown) {
+	if exit, printed := s.run(t.Context(), nil, copying); exit != exitcode.Partial || !strings.Contains(printed, unknown) {
 		t.Errorf("the copy exits with %d, want a report of the lost log:\n%s", exit, printed)
 	}
 
@@ -152,7 +152,7 @@ func TestCatchUp_WhenTheLogOfTheTargetIsGone(t *testing.T) {
 	r.killedBefore(restoring, firstTotals)
 	s.sendKeyed("old", "whole-restored", 12)
 	dropLog(s.old)
-	r.restores(ctl.ExitPartial, restoring, unknown, "delete the collection")
+	r.restores(exitcode.Partial, restoring, unknown, "delete the collection")
 }
 
 func TestCatchUp_AfterASignalThatEqualsTheRestoredTotals(t *testing.T) {
@@ -187,7 +187,7 @@ func TestCatchUp_WhenTheSourceImportsDuringAMerge(t *testing.T) {
 
 	const merging = "-c old copy --to new --again --merge --yes"
 	exit, printed := s.pause(merging, secondSchema, false, func() { s.exits(0, "-c old"+importing, "") })
-	if exit != ctl.ExitFailed || !strings.Contains(printed, "on both sides") {
+	if exit != exitcode.Failed || !strings.Contains(printed, "on both sides") {
 		t.Errorf("the merge exits with %d, want a stop before the row that the target has:\n%s", exit, printed)
 	}
 	s.hasViews("new", "parts", "fresh", 1)

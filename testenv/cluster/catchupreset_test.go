@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
@@ -34,16 +34,16 @@ func TestCatchUp_AfterAShardWasReset(t *testing.T) {
 	}
 	s.old.shards(member, 1)
 
-	s.exits(ctl.ExitRefused, s.importLine("old", "parts", 10), "a shard reset")
-	s.exits(ctl.ExitRefused, s.importLine("old", "parts", 12), "a shard reset")
+	s.exits(exitcode.Refused, s.importLine("old", "parts", 10), "a shard reset")
+	s.exits(exitcode.Refused, s.importLine("old", "parts", 12), "a shard reset")
 	s.send("old", "whole", 12)
 
 	// The doubt travels with the data.
 	s.exits(0, "-c old copy --to new", "")
-	s.exits(ctl.ExitRefused, s.importLine("new", "parts", 12), "a shard reset")
+	s.exits(exitcode.Refused, s.importLine("new", "parts", 12), "a shard reset")
 	s.exits(0, "-c old backup save DIR/store", "")
 	collectionRestorer{s.twoClusters, t.TempDir()}.restores(0, "DIR/store --yes --collection parts --as parts-restored")
-	s.exits(ctl.ExitRefused, s.importLine("old", "parts-restored", 12), "a shard reset")
+	s.exits(exitcode.Refused, s.importLine("old", "parts-restored", 12), "a shard reset")
 
 	// The remedy in the message works.
 	s.must(s.old, "DELETE", "/collections/parts", "null")

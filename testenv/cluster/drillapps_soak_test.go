@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 var drillRuns = flag.Int("drill-runs", 1, "how often TestSoak_DrillJudgesApplications runs each drill with each application")
@@ -40,7 +40,7 @@ func TestSoak_DrillJudgesApplications(t *testing.T) {
 		for run := range *drillRuns {
 			t.Run(fmt.Sprintf("%s/with-failover/%d", name, run), func(t *testing.T) {
 				t.Parallel()
-				if exit, out := drillWithProbe(t, drill, good); exit != ctl.ExitOK {
+				if exit, out := drillWithProbe(t, drill, good); exit != exitcode.OK {
 					t.Errorf("the drill ended with %d:\n%s", exit, out)
 				}
 			})
@@ -50,7 +50,7 @@ func TestSoak_DrillJudgesApplications(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/without-failover/%d", name, run), func(t *testing.T) {
 				t.Parallel()
 				exit, out := drillWithProbe(t, drill, fmt.Sprint(bad, " ", member))
-				if exit != ctl.ExitDrillFailed || !failedProbe.Match(out) {
+				if exit != exitcode.DrillFailed || !failedProbe.Match(out) {
 					t.Errorf("with only member %d, the drill ended with %d:\n%s", member, exit, out)
 				}
 			})

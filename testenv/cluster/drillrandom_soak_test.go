@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
@@ -30,7 +30,7 @@ func runDrillIn(t *testing.T, dir string, args ...string) int {
 // This seed keeps a member without a majority for longer than a read waits for one, while the others accept writes.
 func TestSoak_DrillRandomIsLinearizable(t *testing.T) {
 	dir := t.TempDir()
-	if exit := runDrillIn(t, dir, "random", "--seed", "4", "--for", "15s"); exit != ctl.ExitOK {
+	if exit := runDrillIn(t, dir, "random", "--seed", "4", "--for", "15s"); exit != exitcode.OK {
 		t.Fatalf("the drill ended with %d", exit)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -43,7 +43,7 @@ func TestSoak_DrawnDrillRunsAgainFromItsFile(t *testing.T) {
 	dir := t.TempDir()
 	first := runDrillIn(t, dir, "random", "--seed", "1", "--for", "1s", "--max-pause", "1ms")
 	again := runDrillIn(t, dir, "random-1.yaml", "--report", "out")
-	if first != ctl.ExitDrillFailed || again != ctl.ExitDrillFailed {
+	if first != exitcode.DrillFailed || again != exitcode.DrillFailed {
 		t.Errorf("the drill ended with %d, and its file with %d", first, again)
 	}
 	for _, name := range []string{"random-1.xml", "random-1.md", "random-1.html"} {

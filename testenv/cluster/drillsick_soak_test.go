@@ -5,12 +5,12 @@ package cluster
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func TestSoak_DrillSlowLeader(t *testing.T) {
 	// Other tests share the machine, so the steps get more time.
-	if exit := runDrillIn(t, t.TempDir(), "slow-leader", "--timeout", "1m"); exit != ctl.ExitOK {
+	if exit := runDrillIn(t, t.TempDir(), "slow-leader", "--timeout", "1m"); exit != exitcode.OK {
 		t.Errorf("the drill ended with %d", exit)
 	}
 }

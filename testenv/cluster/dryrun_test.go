@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -259,7 +260,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"members remove FOLLOWER", "members replace FOLLOWER", "reseed FOLLOWER", "feeds remove search", "collections delete default", "fleet forget pg-17", "shards reset 1",
 		"quarantine clear FOLLOWER", "partition --isolate FOLLOWER --for 1m", "verify --trust LEADER", "recover apply DIR/plan.json",
 	} {
-		if exit, _, errs := run(line + " --yes"); exit != ctl.ExitUsage || !strings.Contains(errs, "pass --confirm=") {
+		if exit, _, errs := run(line + " --yes"); exit != exitcode.Usage || !strings.Contains(errs, "pass --confirm=") {
 			t.Errorf("%s --yes: exit %d, want that it asks for --confirm\n%s", line, exit, errs)
 		}
 	}

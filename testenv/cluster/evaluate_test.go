@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -92,7 +92,7 @@ func TestEvaluate_FindsTheBetterListWithoutLookingAhead(t *testing.T) {
 		"has no signal":      {tasteEvents(false), []string{"--settings", `{"signals":{"buy":{"weight":5}}}`}},
 		"like_min_users":     {tasteEvents(false), []string{"--settings", `{"like_min_users":0}`}},
 	} {
-		if _, said, exit := run(c.file, c.flags...); exit != ctl.ExitUsage || !strings.Contains(said, want) {
+		if _, said, exit := run(c.file, c.flags...); exit != exitcode.Usage || !strings.Contains(said, want) {
 			t.Errorf("exit %d, want 64 and %q: %s", exit, want, said)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -137,12 +138,12 @@ func TestImport_AsAUser(t *testing.T) {
 	testenv.Slow(t)
 	i := startImporting(t, 1)
 	i.write("items.csv", "SKU,kind,collection\n7,a,b\n007,c,d\n")
-	i.run(ctl.ExitUsage, "import items items.csv --collection shop", "pass --yes")
-	i.run(ctl.ExitNotFound, "import items none.csv --yes", `there is no file "none.csv"`)
-	i.run(ctl.ExitUsage, "import items items.csv --refused ./items.csv --yes", "would be overwritten")
-	i.run(ctl.ExitUsage, "import signals items.csv --item-column ean --yes", `there is no column "ean"`)
+	i.run(exitcode.Usage, "import items items.csv --collection shop", "pass --yes")
+	i.run(exitcode.NotFound, "import items none.csv --yes", `there is no file "none.csv"`)
+	i.run(exitcode.Usage, "import items items.csv --refused ./items.csv --yes", "would be overwritten")
+	i.run(exitcode.Usage, "import signals items.csv --item-column ean --yes", `there is no column "ean"`)
 	i.write("dates.csv", "sku,date\n7,03/04/2025\n")
-	i.run(ctl.ExitUsage, "import signals dates.csv --yes", "03/04/2025", "--date-order")
+	i.run(exitcode.Usage, "import signals dates.csv --yes", "03/04/2025", "--date-order")
 	i.run(0, "import signals dates.csv --date-order dmy --dry-run", "from 2025-04-03")
 	i.run(0, "import items items.csv --collection shop --dry-run", "shop (new)", `{"id":"007","attrs":{"kind":"c","collection":"d"}}`)
 	i.run(0, "import items items.csv --collection shop --yes", "shop (new)", "imported 2 items")
@@ -158,14 +159,14 @@ func TestImport_AsAUser(t *testing.T) {
 	i.views("shop", "007", 3)
 	i.views("shop", "7", 1)
 	i.write("other.csv", "user,sku\n1,007\n4,7\n5,7\n6,7\n")
-	i.run(ctl.ExitRefused, "import signals other.csv --collection shop --yes", "source_differs", "--source", "nothing changed")
+	i.run(exitcode.Refused, "import signals other.csv --collection shop --yes", "source_differs", "--source", "nothing changed")
 	i.run(0, "import signals other.csv --collection shop --source other --yes", "imported 4 signals")
 	i.run(0, "import signals other.csv --collection shop --source other --again --yes", "imported 4 signals")
 	i.views("shop", "7", 7)
 
 	i.write("old.csv", "user,sku,timestamp\n1,07,964982703\n2,07,964982703\n3,7,964982703\n")
 	i.run(0, "collections set shop --half-life 1d")
-	i.run(ctl.ExitRefused, "import signals old.csv --collection shop --yes", "events_weightless", "--half-life 1d", "nothing changed")
+	i.run(exitcode.Refused, "import signals old.csv --collection shop --yes", "events_weightless", "--half-life 1d", "nothing changed")
 	i.views("shop", "7", 7)
 	i.run(0, "import signals old.csv --collection shop --half-life 1d --yes", "even the newest event", `do not exist in "shop" (2 of a sample of 3, such as "07")`)
 	i.views("shop", "7", 8)
@@ -175,7 +176,7 @@ func TestImport_AsAUser(t *testing.T) {
 	var answer struct {
 		Result struct{ Imported, Refused int }
 	}
-	if out := i.run(ctl.ExitPartial, "import embeddings vectors.csv --collection shop --yes -o json"); json.Unmarshal([]byte(out), &answer) != nil || answer.Result.Imported != 1 || answer.Result.Refused != 2 {
+	if out := i.run(exitcode.Partial, "import embeddings vectors.csv --collection shop --yes -o json"); json.Unmarshal([]byte(out), &answer) != nil || answer.Result.Imported != 1 || answer.Result.Refused != 2 {
 		t.Errorf("want one embedding and two refused rows: %s", out)
 	}
 	refused, err := os.ReadFile("vectors.refused.csv")

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -31,9 +31,9 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 		const text = "who,item,timestamp\nu,a,2025-01-02 10:00\nv,b,2025-01-02 11:00\n"
 		signals(0, text, "")
 		for _, flags := range []string{"--user-column who", "--time-zone Europe/Berlin", "--signal buy", "--time-column=", "--item-column who"} {
-			signals(ctl.ExitRefused, text, flags, differs, "nothing changed")
+			signals(exitcode.Refused, text, flags, differs, "nothing changed")
 		}
-		signals(ctl.ExitRefused, "ITEM;Who;Timestamp\r\na;u;2025-01-02 10:00\r\nb;v;2025-01-02 11:00\r\n", "--user-column who", differs)
+		signals(exitcode.Refused, "ITEM;Who;Timestamp\r\na;u;2025-01-02 10:00\r\nb;v;2025-01-02 11:00\r\n", "--user-column who", differs)
 		i.views("flags", "a", 1)
 		signals(0, text, "--user-column who --again", "imported 2 signals")
 		signals(0, text, "--user-column who", "skipped 2")
@@ -44,48 +44,48 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 		// The first rows, by which the file is recognized, read differently in Windows-1250.
 		const text = "user,item\nPawe\xb3,a\nMicha\xb3,b\n"
 		signals(0, text, "--encoding windows-1252")
-		signals(ctl.ExitRefused, text, "--encoding windows-1250", differs, "--encoding windows-1252")
-		signals(ctl.ExitRefused, "user,item\nPaweł,a\nMichał,b\n", "", differs)
+		signals(exitcode.Refused, text, "--encoding windows-1250", differs, "--encoding windows-1252")
+		signals(exitcode.Refused, "user,item\nPaweł,a\nMichał,b\n", "", differs)
 		signals(0, text+"Ewa,c\n", "--encoding windows-1252", "imported 1 signal into", "skipped 2")
 		i.views("encoding", "a", 1)
 	})
 	try("misencoded", func(i *importing, signals importText) {
 		// The invalid byte lies beyond the reader's look-ahead of 4 MiB.
 		start := "user,item,note\n" + strings.Repeat("u,a,"+strings.Repeat("x", 1000)+"\n", 5000)
-		signals(ctl.ExitUsage, start+"Pawe\xb3,b,\n", "", "line 5002", "--encoding windows-1252")
+		signals(exitcode.Usage, start+"Pawe\xb3,b,\n", "", "line 5002", "--encoding windows-1252")
 		i.views("misencoded", "a", 0)
 	})
 	try("untyped", func(i *importing, signals importText) {
 		// Naming the column refuses the first rows, by which the file would be recognized.
 		const text = "user,item,feedback_type\nu,a,\nu,b,\nu,c,view\nv,c,like\n"
 		signals(0, text, "")
-		signals(ctl.ExitRefused, text, "--signal-column feedback_type", differs)
+		signals(exitcode.Refused, text, "--signal-column feedback_type", differs)
 		i.views("untyped", "c", 1)
 	})
 	try("limit", func(_ *importing, signals importText) {
 		signals(0, "user,item,rating,ts\nu,a,3,1700000000\nu,b,5,1700000060\n", "")
-		signals(ctl.ExitRefused, "user;item;rating;ts\nu;a;3,0;2023-11-14 22:13:20\nu;b;5,0;2023-11-14 22:14:20\n", "--dislike-up-to 3", differs)
+		signals(exitcode.Refused, "user;item;rating;ts\nu;a;3,0;2023-11-14 22:13:20\nu;b;5,0;2023-11-14 22:14:20\n", "--dislike-up-to 3", differs)
 	})
 	try("first", func(i *importing, signals importText) {
-		signals(ctl.ExitPartial, "user,item\nu,\nv,b\n", "", "imported 1 signal into")
-		signals(ctl.ExitRefused, "user,item\nu,a\nv,b\n", "", differs)
+		signals(exitcode.Partial, "user,item\nu,\nv,b\n", "", "imported 1 signal into")
+		signals(exitcode.Refused, "user,item\nu,a\nv,b\n", "", differs)
 		signals(0, "line,reason,user,item\n2,empty,u,a\n", "", "imported 1 signal into")
 		i.views("first", "b", 1)
 	})
 	try("last", func(i *importing, signals importText) {
 		const good, corrected = "user,item,ts\nu,a,2025-01-02\nv,b,2025-01-03\n", "w,c,2025-01-04\n"
-		signals(ctl.ExitPartial, good+"w,c,bad\n", "", "imported 2 signals")
+		signals(exitcode.Partial, good+"w,c,bad\n", "", "imported 2 signals")
 		signals(0, "line,reason,user,item,ts\n4,time,"+corrected, "", "imported 1 signal into")
-		signals(ctl.ExitRefused, good+corrected, "", differs)
-		signals(ctl.ExitRefused, good+corrected+"x,a,2025-01-05\n", "--dry-run", differs)
+		signals(exitcode.Refused, good+corrected, "", differs)
+		signals(exitcode.Refused, good+corrected+"x,a,2025-01-05\n", "--dry-run", differs)
 		i.views("last", "c", 1)
-		signals(ctl.ExitPartial, good+"w,c,bad\nx,a,2025-01-05\n", "", "imported 1 signal into", "skipped 2")
+		signals(exitcode.Partial, good+"w,c,bad\nx,a,2025-01-05\n", "", "imported 1 signal into", "skipped 2")
 		signals(0, good+"x,a,2025-01-05\ny,a,2025-01-06\n", "", "imported 1 signal into", "skipped 3")
 	})
 	try("many", func(_ *importing, signals importText) {
 		rest := strings.Repeat("v,b\n", 20)
-		signals(ctl.ExitPartial, "user,item\n"+strings.Repeat("u,\n", 20)+rest, "")
-		signals(ctl.ExitRefused, "user,item\n"+strings.Repeat("u,a\n", 20)+rest, "", differs)
+		signals(exitcode.Partial, "user,item\n"+strings.Repeat("u,\n", 20)+rest, "")
+		signals(exitcode.Refused, "user,item\n"+strings.Repeat("u,a\n", 20)+rest, "", differs)
 	})
 	try("named", func(_ *importing, signals importText) {
 		signals(0, "user,item\nu,a\n", "--source monday")
@@ -96,19 +96,19 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	try("future", func(_ *importing, signals importText) {
 		const text = "user,item,ts\nu,a,2162-01-02\nv,b,2025-01-02\n"
 		signals(0, text, "--dry-run", "1 of 2 events are in the future", "line 2")
-		signals(ctl.ExitPartial, text, "", "line 2: the time 2162-01-02T00:00:00Z is in the future")
-		signals(ctl.ExitRefused, strings.Replace(text, "2162", "2025", 1), "", differs)
+		signals(exitcode.Partial, text, "", "line 2: the time 2162-01-02T00:00:00Z is in the future")
+		signals(exitcode.Refused, strings.Replace(text, "2162", "2025", 1), "", differs)
 	})
 	try("outlier", func(_ *importing, signals importText) {
 		const text = "user,item,rating\nu,a,3\nu,b,5\n"
 		signals(0, text, "")
-		signals(ctl.ExitPartial, text+"u,c,44\n", "", "a rating above 2 becomes", "1 of 3 rows will be refused", "imported 0 signals", "skipped 2", "is 44")
+		signals(exitcode.Partial, text+"u,c,44\n", "", "a rating above 2 becomes", "1 of 3 rows will be refused", "imported 0 signals", "skipped 2", "is 44")
 	})
 	try("preview", func(i *importing, signals importText) {
 		signals(0, "user,item\nu,a\nv,b\n", "")
 		signals(0, "user,item\nu,a\nv,b\nw,c\n", "--dry-run", "the first 2 of 3 events", "will be skipped")
 		signals(0, "user,item\nu,a\nv,b\n", "", "all 2 events", "will be skipped")
-		signals(ctl.ExitRefused, "user,item\nu,a\nw,c\n", "--dry-run", differs)
+		signals(exitcode.Refused, "user,item\nu,a\nw,c\n", "--dry-run", differs)
 		signals(0, "user,item\nu,a\nw,c\n", "--dry-run --again")
 		i.views("preview", "c", 0)
 	})
@@ -137,7 +137,7 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	try("export", func(i *importing, _ importText) {
 		i.run(0, "export all.ndjson.gz --collection export")
 		for _, kind := range []string{"items", "signals", "embeddings"} {
-			i.run(ctl.ExitUsage, "import "+kind+" all.ndjson.gz --dry-run", "tidalctl import export")
+			i.run(exitcode.Usage, "import "+kind+" all.ndjson.gz --dry-run", "tidalctl import export")
 		}
 		i.write("own.ndjson", `{"kind":"export","version":1,"at":"dock 4","id":"x"}`+"\n")
 		i.run(0, "import items own.ndjson --dry-run")

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -79,7 +79,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 		s.load(0, "items", export, "--id-column variantsku --dry-run", `1 item (the first is "SC-L" on line 3): the column "title" is empty`)
 
 		// The variants of a refused product do not take its place.
-		s.load(ctl.ExitPartial, "items", strings.Replace(export, "30.00", "ask", 1), "--yes", `continues the item "scarf" of line 2, which is refused`, "imported 1 item into")
+		s.load(exitcode.Partial, "items", strings.Replace(export, "30.00", "ask", 1), "--yes", `continues the item "scarf" of line 2, which is refused`, "imported 1 item into")
 	})
 	try("repeats", func(s shop) {
 		s.load(0, "items", catalogue+"a,Cup,11\n", "--yes", `1 repeated id (the first is "a" on line 5)`, "imported 3 items")
@@ -100,10 +100,10 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 
 			const one = "sku,title,price\na,Mug,12\n"
 			s.load(0, "items", one, "--delete-missing --dry-run -o json", `"missing": 2`)
-			s.load(ctl.ExitUsage, "items", one, "--delete-missing --yes", "2 items missing from the file", "--confirm=2")
-			s.load(ctl.ExitUsage, "items", one, "--delete-missing --confirm=1", "2 items missing from the file", "--confirm=1 does not match")
-			s.load(ctl.ExitRefused, "items", one+"b,Vase,ask\n", "--delete-missing --confirm=2", "file_incomplete", "line 3")
-			s.load(ctl.ExitRefused, "items", "sku,title\n", "--delete-missing --confirm=3", "file_incomplete")
+			s.load(exitcode.Usage, "items", one, "--delete-missing --yes", "2 items missing from the file", "--confirm=2")
+			s.load(exitcode.Usage, "items", one, "--delete-missing --confirm=1", "2 items missing from the file", "--confirm=1 does not match")
+			s.load(exitcode.Refused, "items", one+"b,Vase,ask\n", "--delete-missing --confirm=2", "file_incomplete", "line 3")
+			s.load(exitcode.Refused, "items", "sku,title\n", "--delete-missing --confirm=3", "file_incomplete")
 			s.has("a", `{"price":11,"title":"Mug"}`)
 			s.stdin = one
 			s.run(0, "import items - --delete-missing --confirm=2 --collection "+name, "deleted 2 items")
@@ -136,16 +136,16 @@ func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
 		s.load(0, "items", "sku;zip;tags;price;since\na;01234;x,y;0,5;13/04/2025\n", "--yes --list tags --list-separator ,")
 		s.load(0, "items", "id;sku;zip;tags;price;since\n1;b;12345;x,z;1.234;03/04/2025\n", "--yes", `the id is the column "sku", as in earlier files`, "--decimal ,", "--date-order dmy")
 		s.has("b", `{"id":1,"price":1234,"since":"2025-04-03","tags":["x","z"],"zip":"12345"}`)
-		s.load(ctl.ExitPartial, "items", "sku;price\na;ask\nb;2\n", "--yes --merge", "unlike the earlier values", "--text price")
+		s.load(exitcode.Partial, "items", "sku;price\na;ask\nb;2\n", "--yes --merge", "unlike the earlier values", "--text price")
 		s.load(0, "items", "sku;price\na;ask\n", "--dry-run --text price", "has the type number in the collection, but text in the file")
 		s.load(0, "items", "sku;since\na;04/13/2025\n", "--yes --merge", "read with --date-order mdy, but the collection's earlier files were read with --date-order dmy")
-		s.load(ctl.ExitUsage, "items", "sku;since\na;04/05/2025\n", "--dry-run", "choose with --date-order")
+		s.load(exitcode.Usage, "items", "sku;since\na;04/05/2025\n", "--dry-run", "choose with --date-order")
 	})
 	try("ratings", func(s shop) {
 		s.load(0, "signals", "user,item,rating\nu,a,2\nu,b,9\n", "--yes")
 		s.load(0, "signals", "user,item,rating\nv,a,3\nv,b,5\n", "--yes", `"item":"a","signal":"low_rating"`, "up to 4, as in earlier files")
 		s.load(0, "signals", "user,item,rating\nw,a,1\nw,b,2\nw,c,10\n", "--yes", "imported 3 signals")
-		s.load(ctl.ExitUsage, "signals", "user,item,rating\nx,a,30\nx,b,90\n", "--yes", "a different scale", "--dislike-up-to")
+		s.load(exitcode.Usage, "signals", "user,item,rating\nx,a,30\nx,b,90\n", "--yes", "a different scale", "--dislike-up-to")
 		s.load(0, "signals", "user,item,rating\nx,a,30\nx,b,90\n", "--yes --dislike-up-to 50")
 		s.load(0, "signals", "user,item,rating\ny,a,45\n", "--dry-run", `"signal":"low_rating"`)
 	})
@@ -165,7 +165,7 @@ func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
 			return `{"event":"view","context":{"who":{"id":"` + user + `"}},"properties":{"product_id":7}}` + "\n"
 		}
 		s.load(0, "items", "id\n7\n", "--yes")
-		s.load(ctl.ExitUsage, "signals", event("u"), "--yes", `"properties.product_id"`)
+		s.load(exitcode.Usage, "signals", event("u"), "--yes", `"properties.product_id"`)
 		s.load(0, "signals", event("u"), "--yes --item-column properties.product_id --user-column context.who.id")
 		s.load(0, "signals", event("v"), "--yes", `{"item":"7","signal":"view","user":"v"}`)
 		s.views("nested", "7", 2)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -25,7 +25,7 @@ func TestRecommend_LikeReachesEveryID(t *testing.T) {
 			}
 			return api.BadField("like", "has no result yet")
 		})
-		if err := json.Unmarshal([]byte(i.run(ctl.ExitOK, "recommend -o json "+flags)), &got); err != nil {
+		if err := json.Unmarshal([]byte(i.run(exitcode.OK, "recommend -o json "+flags)), &got); err != nil {
 			t.Fatal(err)
 		}
 		var ids []string

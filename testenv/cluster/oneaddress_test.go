@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs"
@@ -69,15 +70,15 @@ func (s *session) operate() {
 	s.run("config show shards", "shards.copies", "3 members")
 	s.run("keys list", "3 members")
 	for _, credential := range []string{"certificates", "authority", "peer-key", "api-key gateway"} {
-		s.exits(ctl.ExitUsage, "rotate "+credential, "tidalctl init") // It reads what keys list reads, and needs a cluster of init.
+		s.exits(exitcode.Usage, "rotate "+credential, "tidalctl init") // It reads what keys list reads, and needs a cluster of init.
 	}
 	for _, job := range []string{
 		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled", "members add d",
 		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync", "hosts restore /store",
 	} {
-		s.exits(ctl.ExitUsage, job, "tidalctl init") // So do these.
+		s.exits(exitcode.Usage, job, "tidalctl init") // So do these.
 	}
-	s.exits(ctl.ExitUnreachable, "hosts fetch other a --via false --dir other", "no host could be read")
+	s.exits(exitcode.Unreachable, "hosts fetch other a --via false --dir other", "no host could be read")
 	s.run("top --once", "3 of 3 voters up")
 	s.run("report --out report.ndjson", "wrote")
 	s.run("members list")
@@ -98,8 +99,8 @@ func (s *session) operate() {
 	s.run("users delete ada --confirm=ada")
 	s.importTables()
 	s.run("export all.ndjson", "exported")
-	s.exits(ctl.ExitRefused, "import export all.ndjson", "has data")
-	s.exits(ctl.ExitNotFound, "copy --to none", "no context") // the tests of copy have two clusters
+	s.exits(exitcode.Refused, "import export all.ndjson", "has data")
+	s.exits(exitcode.NotFound, "copy --to none", "no context") // the tests of copy have two clusters
 	s.run("bench --clients 2 --for 200ms")
 	s.run("verify --timeout 1m")
 	s.run("upgrade status", "finalized")
@@ -115,12 +116,12 @@ func (s *session) operate() {
 	s.run("backup restore store@latest", "can be restored")
 	s.run("backup log store")
 	s.run("backup verify store")
-	s.exits(ctl.ExitUsage, "backup redelete store@latest", "exact target") // It needs a restored cluster.
+	s.exits(exitcode.Usage, "backup redelete store@latest", "exact target") // It needs a restored cluster.
 	s.run("backup copy store copy")
 	s.run("backup prune copy --keep 1 --dry-run")
 	s.run("backup disable --yes", "no further backup is expected")
-	s.exits(ctl.ExitUsage, "backup enable nas:/orders", "another machine") // It runs on the host of a member.
-	s.exits(ctl.ExitUsage, "backup restore-step inspect --dry-run", "only a whole restore")
+	s.exits(exitcode.Usage, "backup enable nas:/orders", "another machine") // It runs on the host of a member.
+	s.exits(exitcode.Usage, "backup restore-step inspect --dry-run", "only a whole restore")
 
 	s.run("collections create songs --half-life 30d", "30d")
 	s.run("collections set songs --signal like=5", "like=5")
@@ -150,13 +151,13 @@ func (s *session) operate() {
 	}
 	s.run("feeds create changes --mode low-latency", "paused")
 	s.run("feeds resume changes")
-	s.exits(ctl.ExitUsage, "feeds follow changes --item a --item b", "--item is given 2 times")
+	s.exits(exitcode.Usage, "feeds follow changes --item a --item b", "--item is given 2 times")
 	s.until("feeds follow changes --kind item --kind delete", func(out string) bool { return strings.Contains(out, `"unread"`) })
 	s.run("feeds remove changes --confirm=changes")
 
 	s.run("fleet status", "pg-17")
 	s.run("fleet events pg-17", "failover")
-	s.exits(ctl.ExitUsage, "fleet top", "terminal") // it shows what fleet status reads
+	s.exits(exitcode.Usage, "fleet top", "terminal") // it shows what fleet status reads
 	s.run("fleet key pg-17")
 	s.run("fleet forget pg-17 --confirm=pg-17")
 
@@ -169,14 +170,14 @@ func (s *session) operate() {
 	s.healthy()
 	s.run("quarantine show c")
 	s.run("quarantine clear c --confirm=c")
-	s.exits(ctl.ExitRefused, "shards reset 1 --confirm=1")
+	s.exits(exitcode.Refused, "shards reset 1 --confirm=1")
 	s.run("members promote c --yes")
 	s.run("members demote c --dry-run")
 	s.run("members drain c --dry-run")
 	s.run("members undrain c --dry-run")
 	s.run("members remove c --dry-run")
-	s.exits(ctl.ExitUsage, "members scale db --voters 3 --dry-run", "db-0") // It has read the members, which have no numbers.
-	s.exits(ctl.ExitRefused, "members replace c --dry-run")
+	s.exits(exitcode.Usage, "members scale db --voters 3 --dry-run", "db-0") // It has read the members, which have no numbers.
+	s.exits(exitcode.Refused, "members replace c --dry-run")
 	s.run("join --seed "+s.Member("b").HTTP+" --endpoint "+s.Member("a").HTTP, "already a voter")
 
 	s.run("partition --isolate a --for 5m --yes --confirm=a")
@@ -230,12 +231,12 @@ func (s *session) doctor() {
 	if err := json.Unmarshal([]byte(out.String()), &report); err != nil || len(report.Checks) == 0 {
 		s.t.Fatalf("tidalctl doctor reports no checks (%v):\n%s%s", err, out, notes)
 	}
-	want := ctl.ExitOK
+	want := exitcode.OK
 	for _, f := range report.Checks {
 		switch {
 		case !f.Fails():
 		case f.Check == "disk_low" || f.Check == "disk_fills_in_a_day":
-			want = ctl.ExitDegraded
+			want = exitcode.Degraded
 		default:
 			s.t.Errorf("tidalctl doctor: the check %s fails: %s", f.Check, f.Detail)
 		}
@@ -285,7 +286,7 @@ func (s *session) arguments(line string) []string {
 // run runs a command that must succeed and print each of want, and returns its standard output.
 func (s *session) run(line string, want ...string) string {
 	s.t.Helper()
-	return s.exits(ctl.ExitOK, line, want...)
+	return s.exits(exitcode.OK, line, want...)
 }
 
 func (s *session) exits(code int, line string, want ...string) string {

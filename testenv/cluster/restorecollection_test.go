@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -138,26 +138,26 @@ func TestRestoreCollection_IsExactAfterInterruptions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	r.restores(ctl.ExitRefused, "DIR/store --collection whole --yes", "has data", "--as", "collections delete whole")
-	r.restores(ctl.ExitUsage, "DIR/store --collection whole --as copy", "pass --yes")
-	r.restores(ctl.ExitNotFound, "DIR/store --collection wohle --yes", "default, parts, whole")
+	r.restores(exitcode.Refused, "DIR/store --collection whole --yes", "has data", "--as", "collections delete whole")
+	r.restores(exitcode.Usage, "DIR/store --collection whole --as copy", "pass --yes")
+	r.restores(exitcode.NotFound, "DIR/store --collection wohle --yes", "default, parts, whole")
 	r.restores(0, "DIR/store --collection whole --as copy --dry-run", "1,212 items", "does not exist")
-	r.exits(ctl.ExitNotFound, "-c old collections show copy", "")
+	r.exits(exitcode.NotFound, "-c old collections show copy", "")
 
 	// After kill -9, @latest means the same although the store has grown. The first run has not stored the final settings.
 	r.must(r.old, "DELETE", "/collections/whole", "null")
 	const latest = "DIR/store@latest --collection whole --yes"
 	r.halfway(latest, true, func(p *os.Process) { _ = p.Kill() })
 	r.exits(0, "-c old backup save DIR/store", "")
-	r.restores(ctl.ExitRefused, "DIR/store --collection parts --as whole --yes", "another restore")
+	r.restores(exitcode.Refused, "DIR/store --collection parts --as whole --yes", "another restore")
 	r.restores(0, latest, "continuing", "100 %")
 	r.answers("whole", want["whole"])
-	r.restores(ctl.ExitRefused, latest, "already restored")
+	r.restores(exitcode.Refused, latest, "already restored")
 
 	// The sharded collection keeps its name, which decides the shards of its items. Ctrl-C interrupts the first run.
 	r.must(r.old, "DELETE", "/collections/parts", "null")
 	sharded := first + " --collection parts --yes"
-	if exit, printed := r.halfway(sharded, true, func(p *os.Process) { _ = p.Signal(os.Interrupt) }); exit != ctl.ExitInterrupted {
+	if exit, printed := r.halfway(sharded, true, func(p *os.Process) { _ = p.Signal(os.Interrupt) }); exit != exitcode.Interrupted {
 		t.Fatalf("exit %d after Ctrl-C:\n%s", exit, printed)
 	}
 	r.restores(0, sharded, "continuing")

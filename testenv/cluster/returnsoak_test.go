@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/config"
@@ -46,7 +46,7 @@ func TestSoak_UpgradeIsTakenBack(t *testing.T) {
 		upgraded++
 		if upgraded == 1 && adds {
 			awaitUpgrade(c, "rolling")
-			if out, exit := upgradeCtl(c, "finalize", "--yes"); exit != ctl.ExitRefused {
+			if out, exit := upgradeCtl(c, "finalize", "--yes"); exit != exitcode.Refused {
 				t.Fatalf("finalizing beside the release exits with %d: %s", exit, out)
 			}
 		}

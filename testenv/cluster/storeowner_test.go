@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -45,19 +45,19 @@ func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
 	view(p.old, "bob")
 	defer p.old.followLog(store)()
 	_, base := p.old.coveredUntil(store, time.Now())
-	p.tidalctlOn(p.old, ctl.ExitOK, "backup copy DIR/store DIR/offsite", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/store DIR/offsite", "")
 
-	p.tidalctlOn(p.old, ctl.ExitOK, "users delete ada --confirm=ada", "")
+	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --confirm=ada", "")
 	for range 10 {
 		view(p.old, "eve")
 	}
 	p.old.coveredUntil(store, time.Now())
 
 	source := "DIR/store@" + base.Short()
-	p.tidalctlOn(p.old, ctl.ExitOK, "backup restore "+source, "come back; there are later deletions of 1 user in the store's log, which ends at")
-	p.tidalctlOn(p.old, ctl.ExitRefused, "backup redelete "+source, "not_restored")
+	p.tidalctlOn(p.old, exitcode.OK, "backup restore "+source, "come back; there are later deletions of 1 user in the store's log, which ends at")
+	p.tidalctlOn(p.old, exitcode.Refused, "backup redelete "+source, "not_restored")
 	unrelated := Start(t, Binary(t), Options{Nodes: 1})
-	p.tidalctlOn(unrelated, ctl.ExitRefused, "backup redelete "+source, "no record of a restore")
+	p.tidalctlOn(unrelated, exitcode.Refused, "backup redelete "+source, "no record of a restore")
 
 	p.new = Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", store + "@" + base.ID}})
 	if !p.new.hasHistory("ada") {
@@ -70,37 +70,37 @@ func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
 	confirm := " --confirm=" + members.ClusterID[:8]
 
 	// The off-site copy has no log, and the stale one has a full backup that shows what its log lacks.
-	p.tidalctlOn(p.new, ctl.ExitPartial, "backup redelete DIR/offsite@"+base.Short()+confirm, "no log after the target")
-	p.tidalctlOn(p.old, ctl.ExitOK, fmt.Sprintf("backup copy DIR/store@index=%d DIR/stale", base.Index+1), "")
+	p.tidalctlOn(p.new, exitcode.Partial, "backup redelete DIR/offsite@"+base.Short()+confirm, "no log after the target")
+	p.tidalctlOn(p.old, exitcode.OK, fmt.Sprintf("backup copy DIR/store@index=%d DIR/stale", base.Index+1), "")
 	view(p.old, "eve")
-	p.tidalctlOn(p.old, ctl.ExitOK, "backup save DIR/stale", "")
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup redelete DIR/stale@"+base.Short()+" --dry-run", "before the store's last full backup")
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/stale", "")
+	p.tidalctlOn(p.new, exitcode.OK, "backup redelete DIR/stale@"+base.Short()+" --dry-run", "before the store's last full backup")
 
 	// Neither another cluster's store nor another index is the point that was restored.
-	p.tidalctlOn(unrelated, ctl.ExitOK, "backup save DIR/unrelated", "")
-	_, foreign, _ := strings.Cut(p.tidalctlOn(unrelated, ctl.ExitOK, "backup list DIR/unrelated -o json", ""), `"id": "`)
-	p.tidalctlOn(p.new, ctl.ExitRefused, "backup redelete DIR/unrelated@"+foreign[:8]+confirm, "this cluster was restored to")
-	p.tidalctlOn(p.new, ctl.ExitRefused, fmt.Sprintf("backup redelete DIR/store@index=%d%s", base.Index+2, confirm), "this cluster was restored to")
+	p.tidalctlOn(unrelated, exitcode.OK, "backup save DIR/unrelated", "")
+	_, foreign, _ := strings.Cut(p.tidalctlOn(unrelated, exitcode.OK, "backup list DIR/unrelated -o json", ""), `"id": "`)
+	p.tidalctlOn(p.new, exitcode.Refused, "backup redelete DIR/unrelated@"+foreign[:8]+confirm, "this cluster was restored to")
+	p.tidalctlOn(p.new, exitcode.Refused, fmt.Sprintf("backup redelete DIR/store@index=%d%s", base.Index+2, confirm), "this cluster was restored to")
 
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup redelete "+source+confirm, "deleted 1 user again")
+	p.tidalctlOn(p.new, exitcode.OK, "backup redelete "+source+confirm, "deleted 1 user again")
 	if p.new.hasHistory("ada") || !p.new.hasHistory("bob") {
 		t.Error("want only ada to be deleted")
 	}
 
 	// A copy must not take a store away from its cluster.
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup save DIR/other", "")
-	p.tidalctlOn(p.new, ctl.ExitRefused, "backup copy DIR/other DIR/offsite", "other_cluster")
-	p.tidalctlOn(p.new, ctl.ExitRefused, "backup copy DIR/other DIR/offsite --dry-run", "other_cluster")
+	p.tidalctlOn(p.new, exitcode.OK, "backup save DIR/other", "")
+	p.tidalctlOn(p.new, exitcode.Refused, "backup copy DIR/other DIR/offsite", "other_cluster")
+	p.tidalctlOn(p.new, exitcode.Refused, "backup copy DIR/other DIR/offsite --dry-run", "other_cluster")
 
 	// Once the new cluster has taken the store over, its off-site copy follows, and so does @latest.
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup save DIR/store --override=other_cluster", "")
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup copy DIR/store DIR/offsite", "")
+	p.tidalctlOn(p.new, exitcode.OK, "backup save DIR/store --override=other_cluster", "")
+	p.tidalctlOn(p.new, exitcode.OK, "backup copy DIR/store DIR/offsite", "")
 	view(p.old, "eve")
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup restore DIR/store@latest -o json", `"cluster_id": "`+members.ClusterID)
+	p.tidalctlOn(p.new, exitcode.OK, "backup restore DIR/store@latest -o json", `"cluster_id": "`+members.ClusterID)
 
 	// A second restore cannot know whether the first one's deletions were repeated.
-	p.tidalctlOn(p.new, ctl.ExitOK, "backup restore DIR/store@latest", "has itself replaced cluster "+base.ClusterID[:8])
+	p.tidalctlOn(p.new, exitcode.OK, "backup restore DIR/store@latest", "has itself replaced cluster "+base.ClusterID[:8])
 
 	// A follower that takes the store back does so with a full backup, although its log could simply continue.
-	p.tidalctlOn(p.old, ctl.ExitOK, "backup follow DIR/store --override=other_cluster --timeout 3s", "from another history")
+	p.tidalctlOn(p.old, exitcode.OK, "backup follow DIR/store --override=other_cluster --timeout 3s", "from another history")
 }

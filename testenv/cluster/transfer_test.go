@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs"
@@ -317,9 +318,9 @@ func (p *twoClusters) same(when string) {
 func TestExport_AnImportAnswersAlike(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
-	p.exits(ctl.ExitNotFound, "-c old export DIR/none --collection whale", "did you mean: whole")
-	p.exits(ctl.ExitOK, "-c old export --collection parts --format csv", "id,kind,title,year\nf0000,'=x,movie <0> t0,1900\n")
-	p.exits(ctl.ExitOK, "-c old export DIR/all.ndjson.gz", "exported")
+	p.exits(exitcode.NotFound, "-c old export DIR/none --collection whale", "did you mean: whole")
+	p.exits(exitcode.OK, "-c old export --collection parts --format csv", "id,kind,title,year\nf0000,'=x,movie <0> t0,1900\n")
+	p.exits(exitcode.OK, "-c old export DIR/all.ndjson.gz", "exported")
 	whole, err := os.ReadFile(filepath.Join(p.dir, "all.ndjson.gz"))
 	if err == nil {
 		err = os.WriteFile(filepath.Join(p.dir, "cut"), whole[:len(whole)/2], 0o600)
@@ -327,8 +328,8 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.exits(ctl.ExitRefused, "-c new import export DIR/cut", "truncated or corrupt")
-	p.exits(ctl.ExitRefused, "-c old import export DIR/all.ndjson.gz", `has data in "parts", "whole"`)
+	p.exits(exitcode.Refused, "-c new import export DIR/cut", "truncated or corrupt")
+	p.exits(exitcode.Refused, "-c old import export DIR/all.ndjson.gz", `has data in "parts", "whole"`)
 
 	target, err := client.New(client.Options{Endpoints: []string{p.new.Members[0].HTTP}})
 	if err != nil {
@@ -339,10 +340,10 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 		t.Fatal(err)
 	}
 	const line = "-c new import export DIR/all.ndjson.gz"
-	if exit, printed := p.interrupt(line, 2, func() bool { return true }); exit == ctl.ExitOK {
+	if exit, printed := p.interrupt(line, 2, func() bool { return true }); exit == exitcode.OK {
 		t.Fatalf("the import was not interrupted: %s", printed)
 	}
-	p.exits(ctl.ExitOK, line, "continuing")
+	p.exits(exitcode.OK, line, "continuing")
 	p.same("after the import")
 
 	// Members of 0.1.0 refuse a mantissa, so only readers that ask get one: in a snapshot, and in the log of the import.
@@ -361,17 +362,17 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 		p.must(c, "POST", "/signals", signal)
 		p.must(c, "POST", "/items", `{"collection":"whole","id":"later"}`)
 	}
-	p.exits(ctl.ExitOK, line, "already complete")
+	p.exits(exitcode.OK, line, "already complete")
 	p.same("after a repeated import")
-	p.exits(ctl.ExitRefused, line+" --again", "--merge")
-	p.exits(ctl.ExitUsage, line+" --again --merge", "--yes")
+	p.exits(exitcode.Refused, line+" --again", "--merge")
+	p.exits(exitcode.Usage, line+" --again --merge", "--yes")
 }
 
 func TestExport_UnderWritesIsOfOneMoment(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
-	p.whileViewing(func() { p.exits(ctl.ExitOK, "-c old export DIR/all.ndjson", "exported") })
-	p.exits(ctl.ExitOK, "-c new import export DIR/all.ndjson", "is complete")
+	p.whileViewing(func() { p.exits(exitcode.OK, "-c old export DIR/all.ndjson", "exported") })
+	p.exits(exitcode.OK, "-c new import export DIR/all.ndjson", "is complete")
 	text, err := os.ReadFile(filepath.Join(p.dir, "all.ndjson"))
 	if err != nil {
 		t.Fatal(err)
@@ -406,12 +407,12 @@ func TestCopy_ResumesExactly(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 3)
 	const line = "-c old copy --to new"
-	p.exits(ctl.ExitRefused, "-c old copy --to old", "same cluster")
-	p.exits(ctl.ExitNotFound, "-c old copy --to neu", "did you mean: new")
+	p.exits(exitcode.Refused, "-c old copy --to old", "same cluster")
+	p.exits(exitcode.NotFound, "-c old copy --to neu", "did you mean: new")
 
 	p.whileViewing(func() {
 		for run := range 5 {
-			if exit, printed := p.interrupt(line+" --follow", 2, func() bool { return true }); exit == ctl.ExitOK || !strings.Contains(printed, "run the same command to resume it") {
+			if exit, printed := p.interrupt(line+" --follow", 2, func() bool { return true }); exit == exitcode.OK || !strings.Contains(printed, "run the same command to resume it") {
 				t.Fatalf("run %d: exit %d: %s", run, exit, printed)
 			}
 			if run == 0 {
@@ -430,7 +431,7 @@ func TestCopy_ResumesExactly(t *testing.T) {
 		}
 		return false
 	})
-	if exit != ctl.ExitOK {
+	if exit != exitcode.OK {
 		t.Fatalf("after both leaders were killed: exit %d: %s", exit, printed)
 	}
 	p.same("after the copy")
@@ -467,15 +468,15 @@ func TestCopy_SaysWhatDoesNotFitTheTarget(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
 	p.must(p.new, "PUT", "/collections/parts", `{}`)
-	p.exits(ctl.ExitRefused, "-c old copy --to new", `"parts" is sharded, but replicated in the target`)
+	p.exits(exitcode.Refused, "-c old copy --to new", `"parts" is sharded, but replicated in the target`)
 
 	const line = "-c old copy --to new --collection whole"
 	p.must(p.new, "PUT", "/collections/whole", `{}`)
 	p.must(p.new, "POST", "/items", `{"collection":"whole","id":"own"}`)
 	p.must(p.new, "POST", "/signals", `{"item":"m1","signal":"view","user":"ada"}`)
-	p.exits(ctl.ExitRefused, line, `has data in "whole"`)
-	p.exits(ctl.ExitRefused, line+" --merge --yes", "--no-personal-feeds")
-	p.exits(ctl.ExitOK, line+" --merge --yes --no-personal-feeds", "is complete")
+	p.exits(exitcode.Refused, line, `has data in "whole"`)
+	p.exits(exitcode.Refused, line+" --merge --yes", "--no-personal-feeds")
+	p.exits(exitcode.OK, line+" --merge --yes --no-personal-feeds", "is complete")
 	for _, id := range []string{"own", "f1199"} {
 		if err := p.new.Get(p.new.Members[0], "/items/"+id+"?collection=whole", nil); err != nil {
 			t.Errorf("after the merge, item %s: %v", id, err)
@@ -487,10 +488,10 @@ func TestCopy_NoticesThatTheTargetHasLostACollection(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
 	const line = "-c old copy --to new"
-	p.exits(ctl.ExitOK, line, "is complete")
-	p.exits(ctl.ExitOK, "-c new collections delete whole --confirm=whole", "whole")
-	p.exits(ctl.ExitFailed, line, `"whole" was deleted in the target`)
-	p.exits(ctl.ExitOK, line+" --again --merge --yes", "is complete")
+	p.exits(exitcode.OK, line, "is complete")
+	p.exits(exitcode.OK, "-c new collections delete whole --confirm=whole", "whole")
+	p.exits(exitcode.Failed, line, `"whole" was deleted in the target`)
+	p.exits(exitcode.OK, line+" --again --merge --yes", "is complete")
 	if err := p.new.Get(p.new.Members[0], "/items/f1199?collection=whole", nil); err != nil {
 		t.Errorf("after the second copy: %v", err)
 	}

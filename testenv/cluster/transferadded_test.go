@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
@@ -52,7 +52,7 @@ func (m tenantMove) writeKeys(collections ...string) {
 func (m tenantMove) limitKeyTo(collections ...string) {
 	m.writeKeys(collections...)
 	m.old.Until("the source to reload its keys", func() error {
-		if exit, printed := m.run(m.t.Context(), nil, "-c old collections show "+collections[len(collections)-1]); exit != ctl.ExitOK {
+		if exit, printed := m.run(m.t.Context(), nil, "-c old collections show "+collections[len(collections)-1]); exit != exitcode.OK {
 			return fmt.Errorf("exit %d: %s", exit, printed)
 		}
 		return nil
@@ -101,14 +101,14 @@ func TestTransfer_CopiesTheCollectionsThatItsKeyGains(t *testing.T) {
 	for _, name := range []string{"posts", "comments", "tags", "drafts", "likes", "taken"} {
 		m.fill(name)
 	}
-	m.exits(ctl.ExitOK, line, "is complete")
+	m.exits(exitcode.OK, line, "is complete")
 
 	// The log has a change to one of the added collections, and the target has already created the other.
 	m.viewOnce("comments")
 	m.viewOnce("posts")
 	m.must(m.new, "PUT", "/collections/tags", `{}`)
 	m.limitKeyTo("posts", "comments", "tags")
-	m.exits(ctl.ExitOK, line, `has gained the collection "comments"`)
+	m.exits(exitcode.OK, line, `has gained the collection "comments"`)
 	m.awaitCopy("posts", 2)
 	m.awaitCopy("comments", 2)
 	m.awaitCopy("tags", 1)
@@ -122,7 +122,7 @@ func TestTransfer_CopiesTheCollectionsThatItsKeyGains(t *testing.T) {
 		m.viewOnce("posts")
 		m.viewOnce("drafts")
 	}
-	m.exits(ctl.ExitOK, line, "is complete")
+	m.exits(exitcode.OK, line, "is complete")
 	m.awaitCopy("posts", 2+interruptions)
 	m.awaitCopy("drafts", 1+interruptions)
 
@@ -145,5 +145,5 @@ func TestTransfer_CopiesTheCollectionsThatItsKeyGains(t *testing.T) {
 	m.must(m.new, "PUT", "/collections/taken", `{}`)
 	m.must(m.new, "POST", "/items", `{"collection":"taken","id":"mine"}`)
 	m.limitKeyTo("posts", "comments", "tags", "drafts", "likes", "taken")
-	m.exits(ctl.ExitFailed, line, "has other data in it")
+	m.exits(exitcode.Failed, line, "has other data in it")
 }

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -29,25 +29,25 @@ func TestTransfer_KeepsTheAnalysis(t *testing.T) {
 		p.must(p.old, "POST", "/items", fmt.Sprintf(`{"collection":%q,"id":"b1","title":"Glazes"}`, name))
 	}
 
-	p.exits(ctl.ExitOK, "-c old export DIR/some.ndjson --collection default --collection exported", "exported")
-	p.exits(ctl.ExitOK, "-c new import export DIR/some.ndjson", "")
+	p.exits(exitcode.OK, "-c old export DIR/some.ndjson --collection default --collection exported", "exported")
+	p.exits(exitcode.OK, "-c new import export DIR/some.ndjson", "")
 	wantAnalysis(p.new, "default", 2)
 	wantAnalysis(p.new, "exported", 2)
 
-	p.exits(ctl.ExitOK, "-c old copy --to new --collection copied", "is complete")
+	p.exits(exitcode.OK, "-c old copy --to new --collection copied", "is complete")
 	wantAnalysis(p.new, "copied", 2)
 	p.must(p.old, "PATCH", "/collections/copied", `{"analysis":3}`)
-	p.exits(ctl.ExitOK, "-c old copy --to new --collection copied", "")
+	p.exits(exitcode.OK, "-c old copy --to new --collection copied", "")
 	wantAnalysis(p.new, "copied", 3)
 
 	// The target's own items must keep their words.
 	p.must(p.new, "PUT", "/collections/merged", `{"analysis":3}`)
 	p.must(p.new, "POST", "/items", `{"collection":"merged","id":"own"}`)
-	p.exits(ctl.ExitOK, "-c old copy --to new --collection merged --merge --yes", "is complete")
+	p.exits(exitcode.OK, "-c old copy --to new --collection merged --merge --yes", "is complete")
 	wantAnalysis(p.new, "merged", 3)
 
-	p.exits(ctl.ExitOK, "-c old backup save DIR/store", "")
-	collectionRestorer{p, t.TempDir()}.restores(ctl.ExitOK, "DIR/store --collection exported --as restored --yes")
+	p.exits(exitcode.OK, "-c old backup save DIR/store", "")
+	collectionRestorer{p, t.TempDir()}.restores(exitcode.OK, "DIR/store --collection exported --as restored --yes")
 	wantAnalysis(p.old, "restored", 2)
 }
 
@@ -71,14 +71,14 @@ func TestTransfer_KeepsTheSettingsOfAnalysis4(t *testing.T) {
 		})
 	}
 
-	p.exits(ctl.ExitOK, "-c old export DIR/some.ndjson --collection exported", "exported")
-	p.exits(ctl.ExitOK, "-c new import export DIR/some.ndjson", "")
+	p.exits(exitcode.OK, "-c old export DIR/some.ndjson --collection exported", "exported")
+	p.exits(exitcode.OK, "-c new import export DIR/some.ndjson", "")
 	wantFound(p.new, "exported")
 
-	p.exits(ctl.ExitOK, "-c old copy --to new --collection copied", "is complete")
+	p.exits(exitcode.OK, "-c old copy --to new --collection copied", "is complete")
 	wantFound(p.new, "copied")
 
-	p.exits(ctl.ExitOK, "-c old backup save DIR/store", "")
-	collectionRestorer{p, t.TempDir()}.restores(ctl.ExitOK, "DIR/store --collection exported --as restored --yes")
+	p.exits(exitcode.OK, "-c old backup save DIR/store", "")
+	collectionRestorer{p, t.TempDir()}.restores(exitcode.OK, "DIR/store --collection exported --as restored --yes")
 	wantFound(p.old, "restored")
 }

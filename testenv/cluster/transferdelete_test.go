@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -39,13 +39,13 @@ func TestTransfer_DeletesOnlyCollectionsThatItHasFilled(t *testing.T) {
 	}
 	const load = "-c new import export DIR/t.ndjson"
 	put(p.new, "file", "mine")
-	p.exits(ctl.ExitRefused, load+" --merge --yes", stops)
+	p.exits(exitcode.Refused, load+" --merge --yes", stops)
 	has("file", "mine", true)
 	has("file", "theirs", false)
 	p.must(p.new, "DELETE", "/collections/file", "null")
-	p.exits(ctl.ExitOK, load, "is complete")
+	p.exits(exitcode.OK, load, "is complete")
 	has("file", "theirs", false)
-	p.exits(ctl.ExitOK, load, "already complete")
+	p.exits(exitcode.OK, load, "already complete")
 
 	// The run that meets the deletion is not the one that has merged.
 	const line = "-c old copy --to new"
@@ -53,11 +53,11 @@ func TestTransfer_DeletesOnlyCollectionsThatItHasFilled(t *testing.T) {
 	put(p.old, "default", "theirs")
 	put(p.new, "merged", "mine")
 	put(p.new, "later", "mine")
-	p.exits(ctl.ExitOK, line+" --merge --yes", "is complete")
+	p.exits(exitcode.OK, line+" --merge --yes", "is complete")
 	p.must(p.old, "DELETE", "/collections/parts", "null")
 	p.must(p.old, "DELETE", "/collections/merged", "null")
 	for _, flags := range []string{"", " --merge --yes", " --follow"} {
-		p.exits(ctl.ExitFailed, line+flags, stops)
+		p.exits(exitcode.Failed, line+flags, stops)
 		has("merged", "mine", true)
 	}
 	has("parts", "f0001", false)
@@ -65,21 +65,21 @@ func TestTransfer_DeletesOnlyCollectionsThatItHasFilled(t *testing.T) {
 	for range 2 {
 		p.must(p.old, "DELETE", "/collections/default", "null")
 		put(p.old, "default", "anew")
-		p.exits(ctl.ExitOK, line, "positions of any other copies and imports")
+		p.exits(exitcode.OK, line, "positions of any other copies and imports")
 	}
 	has("default", "theirs", false)
 
 	// The source creates and deletes a collection whose name the target uses.
 	put(p.old, "later", "theirs")
 	p.must(p.old, "DELETE", "/collections/later", "null")
-	p.exits(ctl.ExitFailed, line, stops)
+	p.exits(exitcode.Failed, line, stops)
 	has("later", "mine", true)
 
 	// A new beginning gets past the deletion. It merges, so it promises to keep what the target has got since the first one.
 	put(p.new, "default", "mine")
-	p.exits(ctl.ExitOK, line+" --again --merge --yes", "is complete")
+	p.exits(exitcode.OK, line+" --again --merge --yes", "is complete")
 	has("later", "mine", true)
 	p.must(p.old, "DELETE", "/collections/default", "null")
-	p.exits(ctl.ExitFailed, line, stops)
+	p.exits(exitcode.Failed, line, stops)
 	has("default", "mine", true)
 }

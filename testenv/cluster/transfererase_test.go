@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -59,7 +59,7 @@ func TestMerge_AppliesTheSourcesUserDeletions(t *testing.T) {
 					p.userMarks(p.old, c, user, "f0002", "hide")
 				}
 			}
-			p.exits(ctl.ExitOK, "-c old copy --to new", "is complete")
+			p.exits(exitcode.OK, "-c old copy --to new", "is complete")
 
 			for _, user := range []string{"viewer", "hider", "back-in-source", "back-in-target", "viewer-back"} {
 				p.must(p.old, "DELETE", "/users/"+user+"?collection=*", "null")
@@ -77,9 +77,9 @@ func TestMerge_AppliesTheSourcesUserDeletions(t *testing.T) {
 			}
 
 			for _, line := range merge[:len(merge)-1] {
-				p.exits(ctl.ExitOK, line, "")
+				p.exits(exitcode.OK, line, "")
 			}
-			p.exits(ctl.ExitOK, merge[len(merge)-1], `are now deleted from "whole"`)
+			p.exits(exitcode.OK, merge[len(merge)-1], `are now deleted from "whole"`)
 
 			for _, c := range collections {
 				p.wantUser(p.new, c, "viewer")
@@ -101,7 +101,7 @@ func TestMerge_KeepsWhatAReturnedUserDoesMeanwhile(t *testing.T) {
 	p := startTwoClusters(t, 1)
 	p.userViews(p.old, "whole", "ada", "f0001")
 	p.userMarks(p.old, "whole", "ada", "f0002", "hide")
-	p.exits(ctl.ExitOK, "-c old copy --to new", "is complete")
+	p.exits(exitcode.OK, "-c old copy --to new", "is complete")
 	p.must(p.old, "DELETE", "/users/ada?collection=*", "null")
 
 	merged := make(chan struct{})
@@ -127,7 +127,7 @@ func TestMerge_KeepsWhatAReturnedUserDoesMeanwhile(t *testing.T) {
 		}
 	}
 	<-merged
-	if exit != ctl.ExitOK {
+	if exit != exitcode.OK {
 		t.Fatalf("the merge exited with %d: %s", exit, printed)
 	}
 
@@ -149,7 +149,7 @@ func TestMerge_KeepsWhatAReturnedUserDoesMeanwhile(t *testing.T) {
 func TestCopy_ThatLagsKeepsWhatAReturnedUserHasDone(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
-	p.exits(ctl.ExitOK, "-c old copy --to new", "is complete")
+	p.exits(exitcode.OK, "-c old copy --to new", "is complete")
 
 	collections := []string{"parts", "whole"}
 	for _, c := range collections {
@@ -162,7 +162,7 @@ func TestCopy_ThatLagsKeepsWhatAReturnedUserHasDone(t *testing.T) {
 		p.userMarks(p.new, c, "ada", "f0004", "hide")
 	}
 
-	p.exits(ctl.ExitOK, "-c old copy --to new", "continuing where an earlier run stopped")
+	p.exits(exitcode.OK, "-c old copy --to new", "continuing where an earlier run stopped")
 	for _, c := range collections {
 		p.wantUser(p.new, c, "ada", "viewed f0003", "hid f0004")
 	}
@@ -173,15 +173,15 @@ func TestMerge_WarnsOfDeletedUsersThatItCannotIdentify(t *testing.T) {
 	p := startTwoClusters(t, 1)
 	const line = "-c old copy --to new --no-personal-feeds"
 	p.userViews(p.new, "default", "native", "m1") // The target chooses its own salt.
-	p.exits(ctl.ExitOK, line+" --merge --yes", "is complete")
+	p.exits(exitcode.OK, line+" --merge --yes", "is complete")
 
 	p.userViews(p.old, "whole", "u1", "f0001")
 	p.userViews(p.old, "whole", "viewer", "f0001")
-	p.exits(ctl.ExitOK, line, "is complete")
+	p.exits(exitcode.OK, line, "is complete")
 	p.must(p.old, "DELETE", "/users/u1?collection=*", "null")
 	p.must(p.old, "DELETE", "/users/viewer?collection=*", "null")
 
-	p.exits(ctl.ExitOK, line+" --again --merge --yes", `"whole" may keep the histories of users who were deleted`)
+	p.exits(exitcode.OK, line+" --again --merge --yes", `"whole" may keep the histories of users who were deleted`)
 	p.wantUser(p.new, "whole", "u1") // A hidden item reveals this id.
 	p.wantUser(p.new, "default", "native", "viewed m1")
 }
@@ -191,7 +191,7 @@ func TestCopy_HandlesCollectionsThatTheSourceHasReplaced(t *testing.T) {
 	const line = "-c old copy --to new"
 	replaceAll := func(t *testing.T) *twoClusters {
 		p := startTwoClusters(t, 1)
-		p.exits(ctl.ExitOK, line, "is complete")
+		p.exits(exitcode.OK, line, "is complete")
 
 		p.must(p.old, "PUT", "/collections/next", `{}`)
 		p.userViews(p.old, "next", "ann", "n1")
@@ -203,16 +203,16 @@ func TestCopy_HandlesCollectionsThatTheSourceHasReplaced(t *testing.T) {
 
 	t.Run("resumed", func(t *testing.T) {
 		p := replaceAll(t)
-		p.exits(ctl.ExitOK, line, "continuing where an earlier run stopped")
+		p.exits(exitcode.OK, line, "continuing where an earlier run stopped")
 		p.wantUser(p.new, "next", "ann", "viewed n1")
 		for _, name := range []string{"parts", "whole"} {
-			p.exits(ctl.ExitNotFound, "-c new collections show "+name, "")
+			p.exits(exitcode.NotFound, "-c new collections show "+name, "")
 		}
 	})
 
 	t.Run("started over", func(t *testing.T) {
 		p := replaceAll(t)
-		p.exits(ctl.ExitOK, line+" --again", `the target keeps "parts", "whole"`)
+		p.exits(exitcode.OK, line+" --again", `the target keeps "parts", "whole"`)
 		p.wantUser(p.new, "next", "ann", "viewed n1")
 		p.wantUser(p.new, "parts", "u1")
 		p.wantUser(p.new, "whole", "u1")
@@ -220,7 +220,7 @@ func TestCopy_HandlesCollectionsThatTheSourceHasReplaced(t *testing.T) {
 
 	t.Run("started over by a script", func(t *testing.T) {
 		p := replaceAll(t)
-		p.exits(ctl.ExitOK, line+" --again -o json", `"inexact_transfer"`)
+		p.exits(exitcode.OK, line+" --again -o json", `"inexact_transfer"`)
 	})
 }
 
@@ -229,10 +229,10 @@ func TestCopy_ResumesIfItsKeyHasOnlyNewCollections(t *testing.T) {
 	m := startTenantMove(t)
 	m.fill("posts")
 	m.fill("comments")
-	m.exits(ctl.ExitOK, "-c old copy --to new", "is complete")
+	m.exits(exitcode.OK, "-c old copy --to new", "is complete")
 
 	m.limitKeyTo("comments")
-	m.exits(ctl.ExitOK, "-c old copy --to new", `the target keeps "posts"`)
+	m.exits(exitcode.OK, "-c old copy --to new", `the target keeps "posts"`)
 	m.awaitCopy("comments", 1)
 	m.awaitCopy("posts", 1)
 }
@@ -246,7 +246,7 @@ func (m tenantMove) grantWrites(collections ...string) {
 
 func (m tenantMove) limitedKeyReads(collection string) {
 	m.old.Until("the cluster to reload its keys", func() error {
-		if exit, printed := m.run(m.t.Context(), nil, "-c old collections show "+collection); exit != ctl.ExitOK {
+		if exit, printed := m.run(m.t.Context(), nil, "-c old collections show "+collection); exit != exitcode.OK {
 			return fmt.Errorf("exit %d: %s", exit, printed)
 		}
 		return nil
@@ -264,10 +264,10 @@ func TestCopy_WithALimitedKeyChecksTheSaltBeforeWriting(t *testing.T) {
 	m.userViews(m.new, "posts", "ann", "p1")
 
 	const line = "-c new copy --to old --collection posts"
-	m.exits(ctl.ExitRefused, line+" --dry-run", "--no-personal-feeds")
-	m.exits(ctl.ExitRefused, line, "--no-personal-feeds")
-	m.exits(ctl.ExitNotFound, "-c old collections show posts", "")
-	m.exits(ctl.ExitOK, line+" --no-personal-feeds", "is complete")
+	m.exits(exitcode.Refused, line+" --dry-run", "--no-personal-feeds")
+	m.exits(exitcode.Refused, line, "--no-personal-feeds")
+	m.exits(exitcode.NotFound, "-c old collections show posts", "")
+	m.exits(exitcode.OK, line+" --no-personal-feeds", "is complete")
 }
 
 func TestUsersDelete_WithALimitedKeyCoversMissingCollections(t *testing.T) {
@@ -281,11 +281,11 @@ func TestUsersDelete_WithALimitedKeyCoversMissingCollections(t *testing.T) {
 		m.userViews(m.old, "posts", user, "p1")
 		m.userMarks(m.old, "posts", user, "p2", "hide")
 	}
-	m.exits(ctl.ExitOK, "-c old export --collection posts DIR/posts.ndjson", "")
+	m.exits(exitcode.OK, "-c old export --collection posts DIR/posts.ndjson", "")
 
 	m.must(m.old, "DELETE", "/collections/posts", "null")
-	m.exits(ctl.ExitOK, "-c old users delete ada --all-collections --confirm=ada", "")
-	m.exits(ctl.ExitOK, "-c old import export DIR/posts.ndjson", "is complete")
+	m.exits(exitcode.OK, "-c old users delete ada --all-collections --confirm=ada", "")
+	m.exits(exitcode.OK, "-c old import export DIR/posts.ndjson", "is complete")
 
 	m.wantUser(m.old, "posts", "ada")
 	m.wantUser(m.old, "posts", "bob", "viewed p1", "hid p2")

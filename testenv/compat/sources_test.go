@@ -64,7 +64,7 @@ func table(t *testing.T, tree, file string) (rows []map[string]string) {
 
 var (
 	variableName = regexp.MustCompile(`"(TIDAL(?:CTL)?_[A-Z_]*[A-Z])"`)
-	exitConstant = regexp.MustCompile(`(?m)^\s+[eE]xit([A-Z]\w*) += (\d+)`)
+	exitConstant = regexp.MustCompile(`(?m)^\s+(?:exit)?([A-Z]\w*) += (\d+)`)
 )
 
 // addSources adds the facts that the programs do not list: environment variables, exit codes, the keys of the configuration
@@ -77,7 +77,7 @@ func (s surface) addSources(t *testing.T, tree string) {
 		for _, m := range variableName.FindAllStringSubmatch(text, -1) {
 			s.add("variable %s", m[1])
 		}
-		if program, ok := map[string]string{"ctl": "tidalctl", "cmd/tidald": "tidald"}[dir]; ok {
+		if program, ok := map[string]string{"ctl/base/exitcode": "tidalctl", "cmd/tidald": "tidald"}[dir]; ok {
 			for _, m := range exitConstant.FindAllStringSubmatch(text, -1) {
 				s.add("exit %s %s %s", program, m[1], m[2])
 			}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -30,9 +30,9 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 
 	turnOn := section(t, backupPage, "Turn on backups")
 	issueKey, enable := turnOn[0], turnOn[1:]
-	o.refused(enable[0], ctl.ExitRefused, "no key that has the backup role")
+	o.refused(enable[0], exitcode.Refused, "no key that has the backup role")
 	o.run(issueKey)
-	o.refused("ssh db1.example sudo tidalctl backup enable /etc", ctl.ExitUsage, "choose an empty directory or an existing store")
+	o.refused("ssh db1.example sudo tidalctl backup enable /etc", exitcode.Usage, "choose an empty directory or an existing store")
 	o.run(enable...)
 	o.until(stoppedBackups, "result: ok")
 	o.run("ssh db1.example sudo systemctl start tidal-backup-prune")
@@ -52,7 +52,7 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 	// Another host takes over, but not while it lacks the share.
 	takeOver := renamed(enable, "db1", "db2")
 	o.run("ssh db2.example 'sudo mkdir /mnt/share && sudo mount --bind /backups /mnt/share && sudo umount /backups'")
-	o.refused(takeOver[0], ctl.ExitRefused, "not_mounted")
+	o.refused(takeOver[0], exitcode.Refused, "not_mounted")
 	o.run("ssh db2.example sudo mount --bind /mnt/share /backups")
 	o.run(takeOver...)
 	o.until(stoppedBackups, "result: ok")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 const (
@@ -44,11 +44,11 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	o.run("tidalctl keys revoke contractor --yes")
 	o.expectStatus("401", "contractor.key", "db1", "db2", "db3")
 
-	o.refused(atDesk(section(t, manualPage, "Refresh an outdated copy")...), ctl.ExitRefused, "would add the API key contractor on db1, db2, db3")
-	o.refused(atDesk("tidalctl rotate certificates --yes"), ctl.ExitRefused, "stale_directory")
-	o.refused(atDesk("ssh db2.example sudo tidalctl bundle install --overwrite - < prod/db2.bundle"), ctl.ExitRefused, "bring back the API key contractor")
-	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "would add the API key contractor")
-	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "it still has the API key contractor")
+	o.refused(atDesk(section(t, manualPage, "Refresh an outdated copy")...), exitcode.Refused, "would add the API key contractor on db1, db2, db3")
+	o.refused(atDesk("tidalctl rotate certificates --yes"), exitcode.Refused, "stale_directory")
+	o.refused(atDesk("ssh db2.example sudo tidalctl bundle install --overwrite - < prod/db2.bundle"), exitcode.Refused, "bring back the API key contractor")
+	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", exitcode.Refused, "would add the API key contractor")
+	o.refused("ssh db4.example sudo tidalctl join --yes", exitcode.Refused, "it still has the API key contractor")
 	o.run("tidalctl hosts start db4", "ssh db4.example sudo tidalctl join --dry-run")
 	o.run("ssh db4.example sudo systemctl disable --now tidald", "tidalctl bundle remove db4")
 
@@ -83,8 +83,8 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 		o.load.useCredentials(o.applicationKey(), o.Path("prod/clients.pem"))
 	}
 	o.expect(shared, "alive")
-	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "not issued by a CA in ca.pem")
-	o.refused("tidalctl init prod2 db5.example --from old.bundle", ctl.ExitRefused, "not issued by a CA in ca.pem")
+	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", exitcode.Refused, "not issued by a CA in ca.pem")
+	o.refused("tidalctl init prod2 db5.example --from old.bundle", exitcode.Refused, "not issued by a CA in ca.pem")
 
 	// The guide's bundle of a former host is current now.
 	o.follow(directoryPage, "New hosts")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func TestGuides_FromInitToRotation(t *testing.T) {
@@ -87,15 +87,15 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	o.follow(startPage, "Generate the configuration")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
-	o.refused("tidalctl members add db4.example --yes --stall-timeout 5s", ctl.ExitPartial, "cannot connect to db4")
+	o.refused("tidalctl members add db4.example --yes --stall-timeout 5s", exitcode.Partial, "cannot connect to db4")
 	o.run("ssh db4.example sudo systemctl enable --now tidald") // The command has stopped the refused member.
 
 	const join = "ssh db4.example sudo tidalctl join --seed https://db1.example:9500"
-	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed https://db1.example:9501", ctl.ExitRefused, "no process is listening")
-	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed http://db1.example:9500", ctl.ExitUsage, "https://db1.example:9500")
+	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed https://db1.example:9501", exitcode.Refused, "no process is listening")
+	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed http://db1.example:9500", exitcode.Usage, "https://db1.example:9500")
 
-	o.refused(join+" --dry-run", ctl.ExitRefused, "cannot connect to db4")
-	o.refused(join+" --yes --stall-timeout 5s", ctl.ExitRefused, "cannot connect to db4")
+	o.refused(join+" --dry-run", exitcode.Refused, "cannot connect to db4")
+	o.refused(join+" --yes --stall-timeout 5s", exitcode.Refused, "cannot connect to db4")
 	o.run(onFirstHosts + "sed -i s/hidden/db4.example/ /etc/hosts; done")
 	o.until(join+" --dry-run", "the command is possible")
 	if members := o.Run("tidalctl members list -o name"); strings.Contains(members, "db4") {
@@ -104,8 +104,8 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 
 	o.run(join + " --yes")
 	o.run("tidalctl members remove db4 --confirm=db4", "ssh db4.example 'sudo systemctl stop tidald && sudo rm -r /var/lib/tidal && sudo tidalctl start'")
-	o.refused(join+" --dry-run", ctl.ExitRefused, "--rejoin")
-	o.refused(join+" --yes", ctl.ExitRefused, "--rejoin")
+	o.refused(join+" --dry-run", exitcode.Refused, "--rejoin")
+	o.refused(join+" --yes", exitcode.Refused, "--rejoin")
 	o.run(join+" --rejoin --dry-run", join+" --rejoin --yes")
 }
 
@@ -141,6 +141,6 @@ func TestGuides_EmptyDisksCreateNoSecondCluster(t *testing.T) {
 	startOver := section(t, "identity.md", "Clusters created with init")[0]
 	o.run("for m in db1 db2 db3; do ssh $m.example " + startOver + "; done")
 	o.waitHealthy()
-	o.refused("ssh db1.example "+startOver, ctl.ExitRefused, "already contains a cluster's data")
+	o.refused("ssh db1.example "+startOver, exitcode.Refused, "already contains a cluster's data")
 	o.run("ssh db1.example sudo test ! -e /var/lib/tidal/new-cluster")
 }

@@ -5,7 +5,7 @@ package guides
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -54,7 +54,7 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 	o.writeBook("third")
 	o.RunAsRoot("db4", "tidalctl backup save "+store)
 	o.writeBook("mistake")
-	o.refused(restore, ctl.ExitRefused, "no data was discarded")
+	o.refused(restore, exitcode.Refused, "no data was discarded")
 	refusal, _ := o.Try(restore) // Only its advice is needed.
 	o.run(restore + " " + againFlag.FindString(refusal))
 	o.expectBooks("first", "second", "third")
@@ -66,7 +66,7 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 	o.RunAsRoot("db6", "! grep ^contractor /etc/tidal/api.keys")
 
 	// A retired host still has the first cluster's data.
-	o.refused("tidalctl members add db3 --rejoin --dry-run", ctl.ExitRefused, "has the data of a removed member or of another cluster")
+	o.refused("tidalctl members add db3 --rejoin --dry-run", exitcode.Refused, "has the data of a removed member or of another cluster")
 	o.RunAsRoot("db3", "! systemctl is-active tidald")
 
 	o.waitHealthy()

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
@@ -51,7 +51,7 @@ func TestGuides_OneCommandForEachJob(t *testing.T) {
 	revoke := section(t, hostsPage, "Revoke a key")[0]
 	o.run("tidalctl promote db2 --yes")
 	o.PowerOff("db1.example")
-	o.refused(revoke+" --yes", ctl.ExitPartial, "not done on db1")
+	o.refused(revoke+" --yes", exitcode.Partial, "not done on db1")
 	o.expectStatus("401", "reports.key", "db2", "db3")
 	o.PowerOn("db1.example")
 	o.waitHealthy()
@@ -64,7 +64,7 @@ func TestGuides_OneCommandForEachJob(t *testing.T) {
 		return o.process("db1.example") + " " + o.process("db2.example") + " " + o.process("db3.example")
 	}
 	before := processes()
-	o.refused("tidalctl config set metrics.bind=192.0.2.1:9090 --yes", ctl.ExitRefused, "the previous settings were restored")
+	o.refused("tidalctl config set metrics.bind=192.0.2.1:9090 --yes", exitcode.Refused, "the previous settings were restored")
 	o.run("tidalctl config set drills.enabled=true --no-restart --yes")
 	if now := processes(); now != before {
 		t.Errorf("the processes %s have become %s", before, now)
@@ -91,7 +91,7 @@ func (o *operator) changeFromAHost() {
 	for _, host := range []string{"db1.example", "db2.example"} {
 		o.run(`ssh ` + host + ` "echo admin:` + password + ` | sudo chpasswd && sudo sed -i s/NOPASSWD:// /etc/sudoers.d/admin"`)
 	}
-	o.refused("tidalctl keys issue late --roles read", ctl.ExitPartial, "run the command on a terminal")
+	o.refused("tidalctl keys issue late --roles read", exitcode.Partial, "run the command on a terminal")
 
 	// The password is typed when the command has asked for it and has turned the echo off, as by a person.
 	typed := func(command string) string {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -29,7 +29,7 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 	o.PowerOn("db2.example")
 	o.waitHealthy()
 	o.expect("tidalctl members show db2 -o json", `"id": "2"`)
-	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "this bundle belongs to another host")
+	o.refused("ssh db4.example sudo tidalctl join --yes", exitcode.Refused, "this bundle belongs to another host")
 
 	// The right bundle takes the place of the wrong one, with the commands of the refusal.
 	o.run("tidalctl bundle add db4.example")
@@ -71,18 +71,18 @@ func TestHints_FitTheCluster(t *testing.T) {
 	checkHints("ssh db2.example sudo tidalctl status")
 	checkHints("ssh db2.example sudo tidalctl why db2")
 
-	o.refused("ssh db2.example tidalctl status", ctl.ExitUnreachable, "sudo tidalctl status")
+	o.refused("ssh db2.example tidalctl status", exitcode.Unreachable, "sudo tidalctl status")
 	o.until("ssh db2.example sudo tidalctl status", "sudo tidalctl -c prod join")
 
 	// A shell completes the words after sudo as the operator.
 	o.expect(`ssh db2.example "tidalctl __complete join --seed ''"`, "https://db1.example:9500")
-	o.refused("ssh db2.example sudo tidalctl join --yes --stall-timeout 2s", ctl.ExitTimeout, "https://db1.example:9500")
+	o.refused("ssh db2.example sudo tidalctl join --yes --stall-timeout 2s", exitcode.Timeout, "https://db1.example:9500")
 
 	o.run("ssh db1.example sudo tidalctl start - < prod/db1.bundle")
 	o.expect("ssh db2.example sudo tidalctl join --yes", "db2 is")
 	o.waitHealthy()
 
-	o.refused("HTTPS_PROXY=http://ann:secret@db1.example:3128 tidalctl status", ctl.ExitUnreachable, "the proxy db1.example:3128")
+	o.refused("HTTPS_PROXY=http://ann:secret@db1.example:3128 tidalctl status", exitcode.Unreachable, "the proxy db1.example:3128")
 	hint := regexp.MustCompile(`NO_PROXY=[^#\n]*`)
 	out, _ := o.Try("HTTPS_PROXY=http://ann:secret@db1.example:3128 tidalctl status") // It fails, as above.
 	if strings.Contains(out, "secret") {

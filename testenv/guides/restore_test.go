@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -70,7 +70,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	}
 
 	o.expect(restore+" --dry-run", "will be lost")
-	o.refused(restore, ctl.ExitUsage, "--confirm=prod")
+	o.refused(restore, exitcode.Usage, "--confirm=prod")
 	killAfter("copy", "")
 	killAfter("receive", "")
 	o.expectBooks("saved", "followed", "lost")
@@ -81,10 +81,10 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	// The restore has ended once the cluster serves, but a rerun still completes the remaining steps.
 	o.until(restore+" --dry-run", "already finished")
 	o.writeBook("newer")
-	o.refused(asColleague+confirmed, ctl.ExitRefused, "no data was discarded")
+	o.refused(asColleague+confirmed, exitcode.Refused, "no data was discarded")
 
 	o.waitHealthy()
-	o.refused(confirmed, ctl.ExitRefused, "--again")
+	o.refused(confirmed, exitcode.Refused, "--again")
 	o.expectBooks("saved", "followed", "newer")
 	o.expect("tidalctl members show db4 -o json", `"hold_shards": true`)
 	o.until(stoppedBackups, "result: ok")
@@ -100,7 +100,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.PowerOff("db3")
 	refusal, _ := o.Try(confirmed) // Only its advice is needed.
 	again := "tidalctl hosts restore '" + store + "@index=" + index + "' --confirm=prod " + againFlag.FindString(refusal)
-	o.refused(again, ctl.ExitRefused, "--without db3")
+	o.refused(again, exitcode.Refused, "--without db3")
 	o.refused("KILL_AFTER=stop "+again+" --without db3 || exit", 137, "")
 
 	// The rerun remembers who was left out, and refuses to continue while that member is running.
@@ -115,7 +115,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 		}
 	}
 	o.expectBooks("saved", "followed")
-	o.refused(again+" --without db3", ctl.ExitRefused, "already finished")
+	o.refused(again+" --without db3", exitcode.Refused, "already finished")
 
 	// That host returns with the old cluster's data. Its calls would keep yet another cluster from forming.
 	refusal, _ = o.Try(again + " --without db3")
@@ -129,7 +129,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	// db2's copy loses its files just as the member starts, so the member fails halfway. The error is that member's own,
 	// not what the previous cluster logged a moment earlier, and a rerun replaces the copy.
 	repair := o.damageCopy("db2", "/var/lib/tidal/lost+found/tidal.restore-copy")
-	o.refused(third+" --confirm=prod", ctl.ExitPartial, "db2: tidald.service has exited: error: ")
+	o.refused(third+" --confirm=prod", exitcode.Partial, "db2: tidald.service has exited: error: ")
 	repair()
 
 	o.run(third + " --confirm=prod")
@@ -152,12 +152,12 @@ func TestRestore_RepairsAMemberThatIsLeftBehindByTheOthers(t *testing.T) {
 	// db2 reads its copy only after db1 has created the cluster, so the other two serve without it.
 	repair := o.damageCopy("db2", "/var/lib/tidal.restore-copy")
 	const restore = "tidalctl hosts restore /backups/orders"
-	o.refused(restore+" --confirm=prod", ctl.ExitPartial, "db2: tidald.service has exited")
+	o.refused(restore+" --confirm=prod", exitcode.Partial, "db2: tidald.service has exited")
 	o.until(restore+" --dry-run", "already finished")
 	o.writeBook("newer")
 
 	repair()
-	o.refused(restore+" --confirm=prod", ctl.ExitRefused, "db2 is now serving")
+	o.refused(restore+" --confirm=prod", exitcode.Refused, "db2 is now serving")
 	o.waitHealthy()
 	o.expectBooks("saved", "newer")
 	o.RunAsRoot("db2", "test ! -e /var/lib/tidal.restore-copy && ! grep TIDAL_RESTORE /etc/tidal/tidald.env")

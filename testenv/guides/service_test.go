@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -33,7 +33,7 @@ func TestStart_TakesOverFromAMemberInTheForeground(t *testing.T) {
 
 	o.Install("db1")
 	o.run("ssh db1 sudo rm /usr/local/bin/tidald /usr/local/bin/tidalctl")
-	o.refused(start, ctl.ExitRefused, "is not tidald.service")
+	o.refused(start, exitcode.Refused, "is not tidald.service")
 
 	o.run("ssh db1 'sudo pkill --euid root tidald; while pgrep --euid root tidald; do sleep 0.1; done'", start)
 	o.waitHealthy()
@@ -97,7 +97,7 @@ func TestStart_Converges(t *testing.T) {
 	} {
 		before = o.process("db1.example")
 		o.run(change)
-		o.refused(start, ctl.ExitRefused, "restart_needed")
+		o.refused(start, exitcode.Refused, "restart_needed")
 		if o.process("db1.example") != before {
 			t.Errorf("after %s, a refused start has restarted the service", change)
 		}
@@ -113,14 +113,14 @@ func TestStart_Converges(t *testing.T) {
 
 	// Only the service can find out that it cannot start, and the command says why.
 	o.run("echo TIDAL_HTTP=:80 | ssh db1.example sudo tee -a /etc/tidal/tidald.env")
-	o.refused(start+" --restart", ctl.ExitFailed, "not allowed to use this port")
+	o.refused(start+" --restart", exitcode.Failed, "not allowed to use this port")
 
 	o.run("ssh db1.example sudo sed -i /TIDAL_HTTP/d /etc/tidal/tidald.env", start)
 	o.waitHealthy()
 
 	// A bundle that tidald refuses leaves nothing behind that would fail the next restart.
 	o.run("cp prod/tidal.yaml good.yaml", `echo 'metrics: {bind: "192.0.2.1:9090"}' >> prod/tidal.yaml`, "tidalctl bundle write")
-	o.refused(start+" --restart - < prod/db1.bundle", ctl.ExitConfig, "was restored to its previous state")
+	o.refused(start+" --restart - < prod/db1.bundle", exitcode.Config, "was restored to its previous state")
 	o.run("cp good.yaml prod/tidal.yaml", "tidalctl bundle write", start+" - < prod/db1.bundle")
 
 	// New settings go to all hosts at once, as configuration management does it. No member may restart.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -144,11 +144,11 @@ func TestSudo_UnusualHosts(t *testing.T) {
 	const revoke = "tidalctl keys revoke shop --yes --timeout 15s"
 	const hangs = "db1: the SSH login did not finish within 15s"
 	l.setBashrc("db1.example", "echo login >> logins; sleep 600")
-	screen = l.RunOnTerminal(fmt.Sprintf("%s || test $? = %d", revoke, ctl.ExitPartial))
+	screen = l.RunOnTerminal(fmt.Sprintf("%s || test $? = %d", revoke, exitcode.Partial))
 	l.expectCount(screen, hangs, 1)
 	l.expectCount(screen, "waiting for db1's host", 1)
 	l.expectStatus("401", "shop.key", "db2", "db3")
-	l.refused(revoke, ctl.ExitPartial, hangs)
+	l.refused(revoke, exitcode.Partial, hangs)
 	l.expectCount(l.RunAsRoot("db1.example", "cat /home/admin/logins"), "login", 2)
 	l.setBashrc("db1.example", "")
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
@@ -180,10 +180,10 @@ func (x *crossing) importEmbeddings(*rand.Rand) *command {
 func (x *crossing) importExport(r *rand.Rand) *command {
 	collection := oneOf(r, limitedCollections()...)
 	file := filepath.Join(x.dir, x.workload.newID()+".ndjson")
-	if x.runAndCheck(newCommand("export", file, "--collection", collection, "--timeout", "20s"))[0].exit != ctl.ExitOK {
+	if x.runAndCheck(newCommand("export", file, "--collection", collection, "--timeout", "20s"))[0].exit != exitcode.OK {
 		return nil
 	}
-	if x.runAndCheck(x.deleteCommand(collection))[0].exit != ctl.ExitOK {
+	if x.runAndCheck(x.deleteCommand(collection))[0].exit != exitcode.OK {
 		return nil
 	}
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
@@ -150,7 +150,7 @@ func (x *crossing) drain(r *rand.Rand) *command {
 	m := x.pickMember(r)
 	c := memberCommand("members drain", m, "--yes")
 	c.then = func(r result) {
-		if r.exit == ctl.ExitOK && m.running {
+		if r.exit == exitcode.OK && m.running {
 			x.reboot(m)
 		}
 	}
@@ -222,7 +222,7 @@ func (x *crossing) reconcile(r *rand.Rand) *command {
 func (x *crossing) verify(*rand.Rand) *command {
 	c := newCommand("verify", "--timeout", "40s")
 	c.then = func(r result) {
-		if r.exit == ctl.ExitDiffers {
+		if r.exit == exitcode.Differs {
 			x.violate(NoSilentLoss, "verify", x.recent, "the members' data differs: %s", r.output)
 		}
 	}
@@ -305,7 +305,7 @@ func (x *crossing) loseShard(r *rand.Rand) {
 	isOutOfLog := within(time.Minute, 5*time.Second, func() bool {
 		placement.Shards = nil
 		exit, output := x.tidalctl("shards", "-o", "json")
-		isListed := exit == ctl.ExitOK && json.Unmarshal([]byte(output), &placement) == nil && len(placement.Shards) == shardCount
+		isListed := exit == exitcode.OK && json.Unmarshal([]byte(output), &placement) == nil && len(placement.Shards) == shardCount
 		return isListed && !placement.Shards[number].InLog
 	})
 	if !isOutOfLog {
@@ -329,10 +329,10 @@ func (x *crossing) loseShard(r *rand.Rand) {
 // replaceAllMachines follows the runbook for moving to other machines.
 func (x *crossing) replaceAllMachines(*rand.Rand) {
 	for _, name := range x.view.Load().names {
-		if x.runAndCheck(x.joinCommand(false, false))[0].exit != ctl.ExitOK {
+		if x.runAndCheck(x.joinCommand(false, false))[0].exit != exitcode.OK {
 			return
 		}
-		if x.runAndCheck(x.removeCommand(x.named(name)))[0].exit != ctl.ExitOK {
+		if x.runAndCheck(x.removeCommand(x.named(name)))[0].exit != exitcode.OK {
 			return
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -308,7 +309,7 @@ func (c *cluster) tidalctl(args ...string) (exit int, output string) {
 	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
 	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web}
 	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
-	if exit != ctl.ExitOK {
+	if exit != exitcode.OK {
 		return exit, out.String() + errs.String()
 	}
 	return exit, cmp.Or(out.String(), errs.String())
@@ -317,7 +318,7 @@ func (c *cluster) tidalctl(args ...string) (exit int, output string) {
 // status returns what tidalctl status prints. If no member responds, the observer is empty.
 func (c *cluster) status() (s kit.Judged) {
 	exit, output := c.tidalctl("status", "-o", "json")
-	if exit != ctl.ExitOK {
+	if exit != exitcode.OK {
 		return s
 	}
 	if err := json.Unmarshal([]byte(output), &s); err != nil {

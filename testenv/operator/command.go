@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -92,7 +93,7 @@ type result struct {
 
 func (r result) outcome() expect.Outcome {
 	switch {
-	case r.exit == ctl.ExitOK:
+	case r.exit == exitcode.OK:
 		return expect.Done
 	case r.Effect == api.EffectNone:
 		return expect.Refused
@@ -116,7 +117,7 @@ func (r result) check(code string) api.Check {
 }
 
 func (r result) String() string {
-	if r.exit == ctl.ExitOK {
+	if r.exit == exitcode.OK {
 		return "ok"
 	}
 	return strings.Join([]string{r.Code, "effect " + cmp.Or(string(r.Effect), "not stated"), cmp.Or(r.Why, r.Message)}, "; ")
@@ -176,7 +177,7 @@ func (x *crossing) invoke(ctx context.Context, c *command, manner Manner, extra 
 
 	r := result{exit: ctl.Run(ctx, f, verbs.All, slices.Concat(c.line(), extra, []string{"-o", "json"}))}
 	r.output = out.String() + errs.String()
-	if r.exit != ctl.ExitOK {
+	if r.exit != exitcode.OK {
 		lines := strings.Split(strings.TrimSpace(errs.String()), "\n")
 		_ = json.Unmarshal([]byte(lines[len(lines)-1]), &r) // A command such as verify can fail without an error.
 	}

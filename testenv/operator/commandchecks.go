@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
@@ -57,7 +57,7 @@ func (x *crossing) runAndCheck(commands ...*command) []result {
 	x.trackMembers()
 
 	for i, r := range results {
-		if r.exit != ctl.ExitOK {
+		if r.exit != exitcode.OK {
 			promised.writes = promised.writes && r.outcome() == expect.Refused
 			promised.leaderLoss = false
 			continue
@@ -227,7 +227,7 @@ func (x *crossing) survivesLossOfCurrentLeader() bool {
 	}
 
 	exit, _ := x.tidalctl("promote", *measured, "--yes", "--override", "links")
-	return exit == ctl.ExitOK
+	return exit == exitcode.OK
 }
 
 // survivesLeaderLoss isolates the leader, and reports whether the others accept a write. It then restores the network.

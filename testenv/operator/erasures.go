@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
@@ -54,7 +54,7 @@ func (x *crossing) deleteUser(r *rand.Rand) *command {
 	c.begin = func(by expect.Source) func(expect.Outcome) {
 		return x.rows.BeginDeletion(expect.Deletion{Matches: expect.OfUser(e.user, e.collections...), By: by, Erases: true})
 	}
-	c.then = func(r result) { e.isPromised = r.exit == ctl.ExitOK }
+	c.then = func(r result) { e.isPromised = r.exit == exitcode.OK }
 	return c
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simnet"
@@ -35,7 +35,7 @@ func (s *farApart) Add(name string) Addresses {
 // runOnce returns the output of a command, which has to succeed at its first attempt.
 func runOnce(c *cluster, command string) string {
 	exit, output := c.tidalctl(strings.Fields(command)...)
-	if exit != ctl.ExitOK {
+	if exit != exitcode.OK {
 		c.fail("%s exits with %d:\n%s", command, exit, output)
 	}
 	c.note("ran %s", command)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	table "github.com/tidaldb/tidal/runbooks/faults"
 )
 
@@ -229,7 +229,7 @@ func (c *cluster) remove(m *machine) {
 	if slices.ContainsFunc(c.machines, troubled) || !c.connected() || !c.status().Verdict.Healthy {
 		return
 	}
-	if exit, _ := c.tidalctl("members", "remove", m.name, "--confirm="+m.name); exit != ctl.ExitOK {
+	if exit, _ := c.tidalctl("members", "remove", m.name, "--confirm="+m.name); exit != exitcode.OK {
 		return // It is the only voter.
 	}
 	m.gone, m.removed = true, true

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -28,37 +28,37 @@ func (c *cluster) feed(name string) (f api.Feed) {
 
 func TestRewind_AsksAboutWhatASnapshotDoesNotReplace(t *testing.T) {
 	scenario(t, Incident{Voters: 1}, func(c *cluster) {
-		c.want(ctl.ExitOK, "feeds create index --kind item,delete")
-		c.want(ctl.ExitOK, "feeds create purge --kind delete")
-		c.want(ctl.ExitOK, "feeds create training --kind signal")
-		c.want(ctl.ExitOK, "feeds create backfill --after snapshot")
+		c.want(exitcode.OK, "feeds create index --kind item,delete")
+		c.want(exitcode.OK, "feeds create purge --kind delete")
+		c.want(exitcode.OK, "feeds create training --kind signal")
+		c.want(exitcode.OK, "feeds create backfill --after snapshot")
 		c.post("/items", map[string]string{"id": "lamp"})
 		c.post("/items", map[string]string{"id": "desk"})
 		c.post("/signals", api.Signal{Item: "lamp", Signal: "view", User: "ann"})
-		c.want(ctl.ExitOK, "items delete desk --confirm=default")
-		c.want(ctl.ExitOK, "users delete ann --confirm=ann")
+		c.want(exitcode.OK, "items delete desk --confirm=default")
+		c.want(exitcode.OK, "users delete ann --confirm=ann")
 
-		c.want(ctl.ExitOK, "feeds rewind index --after snapshot")
+		c.want(exitcode.OK, "feeds rewind index --after snapshot")
 		for name, skipped := range map[string]string{
 			"purge":    "skips 1 unread change (delete)",
 			"training": "(delete_user, signal)",
 			"backfill": "(delete_user, signal)",
 		} {
 			before := c.feed(name).Checkpoint.After
-			c.want(ctl.ExitOK, "feeds rewind "+name+" --after snapshot --dry-run", skipped)
-			c.want(ctl.ExitUsage, "feeds rewind "+name+" --after snapshot", skipped, "--yes")
-			c.want(ctl.ExitUsage, "feeds create "+name+" --after snapshot", skipped, "--yes")
+			c.want(exitcode.OK, "feeds rewind "+name+" --after snapshot --dry-run", skipped)
+			c.want(exitcode.Usage, "feeds rewind "+name+" --after snapshot", skipped, "--yes")
+			c.want(exitcode.Usage, "feeds create "+name+" --after snapshot", skipped, "--yes")
 			if after := c.feed(name).Checkpoint.After; after != before {
 				c.fail("without consent, the checkpoint of %s moved from %s to %s", name, before, after)
 			}
-			c.want(ctl.ExitOK, "feeds rewind "+name+" --after snapshot --yes")
+			c.want(exitcode.OK, "feeds rewind "+name+" --after snapshot --yes")
 		}
 	})
 }
 
 func TestFeed_AMemberThatIsCutOffDoesNotResumeFromItsOwnCheckpoint(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
-		c.want(ctl.ExitOK, "feeds create out")
+		c.want(exitcode.OK, "feeds create out")
 		c.post("/items", map[string]string{"id": "lamp"})
 		pass(time.Second)
 
@@ -67,7 +67,7 @@ func TestFeed_AMemberThatIsCutOffDoesNotResumeFromItsOwnCheckpoint(t *testing.T)
 		c.get(away, "/feeds/out/events")
 		c.isolate(away, true, true)
 		c.post("/feeds/out/checkpoint", api.Checkpoint{After: c.feed("out").Newest})
-		c.want(ctl.ExitOK, "--endpoint "+c.url(c.machines[0])+" feeds create new")
+		c.want(exitcode.OK, "--endpoint "+c.url(c.machines[0])+" feeds create new")
 
 		for range 2 {
 			for _, path := range []string{"/feeds/out/events", "/feeds/new/events", "/feeds/new"} {
@@ -83,7 +83,7 @@ func TestFeed_AMemberThatIsCutOffDoesNotResumeFromItsOwnCheckpoint(t *testing.T)
 
 func TestFeed_IsSlowWhileItsConsumerReadsButFallsBehind(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
-		c.want(ctl.ExitOK, "feeds create out")
+		c.want(exitcode.OK, "feeds create out")
 		request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, c.url(c.machines[1])+"/feeds/out/events?follow=true", nil)
 		if err != nil {
 			c.fail("%v", err)
@@ -102,7 +102,7 @@ func TestFeed_IsSlowWhileItsConsumerReadsButFallsBehind(t *testing.T) {
 		}
 
 		pass(time.Minute)
-		c.want(ctl.ExitOK, "feeds list", "slow", "has not acknowledged")
+		c.want(exitcode.OK, "feeds list", "slow", "has not acknowledged")
 
 		c.post("/feeds/out/checkpoint", api.Checkpoint{After: c.feed("out").Newest})
 		pass(settleTime)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
@@ -40,7 +40,7 @@ func (p *linkPlay) checkForecast() {
 	term := p.scrape()[replicaTerm]
 	exit, said := p.tidalctl(args...)
 	p.note("tidalctl %s exits with %d, and its dry run with %d: %q", strings.Join(args, " "), exit, dryExit, viewmodel.Forecast(dry.Forecast))
-	if exit == ctl.ExitRefused {
+	if exit == exitcode.Refused {
 		p.checkUnchanged(before, term, said)
 	}
 	if p.unsteady() {
@@ -48,25 +48,25 @@ func (p *linkPlay) checkForecast() {
 	}
 
 	switch {
-	case dryExit == ctl.ExitOK && dry.Forecast != nil && strings.Contains(dry.Forecast.After.Text, "the reseed waits"):
-		if exit != ctl.ExitTimeout {
+	case dryExit == exitcode.OK && dry.Forecast != nil && strings.Contains(dry.Forecast.After.Text, "the reseed waits"):
+		if exit != exitcode.Timeout {
 			p.fail("the forecast says %q, and the command exits with %d:\n%s", dry.Forecast.After.Text, exit, said)
 		}
-	case dryExit == ctl.ExitOK && dry.Forecast != nil && strings.Contains(dry.Forecast.After.Text, "the reseed may wait"):
-		if exit != ctl.ExitTimeout && exit != ctl.ExitOK {
+	case dryExit == exitcode.OK && dry.Forecast != nil && strings.Contains(dry.Forecast.After.Text, "the reseed may wait"):
+		if exit != exitcode.Timeout && exit != exitcode.OK {
 			p.fail("the forecast says %q, and the command exits with %d:\n%s", dry.Forecast.After.Text, exit, said)
 		}
-	case dryExit == ctl.ExitRefused && !(result{output: output}).check(api.CheckTakes).OK:
+	case dryExit == exitcode.Refused && !(result{output: output}).check(api.CheckTakes).OK:
 		// The dry run got no response from the member to isolate. The command may reach it through another endpoint, or
 		// lose only the response.
-		if !slices.Contains([]int{ctl.ExitOK, ctl.ExitPartial, ctl.ExitRefused}, exit) {
+		if !slices.Contains([]int{exitcode.OK, exitcode.Partial, exitcode.Refused}, exit) {
 			p.fail("the member does not respond to the dry run, and the command exits with %d:\n%s", exit, said)
 		}
 	case exit != dryExit:
 		p.fail("the dry run exits with %d, and the command with %d:\n%s\n%s", dryExit, exit, output, said)
-	case exit == ctl.ExitRefused:
+	case exit == exitcode.Refused:
 		p.checkOutlook(dry.Forecast, func(f *api.Forecast) api.Outlook { return f.Now }, settleTime)
-	case exit != ctl.ExitOK: // The member that has got the command cannot reach the one that has to run it.
+	case exit != exitcode.OK: // The member that has got the command cannot reach the one that has to run it.
 		p.checkUnchanged(before, term, said)
 	case dry.Forecast == nil && (args[0] != "promote" || target.name != *before.Leader):
 		p.fail("the dry run has no forecast:\n%s", output)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -181,14 +181,14 @@ func (c *cluster) compareVerdicts() (s kit.Judged, disagreement string) {
 	if before.Verdict.Level != after.Verdict.Level || before.Observer == "" {
 		return after, ""
 	}
-	if after.Verdict.Level == api.HealthOK && doctor != ctl.ExitOK && !c.onlyDoctorCanKnow() {
+	if after.Verdict.Level == api.HealthOK && doctor != exitcode.OK && !c.onlyDoctorCanKnow() {
 		return after, fmt.Sprintf("the verdict is ok, and doctor exits with %d:\n%s", doctor, findings)
 	}
 	// The exit code of doctor follows from the level, so it cannot show that the level ignores a check.
 	if after.Verdict.Level == api.HealthOK && len(after.Verdict.Failed) > 0 {
 		return after, fmt.Sprintf("the verdict is ok, and the check %s fails", after.Verdict.Failed[0].Check)
 	}
-	if !after.Verdict.Healthy && wait == ctl.ExitOK {
+	if !after.Verdict.Healthy && wait == exitcode.OK {
 		return after, fmt.Sprintf("the verdict is %s, and wait --for=healthy passes", after.Verdict.Level)
 	}
 	return after, ""
@@ -344,7 +344,7 @@ func (c *cluster) run(command string, s kit.Judged) {
 	mayNotSettle := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.deleted && !m.gone })
 	if args[0] == "members" && mayNotSettle {
 		c.note("tidalctl %s", strings.Join(args, " "))
-		if exit, output := c.tidalctl(args...); exit != ctl.ExitOK && c.status().Settling == nil {
+		if exit, output := c.tidalctl(args...); exit != exitcode.OK && c.status().Settling == nil {
 			c.fail("tidalctl %s exits with %d:\n%s", strings.Join(args, " "), exit, output)
 		}
 		return
@@ -354,7 +354,7 @@ func (c *cluster) run(command string, s kit.Judged) {
 
 func (c *cluster) mustRun(args ...string) {
 	c.note("tidalctl %s", strings.Join(args, " "))
-	if exit, output := c.tidalctl(args...); exit != ctl.ExitOK {
+	if exit, output := c.tidalctl(args...); exit != exitcode.OK {
 		c.fail("tidalctl %s exits with %d:\n%s", strings.Join(args, " "), exit, output)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/simnet"
@@ -53,7 +53,7 @@ func (p *linkPlay) checkQuiet(before kit.Judged, quiet *QuietRuns) {
 		p.fail("there were %d false alarms and %d needless transfers of leadership", alarms, transfers)
 	}
 
-	if exit, findings := p.tidalctl("doctor"); exit != ctl.ExitOK && !p.mayBeSlow() {
+	if exit, findings := p.tidalctl("doctor"); exit != exitcode.OK && !p.mayBeSlow() {
 		p.fail("doctor exits with %d:\n%s", exit, findings)
 	}
 }

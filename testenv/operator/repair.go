@@ -3,7 +3,7 @@ package operator
 import (
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
 
@@ -23,7 +23,7 @@ func (x *crossing) repair() {
 			break
 		}
 
-		if r := x.runAndCheck(x.joinCommand(false, false))[0]; r.exit != ctl.ExitOK {
+		if r := x.runAndCheck(x.joinCommand(false, false))[0]; r.exit != exitcode.OK {
 			x.fail("a healthy cluster does not admit a new member: %s", r)
 		}
 		x.followAdvice()

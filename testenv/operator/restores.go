@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
@@ -41,7 +41,7 @@ func (x *crossing) checkBackedUp(to checkpoint) {
 	var r result
 	isCovered := within(catchUpLimit, 5*time.Second, func() bool {
 		r = x.invoke(x.t.Context(), x.restoreCommand(to), "", "--no-read")
-		return r.exit == ctl.ExitOK
+		return r.exit == exitcode.OK
 	})
 	if isCovered {
 		return
@@ -88,10 +88,10 @@ func (x *crossing) planRestore(to checkpoint) (plan restorePlan, ok bool) {
 	c := x.restoreCommand(to)
 	r := x.invoke(x.t.Context(), c, "")
 	x.tell("$ tidalctl %s  # %s", shorten(c.line()), r)
-	if r.exit == ctl.ExitDiffers {
+	if r.exit == exitcode.Differs {
 		x.violate(NoSilentLoss, c.name, nil, "the store is damaged: %s", r.output)
 	}
-	return plan, r.exit == ctl.ExitOK && json.NewDecoder(strings.NewReader(r.output)).Decode(&plan) == nil
+	return plan, r.exit == exitcode.OK && json.NewDecoder(strings.NewReader(r.output)).Decode(&plan) == nil
 }
 
 // startRestored starts a cluster from plan, and checks that it has the checkpoint's rows.
@@ -168,9 +168,9 @@ func (x *crossing) deleteAgain(plan restorePlan) {
 	x.tell("$ tidalctl %s  # %s", shorten(c.line()), r)
 
 	switch r.exit {
-	case ctl.ExitOK:
+	case exitcode.OK:
 		x.record.Succeeded[c.name]++
-	case ctl.ExitPartial:
+	case exitcode.Partial:
 		for _, e := range x.erasures {
 			e.isPromised = false
 		}
@@ -188,7 +188,7 @@ func (x *crossing) restoreCollection(r *rand.Rand) {
 	if !ok {
 		return
 	}
-	if x.exists(collection) != isFalse && x.runAndCheck(x.deleteCommand(collection))[0].exit != ctl.ExitOK {
+	if x.exists(collection) != isFalse && x.runAndCheck(x.deleteCommand(collection))[0].exit != exitcode.OK {
 		return
 	}
 

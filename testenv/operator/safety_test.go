@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/testenv"
@@ -99,7 +99,7 @@ func TestRemove_AHealthyMemberLosesNoQueuedWrite(t *testing.T) {
 			pass(time.Second)
 			close(removed)
 			<-stopped
-			if exit != ctl.ExitOK {
+			if exit != exitcode.OK {
 				c.fail("the removal exits with %d:\n%s", exit, output)
 			}
 
@@ -116,13 +116,13 @@ func TestRemove_NamesTheQueueOfACutOffMemberAndItsRescue(t *testing.T) {
 		writer := c.queueOn(m, 7)
 
 		rescue := "tidalctl --endpoint " + c.url(m) + " reconcile {0}"
-		c.want(ctl.ExitRefused, "members remove {2} --dry-run", "7 queued ack=local writes", rescue)
-		c.want(ctl.ExitRefused, "members remove {2} --confirm={2}", "7 queued ack=local writes", "--override")
-		c.want(ctl.ExitOK, "members remove {2} --confirm={2} --override=last_copy")
+		c.want(exitcode.Refused, "members remove {2} --dry-run", "7 queued ack=local writes", rescue)
+		c.want(exitcode.Refused, "members remove {2} --confirm={2}", "7 queued ack=local writes", "--override")
+		c.want(exitcode.OK, "members remove {2} --confirm={2} --override=last_copy")
 
 		c.reconnect(m)
 		pass(settleTime)
-		c.want(ctl.ExitOK, strings.TrimPrefix(rescue, "tidalctl "))
+		c.want(exitcode.OK, strings.TrimPrefix(rescue, "tidalctl "))
 		c.kill(m)
 		writer.audit()
 	})
@@ -132,23 +132,23 @@ func TestRemove_ADeadMemberNeedsNoOverride(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		c.kill(c.machines[2])
 		pass(settleTime)
-		c.want(ctl.ExitOK, "members remove {2} --dry-run", "any queued ack=local writes stay on its disk")
-		c.want(ctl.ExitOK, "members remove {2} --confirm={2}")
+		c.want(exitcode.OK, "members remove {2} --dry-run", "any queued ack=local writes stay on its disk")
+		c.want(exitcode.OK, "members remove {2} --confirm={2}")
 	})
 }
 
 func TestStatus_ShowsQueuedWrites(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
-		c.want(ctl.ExitOK, "partition --isolate {2} --for 5m --confirm={2}")
+		c.want(exitcode.OK, "partition --isolate {2} --for 5m --confirm={2}")
 		writer := c.queueOn(c.machines[2], 5)
 
-		c.want(ctl.ExitOK, "status", "5 writes on {2}")
+		c.want(exitcode.OK, "status", "5 writes on {2}")
 		if _, output := c.tidalctl("doctor"); !strings.Contains(output, c.machines[2].name+": 5 writes") {
 			c.fail("doctor does not show the queue:\n%s", output)
 		}
-		c.want(ctl.ExitNoLeader, "reconcile {2}", "cuts")
+		c.want(exitcode.NoLeader, "reconcile {2}", "cuts")
 
-		c.want(ctl.ExitOK, "heal {2}")
+		c.want(exitcode.OK, "heal {2}")
 		c.awaitHealthy("a healed cluster")
 		writer.audit()
 	})
@@ -161,33 +161,33 @@ func TestReconcile_ChoosesAPartnerThatReachesTheMember(t *testing.T) {
 		c.setCut(leader, m, true)
 		c.setCut(m, leader, true)
 		pass(settleTime)
-		c.want(ctl.ExitOK, "reconcile {2} --endpoint "+c.url(leader)+" --endpoint "+c.url(c.machines[1]), "{1} and {2}")
+		c.want(exitcode.OK, "reconcile {2} --endpoint "+c.url(leader)+" --endpoint "+c.url(c.machines[1]), "{1} and {2}")
 	})
 }
 
 // An exchange between the other two members would report a success, and leave the writes at risk.
 func TestReconcile_DoesNotBypassAnEndpointWithQueuedWrites(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
-		c.want(ctl.ExitOK, "partition --isolate {2} --for 5m --confirm={2}")
+		c.want(exitcode.OK, "partition --isolate {2} --for 5m --confirm={2}")
 		c.queueOn(c.machines[2], 1)
-		c.want(ctl.ExitNoLeader, "reconcile {1} --endpoint "+c.url(c.machines[2]), "cuts {1} off from {2}")
+		c.want(exitcode.NoLeader, "reconcile {1} --endpoint "+c.url(c.machines[2]), "cuts {1} off from {2}")
 	})
 }
 
 func TestDrain_BlocksOnlyChangesThatWouldDoHarmTogether(t *testing.T) {
 	scenario(t, Incident{Voters: 5}, func(c *cluster) {
-		c.want(ctl.ExitOK, "members drain {1} --yes --reason kernel")
-		c.want(ctl.ExitOK, "status", "{1} is drained by", "(kernel)")
-		c.want(ctl.ExitOK, "members drain {2} --yes")
+		c.want(exitcode.OK, "members drain {1} --yes --reason kernel")
+		c.want(exitcode.OK, "status", "{1} is drained by", "(kernel)")
+		c.want(exitcode.OK, "members drain {2} --yes")
 
-		c.want(ctl.ExitRefused, "members drain {3} --yes --timeout 5s", "{1} is drained by", "would stop writes")
-		c.want(ctl.ExitRefused, "members remove {3} --confirm={3}", "{1} is drained by")
-		c.want(ctl.ExitRefused, "members demote {3} --yes", "{1} is drained by")
-		c.want(ctl.ExitOK, "members remove {1} --dry-run")
+		c.want(exitcode.Refused, "members drain {3} --yes --timeout 5s", "{1} is drained by", "would stop writes")
+		c.want(exitcode.Refused, "members remove {3} --confirm={3}", "{1} is drained by")
+		c.want(exitcode.Refused, "members demote {3} --yes", "{1} is drained by")
+		c.want(exitcode.OK, "members remove {1} --dry-run")
 
-		c.want(ctl.ExitOK, "members undrain {2} --yes", "{2} is no longer drained")
-		c.want(ctl.ExitOK, "members undrain {2} --yes", "nothing changed")
-		c.want(ctl.ExitOK, "members drain {3} --yes")
+		c.want(exitcode.OK, "members undrain {2} --yes", "{2} is no longer drained")
+		c.want(exitcode.OK, "members undrain {2} --yes", "nothing changed")
+		c.want(exitcode.OK, "members drain {3} --yes")
 	})
 }
 
@@ -195,20 +195,20 @@ func TestDrain_EndsWithTheRestartOrItsExpiry(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		// This is what a script does: the next drain waits until the previous member is back.
 		for _, m := range c.machines {
-			c.want(ctl.ExitOK, "members drain "+m.name+" --yes")
+			c.want(exitcode.OK, "members drain "+m.name+" --yes")
 			c.restart(m, func() {})
 		}
 
-		c.want(ctl.ExitOK, "members drain {0} --yes --for 1m")
-		c.want(ctl.ExitRefused, "members drain {1} --yes --timeout 5s", "{0} is drained")
+		c.want(exitcode.OK, "members drain {0} --yes --for 1m")
+		c.want(exitcode.Refused, "members drain {1} --yes --timeout 5s", "{0} is drained")
 		pass(time.Minute)
-		c.want(ctl.ExitOK, "members drain {1} --yes --timeout 5s")
+		c.want(exitcode.OK, "members drain {1} --yes --timeout 5s")
 	})
 }
 
 func TestDrain_OutlastsItsLeaderAndDoesNotHinderARepair(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
-		c.want(ctl.ExitOK, "members drain {1} --yes")
+		c.want(exitcode.OK, "members drain {1} --yes")
 		c.kill(c.machines[0])
 		pass(settleTime)
 
@@ -216,7 +216,7 @@ func TestDrain_OutlastsItsLeaderAndDoesNotHinderARepair(t *testing.T) {
 		if !slices.ContainsFunc(drains, func(d api.Drain) bool { return d.Member == c.machines[1].name }) {
 			c.fail("the drains after an election are %+v", drains)
 		}
-		c.want(ctl.ExitOK, "members remove {0} --confirm={0}")
+		c.want(exitcode.OK, "members remove {0} --confirm={0}")
 	})
 }
 
@@ -232,13 +232,13 @@ func TestJoin_WaitsForTheLinksToAllVoters(t *testing.T) {
 		c.setCut(leader, m, false)
 
 		exit, output := c.tidalctl("join", "--endpoint", c.url(m), "--name", m.name, "--seed", c.url(leader), "--yes", "--timeout", "40s")
-		if exit == ctl.ExitOK || !strings.Contains(output, c.machines[1].name) {
+		if exit == exitcode.OK || !strings.Contains(output, c.machines[1].name) {
 			c.fail("the join exits with %d, and must name the missing links:\n%s", exit, output)
 		}
 		if s := c.status(); s.Quorum.Voters != 3 || s.Next == nil || s.Next.Code != "learner_links" {
 			c.fail("there are %d voters, and next is %+v", s.Quorum.Voters, s.Next)
 		}
-		c.want(ctl.ExitRefused, "members promote {3} --yes --timeout 10s", "could lose 0 instead of 1")
+		c.want(exitcode.Refused, "members promote {3} --yes --timeout 10s", "could lose 0 instead of 1")
 
 		c.reconnect(m)
 		c.until("the promotion", func() bool { return c.status().Quorum.Voters == 4 })
@@ -274,11 +274,11 @@ func TestOutbox_ARejectedWriteIsReported(t *testing.T) {
 		}
 
 		pass(settleTime)
-		c.want(ctl.ExitOK, "collections delete "+bulky+" --confirm="+bulky+" --endpoint "+c.url(c.machines[0]))
+		c.want(exitcode.OK, "collections delete "+bulky+" --confirm="+bulky+" --endpoint "+c.url(c.machines[0]))
 		c.reconnect(m)
 		pass(2 * settleTime)
 
-		c.want(ctl.ExitOK, "events", "outbox_rejected")
+		c.want(exitcode.OK, "events", "outbox_rejected")
 		metrics := string(c.request(http.MethodGet, "http://"+m.Metrics+"/metrics", nil).body)
 		if !strings.Contains(metrics, "tidal_outbox_rejected_total 1") || !strings.Contains(metrics, "tidal_outbox_delivered_total 0") {
 			c.fail("the metrics do not count the write as rejected")
@@ -289,7 +289,7 @@ func TestOutbox_ARejectedWriteIsReported(t *testing.T) {
 func TestReplacement_WaitsWhileTheOldMemberHasQueuedWrites(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		old := c.machines[2]
-		c.want(ctl.ExitOK, "partition --isolate {2} --for 10m --confirm={2}")
+		c.want(exitcode.OK, "partition --isolate {2} --for 10m --confirm={2}")
 		writer := c.queueOn(old, 4)
 		pass(time.Minute)
 
@@ -302,7 +302,7 @@ func TestReplacement_WaitsWhileTheOldMemberHasQueuedWrites(t *testing.T) {
 			c.fail("the join of a replacement gets %d %s", r.status, r.body)
 		}
 
-		c.want(ctl.ExitOK, "heal {2}")
+		c.want(exitcode.OK, "heal {2}")
 		writer.audit()
 	})
 }
@@ -318,9 +318,9 @@ func TestReconcile_RescuesThroughTheOnlyLinkThatWorks(t *testing.T) {
 		pass(3 * time.Second) // A little later, leadership would move to the member that reaches both.
 
 		at := "--endpoint " + c.url(m)
-		c.want(ctl.ExitRefused, "members remove {2} --dry-run", at+" reconcile {1}")
-		c.want(ctl.ExitNoLeader, at+" reconcile {0}", "reconcile {1}")
-		c.want(ctl.ExitOK, at+" reconcile {1}")
+		c.want(exitcode.Refused, "members remove {2} --dry-run", at+" reconcile {1}")
+		c.want(exitcode.NoLeader, at+" reconcile {0}", "reconcile {1}")
+		c.want(exitcode.OK, at+" reconcile {1}")
 		c.kill(m)
 		writer.audit()
 	})
@@ -331,8 +331,8 @@ func TestDrain_WarnsIfSomeoneElseHasDrainedTheMember(t *testing.T) {
 		m := c.machines[1]
 		c.post("/cluster/members/drain", api.DrainRequest{Name: m.name, By: "bob", Reason: "kernel"})
 
-		c.want(ctl.ExitOK, "members drain {1} --yes", "{1} is drained by bob (kernel) too", "drain it again")
-		c.want(ctl.ExitOK, "status", "{1} is drained by bob")
-		c.want(ctl.ExitTimeout, "reseed {2} --confirm={2} --timeout 10s", "{1} is drained by bob")
+		c.want(exitcode.OK, "members drain {1} --yes", "{1} is drained by bob (kernel) too", "drain it again")
+		c.want(exitcode.OK, "status", "{1} is drained by bob")
+		c.want(exitcode.Timeout, "reseed {2} --confirm={2} --timeout 10s", "{1} is drained by bob")
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/beat"
@@ -85,7 +85,9 @@ func (s *service) toggle(x *crossing) {
 }
 
 // needsNewStart reports whether a service's exit tells its operator that it cannot continue where it was.
-func (r result) needsNewStart() bool { return r.exit == ctl.ExitNotFound || r.exit == ctl.ExitRefused }
+func (r result) needsNewStart() bool {
+	return r.exit == exitcode.NotFound || r.exit == exitcode.Refused
+}
 
 // feedCommand returns the command that makes the named feed begin with a snapshot, whether or not it exists.
 func feedCommand(feed string) *command {
@@ -106,7 +108,7 @@ func (c *consumer) begin(x *crossing) {
 	c.name = "the consumer"
 	c.isExpired = true
 	c.run = func(ctx context.Context) {
-		if c.isExpired && x.invoke(ctx, feedCommand(consumerFeed), "").exit != ctl.ExitOK {
+		if c.isExpired && x.invoke(ctx, feedCommand(consumerFeed), "").exit != exitcode.OK {
 			return
 		}
 
@@ -153,7 +155,7 @@ func (f *forwarder) begin(x *crossing) {
 	f.isExpired = true
 	forward := newCommand("feeds forward", forwarderFeed, "file://"+f.dir)
 	f.run = func(ctx context.Context) {
-		if f.isExpired && x.invoke(ctx, feedCommand(forwarderFeed), "").exit != ctl.ExitOK {
+		if f.isExpired && x.invoke(ctx, feedCommand(forwarderFeed), "").exit != exitcode.OK {
 			return
 		}
 

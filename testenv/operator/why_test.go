@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -24,10 +24,10 @@ func compareWhy(c *cluster, about *machine, source string, response []byte) (ref
 	for question, command := range map[string]string{api.WhyLeader: "promote", api.WhyRemove: "members remove"} {
 		exit, output := c.tidalctl(append(strings.Fields(command), about.name, "--dry-run")...)
 		i := slices.IndexFunc(why.Questions, func(q api.Question) bool { return q.Question == question })
-		if i < 0 || why.Questions[i].OK != (exit == ctl.ExitOK) {
+		if i < 0 || why.Questions[i].OK != (exit == exitcode.OK) {
 			c.fail("%s responds\n%s\nbut the dry run of %s %s exits with %d:\n%s", source, response, command, about.name, exit, output)
 		}
-		if exit != ctl.ExitOK {
+		if exit != exitcode.OK {
 			refusals++
 		}
 	}

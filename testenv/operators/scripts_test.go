@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 // deleteAndRotate relies on a rotation to take the deletion of a key to the hosts.
@@ -45,7 +45,7 @@ func (w *world) rotateInAScript(home string) {
 	}
 
 	w.seen["a script says that its clients are ready"]++
-	if exit, _ := w.run(home, "rotate "+asked+" --clients-ready --timeout 1s"); exit == ctl.ExitUsage {
+	if exit, _ := w.run(home, "rotate "+asked+" --clients-ready --timeout 1s"); exit == exitcode.Usage {
 		w.t.Fatal("the script is asked for a confirmation")
 	}
 	w.installSome(home, asked)

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/base/supervise"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/process"
@@ -71,7 +71,7 @@ func (s *site) ctl(args ...string) (out string) {
 	s.until("the cluster to be available", func(context.Context) (err error) {
 		out, err = s.tryCtl(s.t.Context(), args...)
 		exit, exited := errors.AsType[*exec.ExitError](err)
-		if exited && (exit.ExitCode() == ctl.ExitUnreachable || exit.ExitCode() == ctl.ExitNoLeader) {
+		if exited && (exit.ExitCode() == exitcode.Unreachable || exit.ExitCode() == exitcode.NoLeader) {
 			s.countRetry(err)
 			return err
 		}

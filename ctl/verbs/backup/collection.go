@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/load"
@@ -212,7 +213,7 @@ func (r *collectionRestore) startError(ctx context.Context, cause error) error {
 		return cause
 	}
 	return &ctl.ActionError{What: r.notRestored(), Err: fmt.Errorf("%s is corrupt or missing: %s", damaged[0].File, damaged[0].Detail),
-		Effect: api.EffectNone, Exit: ctl.ExitDiffers, Try: []string{"tidalctl backup verify " + words.Quote(r.Store)}}
+		Effect: api.EffectNone, Exit: exitcode.Differs, Try: []string{"tidalctl backup verify " + words.Quote(r.Store)}}
 }
 
 func (r *collectionRestore) notRestored() string {
@@ -341,7 +342,7 @@ func (r *collectionRestore) stopped(err error) error {
 	stopped := &ctl.ActionError{What: what + "; run the same command to resume it", Err: r.explain(err), Effect: api.EffectUnknown,
 		State: "the collection may be incomplete; no other collection has changed"}
 	if _, conflict := errors.AsType[*transfer.ConflictError](err); conflict {
-		stopped.What, stopped.Exit = what, ctl.ExitFailed // ExitRefused would imply that nothing changed.
+		stopped.What, stopped.Exit = what, exitcode.Failed // ExitRefused would imply that nothing changed.
 	}
 	return stopped
 }

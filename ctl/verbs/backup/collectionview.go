@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/data/transfer"
@@ -82,7 +82,7 @@ func (c restoredCollection) document() output.Document {
 		return output.View{Headline: headline, Notes: c.Warnings}
 	}}
 	if c.Refused > 0 || c.inDoubt {
-		d.Exit = ctl.ExitPartial
+		d.Exit = exitcode.Partial
 	}
 	return d
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/data/backuplog"
@@ -133,7 +134,7 @@ func runBackupLog(ctx context.Context, o *backupOptions, selection backuplog.Opt
 func logDocument(l backupLog) output.Document {
 	d := output.Document{Kind: "backup-log", Value: l, View: l.view}
 	if !l.OK {
-		d.Exit = ctl.ExitDiffers
+		d.Exit = exitcode.Differs
 	}
 	for _, c := range l.Changes {
 		if c.Target != "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -56,13 +57,13 @@ func isDamage(err error) bool {
 	return damaged
 }
 
-// restoreError gives a corruption error the exit code ctl.ExitDiffers, and suggests verifying the store at
+// restoreError gives a corruption error the exit code exitcode.Differs, and suggests verifying the store at
 // place. It returns other errors unchanged.
 func restoreError(notDone, place string, err error) error {
 	if !isDamage(err) {
 		return err
 	}
-	return &ctl.ActionError{What: notDone, Err: err, Effect: api.EffectNone, Exit: ctl.ExitDiffers, Try: []string{"tidalctl backup verify " + words.Quote(place)}}
+	return &ctl.ActionError{What: notDone, Err: err, Effect: api.EffectNone, Exit: exitcode.Differs, Try: []string{"tidalctl backup verify " + words.Quote(place)}}
 }
 
 // rangesTable lists ranges, formatting the times so that they can be used as restore targets.

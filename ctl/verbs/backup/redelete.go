@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -120,7 +121,7 @@ func (o *redeleteOptions) run(ctx context.Context, source string) error {
 	if err := o.f.Finish(result.document()); err != nil || !result.FoundGaps {
 		return err
 	}
-	return kit.ExitWith(ctl.ExitPartial)
+	return kit.ExitWith(exitcode.Partial)
 }
 
 // find returns the deletions that follow the target in source, and a client for the cluster that lacks them.

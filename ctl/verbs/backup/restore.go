@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -229,9 +230,9 @@ func (o *backupOptions) roster(ctx context.Context) (api.Members, error) {
 }
 
 func restoreDocument(r restorePlan) output.Document {
-	exit := ctl.ExitOK
+	exit := exitcode.OK
 	if !r.OK {
-		exit = ctl.ExitDiffers
+		exit = exitcode.Differs
 	}
 	return output.Document{Kind: "backup-restore", Value: r, Exit: exit, View: func(bool) output.View {
 		if !r.OK {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -111,7 +112,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		o.f.Note("created a new store in " + destination.Dir + ", a directory on this machine")
 	}
 	if len(b.MissingShards) > 0 {
-		d.Exit = ctl.ExitPartial
+		d.Exit = exitcode.Partial
 		return d, nil
 	}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -103,9 +104,9 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 }
 
 func verifiedDocument(v verifiedBackups) output.Document {
-	exit := ctl.ExitOK
+	exit := exitcode.OK
 	if !v.OK {
-		exit = ctl.ExitDiffers
+		exit = exitcode.Differs
 	}
 	return output.Document{Kind: "backup-verify", Value: v, Exit: exit, View: func(bool) output.View {
 		read := words.Plural(v.Backups, "backup")

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -82,7 +83,7 @@ health is critical or unknown.`,
 			d := doctorDocument(a, &s, f.Printer().RowsOnly)
 			d.Exit = healthExit(a.Verdict.Level)
 			if a.Verdict.Level == verdict.Attention {
-				d.Exit = ctl.ExitDegraded
+				d.Exit = exitcode.Degraded
 			}
 			return f.Finish(d)
 		},

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -378,7 +379,7 @@ func (d *drain) document(look drainLook) output.Document {
 		return v
 	}}
 	if !ok {
-		document.Exit = ctl.ExitRefused
+		document.Exit = exitcode.Refused
 	}
 	return document
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -211,7 +212,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	case o.Follow:
 		return o.follow(ctx, c, places, pages, began, consume)
 	case failed > 0 && o.named():
-		return kit.ExitWith(ctl.ExitPartial)
+		return kit.ExitWith(exitcode.Partial)
 	}
 	return nil
 }

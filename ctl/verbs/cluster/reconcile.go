@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -63,9 +64,9 @@ members hold conflicting writes, which were not exchanged.`,
 					Exit: func(done api.Reconciled) error {
 						switch {
 						case !done.OK:
-							return kit.ExitWith(ctl.ExitFailed)
+							return kit.ExitWith(exitcode.Failed)
 						case o.DryRun && done.OpsApplied > 0:
-							return kit.ExitWith(ctl.ExitDiffers)
+							return kit.ExitWith(exitcode.Differs)
 						}
 						return nil
 					},

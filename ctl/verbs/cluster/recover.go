@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -280,7 +281,7 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 	}
 	if lost && err != nil { // The first request may have succeeded even though the retry failed.
 		return &ctl.ActionError{
-			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: ctl.ExitUnknown,
+			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: exitcode.Unknown,
 			Try: []string{"tidalctl recover apply " + words.Quote(file)},
 		}
 	}

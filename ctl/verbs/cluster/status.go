@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
@@ -119,11 +120,11 @@ func unknownHealth(notRead string, err error) error {
 func healthExit(level string) int {
 	switch level {
 	case api.HealthOK, verdict.Attention:
-		return ctl.ExitOK
+		return exitcode.OK
 	case api.HealthDegraded:
-		return ctl.ExitDegraded
+		return exitcode.Degraded
 	}
-	return ctl.ExitCritical
+	return exitcode.Critical
 }
 
 // watchStatus looks until ctx ends. A terminal is redrawn; elsewhere a document is appended when

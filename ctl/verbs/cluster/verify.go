@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -62,9 +63,9 @@ report its digest.`,
 			d := verifyDocument(v, source, kit.ReadHealth(ctx, c))
 			switch {
 			case v.Differs:
-				d.Exit = ctl.ExitDiffers
+				d.Exit = exitcode.Differs
 			case !v.OK:
-				d.Exit = ctl.ExitPartial
+				d.Exit = exitcode.Partial
 			}
 			return f.Finish(d)
 		},

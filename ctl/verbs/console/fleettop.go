@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -88,9 +89,9 @@ func openCluster(ctx context.Context, f *kit.Factory, flags *pflag.FlagSet, name
 	streams := *f.IO
 	streams.Err, streams.ErrTTY = &said, false // The fleet screen would immediately overwrite an error.
 	switch ctl.Run(ctx, &ctl.Factory{IO: &streams, Env: f.Env, Build: f.Build, Transport: f.Transport}, f.Tree, line) {
-	case ctl.ExitOK:
+	case exitcode.OK:
 		return nil
-	case ctl.ExitInterrupted:
+	case exitcode.Interrupted:
 		return tui.ErrInterrupted
 	}
 	return errors.New(strings.Join(strings.Fields(said.String()), " "))

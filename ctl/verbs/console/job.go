@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -49,7 +50,7 @@ func (j *consoleJob) Run(ctx context.Context) {
 	streams, _, _ := iostreams.Test()
 	out, errs := &lineWriter{job: j}, &lineWriter{job: j, notes: true}
 	streams.Out, streams.Err, streams.Notes = out, errs, errs
-	exit := ctl.ExitRefused
+	exit := exitcode.Refused
 	if change := j.change(ctx); change == "" {
 		exit = ctl.Run(interruptible, j.tool.f.Fork(streams), j.tool.f.Tree, j.args)
 	} else {
@@ -96,9 +97,9 @@ func (j *consoleJob) Progress() tui.Progress {
 func jobResult(exit int, notes []string) (viewmodel.StepState, string) {
 	state := viewmodel.StepFailed
 	switch exit {
-	case ctl.ExitOK:
+	case exitcode.OK:
 		return viewmodel.StepPassed, "done"
-	case ctl.ExitPartial, ctl.ExitUnknown, ctl.ExitInconclusive, ctl.ExitInterrupted:
+	case exitcode.Partial, exitcode.Unknown, exitcode.Inconclusive, exitcode.Interrupted:
 		state = viewmodel.StepDoubtful
 	}
 	for i, line := range slices.Backward(notes) {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -225,18 +226,18 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 		Forecast *api.Forecast `json:"forecast"`
 	}
 	var fault ctl.ErrorDocument
-	failed := json.NewDecoder(errs).Decode(&fault) == nil && fault.Exit != ctl.ExitOK
+	failed := json.NewDecoder(errs).Decode(&fault) == nil && fault.Exit != exitcode.OK
 	_ = json.NewDecoder(out).Decode(&dry) // A command line that was not understood prints nothing.
 	plan.Checks, plan.Forecast = dry.Checks, dry.Forecast
 	switch {
-	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && kit.AllPass(dry.Checks): // For reconcile, differences are the reason to run it.
+	case exit == exitcode.OK, exit == exitcode.Differs && !failed && kit.AllPass(dry.Checks): // For reconcile, differences are the reason to run it.
 		if costsMajority(dry.Checks) {
 			plan.Danger, plan.Names = "The cluster will lose quorum: all writes will stop.", append(plan.Names, stopWrites)
 		}
 		job := &consoleJob{tool: t, args: args, changes: true}
 		plan.Job = job
 		job.outdated = func(ctx context.Context) string { return plan.Change(t.rehearse(ctx, in)) }
-	case fault.Exit == ctl.ExitAuth:
+	case fault.Exit == exitcode.Auth:
 		plan.Refusal = []string{"This console's API key does not allow it."}
 	case failed && kit.AllPass(dry.Checks):
 		plan.Refusal, plan.Try = []string{fault.Message + ": " + fault.Why}, fault.Try

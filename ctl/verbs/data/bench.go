@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -130,9 +131,9 @@ func measured(r bench.Report) error {
 	case sum.Operations > 0 || sum.Errors == 0:
 		return nil
 	case sum.ByError[bench.Unreached] == sum.Errors:
-		return kit.ExitWith(ctl.ExitUnreachable)
+		return kit.ExitWith(exitcode.Unreachable)
 	}
-	return kit.ExitWith(ctl.ExitFailed)
+	return kit.ExitWith(exitcode.Failed)
 }
 
 func benchDocument(r bench.Report) output.Document {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/bench"
@@ -70,8 +71,8 @@ func TestBench_ExitOfNothing(t *testing.T) {
 	}{
 		{bench.Row{Operations: 7, Errors: 3, ByError: map[string]uint64{"connection": 3}}, 0},
 		{bench.Row{}, 0},
-		{bench.Row{Errors: 3, ByError: map[string]uint64{"connection": 3}}, ctl.ExitUnreachable},
-		{bench.Row{Errors: 3, ByError: map[string]uint64{"connection": 2, "no_leader": 1}}, ctl.ExitFailed},
+		{bench.Row{Errors: 3, ByError: map[string]uint64{"connection": 3}}, exitcode.Unreachable},
+		{bench.Row{Errors: 3, ByError: map[string]uint64{"connection": 2, "no_leader": 1}}, exitcode.Failed},
 	} {
 		exit := 0
 		if e, ok := errors.AsType[*ctl.ConditionError](measured(bench.Report{Rows: []bench.Row{{}, tc.sum}})); ok {

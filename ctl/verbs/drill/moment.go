@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
@@ -101,7 +101,7 @@ func (a *localArchive) Restore(ctx context.Context, moment time.Time) (*client.C
 	data := &local.Backup{Store: a.store, Target: archive.Target{Moment: moment}}
 	restored, err := local.StartCluster(ctx, local.Spec{Env: a.Factory.Env, Members: localNodes, Backup: data})
 	if err != nil {
-		return nil, &runbooks.CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
+		return nil, &runbooks.CommandError{Exit: exitcode.DrillFailed, Why: err.Error()}
 	}
 	a.stopRestored = restored.Stop
 	return a.Factory.On(restored.Endpoints(), a.Factory.IO).Client(0)

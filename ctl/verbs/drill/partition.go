@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -87,7 +88,7 @@ may remain.`,
 					},
 					Exit: func(done api.Partitioned) error {
 						if !done.OK && !o.DryRun {
-							return kit.ExitWith(ctl.ExitPartial)
+							return kit.ExitWith(exitcode.Partial)
 						}
 						return kit.RefusedUnless(done.OK)
 					},

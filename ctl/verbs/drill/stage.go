@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
@@ -146,7 +146,7 @@ func (s *stage) Replace(ctx context.Context, name string) error {
 		err = s.cluster.AwaitReady(ctx, name)
 	}
 	if err != nil && ctx.Err() == nil {
-		return &runbooks.CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
+		return &runbooks.CommandError{Exit: exitcode.DrillFailed, Why: err.Error()}
 	}
 	return err
 }

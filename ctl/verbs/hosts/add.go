@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -127,7 +128,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 	joined, err := o.join(ctx, o.f, o.JoinRequest)
 	if err != nil {
 		state := "its service is running"
-		isRefused := ctl.Explain(err, ctl.ImpactChange).Exit == ctl.ExitRefused
+		isRefused := ctl.Explain(err, ctl.ImpactChange).Exit == exitcode.Refused
 		if isRefused && o.withdraw(ctx, hosts) {
 			state = "its host has the cluster's files, and its service was stopped again"
 		}
@@ -255,8 +256,8 @@ func (o *addOptions) unfinished(what, state string, err error) error {
 	}
 
 	// ExitRefused would wrongly imply that nothing changed.
-	if cause.Exit == ctl.ExitRefused {
-		e.Exit = ctl.ExitPartial
+	if cause.Exit == exitcode.Refused {
+		e.Exit = exitcode.Partial
 	}
 	return e
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
@@ -30,7 +31,7 @@ func (o *addOptions) checkHost(ctx context.Context, j *job.Job) error {
 
 	unusable.Retryable = true
 	unusable.Try = []string{o.Command() + " --via 'ssh USER@{host} sudo'  # if this host needs another login"}
-	return &ctl.ActionError{What: notAdded, Err: unusable, Exit: ctl.ExitUnreachable}
+	return &ctl.ActionError{What: notAdded, Err: unusable, Exit: exitcode.Unreachable}
 }
 
 // checkContents refuses a host whose release or data would keep its member from joining. Once started, that member

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
@@ -246,7 +247,7 @@ func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *an
 	})
 	if err != nil || stuck {
 		refused.Effect = api.EffectApplied
-		refused.Exit = ctl.ExitPartial
+		refused.Exit = exitcode.Partial
 		refused.State = "partially applied: a host still has settings that would keep its member from starting"
 		refused.Try = []string{"tidalctl hosts sync  # restores its previous settings"}
 		return refused

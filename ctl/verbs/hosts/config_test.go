@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func (l *lab) expectRestarts(want string) {
@@ -20,10 +20,10 @@ func TestConfig_RestartsEachMemberOnceAndOnlyWhenAllHaveTheFile(t *testing.T) {
 	l := newLab(t, "")
 	const set = "config set drills.enabled=true --yes"
 
-	l.during("c.down", func() { l.want(ctl.ExitPartial, "no member restarts until", "ann", set) })
-	l.during("c.stopped", func() { l.want(ctl.ExitTimeout, "does not respond", "ann", set+" --timeout 1ns") })
+	l.during("c.down", func() { l.want(exitcode.Partial, "no member restarts until", "ann", set) })
+	l.during("c.stopped", func() { l.want(exitcode.Timeout, "does not respond", "ann", set+" --timeout 1ns") })
 	l.expectRestarts("")
-	l.during("b.no-restart", func() { l.want(ctl.ExitPartial, "left to restart: b, c", "ann", set) })
+	l.during("b.no-restart", func() { l.want(exitcode.Partial, "left to restart: b, c", "ann", set) })
 	l.want(0, "the members are using the new settings", "ann", set)
 	l.want(0, "the hosts have the settings", "ann", "config set drills.enabled=true")
 	l.expectRestarts("a b c")
@@ -44,13 +44,13 @@ func TestConfig_LeavesNoFileWithWhichAMemberWouldNotStart(t *testing.T) {
 	l := newLab(t, "")
 	before := l.read("ann/prod/tidal.yaml")
 
-	l.want(ctl.ExitNotFound, "did you mean: drills.enabled", "ann", "config set drills.enable=true --yes")
-	l.want(ctl.ExitUsage, "expected SETTING=VALUE", "ann", "config set drills.enabled true --yes")
-	l.want(ctl.ExitUsage, "shards.count", "ann", "config set shards.count=900 --yes")
-	l.want(ctl.ExitUsage, "pass --yes", "ann", "config set drills.enabled=true")
-	l.want(ctl.ExitRefused, "restart all members together", "ann", "config unset tls --yes")
-	l.want(ctl.ExitRefused, "no client certificate", "ann", "config set tls.require_client_cert=true --yes")
-	l.want(ctl.ExitRefused, "a would not start: cannot listen", "ann", "config set metrics.bind=192.0.2.1:9090 --yes")
+	l.want(exitcode.NotFound, "did you mean: drills.enabled", "ann", "config set drills.enable=true --yes")
+	l.want(exitcode.Usage, "expected SETTING=VALUE", "ann", "config set drills.enabled true --yes")
+	l.want(exitcode.Usage, "shards.count", "ann", "config set shards.count=900 --yes")
+	l.want(exitcode.Usage, "pass --yes", "ann", "config set drills.enabled=true")
+	l.want(exitcode.Refused, "restart all members together", "ann", "config unset tls --yes")
+	l.want(exitcode.Refused, "no client certificate", "ann", "config set tls.require_client_cert=true --yes")
+	l.want(exitcode.Refused, "a would not start: cannot listen", "ann", "config set metrics.bind=192.0.2.1:9090 --yes")
 
 	l.expectRestarts("")
 	for _, dir := range []string{"ann/prod", "a", "b", "c"} {
@@ -60,8 +60,8 @@ func TestConfig_LeavesNoFileWithWhichAMemberWouldNotStart(t *testing.T) {
 	}
 
 	// The command that completes an interrupted one cannot know the former value.
-	l.during("a.read-only b.read-only c.read-only", func() { l.want(ctl.ExitPartial, "", "ann", "config set metrics.bind=192.0.2.1:9090 --yes") })
-	l.want(ctl.ExitFailed, "a would not start", "ann", "config set metrics.bind=192.0.2.1:9090 --yes")
+	l.during("a.read-only b.read-only c.read-only", func() { l.want(exitcode.Partial, "", "ann", "config set metrics.bind=192.0.2.1:9090 --yes") })
+	l.want(exitcode.Failed, "a would not start", "ann", "config set metrics.bind=192.0.2.1:9090 --yes")
 	l.want(0, "", "ann", "config unset metrics.bind --yes")
 	l.expectRestarts("")
 }

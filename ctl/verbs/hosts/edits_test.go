@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 // addByHand appends a key to the file of one host.
@@ -25,8 +25,8 @@ func TestRevoke_IsUnfinishedWhileAnEditHasTheKey(t *testing.T) {
 			l.addByHand("b", "local")
 
 			l.during(faults, func() {
-				l.want(ctl.ExitPartial, "hosts sync --take-edits b", "ann", "keys revoke intruder --yes --timeout 1s")
-				l.want(ctl.ExitPartial, "not done on b", "ann", "keys revoke intruder --yes --timeout 1s")
+				l.want(exitcode.Partial, "hosts sync --take-edits b", "ann", "keys revoke intruder --yes --timeout 1s")
+				l.want(exitcode.Partial, "not done on b", "ann", "keys revoke intruder --yes --timeout 1s")
 			})
 
 			// The advice must not give the key to the other hosts.
@@ -44,8 +44,8 @@ func TestJobs_AreUnfinishedWhileAnEditRevivesAKey(t *testing.T) {
 	l.write("b/api.keys", former)
 
 	l.during("b.stopped", func() {
-		l.want(ctl.ExitPartial, "the API key stolen, which was revoked", "ann", "keys revoke stolen --yes")
-		l.want(ctl.ExitPartial, "the API key stolen, which was revoked", "ann", "hosts sync")
+		l.want(exitcode.Partial, "the API key stolen, which was revoked", "ann", "keys revoke stolen --yes")
+		l.want(exitcode.Partial, "the API key stolen, which was revoked", "ann", "hosts sync")
 	})
 	l.want(0, "", "ann", "hosts sync --take-edits b --yes")
 	l.expectKeys("operator", "a", "b", "c")
@@ -55,11 +55,11 @@ func TestTakeEdits_KeepsTheKeysThatTheHostHasMissed(t *testing.T) {
 	l := newLab(t, "")
 	l.want(0, "", "ann", "keys issue retired --roles read")
 	l.during("b.down", func() {
-		l.want(ctl.ExitPartial, "", "ann", "keys issue early --roles read")
-		l.want(ctl.ExitPartial, "", "ann", "keys revoke retired --yes")
+		l.want(exitcode.Partial, "", "ann", "keys issue early --roles read")
+		l.want(exitcode.Partial, "", "ann", "keys revoke retired --yes")
 	})
 	l.addByHand("b", "local")
-	l.want(ctl.ExitPartial, "hosts sync --take-edits b", "ann", "keys issue shop --roles read")
+	l.want(exitcode.Partial, "hosts sync --take-edits b", "ann", "keys issue shop --roles read")
 
 	l.want(0, "the API key early, the API key shop", "ann", "hosts sync --take-edits b --yes")
 	l.expectKeys("early local operator shop", "a", "b", "c")
@@ -78,7 +78,7 @@ func TestTakeEdits_RevokesWhatAnUpToDateHostHasDeleted(t *testing.T) {
 func TestTakeEdits_KeepsTheSettingsThatTheHostHasMissed(t *testing.T) {
 	l := newLab(t, "")
 	l.check(l.append("c/tidal.yaml", "http: {cors_origins: [https://edit.example]}"))
-	l.want(ctl.ExitPartial, "hosts sync --take-edits c", "ann", "config set drills.enabled=true --yes")
+	l.want(exitcode.Partial, "hosts sync --take-edits c", "ann", "config set drills.enabled=true --yes")
 
 	l.want(0, "http.cors_origins", "ann", "hosts sync --take-edits c --yes")
 	l.want(0, "the members are using the new settings", "ann", "config set drills.enabled=true --yes")
@@ -97,12 +97,12 @@ func TestTakeEdits_RefusesWhatItCannotJoin(t *testing.T) {
 	l.want(0, "", "ann", "rotate peer-key --yes --install")
 
 	l.write("b/peer.key", l.read("b/peer.key")+retired)
-	l.want(ctl.ExitRefused, "which was revoked", "ann", "hosts sync --take-edits b --yes")
+	l.want(exitcode.Refused, "which was revoked", "ann", "hosts sync --take-edits b --yes")
 	l.want(0, "", "ann", "hosts sync --overwrite --yes")
 
 	l.addByHand("b", "local")
 	l.check(l.append("ann/prod/api.keys", "draft read "+strings.Repeat("d", 32)))
-	l.want(ctl.ExitRefused, "your own edit", "ann", "hosts sync --take-edits b --yes")
+	l.want(exitcode.Refused, "your own edit", "ann", "hosts sync --take-edits b --yes")
 	l.expectKeys("operator", "a", "c")
 }
 
@@ -118,12 +118,12 @@ func TestJobs_DoNotVouchForOtherFilesOfKeys(t *testing.T) {
 	l.want(0, "", "ann", "keys issue shop --roles read")
 	l.divert("c")
 
-	l.want(ctl.ExitPartial, "different key or certificate files", "ann", "hosts sync")
+	l.want(exitcode.Partial, "different key or certificate files", "ann", "hosts sync")
 	l.during("c.stopped", func() {
 		for range 2 {
-			l.want(ctl.ExitPartial, "different key or certificate files", "ann", "keys revoke shop --yes")
+			l.want(exitcode.Partial, "different key or certificate files", "ann", "keys revoke shop --yes")
 		}
-		l.want(ctl.ExitRefused, "different key or certificate files", "ann", "hosts sync --take-edits c --yes")
+		l.want(exitcode.Refused, "different key or certificate files", "ann", "hosts sync --take-edits c --yes")
 		l.want(0, "", "ann", "hosts sync --overwrite --yes")
 	})
 }
@@ -159,7 +159,7 @@ func TestJobs_WaitForAMemberThatRefusesTheOperator(t *testing.T) {
 	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("c"), l.path("c.frozen")).Run())
 	l.write("c.frozen/api.keys", "former operate,read "+strings.Repeat("f", 32)+"\n")
 
-	l.want(ctl.ExitTimeout, "refuses this tidalctl's key", "ann", "hosts sync --timeout 1s")
+	l.want(exitcode.Timeout, "refuses this tidalctl's key", "ann", "hosts sync --timeout 1s")
 }
 
 func TestRotations_NameTheEditsOnHosts(t *testing.T) {
@@ -181,8 +181,8 @@ func TestJobs_DoNotVouchForKeysWithAMistake(t *testing.T) {
 	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("b"), l.path("b.frozen")).Run())
 	l.check(l.append("b/api.keys", "app read"))
 
-	l.want(ctl.ExitPartial, "api.keys is invalid", "ann", "hosts sync")
-	l.want(ctl.ExitRefused, "api.keys on b cannot be adopted", "ann", "hosts sync --take-edits b --yes")
+	l.want(exitcode.Partial, "api.keys is invalid", "ann", "hosts sync")
+	l.want(exitcode.Refused, "api.keys on b cannot be adopted", "ann", "hosts sync --take-edits b --yes")
 }
 
 func TestRevoke_HoldsForASecretThatItCouldNotRead(t *testing.T) {
@@ -194,8 +194,8 @@ func TestRevoke_HoldsForASecretThatItCouldNotRead(t *testing.T) {
 	l.addByHand("c", "local")
 
 	l.during("c.no-login", func() {
-		l.want(ctl.ExitNotFound, "the keys of c were not read", "ann", "keys revoke local --yes")
-		l.want(ctl.ExitPartial, "not done on c", "ann", "keys revoke shop --yes")
+		l.want(exitcode.NotFound, "the keys of c were not read", "ann", "keys revoke local --yes")
+		l.want(exitcode.Partial, "not done on c", "ann", "keys revoke shop --yes")
 	})
 	l.want(0, "adopted without the key shop", "ann", "hosts sync --take-edits c --yes")
 	l.expectKeys("local operator", "a", "b", "c")

@@ -7,21 +7,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 )
 
 func TestSet_RefusesAWayThatCannotWork(t *testing.T) {
 	l := newLab(t, "")
-	l.want(ctl.ExitUsage, "the same host for every member", "ann", "hosts set --via sudo")
-	l.want(ctl.ExitUsage, "pass --via or --host-dir", "ann", "hosts set")
-	l.want(ctl.ExitNotFound, `no member "d"`, "ann", "hosts set d --via sudo")
+	l.want(exitcode.Usage, "the same host for every member", "ann", "hosts set --via sudo")
+	l.want(exitcode.Usage, "pass --via or --host-dir", "ann", "hosts set")
+	l.want(exitcode.NotFound, `no member "d"`, "ann", "hosts set d --via sudo")
 
 	l.check(os.Mkdir(l.path("new"), 0o700))
 	l.want(0, "empty", "ann", "hosts set c --host-dir "+l.path("new"))
 
 	// A way to the wrong host gets no bundle.
 	l.want(0, "belongs to b", "ann", "hosts set c --via VIA --host-dir "+l.path("b"))
-	l.want(ctl.ExitPartial, "belongs to b", "ann", "keys issue shop --roles read")
+	l.want(exitcode.Partial, "belongs to b", "ann", "keys issue shop --roles read")
 	if strings.Contains(l.read("commands"), "c tidalctl") {
 		t.Error("a bundle was sent the wrong way")
 	}
@@ -59,18 +59,18 @@ func TestSync_LeavesAnEditOnItsHostUnlessAsked(t *testing.T) {
 	l.want(0, "", "ann", "keys revoke stolen --yes")
 	l.check(l.append("b/api.keys", "local read "+strings.Repeat("1", 32)+"\n"+stolen))
 
-	l.want(ctl.ExitPartial, "the API key stolen, which was revoked", "ann", "certificates renew --valid-days 400")
+	l.want(exitcode.Partial, "the API key stolen, which was revoked", "ann", "certificates renew --valid-days 400")
 	l.expectKeys("operator", "a", "c")
-	l.want(ctl.ExitPartial, "hosts sync --overwrite", "ann", "keys revoke stolen")
+	l.want(exitcode.Partial, "hosts sync --overwrite", "ann", "keys revoke stolen")
 
-	l.want(ctl.ExitUsage, "pass --yes", "ann", "hosts sync --take-edits b")
-	l.want(ctl.ExitPartial, "not done on b", "ann", "hosts sync")
+	l.want(exitcode.Usage, "pass --yes", "ann", "hosts sync --take-edits b")
+	l.want(exitcode.Partial, "not done on b", "ann", "hosts sync")
 	l.expectKeys("operator", "a", "c")
 	l.want(0, "", "ann", "hosts sync --take-edits b --yes")
 	l.expectKeys("local operator", "a", "b", "c")
 
 	l.check(l.append("c/api.keys", "other read "+strings.Repeat("2", 32)))
-	l.want(ctl.ExitPartial, "hosts sync --take-edits c", "ann", "keys revoke local --yes")
+	l.want(exitcode.Partial, "hosts sync --take-edits c", "ann", "keys revoke local --yes")
 	l.want(0, "", "ann", "hosts sync --overwrite --yes")
 	l.expectKeys("operator", "a", "b", "c")
 }
@@ -78,7 +78,7 @@ func TestSync_LeavesAnEditOnItsHostUnlessAsked(t *testing.T) {
 func TestFetch_TakesTheFirstHostThatResponds(t *testing.T) {
 	l := newLab(t, "")
 	l.during("a.down", func() {
-		l.want(ctl.ExitUnreachable, "a: ssh: No route to host", "bob", "hosts fetch prod a --via VIA --dir ~/prod")
+		l.want(exitcode.Unreachable, "a: ssh: No route to host", "bob", "hosts fetch prod a --via VIA --dir ~/prod")
 		l.want(0, "would be written", "bob", "hosts fetch prod a b --via VIA --dir ~/prod --dry-run")
 		if l.exists("bob/prod") {
 			t.Error("a dry run has written the directory")
@@ -87,13 +87,13 @@ func TestFetch_TakesTheFirstHostThatResponds(t *testing.T) {
 	})
 
 	// The host that is named has missed a change.
-	l.during("a.down", func() { l.want(ctl.ExitPartial, "", "ann", "keys issue missed --roles read") })
+	l.during("a.down", func() { l.want(exitcode.Partial, "", "ann", "keys issue missed --roles read") })
 	l.want(0, "behind", "eve", "hosts fetch prod a --via VIA --dir ~/prod")
 	l.want(0, "", "eve", "hosts sync")
 	l.expectKeys("missed operator", "a")
 
 	l.want(0, "", "bob", "keys issue shop --roles read")
-	l.want(ctl.ExitConfig, "lacks the private key of the CA", "bob", "certificates renew")
+	l.want(exitcode.Config, "lacks the private key of the CA", "bob", "certificates renew")
 	l.want(0, "current", "bob", "hosts fetch prod c --ca-file "+l.path("ann/prod/authority.pem")+" --ca-key-file "+l.path("ann/prod/authority.key"))
 	l.want(0, "no certificate is due", "bob", "certificates renew")
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
@@ -28,11 +28,11 @@ func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
 	}
 
 	l.want(0, "keeps its secret", "ann", "keys issue shop --roles read,write")
-	l.want(ctl.ExitRefused, "exists with the roles read,write", "ann", "keys issue shop --roles operate")
-	l.want(ctl.ExitRefused, "is not in the bundles yet", "ann", "keys issue draft --roles read")
-	l.want(ctl.ExitNotFound, "did you mean: shop", "ann", "keys revoke shpo --yes")
-	l.want(ctl.ExitRefused, "rotate api-key operator --now --install", "ann", "keys revoke operator --yes")
-	l.want(ctl.ExitUsage, "pass --yes", "ann", "keys revoke shop")
+	l.want(exitcode.Refused, "exists with the roles read,write", "ann", "keys issue shop --roles operate")
+	l.want(exitcode.Refused, "is not in the bundles yet", "ann", "keys issue draft --roles read")
+	l.want(exitcode.NotFound, "did you mean: shop", "ann", "keys revoke shpo --yes")
+	l.want(exitcode.Refused, "rotate api-key operator --now --install", "ann", "keys revoke operator --yes")
+	l.want(exitcode.Usage, "pass --yes", "ann", "keys revoke shop")
 	l.want(0, "", "ann", "hosts sync")
 	l.expectKeys("operator shop", "a", "b", "c")
 
@@ -59,16 +59,16 @@ func TestRevoke_SaysWhatIsLeftAndIsCompletedByAnyOperator(t *testing.T) {
 	l.want(0, "", "ann", "keys issue shop --roles read")
 	l.addOperator("bob")
 
-	l.during("a.down b.down c.down", func() { l.want(ctl.ExitUnreachable, "nothing changed", "ann", "keys revoke shop --yes") })
+	l.during("a.down b.down c.down", func() { l.want(exitcode.Unreachable, "nothing changed", "ann", "keys revoke shop --yes") })
 	l.during("a.down", func() {
-		l.want(ctl.ExitPartial, "not done on a;", "ann", "keys revoke shop --yes")
-		l.want(ctl.ExitPartial, "try    tidalctl -c prod keys revoke shop\n", "ann", "keys revoke shop")
+		l.want(exitcode.Partial, "not done on a;", "ann", "keys revoke shop --yes")
+		l.want(exitcode.Partial, "try    tidalctl -c prod keys revoke shop\n", "ann", "keys revoke shop")
 	})
 	l.expectKeys("operator", "b", "c")
 	l.want(0, "behind", "ann", "hosts list")
 
 	// Bob's directory has the key, and so has the only host that he reaches.
-	l.during("b.no-login c.no-login", func() { l.want(ctl.ExitRefused, "stale_directory", "bob", "keys issue other --roles read") })
+	l.during("b.no-login c.no-login", func() { l.want(exitcode.Refused, "stale_directory", "bob", "keys issue other --roles read") })
 	l.want(0, "the key shop is revoked", "bob", "keys revoke shop")
 	l.expectKeys("operator", "a", "b", "c")
 	l.want(0, "the key shop is revoked", "ann", "keys revoke shop")
@@ -81,12 +81,12 @@ func TestKeys_ChangesThatDidNotKnowOfEachOtherAllCount(t *testing.T) {
 	l.addOperator("bob")
 
 	l.during("b.down c.down", func() {
-		l.want(ctl.ExitPartial, "", "ann", "keys revoke old1 --yes")
-		l.want(ctl.ExitPartial, "", "ann", "keys issue new1 --roles read")
+		l.want(exitcode.Partial, "", "ann", "keys revoke old1 --yes")
+		l.want(exitcode.Partial, "", "ann", "keys issue new1 --roles read")
 	})
 	l.during("a.down", func() {
-		l.want(ctl.ExitPartial, "", "bob", "keys revoke old2 --yes")
-		l.want(ctl.ExitPartial, "", "bob", "keys issue new2 --roles read")
+		l.want(exitcode.Partial, "", "bob", "keys revoke old2 --yes")
+		l.want(exitcode.Partial, "", "bob", "keys issue new2 --roles read")
 	})
 
 	l.want(0, "every revocation is kept", "bob", "certificates renew")
@@ -98,7 +98,7 @@ func TestRevoke_ThatReachedNoHostSurvivesARefresh(t *testing.T) {
 	l.want(0, "", "ann", "keys issue stolen --roles read")
 	l.addOperator("bob")
 
-	l.during("a.read-only b.read-only c.read-only", func() { l.want(ctl.ExitPartial, "Connection closed", "ann", "keys revoke stolen --yes") })
+	l.during("a.read-only b.read-only c.read-only", func() { l.want(exitcode.Partial, "Connection closed", "ann", "keys revoke stolen --yes") })
 	l.want(0, "", "bob", "keys issue shop --roles read")
 	l.want(0, "was outdated", "ann", "hosts sync")
 	l.expectKeys("operator shop", "a", "b", "c")
@@ -118,8 +118,8 @@ func TestRevoke_WaitsUntilTheMembersRefuseTheKey(t *testing.T) {
 	for _, name := range []string{"api.keys", "peer.key"} {
 		l.check(os.Chmod(l.path("b.frozen", name), 0o600))
 	}
-	l.want(ctl.ExitTimeout, "b: it still accepts the key shop", "ann", "keys revoke shop --yes --timeout 1ns")
-	l.want(ctl.ExitTimeout, "b: it still accepts the key shop", "ann", "keys revoke shop --timeout 1ns")
+	l.want(exitcode.Timeout, "b: it still accepts the key shop", "ann", "keys revoke shop --yes --timeout 1ns")
+	l.want(exitcode.Timeout, "b: it still accepts the key shop", "ann", "keys revoke shop --timeout 1ns")
 
 	// A member that does not run reads the files when it starts.
 	l.during("b.stopped", func() { l.want(0, "will load the files when it starts", "ann", "keys revoke shop") })
@@ -134,7 +134,7 @@ func TestSync_WaitsUntilMembersHaveReadAFormerSecret(t *testing.T) {
 	lines := l.want(0, "", "ann", "keys former --old ~/old.keys --name shop --new ~/prod/keys/shop.key")
 	l.check(l.append("ann/prod/api.keys", lines+former.Seal("the files", "were swapped", time.Now()).Line()))
 	l.want(0, "line 5: the former secret has no effect", "ann", "bundle write")
-	l.want(ctl.ExitTimeout, "b: it has yet to read a former secret", "ann", "hosts sync --timeout 1ns")
+	l.want(exitcode.Timeout, "b: it has yet to read a former secret", "ann", "hosts sync --timeout 1ns")
 
 	l.check(os.RemoveAll(l.path("b.frozen")))
 	l.want(0, "", "ann", "hosts sync")
@@ -154,7 +154,7 @@ func TestKeys_AMergeKeepsTheFormerSecretsOfBothOperators(t *testing.T) {
 		l.during(faults[operator], func() {
 			l.check(l.append(operator+"/prod/api.keys", line))
 			l.want(0, "", operator, "bundle write")
-			l.want(ctl.ExitPartial, "", operator, "hosts sync")
+			l.want(exitcode.Partial, "", operator, "hosts sync")
 		})
 	}
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 )
 
@@ -31,17 +31,17 @@ func (l *lab) expectBlogRoles(want string, dirs ...string) {
 func TestScope_IsValidatedIssuedAndListed(t *testing.T) {
 	l := newLab(t, "")
 	for _, command := range []string{"keys new blog ", "keys issue blog "} {
-		l.want(ctl.ExitUsage, "is empty", "ann", command+"--roles read --collections=")
-		l.want(ctl.ExitUsage, `invalid name ""`, "ann", command+"--roles read --collections posts,")
-		l.want(ctl.ExitUsage, "exact names", "ann", command+"--roles read --collections blog-*")
-		l.want(ctl.ExitUsage, "operate applies to the whole cluster", "ann", command+"--roles read,operate --collections posts")
+		l.want(exitcode.Usage, "is empty", "ann", command+"--roles read --collections=")
+		l.want(exitcode.Usage, `invalid name ""`, "ann", command+"--roles read --collections posts,")
+		l.want(exitcode.Usage, "exact names", "ann", command+"--roles read --collections blog-*")
+		l.want(exitcode.Usage, "operate applies to the whole cluster", "ann", command+"--roles read,operate --collections posts")
 	}
 	l.want(0, "blog read:a%2Cb,read:c ", "ann", `keys new blog --roles read --collections c,"a,b",c`)
 
 	const issue = "keys issue blog --roles write,read --collections tags,posts"
-	l.during("c.down", func() { l.want(ctl.ExitPartial, "--collections posts,tags", "ann", issue) })
+	l.during("c.down", func() { l.want(exitcode.Partial, "--collections posts,tags", "ann", issue) })
 	l.want(0, "keeps its secret", "ann", issue)
-	l.want(ctl.ExitRefused, "key_exists", "ann", "keys issue blog --roles read,write")
+	l.want(exitcode.Refused, "key_exists", "ann", "keys issue blog --roles read,write")
 	l.want(0, "read,write in posts,tags", "ann", "keys list")
 
 	l.setBlogRoles("b", "read:posts,write:posts")
@@ -54,12 +54,12 @@ func TestScope_IsOnlyWidenedByBundleWrite(t *testing.T) {
 	l.write("ann/stale.bundle", l.read("ann/prod/a.bundle"))
 	l.setBlogRoles("ann/prod", "read:posts")
 	l.want(0, "", "ann", "hosts sync")
-	l.want(ctl.ExitRefused, "was revoked", "ann", "bundle install ~/stale.bundle --overwrite --dir "+l.path("a"))
+	l.want(exitcode.Refused, "was revoked", "ann", "bundle install ~/stale.bundle --overwrite --dir "+l.path("a"))
 	l.want(0, "", "ann", "rotate api-key blog --now --yes --install")
 	l.expectBlogRoles("read:posts", "a", "b", "c")
 
 	l.setBlogRoles("a", "read")
-	l.want(ctl.ExitRefused, "it widens a key", "ann", "hosts sync --take-edits a --yes")
+	l.want(exitcode.Refused, "it widens a key", "ann", "hosts sync --take-edits a --yes")
 	l.want(0, "", "bob", "hosts fetch prod a b --via VIA --dir ~/prod")
 	l.expectBlogRoles("read:posts", "bob/prod")
 	l.setBlogRoles("a", "read:posts")
@@ -80,18 +80,18 @@ func TestScope_SurvivesMerges(t *testing.T) {
 	// Ann replaces the key's secret while Bob limits the key.
 	l.during("b.down c.down", func() {
 		l.write("ann/prod/api.keys", strings.Replace(l.read("ann/prod/api.keys"), l.read("ann/prod/keys/blog.key"), strings.Repeat("n", 32)+"\n", 1))
-		l.want(ctl.ExitPartial, "", "ann", "keys issue first --roles read")
-		l.want(ctl.ExitPartial, "", "ann", "keys issue second --roles read")
+		l.want(exitcode.Partial, "", "ann", "keys issue first --roles read")
+		l.want(exitcode.Partial, "", "ann", "keys issue second --roles read")
 	})
 	l.during("a.down", func() {
 		l.setBlogRoles("bob/prod", "read:posts,read:tags")
-		l.want(ctl.ExitPartial, "", "bob", "hosts sync")
+		l.want(exitcode.Partial, "", "bob", "hosts sync")
 	})
 	l.want(0, "", "ann", "hosts sync")
 	l.expectBlogRoles("read:posts,read:tags", "a", "b", "c")
 
 	// The key is narrowed by hand on a host that has missed a change.
-	l.during("b.down", func() { l.want(ctl.ExitPartial, "", "ann", "keys issue third --roles read") })
+	l.during("b.down", func() { l.want(exitcode.Partial, "", "ann", "keys issue third --roles read") })
 	l.setBlogRoles("b", "read:posts")
 	l.want(0, "narrower scope on b", "ann", "hosts sync --take-edits b --yes")
 	l.expectBlogRoles("read:posts", "a", "b", "c")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -52,10 +53,10 @@ func TestMembersAdd_ResumesAndDeliversMissedKeys(t *testing.T) {
 
 	before := l.snapshot()
 	l.want(0, "join as a non-voter", "ann", "members add d --non-voter --via VIA --dry-run")
-	l.want(ctl.ExitUsage, "pass --yes", "ann", "members add d")
-	l.want(ctl.ExitUsage, "choose another one", "ann", "members add a=d --yes")
-	l.want(ctl.ExitRefused, "belongs to b", "ann", "members add d=b:7000 --yes")
-	l.during("d.down", func() { l.want(ctl.ExitUnreachable, "No route to host", "ann", "members add d --yes") })
+	l.want(exitcode.Usage, "pass --yes", "ann", "members add d")
+	l.want(exitcode.Usage, "choose another one", "ann", "members add a=d --yes")
+	l.want(exitcode.Refused, "belongs to b", "ann", "members add d=b:7000 --yes")
+	l.during("d.down", func() { l.want(exitcode.Unreachable, "No route to host", "ann", "members add d --yes") })
 	for line := range strings.Lines(l.snapshot()) {
 		if !strings.Contains(before, line) && !strings.Contains(line, ".lock ") {
 			t.Fatalf("a dry run or a refusal has written %s", strings.Fields(line)[0])
@@ -63,7 +64,7 @@ func TestMembersAdd_ResumesAndDeliversMissedKeys(t *testing.T) {
 	}
 
 	l.duringJoin = func() error { return &ctl.RefusedError{Code: api.CheckReachable, Detail: "blocked"} }
-	l.want(ctl.ExitPartial, "members add d", "ann", "members add d --yes")
+	l.want(exitcode.Partial, "members add d", "ann", "members add d --yes")
 	l.expectListed(false, "d", "ann/prod/tidal.yaml")
 
 	l.duringJoin = func() error {
@@ -87,14 +88,14 @@ func TestJobs_SkipARemovedMemberWhenNoneResponds(t *testing.T) {
 	l.expectListed(false, "c", "ann/prod/tidal.yaml", "a/"+api.ManifestFile)
 
 	l.during("a.stopped b.stopped", func() {
-		l.want(ctl.ExitTimeout, "no member responds", "bob", "keys issue shop --roles read --timeout 2s")
+		l.want(exitcode.Timeout, "no member responds", "bob", "keys issue shop --roles read --timeout 2s")
 	})
 	l.expectKeys("operator shop", "a", "b")
 	l.expectKeys("operator", "c")
 	l.expectListed(false, "c", "bob/prod/tidal.yaml")
 
 	// The tombstone remains after a rejoin.
-	l.want(ctl.ExitRefused, "--rejoin", "bob", "members add c --yes")
+	l.want(exitcode.Refused, "--rejoin", "bob", "members add c --yes")
 	l.want(0, "voter", "bob", "members add c --rejoin --yes")
 	l.want(0, "", "ann", "keys issue later --roles read")
 	l.expectKeys("later operator shop", "c")

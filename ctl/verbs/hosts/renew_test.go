@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
@@ -55,7 +55,7 @@ func TestRenew_DoesNothingUntilACertificateIsDue(t *testing.T) {
 	before := l.read("timer/prod/written.json")
 
 	l.want(0, "no certificate is due before "+time.Now().UTC().AddDate(0, 0, 3).Format("2006-01"), "timer", "certificates renew")
-	l.during("b.no-login", func() { l.want(ctl.ExitPartial, "b: ssh: No route", "timer", "certificates renew") })
+	l.during("b.no-login", func() { l.want(exitcode.Partial, "b: ssh: No route", "timer", "certificates renew") })
 	if strings.Contains(l.read("commands"), "tidalctl") || l.read("timer/prod/written.json") != before {
 		t.Errorf("the directory was written, or a bundle was installed:\n%s", l.read("commands"))
 	}
@@ -75,7 +75,7 @@ func TestRenew_NeedsNoParticularMember(t *testing.T) {
 	old := l.read("a/member.pem")
 	former := l.read("b/member.pem")
 
-	l.during("a.down", func() { l.want(ctl.ExitPartial, "not done on a;", "timer", "certificates renew") })
+	l.during("a.down", func() { l.want(exitcode.Partial, "not done on a;", "timer", "certificates renew") })
 	renewed := l.read("b/member.pem")
 	if renewed == former || !slices.Contains(bundle.NamesIn([]byte(renewed)), "further.example") {
 		t.Fatal("b has its former certificate, or has lost a name")
@@ -98,7 +98,7 @@ func TestRenew_WorksAfterTheCertificatesHaveExpired(t *testing.T) {
 	l := agedLab(t, 1000, 400)
 	old := l.read("c/member.pem")
 	l.during("a.stopped b.stopped c.stopped", func() {
-		l.want(ctl.ExitTimeout, "no member responds", "ann", "certificates renew --timeout 1ns")
+		l.want(exitcode.Timeout, "no member responds", "ann", "certificates renew --timeout 1ns")
 	})
 	if l.read("c/member.pem") == old {
 		t.Error("c has its expired certificate")
@@ -109,7 +109,7 @@ func TestRenew_WorksAfterTheCertificatesHaveExpired(t *testing.T) {
 func TestRenew_FailsIfTheAuthorityEnds(t *testing.T) {
 	l := agedLab(t, 3640, 300)
 	old := l.read("a/member.pem")
-	l.want(ctl.ExitRefused, "rotate authority --install", "timer", "certificates renew")
+	l.want(exitcode.Refused, "rotate authority --install", "timer", "certificates renew")
 	if l.read("a/member.pem") != old {
 		t.Error("a has got a certificate that ends no later")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -81,7 +82,7 @@ func (o *restoreOptions) ended(p restoration.Plan, err error) error {
 }
 
 // overtaken returns the error for a restore that another operator's has superseded. It never exits with
-// ctl.ExitPartial, which invites a rerun.
+// exitcode.Partial, which invites a rerun.
 func overtaken(r *restoration.Restore, refused *restoration.RefusedError) error {
 	const warning = "; check with your colleagues before you rerun this command, because it would replace the restored cluster"
 	e := &ctl.ActionError{
@@ -90,7 +91,7 @@ func overtaken(r *restoration.Restore, refused *restoration.RefusedError) error 
 		Try:   []string{"tidalctl status"},
 	}
 	if r.Stopped {
-		e.Exit = ctl.ExitFailed
+		e.Exit = exitcode.Failed
 		e.Effect = api.EffectApplied
 		e.State = "this run may have stopped members, but deleted no data, and the other operator may have to rerun their restore" + warning
 	}
@@ -132,7 +133,7 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 		e.Err = &ctl.TimeoutError{After: r.Timeout, Last: late.Detail}
 	case !interrupted:
 		e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: err.Error(), Retryable: true}
-		e.Exit = ctl.ExitPartial
+		e.Exit = exitcode.Partial
 	}
 	return e
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
@@ -28,7 +29,7 @@ func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
 func TestRestoreAdvice_DoesNotInviteAnOvertakenOperatorToRerun(t *testing.T) {
 	t.Parallel()
 	o := &restoreOptions{Source: "/backups/orders"}
-	for stopped, want := range map[bool]int{false: ctl.ExitRefused, true: ctl.ExitFailed} {
+	for stopped, want := range map[bool]int{false: exitcode.Refused, true: exitcode.Failed} {
 		err := o.unfinished(&restoration.Restore{Stopped: stopped}, &restoration.RefusedError{Code: restoration.CodeOvertaken})
 
 		fault := ctl.Explain(err, ctl.ImpactDestroy)
@@ -46,7 +47,7 @@ func TestRestoreAdvice_RemindsOfDeletedUsersIfTheSummaryWasMissed(t *testing.T) 
 
 	fault := ctl.Explain(err, ctl.ImpactDestroy)
 	advice := strings.Join(fault.Try, "\n")
-	if fault.Exit != ctl.ExitRefused || !strings.Contains(advice, "backup redelete /backups/orders@index=42 ") {
+	if fault.Exit != exitcode.Refused || !strings.Contains(advice, "backup redelete /backups/orders@index=42 ") {
 		t.Errorf("got exit %d, and the advice:\n%s", fault.Exit, advice)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -39,7 +39,7 @@ func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *ssh.Runner) {
 
 		c.CloseIdleConnections() // The member would wait for them until the end of its http.drain.
 		if err := hosts.Restart(ctx, m); err != nil {
-			return &runbooks.CommandError{Exit: ctl.ExitFailed, Why: err.Error()}
+			return &runbooks.CommandError{Exit: exitcode.Failed, Why: err.Error()}
 		}
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
@@ -381,7 +382,7 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 		// without its reason.
 		if failed, ok := errors.AsType[*runbooks.CommandError](err); ok {
 			failed.Why = strings.Join(strings.Fields(failed.Why), " ")
-			if failed.Exit == ctl.ExitRefused {
+			if failed.Exit == exitcode.Refused {
 				failed.Why = "the host refuses its bundle; run tidalctl bundle install --dry-run there to see why"
 			}
 		}

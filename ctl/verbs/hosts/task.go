@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -251,8 +252,8 @@ func (t *task) finish(a answer, err error) error {
 
 		// A later step, such as the restart, was refused. ExitRefused would wrongly imply that nothing
 		// changed.
-		if cause.Exit == ctl.ExitRefused {
-			e.Exit = ctl.ExitPartial
+		if cause.Exit == exitcode.Refused {
+			e.Exit = exitcode.Partial
 		}
 		if inner, ok := errors.AsType[*ctl.ActionError](err); ok {
 			e.Err = inner.Err
@@ -261,7 +262,7 @@ func (t *task) finish(a answer, err error) error {
 	}
 
 	e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: describe(left), Retryable: true}
-	e.Exit = ctl.ExitPartial
+	e.Exit = exitcode.Partial
 	e.State = "not done on " + strings.Join(namesOf(left), ", ") + "; rerun the command to finish"
 	if slices.ContainsFunc(left, func(o job.Outcome) bool { return len(o.Edited) > 0 }) {
 		e.State += " once you have adopted or discarded the edit"
@@ -307,7 +308,7 @@ func adviseOnEdit(o job.Outcome) []string {
 // noHost returns the error for a command that could not read any host.
 func noHost(what, reasons, try string) error {
 	unread := &ctl.RefusedError{Code: codeNoHost, Detail: "no host could be read: " + reasons, Try: []string{try}, Retryable: true}
-	return &ctl.ActionError{What: what, Err: unread, Exit: ctl.ExitUnreachable}
+	return &ctl.ActionError{What: what, Err: unread, Exit: exitcode.Unreachable}
 }
 
 // explained maps package job's errors to exit codes, and returns other errors unchanged.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -60,22 +61,22 @@ func TestChange_ALostAnswer(t *testing.T) {
 		exit    int
 	}{
 		{"done", Change[string]{Do: lost}, remembering{done}, false, "found", "looking up operation o", 0},
-		{"failed", Change[string]{Do: lost}, remembering{&api.Operation{State: api.OperationFailed, Problem: api.NewProblem(api.CodeLagTooHigh, "far behind")}}, false, "far behind", "", ctl.ExitRefused},
-		{"no member knows", Change[string]{Do: lost}, remembering{}, false, "no operation", "", ctl.ExitUnknown},
+		{"failed", Change[string]{Do: lost}, remembering{&api.Operation{State: api.OperationFailed, Problem: api.NewProblem(api.CodeLagTooHigh, "far behind")}}, false, "far behind", "", exitcode.Refused},
+		{"no member knows", Change[string]{Do: lost}, remembering{}, false, "no operation", "", exitcode.Unknown},
 		{"no member knows, and the effect is there", Change[string]{Do: lost, Seen: seen(true)}, remembering{}, false, "seen", "", 0},
-		{"no member knows, and the effect is not there", Change[string]{Do: lost, Seen: seen(false)}, remembering{}, false, "no operation", "", ctl.ExitUnknown},
-		{"of faults", Change[string]{Do: lost, Unknown: FaultsRemain("o", time.Minute)}, remembering{}, false, "looking up operation o failed", "", ctl.ExitFaultsRemain},
-		{"of faults, and interrupted", Change[string]{Do: lost, Unknown: FaultsRemain("o", time.Minute)}, remembering{done}, true, "looking up operation o failed", "", ctl.ExitFaultsRemain},
-		{"interrupted", Change[string]{Do: lost}, remembering{done}, true, "it is not known", "operation o continues; to see it: tidalctl ops show o", ctl.ExitFailed},
-		{"a dry run", Change[string]{Do: lost, Dry: true}, remembering{done}, false, "a dry run changes nothing", "", ctl.ExitFailed},
+		{"no member knows, and the effect is not there", Change[string]{Do: lost, Seen: seen(false)}, remembering{}, false, "no operation", "", exitcode.Unknown},
+		{"of faults", Change[string]{Do: lost, Unknown: FaultsRemain("o", time.Minute)}, remembering{}, false, "looking up operation o failed", "", exitcode.FaultsRemain},
+		{"of faults, and interrupted", Change[string]{Do: lost, Unknown: FaultsRemain("o", time.Minute)}, remembering{done}, true, "looking up operation o failed", "", exitcode.FaultsRemain},
+		{"interrupted", Change[string]{Do: lost}, remembering{done}, true, "it is not known", "operation o continues; to see it: tidalctl ops show o", exitcode.Failed},
+		{"a dry run", Change[string]{Do: lost, Dry: true}, remembering{done}, false, "a dry run changes nothing", "", exitcode.Failed},
 		{"a dry run of which a member does not know how far it came", Change[string]{Dry: true, Do: func(context.Context) (string, client.Source, error) {
 			return "", client.Source{}, &client.ProblemError{Problem: api.NewProblem(api.CodeOutcomeUnknown, "no answer of it")}
-		}}, remembering{}, false, "no answer of it", "", ctl.ExitUnknown},
+		}}, remembering{}, false, "no answer of it", "", exitcode.Unknown},
 		{"interrupted after the start", Change[string]{
 			Begin: func(context.Context) (api.Operation, client.Source, error) { return *done, client.Source{}, nil },
 			Watch: func(context.Context, api.Operation) (string, error) { return "", context.Canceled },
-		}, remembering{done}, true, "it is not known", "", ctl.ExitFailed},
-		{"it runs when the time is up", Change[string]{Do: lost, Timeout: time.Nanosecond}, remembering{&api.Operation{State: api.OperationRunning, Member: "us-east"}}, false, "us-east is still running it", "", ctl.ExitTimeout},
+		}, remembering{done}, true, "it is not known", "", exitcode.Failed},
+		{"it runs when the time is up", Change[string]{Do: lost, Timeout: time.Nanosecond}, remembering{&api.Operation{State: api.OperationRunning, Member: "us-east"}}, false, "us-east is still running it", "", exitcode.Timeout},
 		{"what was begun", Change[string]{
 			Begin: func(context.Context) (api.Operation, client.Source, error) {
 				_, _, err := lost(context.Background())
@@ -105,7 +106,7 @@ func TestChange_ALostAnswer(t *testing.T) {
 				f := ctl.Explain(err, ctl.ImpactChange)
 				got, exit = f.What+"\n"+strings.Join(f.Why, "\n"), f.Exit
 				// What was sent and is not known to have failed may have happened: nothing else may be said of it.
-				doubtful := !tc.change.Dry && exit != ctl.ExitRefused
+				doubtful := !tc.change.Dry && exit != exitcode.Refused
 				if (f.Effect == api.EffectUnknown) != doubtful || strings.Contains(f.What, "it was not done") == doubtful {
 					t.Errorf("what is left: %s, %q", f.Effect, f.What)
 				}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -143,7 +144,7 @@ type dryRunAnswer struct {
 	Forecast *api.Forecast `json:"forecast,omitempty"`
 }
 
-// DryRunDocument returns the output for a dry run of cmd. Its exit code is ctl.ExitRefused if any check
+// DryRunDocument returns the output for a dry run of cmd. Its exit code is exitcode.Refused if any check
 // failed.
 func DryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
 	return forecastDocument(cmd, checks, nil)
@@ -155,7 +156,7 @@ func forecastDocument(cmd *cobra.Command, checks []api.Check, f *api.Forecast) o
 		return output.View{Headline: DryRunNote("command", a.OK), Notes: viewmodel.Forecast(f), Sections: ChecksTable(checks)}
 	}}
 	if !a.OK {
-		d.Exit = ctl.ExitRefused
+		d.Exit = exitcode.Refused
 	}
 	return d
 }

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -12,20 +13,20 @@ func BadArgument(detail string, try ...string) error {
 }
 
 // ExitWith returns an error that only sets the exit code, for a command that has already printed its output.
-// It returns nil for ctl.ExitOK.
+// It returns nil for exitcode.OK.
 func ExitWith(code int) error {
-	if code == ctl.ExitOK {
+	if code == exitcode.OK {
 		return nil
 	}
 	return &ctl.ConditionError{Exit: code}
 }
 
-// RefusedUnless returns nil if ok is true, and otherwise an error that sets the exit code to ctl.ExitRefused.
+// RefusedUnless returns nil if ok is true, and otherwise an error that sets the exit code to exitcode.Refused.
 func RefusedUnless(ok bool) error {
 	if ok {
 		return nil
 	}
-	return ExitWith(ctl.ExitRefused)
+	return ExitWith(exitcode.Refused)
 }
 
 // Refusal returns the error that the client would report if the member at source had responded with p.

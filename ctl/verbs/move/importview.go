@@ -10,7 +10,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/data/importer"
@@ -282,7 +282,7 @@ func importDocument(a importAnswer) output.Document {
 		return v
 	}}
 	if !a.OK {
-		d.Exit = ctl.ExitPartial
+		d.Exit = exitcode.Partial
 	}
 	return d
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -203,7 +204,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 		return output.View{Headline: headline}
 	}}
 	if a.Refused > 0 {
-		d.Exit = ctl.ExitPartial
+		d.Exit = exitcode.Partial
 	}
 	return f.Finish(d)
 }
@@ -238,13 +239,13 @@ func transferStopped(what string, err error) error {
 	conflict, ok := errors.AsType[*transfer.ConflictError](err)
 	if ok {
 		stopped.What = what + " has stopped"
-		stopped.Exit = ctl.ExitFailed // ExitRefused would imply that nothing changed.
+		stopped.Exit = exitcode.Failed // ExitRefused would imply that nothing changed.
 		stopped.Effect = api.EffectApplied
 		stopped.State = "the target keeps what was written so far"
 	}
 	if ok && conflict.Reason == transfer.ConflictSignals {
 		stopped.What = what + " transferred all data, but counts may be wrong"
-		stopped.Exit = ctl.ExitPartial
+		stopped.Exit = exitcode.Partial
 		stopped.State = "the target has all the input rows"
 	}
 	return stopped

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
@@ -108,7 +109,7 @@ func (o *logsOptions) run(ctx context.Context, members []string) error {
 		silent = still
 		switch {
 		case !o.follow && len(failed) > 0 && len(members) > 0:
-			return kit.ExitWith(ctl.ExitPartial)
+			return kit.ExitWith(exitcode.Partial)
 		case !o.follow:
 			return nil
 		}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/runbooks/faults"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -107,7 +108,7 @@ func (s Shell) Run(ctx context.Context, line string) error {
 	err := commandError(cmd.Run(), said)
 	killRest() // A process that has survived the end of its step could cause a fault after the undo commands.
 	if failed, ok := errors.AsType[*runbooks.CommandError](err); ok && s.Dir != "" && isForeign(line, failed.Exit) {
-		failed.Exit = ctl.ExitDrillFailed
+		failed.Exit = exitcode.DrillFailed
 	}
 	return err
 }
@@ -200,7 +201,7 @@ func (s Shell) Output(ctx context.Context, args []string) (string, error) {
 	f.Env = func(name string) string { return cmp.Or(own[name], inherited(name)) }
 
 	exit := ctl.Run(ctx, f, s.Factory.Tree, append(args, "-o", "json"))
-	if exit == ctl.ExitOK {
+	if exit == exitcode.OK {
 		return out.String(), nil
 	}
 	failed := &runbooks.CommandError{Exit: exit}
