@@ -14,7 +14,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // Condition is something that a status shows, as `tidalctl wait --for=` takes it:
@@ -106,8 +105,8 @@ func orUnknown(s *string) string {
 
 func healthy(s api.Status) (bool, string) {
 	v := verdict.OfStatus(s)
-	seen := words.Or(v.Level) + ", " + viewmodel.Voters(s.Quorum)
-	if lines := viewmodel.Reasons(s.Health.Reasons); len(lines) > 0 {
+	seen := words.Or(v.Level) + ", " + doctor.Voters(s.Quorum)
+	if lines := doctor.Reasons(s.Health.Reasons); len(lines) > 0 {
 		seen += " (" + strings.ReplaceAll(strings.Join(lines, "; "), "  ", " ") + ")"
 	}
 	if late := doctor.LateVoters(&s); v.Healthy && len(late) > 0 {
@@ -134,7 +133,7 @@ func leads(fits func(leader string) bool) func(api.Status) (bool, string) {
 		case !s.Consistent:
 			return false, "members disagree about the leader"
 		case s.Leader == nil:
-			return false, "no leader, " + viewmodel.Voters(s.Quorum)
+			return false, "no leader, " + doctor.Voters(s.Quorum)
 		}
 		return fits(*s.Leader), "leader " + *s.Leader
 	}
@@ -148,7 +147,7 @@ func hasRole(name, role string) func(api.Status) (bool, string) {
 			return role == api.RoleRemoved && s.ClusterID != "" && s.Leader != nil && s.Consistent, name + " is not a member"
 		}
 		r := s.Regions[i]
-		seen := name + " is " + viewmodel.Role(r)
+		seen := name + " is " + doctor.Role(r)
 		if role == "leader" {
 			return r.IsLeader && s.Consistent, seen
 		}

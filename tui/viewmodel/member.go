@@ -16,35 +16,6 @@ import (
 // they are gone by then.
 const outboxMoment = 2 * time.Second
 
-// Role is the role of a member in one word; the voter that leads is the leader.
-func Role(r api.Region) string {
-	if r.IsLeader {
-		return "leader"
-	}
-	return RoleName(r.Role)
-}
-
-// Voters says how many voters are up and how many more can fail. A cluster without a voter is one that is not known yet.
-func Voters(q api.Quorum) string {
-	if q.Voters == 0 {
-		return "? voters up, can lose ?"
-	}
-	s := fmt.Sprintf("%d of %d voters up", q.Up, q.Voters)
-	if q.Up < q.Needed {
-		s += fmt.Sprintf(" but %d needed", q.Needed)
-	}
-	return s + fmt.Sprintf(", can lose %d", q.Spare)
-}
-
-// Reasons has a line for each reason of a health.
-func Reasons(list []api.Reason) []string {
-	var lines []string
-	for _, r := range list {
-		lines = append(lines, strings.Join(slices.DeleteFunc([]string{r.Code, r.Member, r.Detail}, func(s string) bool { return s == "" }), "  "))
-	}
-	return lines
-}
-
 // Applied returns the applied index of a member. The API reports 0 as the worst case for a member that does not
 // respond; that is shown as unknown.
 func Applied(r api.Region) string {

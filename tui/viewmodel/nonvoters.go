@@ -3,18 +3,9 @@ package viewmodel
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 )
-
-// RoleName returns the display name for a member's role.
-func RoleName(role string) string {
-	if role == api.RoleNonVoter {
-		return "non-voter"
-	}
-	return words.Or(role)
-}
 
 // RoleOf returns the role of a member in the last status, as the API names it. It is empty if the member is unknown.
 func (s State) RoleOf(name string) string {

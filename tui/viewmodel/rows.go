@@ -38,7 +38,7 @@ func (b *builder) members() {
 func (b *builder) member(row int) Member {
 	r, t := &b.good.Status.Regions[row], &b.tracks[row]
 	m := Member{
-		Name: words.Or(r.Name), Role: Role(*r), Leads: r.IsLeader,
+		Name: words.Or(r.Name), Role: doctor.Role(*r), Leads: r.IsLeader,
 		Severity: severityOf(r, t.now), Now: b.remarks(r, b.activity(r, t)), Progress: progress(r, t), Usage: b.usage(r), history: b.history, row: row,
 	}
 	if r.UptimeMS != nil && r.Version != nil {

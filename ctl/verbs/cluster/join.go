@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -235,7 +236,7 @@ func runJoin(ctx context.Context, o *joinOptions) error {
 			return ctl.Failed(s.Name+" did not join", err)
 		}
 	} else if a := joinStep(s); a.Phase == joinDone {
-		a.Detail = s.Name + " is already a " + viewmodel.RoleName(a.Role) + ", as member " + s.ID + "; nothing changed"
+		a.Detail = s.Name + " is already a " + doctor.RoleName(a.Role) + ", as member " + s.ID + "; nothing changed"
 		return o.f.Printer().Print(joinDocument(a))
 	}
 	if o.NoWait {
@@ -493,7 +494,7 @@ func installText(i api.Install) string {
 func joinDocument(a joinAnswer) output.Document {
 	return output.Document{Kind: "join", Value: a, Names: []string{a.Name}, View: func(bool) output.View {
 		t := kit.AdviceTable("member", "id", "role", "phase", "detail", "took")
-		kit.AddRow(&t, a.Name, words.Or(a.ID), viewmodel.RoleName(a.Role), a.Phase, a.Detail, kit.Age(a.TookMS))
+		kit.AddRow(&t, a.Name, words.Or(a.ID), doctor.RoleName(a.Role), a.Phase, a.Detail, kit.Age(a.TookMS))
 		return output.View{Sections: []output.Section{t}}
 	}}
 }

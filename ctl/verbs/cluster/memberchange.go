@@ -12,9 +12,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // memberVerb defines the text and flags of a subcommand that changes one member.
@@ -242,7 +242,7 @@ func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id strin
 func removedText(removed []api.RemovedMember) string {
 	var names []string
 	for _, m := range removed {
-		names = append(names, "member "+m.ID+" ("+viewmodel.RoleName(m.Role)+")")
+		names = append(names, "member "+m.ID+" ("+doctor.RoleName(m.Role)+")")
 	}
 	return strings.Join(names, " and ")
 }
@@ -332,7 +332,7 @@ type memberChangeAnswer struct {
 }
 
 func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.Source, s *api.Status) output.Document {
-	role := viewmodel.RoleName(c.Role)
+	role := doctor.RoleName(c.Role)
 	if c.Verb == "demote" { // Mention shards, since nothing else changes if it is already a non-voter.
 		role = nonVoterWith(holdShards)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -88,7 +89,7 @@ func (p memberPage) view(wide bool) output.View {
 // answers returns a line for each thing that the member can do, and a table of checks for each that it cannot do.
 func (p memberPage) answers(wide bool) (notes []string, sections []output.Section) {
 	w := *p.why
-	who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
+	who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), doctor.RoleName(w.Role))
 	if w.Error != nil {
 		who += ", does not respond: " + w.Error.Detail
 	}
@@ -216,7 +217,7 @@ func (p memberPage) details(m api.Member, all bool) output.Section {
 
 	add("member", m.Name)
 	add("id", words.Or(m.ID))
-	add("role", viewmodel.Role(r))
+	add("role", doctor.Role(r))
 	if m.Role == api.RoleNonVoter {
 		add("holds shards", yes(m.HoldShards))
 	}

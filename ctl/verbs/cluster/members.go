@@ -14,9 +14,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // NewMembersCmd makes "tidalctl members", with the subcommands in more that other groups implement.
@@ -185,7 +185,7 @@ func membersDocument(a membersAnswer, removed bool) output.Document {
 			kit.AddColumns(&t, "boot>", "capabilities", "incarnation")
 		}
 		for _, m := range a.Roster.Members {
-			row := []string{words.Or(m.ID), words.Or(m.Name), viewmodel.RoleName(m.Role), words.Or(m.HTTPAddr), words.Or(m.GRPCAddr)}
+			row := []string{words.Or(m.ID), words.Or(m.Name), doctor.RoleName(m.Role), words.Or(m.HTTPAddr), words.Or(m.GRPCAddr)}
 			if a.Leader != nil && m.Name == *a.Leader {
 				row[2] = "leader"
 			}

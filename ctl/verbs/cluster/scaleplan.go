@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // memberSet is the desired size of a group of members named like StatefulSet pods: name-0, name-1 and so on.
@@ -103,7 +103,7 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 	// Remove stopped members even if the cluster is unhealthy, because their absence is what degrades it.
 	steps := removals
 	if v := verdict.OfStatus(s); !v.Healthy && !g.anyHealth {
-		why := cmp.Or(strings.Join(viewmodel.Reasons(s.Health.Reasons), "; "), viewmodel.Voters(s.Quorum))
+		why := cmp.Or(strings.Join(doctor.Reasons(s.Health.Reasons), "; "), doctor.Voters(s.Quorum))
 		steps = append(steps, scaleStep{Action: scaleWait, Detail: "the health is " + v.Level + ": " + strings.Join(strings.Fields(why), " ")})
 	}
 	return slices.Concat(steps, roles, waits)

@@ -29,11 +29,11 @@ func statusView(j kit.Judged, wide bool) output.View {
 	v := output.View{
 		Level:    words.Or(j.Verdict.Word()),
 		Headline: kit.Headline(s.Quorum, s.Leader, s.Term),
-		Notes:    viewmodel.Reasons(s.Health.Reasons),
+		Notes:    doctor.Reasons(s.Health.Reasons),
 	}
 	if j.Verdict.Healthy { // otherwise the checks repeat the reasons
 		for _, f := range j.Verdict.Failed {
-			v.Notes = append(v.Notes, viewmodel.Reasons([]api.Reason{{Code: f.Check, Member: strings.Join(f.Members, ", "), Detail: f.Detail}})...)
+			v.Notes = append(v.Notes, doctor.Reasons([]api.Reason{{Code: f.Check, Member: strings.Join(f.Members, ", "), Detail: f.Detail}})...)
 		}
 	}
 	for _, r := range s.Regions {
@@ -84,7 +84,7 @@ func statusView(j kit.Judged, wide bool) output.View {
 		return v
 	}
 	if !s.Consistent {
-		v.Headline = viewmodel.Voters(s.Quorum) + "  members disagree about the leader"
+		v.Headline = doctor.Voters(s.Quorum) + "  members disagree about the leader"
 	}
 	rest := slices.Clone(s.Regions)
 	for _, side := range s.Views {
@@ -144,7 +144,7 @@ func memberRows(title string, regions []api.Region, leader *string, at time.Time
 	}
 	kit.AddColumns(&s, "note")
 	for _, r := range regions {
-		row := []string{words.Or(r.Name), viewmodel.Role(r), kit.StateOf(r, leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r)}
+		row := []string{words.Or(r.Name), doctor.Role(r), kit.StateOf(r, leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r)}
 		if wide {
 			row = append(row, words.Or(r.ID), words.CountOf(r.Term), words.CountOf(r.LastIndex), words.CountOf(r.DurableIndex), words.CountOf(r.CommitIndex),
 				words.AgeOf(r.TookMS), words.AgeOf(r.UptimeMS), words.CountOf(r.BootEpoch), kit.OrUnknown(r.Version), words.Or(r.HTTPAddr), words.Or(r.GRPCAddr))

@@ -15,9 +15,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // NewVerifyCmd makes "tidalctl verify".
@@ -111,7 +111,7 @@ func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.
 			case m.State != api.DigestUnverified:
 				state += "; earlier: " + m.State
 			}
-			kit.AddRow(&t, m.Name, viewmodel.RoleName(m.Role), state, index, sum)
+			kit.AddRow(&t, m.Name, doctor.RoleName(m.Role), state, index, sum)
 		}
 		out.Sections = []output.Section{t}
 		if len(v.Shards) > 0 {

@@ -12,10 +12,10 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // waitTimeout bounds a wait where --timeout is not given.
@@ -129,7 +129,7 @@ func conditionNames(f *kit.Factory) kit.Names {
 		all := []string{"healthy", "leader"}
 		for _, m := range f.OfferMembers()(ctx) {
 			all = append(all, "leader="+m.Name)
-			for _, role := range []string{api.RoleVoter, viewmodel.RoleName(api.RoleNonVoter), api.RoleLearner, api.RoleRemoved, "ready"} {
+			for _, role := range []string{api.RoleVoter, doctor.RoleName(api.RoleNonVoter), api.RoleLearner, api.RoleRemoved, "ready"} {
 				all = append(all, "member="+m.Name+":"+role)
 			}
 		}

@@ -17,7 +17,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // NewWhyCmd returns the "tidalctl why" command.
@@ -121,7 +120,7 @@ func nextFor(s *api.Status, member string) []string {
 	if slices.Contains(thisPage, next.Command) {
 		advice = next.Action + "."
 	}
-	return append(viewmodel.Reasons(about.Health.Reasons), "next: "+advice)
+	return append(doctor.Reasons(about.Health.Reasons), "next: "+advice)
 }
 
 // pendingText explains why a learner is not a voter yet, with its lag, rate and ETA if known.

@@ -12,13 +12,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 type addOptions struct {
@@ -265,7 +265,7 @@ func (o *addOptions) unfinished(what, state string, err error) error {
 func (a addAnswer) document() output.Document {
 	return output.Document{Kind: "member-added", Value: a, Names: []string{a.Name}, View: func(bool) output.View {
 		t := kit.Table("member", "id", "role", "endpoint")
-		kit.AddRow(&t, a.Name, a.ID, viewmodel.RoleName(a.Role), a.Endpoint)
+		kit.AddRow(&t, a.Name, a.ID, doctor.RoleName(a.Role), a.Endpoint)
 		return output.View{Sections: []output.Section{t}}
 	}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
@@ -17,7 +18,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // restoreChecks describes what r would do, for the dry run and the confirmation.
@@ -175,7 +175,7 @@ func restoredDocument(r *restoration.Restore) output.Document {
 	return output.Document{Kind: "hosts-restore", Value: result, Names: names, View: func(bool) output.View {
 		t := kit.Table("member", "host", "role", "old data")
 		for _, m := range result.Members {
-			kit.AddRow(&t, m.Member, m.Host, viewmodel.RoleName(m.Role), cmp.Or(m.OldData, "-"))
+			kit.AddRow(&t, m.Member, m.Host, doctor.RoleName(m.Role), cmp.Or(m.OldData, "-"))
 		}
 		return output.View{Headline: p.Pinned() + " was restored as cluster " + r.ClusterID, Notes: restoredNotes(r), Sections: []output.Section{t}}
 	}}

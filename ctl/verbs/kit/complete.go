@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // completionBudget is what a completion may take: a person waits no longer for a Tab.
@@ -28,9 +28,9 @@ type Candidate struct {
 // AnyMember fits wherever a member is only looked at.
 func AnyMember(m Candidate) (string, bool) {
 	if !m.Asked {
-		return viewmodel.Role(m.Region), true
+		return doctor.Role(m.Region), true
 	}
-	return viewmodel.Role(m.Region) + ", " + StateOf(m.Region, new("")), true
+	return doctor.Role(m.Region) + ", " + StateOf(m.Region, new("")), true
 }
 
 // CompleteMembers offers every member.

@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // ReadHealth reads the cluster status for the health line. It returns nil on error.
@@ -79,9 +78,9 @@ func HealthView(h *api.Health, q *api.Quorum, leader *string, term uint64) outpu
 // Headline returns the part of the health line that follows the level: how many voters are up, how many more
 // can fail, the leader and the term.
 func Headline(q api.Quorum, leader *string, term uint64) string {
-	s := viewmodel.Voters(q) + "  no leader"
+	s := doctor.Voters(q) + "  no leader"
 	if leader != nil {
-		s = viewmodel.Voters(q) + "  leader " + *leader
+		s = doctor.Voters(q) + "  leader " + *leader
 	}
 	if term == 0 { // there was no election yet
 		return s + "  term " + words.Unknown
