@@ -20,7 +20,7 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep:   &api.Upkeep{Backups: backups, ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitHubClusters, Used: 80, Limit: 100}}},
+			Upkeep:   &api.Upkeep{Backups: backups, ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitItemNumbers, Used: 80, Limit: 100}}},
 			IsLeader: name == "a", Progress: &api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true},
 		}
 	}
@@ -118,12 +118,12 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			reason("member_quarantined")(s)
 			s.Regions[1].Quarantine = &api.Quarantine{EndsWith: api.EndsWithManualReseed}
 		}, "quarantined ticket 1 tidalctl reseed b\n"},
-		{"keys near their limit", func(s *doctor.Input) { s.Regions[2].Upkeep.Limits[0].Used = 81 }, "limit_near ticket 81 tidalctl explain limit_near\n"},
+		{"item numbers near their limit", func(s *doctor.Input) { s.Regions[2].Upkeep.Limits[0].Used = 81 }, "limit_near ticket 81 tidalctl explain limit_near\n"},
 		{"many collections", func(s *doctor.Input) {
 			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}}
 		}, "limit_near warning 97 tidalctl explain limit_near\n"},
-		{"many collections do not hide the keys", func(s *doctor.Input) {
-			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}, {Name: api.LimitHubClusters, Used: 9, Limit: 10}}
+		{"many collections do not hide the item numbers", func(s *doctor.Input) {
+			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}, {Name: api.LimitItemNumbers, Used: 9, Limit: 10}}
 		}, "limit_near ticket 90 tidalctl explain limit_near\n"},
 		{"a feed that delays an erasure on all members", func(s *doctor.Input) {
 			for _, r := range s.Regions {

@@ -134,7 +134,7 @@ func TestShardsCheck(t *testing.T) {
 		s := api.Status{Leader: new("a")}
 		s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "a", State: api.CopyReady}, {Member: "b", State: tc.onB}}}}
 		for _, name := range names {
-			s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, Reachable: true})
+			s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, Reachable: true, Takes: &api.Takes{Part: true, Entries: true}})
 		}
 
 		r := forecast.Of(forecast.PictureOf(s), forecast.Change{Links: linksOf(cuts)})
