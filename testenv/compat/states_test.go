@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -71,12 +72,20 @@ func playerOf(t *testing.T, commit string) string {
 	}
 	source := Source(t, commit)
 	there := filepath.Join(source, "testenv", "compat", "replay")
-	replace := map[string]string{filepath.Join(there, "version.go"): filepath.Join(here, "testdata", "version-"+commit+".txt")}
-	for _, name := range []string{"log.go", "play.go", "shards.go", "play/main.go"} {
-		if name != "shards.go" || exists(filepath.Join(source, "daemon", "shard")) {
-			replace[filepath.Join(there, name)] = filepath.Join(here, name)
-		}
+	files := map[string]string{"version.go": "testdata/version-" + commit + ".txt", "log.go": "log.go", "play.go": "play.go", "play/main.go": "play/main.go"}
+	if AtLeast(commit, Release010) {
+		files["shards.go"] = "shards.go"
 	}
+
+	replace := map[string]string{}
+	for name, ours := range files {
+		adapted := filepath.Join(t.TempDir(), "adapted.go")
+		if err := os.WriteFile(adapted, []byte(withImportsOf(t, source, readFile(t, here, ours))), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		replace[filepath.Join(there, name)] = adapted
+	}
+
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		t.Fatal(err)
@@ -87,4 +96,15 @@ func playerOf(t *testing.T, commit string) string {
 	}
 	run(t, source, "go", "build", "-buildvcs=false", "-ldflags=-w", "-overlay", overlay, "-o", program, "./testenv/compat/replay/play")
 	return program
+}
+
+var daemonImport = regexp.MustCompile(`tidaldb/tidal/(daemon/[a-z/]+)"`)
+
+// withImportsOf rewrites the imports in the Go source text to the paths that those packages have in tree.
+func withImportsOf(t *testing.T, tree, text string) string {
+	t.Helper()
+	for _, m := range daemonImport.FindAllStringSubmatch(text, -1) {
+		text = strings.ReplaceAll(text, m[1]+`"`, packageIn(t, tree, m[1])+`"`)
+	}
+	return text
 }

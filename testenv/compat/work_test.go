@@ -32,7 +32,10 @@ const (
 
 // readPath lists the packages below daemon whose statements are counted, including their subpackages. It omits the packages that
 // run on timers, because their counts would grow with the duration of the test.
-var readPath = []string{"data", "entity", "fields", "filter", "panel", "postings", "query", "recommend", "text", "vector"}
+var readPath = []string{
+	"fields", "index/column", "index/postings", "index/vector", "model/entity", "model/filter", "model/text",
+	"query", "query/panel", "query/recommend", "server/data",
+}
 
 // instrumentedDaemon builds the tidald of a source tree with coverage counters, and with a handler that flushes them on SIGUSR1.
 func instrumentedDaemon(t *testing.T, source string) string {
@@ -55,7 +58,7 @@ func instrumentedDaemon(t *testing.T, source string) string {
 
 	packages := []string{"./cmd/tidald"} // Only an instrumented main package initializes the counters.
 	for _, name := range readPath {
-		packages = append(packages, "./daemon/"+name+"/...")
+		packages = append(packages, "./"+packageIn(t, source, "daemon/"+name)+"/...")
 	}
 
 	program := filepath.Join(t.TempDir(), "tidald")

@@ -13,7 +13,7 @@
 //	go test ./testenv/compat/replay -record
 //
 // This package is also compiled into the source of each release. It must therefore use only names that all of them have; the
-// rest is in version.go, which testdata/version-COMMIT.txt replaces.
+// rest is in version.go, which testdata/version-COMMIT.txt replaces. Package compat adapts the import paths.
 //
 // Callers: tests only.
 package replay
