@@ -1,4 +1,4 @@
-// Package exitcode defines the exit codes of tidalctl.
+// Package exitcode defines the exit codes of tidalctl, and the class of outcome that each one stands for.
 package exitcode
 
 // Each exit code is a class of outcome, and means the same for every command. Code 2 is left to Go's panics, and 126, 127
