@@ -5,7 +5,7 @@
 // the opposite order of its beginning and returns when no goroutine is left. Lock order, where more
 // than one lock is held: member.Member -> replica.Replica.
 //
-// Callers: cmd/tidald, and tests that want a member in their own process.
+// README.md explains how the packages in this directory are organized, and in which order to read them.
 package daemon
 
 import (

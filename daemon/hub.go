@@ -15,7 +15,7 @@ func (d *Daemon) hubClient() *http.Client {
 	return c
 }
 
-// leaderContact implements events.Options.Contact.
+// leaderContact implements eventhub.Options.Contact.
 func (d *Daemon) leaderContact() eventhub.Contact {
 	r, err := d.member.Replica()
 	if err != nil {

@@ -5,6 +5,4 @@
 // What a reader may rely on: a command is exactly what an operator types, a condition exactly what `tidalctl wait
 // --for=` takes, and the pages (*.md) are generated from the same values that run. A plan only reads. Run carries a
 // plan out through three functions that it is given, so tests run it against a cluster that is a few lines of Go.
-//
-// Callers: the verbs wait, drill and rolling. Of ours it imports ctl/client, daemon/api and the words of tui.
 package runbooks

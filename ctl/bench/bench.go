@@ -6,7 +6,7 @@
 // endpoint has its own row, so that a member and its leader are compared in one run. Absolute numbers
 // say little on a shared machine; ratios of one run do.
 //
-// Callers: the bench verb.
+// Start with Options and Run.
 package bench
 
 import (

@@ -2,6 +2,9 @@
 //
 // The verdict, the commands and the console read these values. The alerts, the page Troubleshooting and the explanations in
 // package api are generated from them. The package is pure.
+//
+// Start with Symptom and Examine. Among the subpackages, verdict assesses the cluster's overall health and advises what
+// to do next, timeline merges the members' events, and recovery plans how to continue after quorum loss.
 package doctor
 
 import "slices"

@@ -3,7 +3,7 @@
 // A target gets every change at least once and in order. The checkpoint of the feed moves when the target has stored
 // the changes, so a restart continues there. Files also record what they have themselves, and get each change once.
 //
-// Callers: tidalctl feeds forward.
+// Start with Forwarder.Run, and with the Target interface that each destination implements.
 package forward
 
 import (

@@ -4,5 +4,6 @@
 // 0. The only exceptions are three older numbers of a status row, which have the worst case for a member that does
 // not respond. Ids are strings, times RFC 3339 in UTC, durations end in _ms, sizes in _bytes.
 //
-// The package imports nothing else from this repository.
+// Start with data.go for reads and writes, and with problem.go and codes.go for errors. The package imports nothing
+// else from this repository.
 package api

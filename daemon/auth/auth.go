@@ -5,8 +5,7 @@
 // Guarantees: comparisons take the same time wherever the secrets differ. Secrets are never part of an error or of
 // printed output. A file with a secret that other users of the machine can read is refused.
 //
-// Callers: daemon reads the files that config names; httpd looks up keys; ops records their names; dev makes a peer
-// key.
+// Start with keys.go for API keys, tls.go for certificates, and reload.go for how both are reloaded.
 package auth
 
 import (

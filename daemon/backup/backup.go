@@ -8,6 +8,9 @@
 // new files are transferred: there are no increments that depend on each other.
 //
 // tidalctl writes backups, and a member that is restored reads one. The package links no storage engine.
+//
+// Start with Backup, Save and Verify. Package archive stores the log for point-in-time recovery, and DESIGN.md explains
+// its timestamps.
 package backup
 
 import (

@@ -9,7 +9,6 @@
 // replica must stop applying entries until the binary is upgraded. Bytes that violate the format are a
 // *MalformedError: no version writes them.
 //
-// Callers: record, feed, events, outbox and member encode writes; replica combines writes into one entry; apply, change,
-// the observers of applied entries and ctl/data/backuplog decode.
-// README.md has the table of kinds; a test compares it with the code.
+// Start with the table of kinds in README.md, which a test compares with the code. Builder encodes a write, and Decode
+// decodes an entry.
 package command

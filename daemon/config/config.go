@@ -4,8 +4,8 @@
 // reported together, each with file, line and key, and with both values if two do not fit. An unknown key is refused,
 // never ignored.
 //
-// Callers: daemon and cmd/tidald. No other package reads the file, a flag or the environment. Files with keys are
-// only paths here; auth reads them.
+// Start with Load. Other packages take their settings from the resulting Config, and do not read these sources
+// themselves. Key files appear here only as paths; package auth reads them.
 package config
 
 import (

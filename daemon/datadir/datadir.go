@@ -9,7 +9,7 @@
 //	  witness          terms and votes that peers reported, see peerterms.go
 //	  operations       results of operations that it ran, see operations.go
 //	  awaited          the cluster that called this member while it had no data, see identity.go
-//	  events, events.old, events.checkpoint   the incident timeline, see package journal/history
+//	  events, events.old, events.checkpoint   the incident timeline, see package history
 //	  outbox/          writes that are not in the log yet, see package outbox
 //	  shards/          copies of shards, see package copies
 //	  groups/0/
@@ -29,7 +29,7 @@
 //   - After a failed write to `member`, every later write to it and to `votes` returns the same error. A failed write
 //     to any other file affects only that file.
 //
-// Callers: daemon (Open), bootstrap (the first start), replica (votes).
+// Start with Open.
 package datadir
 
 import (
@@ -62,7 +62,7 @@ const (
 	dirPerm = 0o700
 )
 
-// The files of package journal/history. Earlier releases ignore them.
+// The files of package history. Earlier releases ignore them.
 const (
 	EventsName     = "events"
 	OldEventsName  = "events.old"

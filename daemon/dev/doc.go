@@ -5,5 +5,5 @@
 // children, waits until all are ready, loads the sample films, sends traffic if asked to, starts
 // a child that died again, and ends everything it started before Run returns.
 //
-// Callers: cmd/tidald. Tests and restores use the command, never this package.
+// Start with Run. Tests and restores use the command, never this package.
 package dev

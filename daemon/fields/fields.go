@@ -4,7 +4,7 @@
 // Guarantees: no input causes a panic, and no count is larger than the input could justify, so callers may allocate for it.
 // After the first error every read returns zeros, so a decoder reads all its fields and checks once, with End.
 //
-// Callers: every package that has a format. Each describes its records beside their encoders.
+// Start with Reader. The formats themselves are documented next to their encoders.
 package fields
 
 import (

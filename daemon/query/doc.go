@@ -1,4 +1,4 @@
-// Package query reads one group's state: searches, feeds and single items.
+// Package query runs searches, ranks feeds and reads single items from one group's state. It never writes.
 //
 // A search has four stages, each in a package of its own: interpret, selection, rank and present. DESIGN.md has their invariants and costs.
 //
@@ -12,5 +12,6 @@
 // Requests and results travel between members as JSON when a collection is sharded, also between members of this release
 // and the previous one. Package data has the fixtures that protect their JSON names.
 //
-// Callers: data, also for the parts of a scattered query. The package never writes.
+// Start with SearchOf for a search, or FeedOf for the ranked feed at GET /feed. Change feeds are unrelated, and are in
+// daemon/stream.
 package query

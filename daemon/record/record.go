@@ -4,7 +4,7 @@
 // on the request alone: shape, ranges and sizes. What depends on the state is checked where the write is
 // applied. Every error is an *api.Problem that names the field.
 //
-// Callers: httpd. Binary form: package command.
+// Start with Decoder.Records. Package command defines the binary form.
 package record
 
 import (

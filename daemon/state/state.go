@@ -9,9 +9,9 @@
 // The store fails closed: after the first error on a write path it changes nothing of its data on the disk, every
 // later call returns that error, and the owner is notified once (Options.OnFatal). See fuse.go.
 //
-// Callers: apply (batches), query (views), replica (positions, flushes), lifecycle (Open), bootstrap
-// (Create), copies (both, for shards). Keys
-// begin with a table byte. Table 0x00 belongs to this package; daemon/model/entity declares the others.
+// Keys begin with a table byte. Table 0x00 belongs to this package; daemon/model/entity declares the others.
+//
+// Start with Batch for writes and View for reads.
 package state
 
 import (

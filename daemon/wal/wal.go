@@ -13,7 +13,8 @@
 // The caller decides which entries may be dropped: that depends on commit, the state and the followers.
 // Term and vote are also stored in datadir, which outlives a log; the caller compares them.
 //
-// Callers: replica appends and reads, lifecycle opens; bootstrap, lifecycle and snapshot create. Format and crash analysis: format.go, DESIGN.md.
+// Start with Log.Append, which makes a write durable. The file format is in format.go, and the crash analysis in
+// DESIGN.md.
 package wal
 
 import (

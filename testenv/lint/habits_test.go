@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Every package has a comment that says what it does, and why, and which packages may use it.
+// Every package has a comment that says what it does, and why.
 func TestPackages_AreDocumented(t *testing.T) {
 	const least = 60 // characters: less says nothing
 	for _, p := range packages(t) {

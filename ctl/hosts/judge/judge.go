@@ -1,5 +1,5 @@
 // Package judge decides whether a bundle is too stale to use, and is the only package that does. It does no
-// I/O. See ../DESIGN.md for the invariant that it maintains.
+// I/O. See ../setup/DESIGN.md for the invariant that it maintains.
 package judge
 
 import (

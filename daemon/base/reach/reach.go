@@ -8,7 +8,7 @@
 //
 // Listen covers the other side: its error says which setting has the address, and which process uses the port.
 //
-// Callers: the packages that connect (peer, httpd, ops and ctl/client) and those that listen (daemon and dev).
+// IsLoopback and LoopbackWarnings detect advertised addresses that members on other machines cannot reach.
 package reach
 
 import (

@@ -1,6 +1,6 @@
 package entity
 
-// The tables for stored columns, whose records are defined in package filter/column. Each member derives them
+// The tables for stored columns, whose records are defined in package index/column. Each member derives them
 // from its items, so they are not part of the digest, and older releases ignore them.
 const (
 	tableColumnBlocks = 0x30

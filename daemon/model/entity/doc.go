@@ -49,7 +49,7 @@
 //	tombstone   2c | collection u32                         -> a deleted collection, see Collection.Tombstone
 //	sweep       2d | collection u32                         -> its next key to be removed
 //	deleted user 2e | hash of a user, 16                    -> DeletedUser
-//	column      30 | collection u32 | block u32 | column, 16 -> values of items, see package filter/column; derived
+//	column      30 | collection u32 | block u32 | column, 16 -> values of items, see package index/column; derived
 //	bounds      31 | collection u32 | column, 16 | group u32 -> lowest and highest value of each block; derived
 //	status      32                                          -> which columns are complete; derived
 //
@@ -61,6 +61,4 @@
 // rows; a row has a number once the log uses the capability search. An empty row is not stored. A row
 // or an embedding can exist without its item. A hard negative refers to an id, and remains when the item is
 // deleted.
-//
-// Callers: apply writes all of this; query, feed and copies read it. No other package depends on the layout.
 package entity

@@ -7,7 +7,7 @@
 // no other code than the logger, so it may be called with any lock held.
 //
 // Events are for people and dashboards. The decisions of a cluster are in its log; events of a fleet are in package
-// events.
+// eventhub.
 //
 // Callers: member adds events, daemon closes the journal, status reads it for GET /cluster/events. The kinds are in
 // kinds.go and EVENTS.md.

@@ -1,7 +1,7 @@
 // Package columns gives searches and feeds columnar access to items by item number, consistent with their
 // view. Results never depend on what is cached, so less memory only makes reads slower.
 //
-//   - Ids and attribute values are stored by package filter/column. Their blocks are cached and evicted
+//   - Ids and attribute values are stored by package index/column. Their blocks are cached and evicted
 //     individually (attribute.go), as are the results of filter conditions (condition.go), including
 //     conditions on array elements (element.go).
 //   - Values missing from a block are derived from the items and cached in smaller parts (derived.go).

@@ -60,7 +60,7 @@ func drawHubRecord(t *rapid.T) command.Record {
 }
 
 // The rows and the history do not depend on how the log is cut into batches, and each row is the last change of its
-// cluster. (What a row contains is the subject of the model in package events.)
+// cluster. (What a row contains is the subject of the model in package eventhub.)
 func TestEvents_DoNotDependOnBatches(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {

@@ -9,6 +9,6 @@
 // Guarantee for the consumer of an artifact at index S: while the pin lasts, the source's log keeps every entry
 // after S.
 //
-// The package does not decide which member needs an artifact, and does not depend on a transport: it fetches from
-// a Source. Caller: member. Format, crash analysis and why a sound log needs no barrier: DESIGN.md.
+// The package does not decide which member needs an artifact. It fetches from a Source, which PeerSource implements
+// over package peer. DESIGN.md has the format and the crash analysis, and explains why a sound log needs no barrier.
 package snapshot

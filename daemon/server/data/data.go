@@ -4,8 +4,6 @@
 // index it reflects, and waits for the state that it asks for. A read of items looks up their collection, runs on each of its parts
 // and merges the results (readParts). A replicated collection is one local part; shards are read from the members that hold them
 // (Shards).
-//
-// Callers: httpd, events and feeds through daemon (wiring).
 package data
 
 import (

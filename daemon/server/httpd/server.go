@@ -6,8 +6,9 @@
 // reflects; a write that was forwarded is sent at most once, and its error says whether anything may
 // have happened; nothing outside can crash it, and a handler that panics costs one answer.
 //
-// Callers: daemon (wiring). Handlers call data (reads and writes), ops (commands), status (reports), feed (change feeds)
-// and events; proxy forwards a request to the member that must run it. Routes: ROUTES.md. Codes: ../api/CODES.md.
+// Handlers call data (reads and writes), ops (commands), status (reports), changefeed and eventhub. Package proxy
+// forwards a request to the member that must run it. The routes are listed in ROUTES.md, and the error codes in
+// daemon/api/CODES.md.
 package httpd
 
 import (

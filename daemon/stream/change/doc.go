@@ -3,6 +3,4 @@
 //
 // It contains the positions in a feed, the filter of a feed, and the conversion of the records of an entry. Records
 // without an effect are left out: package apply stores which these are.
-//
-// Callers: feed, which reads the log.
 package change

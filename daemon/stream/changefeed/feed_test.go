@@ -28,7 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
 )
 
-// replica is a real state with a log in memory, which begins after index 1. It implements feed.Replica.
+// replica is a real state with a log in memory, which begins after index 1. It implements changefeed.Replica.
 type replica struct {
 	store   *state.Store
 	machine *apply.Machine

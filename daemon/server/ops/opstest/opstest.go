@@ -391,7 +391,7 @@ func (m *Member) Compact(first uint64) {
 	clear(m.mu.log[:first-2])
 }
 
-// FirstIndex implements feed.Replica.
+// FirstIndex implements changefeed.Replica.
 func (r Replica) FirstIndex() uint64 {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
@@ -402,7 +402,7 @@ func (r Replica) FirstIndex() uint64 {
 	return uint64(first)
 }
 
-// Entries implements feed.Replica.
+// Entries implements changefeed.Replica.
 func (r Replica) Entries(lo, hi, _ uint64) ([]*pb.Entry, error) {
 	if lo < r.FirstIndex() {
 		return nil, raft.ErrCompacted

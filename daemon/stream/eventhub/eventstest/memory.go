@@ -15,7 +15,7 @@ import (
 
 const maxWrite = 1 << 20
 
-// Memory is the state of a hub in maps. It does with a record what package apply does, and implements events.State.
+// Memory is the state of a hub in maps. It does with a record what package apply does, and implements eventhub.State.
 // It is not safe for concurrent use.
 type Memory struct {
 	Life     int // of the log
