@@ -18,15 +18,17 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/about"
 	"github.com/tidaldb/tidal/ctl/verbs/backup"
-	"github.com/tidaldb/tidal/ctl/verbs/cluster"
 	"github.com/tidaldb/tidal/ctl/verbs/console"
 	"github.com/tidaldb/tidal/ctl/verbs/data"
 	"github.com/tidaldb/tidal/ctl/verbs/drill"
 	"github.com/tidaldb/tidal/ctl/verbs/feeds"
+	"github.com/tidaldb/tidal/ctl/verbs/health"
 	"github.com/tidaldb/tidal/ctl/verbs/hosts"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/members"
 	"github.com/tidaldb/tidal/ctl/verbs/move"
+	"github.com/tidaldb/tidal/ctl/verbs/repair"
 	"github.com/tidaldb/tidal/ctl/verbs/requests"
 )
 
@@ -35,21 +37,21 @@ func All(base *ctl.Factory) []*cobra.Command {
 	f := kit.NewFactory(base, All)
 	all := slices.Concat(
 		group(ctl.GroupHealth,
-			cluster.NewStatusCmd(f), fullScreen(f, console.NewTopCmd(f)), cluster.NewDoctorCmd(f), cluster.NewWhyCmd(f), cluster.NewWaitCmd(f),
-			cluster.NewShardsCmd(f), about.NewConfigCmd(f, hosts.NewConfigCmds(f, hosts.RestartMembers)...),
+			health.NewStatusCmd(f), fullScreen(f, console.NewTopCmd(f)), health.NewDoctorCmd(f), health.NewWhyCmd(f), health.NewWaitCmd(f),
+			health.NewShardsCmd(f, repair.NewShardsResetCmd(f)), about.NewConfigCmd(f, hosts.NewConfigCmds(f, hosts.RestartMembers)...),
 		),
 		group(ctl.GroupPast,
-			cluster.NewEventsCmd(f), cluster.NewOpsCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f),
+			health.NewEventsCmd(f), health.NewOpsCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f),
 			console.NewReportCmd(f),
 		),
 		group(ctl.GroupMembers,
-			cluster.NewMembersCmd(f, hosts.NewMembersAddCmd(f, cluster.JoinMember)),
-			cluster.NewJoinCmd(f), cluster.NewPromoteCmd(f), ctl.ListedWith("promote", cluster.NewLeaderCmd(f)),
-			hosts.NewRollingCmd(f), cluster.NewUpgradeCmd(f),
+			members.NewMembersCmd(f, hosts.NewMembersAddCmd(f, members.JoinMember)),
+			members.NewJoinCmd(f), members.NewPromoteCmd(f), ctl.ListedWith("promote", members.NewLeaderCmd(f)),
+			hosts.NewRollingCmd(f), members.NewUpgradeCmd(f),
 		),
 		group(ctl.GroupRepair,
-			backup.NewBackupCmd(f), cluster.NewVerifyCmd(f), cluster.NewReseedCmd(f), cluster.NewReconcileCmd(f),
-			cluster.NewQuarantineCmd(f), cluster.NewRecoverCmd(f),
+			backup.NewBackupCmd(f), repair.NewVerifyCmd(f), repair.NewReseedCmd(f), repair.NewReconcileCmd(f),
+			repair.NewQuarantineCmd(f), repair.NewRecoverCmd(f),
 		),
 		group(ctl.GroupDrill, drill.NewDrillCmd(f), drill.NewPartitionCmd(f), drill.NewFaultsCmd(f), drill.NewHealCmd(f)),
 		group(ctl.GroupSetup,
@@ -61,7 +63,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 			move.NewEvaluateCmd(f), data.NewBenchCmd(f),
 		),
 		group(ctl.GroupMove, move.NewImportCmd(f), move.NewExportCmd(f), move.NewCopyCmd(f), feeds.NewFeedsCmd(f)),
-		group(ctl.GroupClusters, about.NewContextCmd(f), cluster.NewFleetCmd(f, fullScreen(f, console.NewFleetTopCmd(f)))),
+		group(ctl.GroupClusters, about.NewContextCmd(f), health.NewFleetCmd(f, fullScreen(f, console.NewFleetTopCmd(f)))),
 		group(ctl.GroupClient, about.NewVersionCmd(f), about.NewExplainCmd(f), newSchemaCmd(f), newCompletionCmd(f), newDocsCmd(f)),
 	)
 	for _, cmd := range all {

@@ -3,6 +3,7 @@ package kit
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/output"
@@ -67,4 +68,43 @@ func OperationsTable(ops []api.Operation, wide bool) output.Section {
 		AddRow(&t, row...)
 	}
 	return t
+}
+
+// ProgressPhase returns an operation's progress without the byte counts, so it changes only between phases.
+func ProgressPhase(p *api.Progress) string {
+	if p == nil {
+		return ""
+	}
+	return p.Phase + " " + p.Detail
+}
+
+// ProgressLine describes the progress of an operation, such as a reseed. p is nil until the operation reports any.
+func ProgressLine(p *api.Progress) string {
+	if p == nil {
+		return "requested"
+	}
+	line := fmt.Sprintf("phase %d of %d: %s", p.Step, p.Of, phaseWords(p.Phase))
+	if p.Phase == "fetch" && p.Total > 0 {
+		line += fmt.Sprintf(", %s of %s", words.Bytes(p.Bytes), words.Bytes(p.Total))
+		if p.Rate > 0 {
+			line += fmt.Sprintf(", %s/s", words.Bytes(p.Rate))
+		}
+		if p.ETAMS != nil {
+			line += fmt.Sprintf(", %s left", (time.Duration(*p.ETAMS) * time.Millisecond).Round(time.Second))
+		}
+	}
+	if p.Detail != "" {
+		line += " (" + p.Detail + ")"
+	}
+	return line
+}
+
+func phaseWords(phase string) string {
+	switch phase {
+	case "find_source":
+		return "find a source"
+	case "permit":
+		return "wait for the leader's permission"
+	}
+	return phase
 }

@@ -100,3 +100,11 @@ func OrUnknown(name *string) string {
 
 // Age formats a duration given in milliseconds.
 func Age(ms int64) string { return words.AgeOf(&ms) }
+
+// YesOrNo formats a boolean as "yes" or "no".
+func YesOrNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}

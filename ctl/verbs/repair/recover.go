@@ -1,0 +1,448 @@
+package repair
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/recovery"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// recoverTimeout is the default timeout for "recover apply". The survivor needs time to try the lost members
+// once more and to reopen its replica.
+const recoverTimeout = time.Minute
+
+// NewRecoverCmd returns the "tidalctl recover" command.
+func NewRecoverCmd(f *kit.Factory) *cobra.Command {
+	return kit.Noun(&cobra.Command{
+		Use:   "recover",
+		Short: "Recover a cluster that has permanently lost quorum",
+		Long: `Recover a cluster that has permanently lost quorum (a majority of its voters).
+
+If you can still restart a majority of the voters, do that instead, and nothing will be lost.
+If their disks are gone, "plan" finds the member with the most recent log and writes a
+recovery plan to a file. Review the plan, then run "apply" to rebuild the cluster from that
+member. The lost members are removed from the cluster, and are rejected if they come back.`,
+		Example: "  tidalctl recover plan --out plan.json\n  tidalctl recover apply plan.json",
+	}, newRecoverPlanCmd(f), newRecoverApplyCmd(f))
+}
+
+func newRecoverPlanCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("recover-plan", "A recovery plan: recover plan.", planAnswer{})
+	var file string
+	var inspections []string
+	cmd := &cobra.Command{
+		Use:   "plan --out FILE",
+		Short: "Write a recovery plan and show what may be lost",
+		Long: `Write a recovery plan and show what may be lost. This does not change the cluster.
+
+The command asks every reachable member where its log ends. For a member that cannot be
+started, run "tidald inspect -o json DIR" and pass the output with --inspection. The plan
+lists the survivor (the member with the most recent log), the members to keep, and the
+members to give up because they neither responded nor were inspected. The survivor may be a
+quarantined member. In that case the plan shows which entries may be missing, and the
+recovery lifts the quarantine.
+
+The plan also lists shards that have no replica on any remaining member. Such a shard is
+rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
+until you run "tidalctl shards reset", and keeps only the writes that are still in the logs.
+
+In a container with no writable directory, use "--out -" to write the plan to standard output
+and its summary to standard error. "--inspection -" reads any number of inspections from
+standard input.
+
+Exit 0: the plan was written. 6: there is nothing to recover, or nothing to recover
+from. 7: no member with a log responded.`,
+		Example: `  tidalctl recover plan --out plan.json
+  tidalctl recover plan --out plan.json --inspection us-west.json
+  tidalctl recover plan --out -`,
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if file == "" {
+				return kit.BadArgument("--out is required: the file for the plan", "tidalctl recover plan --out plan.json")
+			}
+			return runRecoverPlan(cmd.Context(), f, file, inspections)
+		},
+	}
+	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist; - is standard output")
+	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
+	kit.FlagFiles(cmd, "inspection", "out")
+	return cmd
+}
+
+func newRecoverApplyCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("recovered", "The result of a recovery: recover apply.", api.RecoverAnswer{})
+	var confirmed string
+	cmd := &cobra.Command{
+		Use:   "apply FILE",
+		Short: "Apply a recovery plan on the surviving member",
+		Long: `Apply a recovery plan on its survivor, which must be running. Every entry in the survivor's
+log is committed, and the members that the plan gives up are removed. This cannot be undone.
+
+The command fails without changing anything if one of those members responds, if any member
+has a leader, or if the cluster has changed since the plan was made. Applying the same plan
+twice is harmless. Afterwards, run "tidalctl shards reset" for each shard that the command
+lists, and add members with "tidalctl join". To reuse a removed member's name, join with an
+empty data directory and --rejoin.
+
+A removed member stops as soon as it contacts the recovered cluster. Until then, split brain
+is possible: if a majority of the old members start up on their own, they can elect a leader
+and accept writes, which will be lost. Keep those machines off, or delete their data
+directories and join them again.
+
+If FILE is "-", the plan is read from standard input, and you must pass the survivor's name
+with --confirm.
+
+Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
+		Example:           "  tidalctl recover apply plan.json\n  tidalctl recover apply - --confirm=us-east",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runRecoverApply(cmd.Context(), f, args[0], confirmed)
+		},
+	}
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the survivor's `name` instead of typing it")
+	f.OfferMembers().Complete(cmd, "confirm")
+	return f.WithPreview(cmd, previewRecover(f))
+}
+
+func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections []string) error {
+	const notMade = "no plan was made"
+	views, err := readInspections(f.IO, inspections)
+	if err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	c, err := f.Client(f.Timeout(client.ReadTimeout))
+	if err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	found, running, err := askMembers(ctx, c)
+	if err != nil && len(views)+len(found) == 0 && recovery.NoneHasLog(running) {
+		return &ctl.ActionError{What: notMade + ", because no member that responds has a log", Err: err, Try: []string{
+			"tidalctl status  # first start the members that still have their data",
+			"tidald inspect -o json DIR  # for a disk that still exists; pass the output with --inspection",
+			"tidalctl backup restore --help  # if all disks are lost",
+		}}
+	}
+	if err != nil && (len(views) == 0 || len(found) > 0) { // Inspections can stand in only for members that are down.
+		return ctl.Failed(notMade, err)
+	}
+	p, err := recovery.Plan(append(views, found...), nonce(), time.Now())
+	if err != nil {
+		return ctl.Failed(notMade, &ctl.RefusedError{Code: "no_plan", Detail: err.Error()})
+	}
+	p = recovery.ExplainRunning(p, running)
+	if err := writePlan(f.IO.Out, file, p); err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	if file == iostreams.Standard {
+		f.Note("read the plan, and then pass it to: tidalctl recover apply - --confirm=" + words.Quote(p.Survivor.Name))
+		return f.FinishBesideFile(planDocument(p))
+	}
+	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
+	return f.Printer().Print(planDocument(p))
+}
+
+// askMembers returns the views of the members that have a log, and the statuses of all that are running. The error is that of
+// RecoverViews. It asks for both at once, because each waits for the members that are down.
+func askMembers(ctx context.Context, c *client.Client) (views []api.RecoverView, running []api.LocalStatus, err error) {
+	var asking sync.WaitGroup
+	asking.Go(func() { running = c.LocalStatuses(ctx) })
+	views, err = c.RecoverViews(ctx)
+	asking.Wait()
+	return views, running, err
+}
+
+// nonce returns a random value that makes the plan's new history id unique.
+func nonce() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return binary.LittleEndian.Uint64(b[:])
+}
+
+// readInput returns the contents of a file or of stdin, and what to call it in a message.
+func readInput(streams *iostreams.Streams, path string) (text []byte, name string, err error) {
+	in, err := streams.Open(path)
+	if err != nil {
+		return nil, path, err
+	}
+	defer in.Close()
+
+	text, err = io.ReadAll(in)
+	return text, in.Name, err
+}
+
+// writePlan writes the plan to stdout or to a new file, which no other user may read.
+func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
+	b, err := json.MarshalIndent(p, "", "  ")
+	if err != nil {
+		return err
+	}
+	if path == iostreams.Standard {
+		_, err = stdout.Write(append(b, '\n'))
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		return fmt.Errorf("%s exists, and may be the record of an earlier recovery; choose another file with --out", path)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; without a writable directory, use --out -", err)
+	}
+	_, err = f.Write(append(b, '\n'))
+	if closed := f.Close(); err == nil {
+		err = closed
+	}
+	return err
+}
+
+// readInspections reads "tidald inspect" output for members that cannot be started. It rejects a data
+// directory that was in use, because the running process must be queried instead. It also rejects one that is
+// corrupt or fenced: the plan must give up that member unless it responds.
+func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverView, error) {
+	var views []api.RecoverView
+	for _, path := range files {
+		b, name, err := readInput(streams, path)
+		if err != nil {
+			return nil, err
+		}
+		for d, more := json.NewDecoder(bytes.NewReader(b)), true; more; more = d.More() {
+			v, err := nextInspection(d, name)
+			if err != nil {
+				return nil, err
+			}
+			views = append(views, v)
+		}
+	}
+	return views, nil
+}
+
+// nextInspection decodes and validates one inspection from d. name identifies the input in errors.
+func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
+	var v struct {
+		State   string `json:"state"`
+		Pending string `json:"latched"`
+		api.RecoverView
+	}
+	switch err := d.Decode(&v); {
+	case err != nil || v.State == "":
+		return v.RecoverView, kit.BadArgument(name+" is not the output of tidald inspect -o json", "tidald inspect -o json DIR")
+	case v.State == "in_use":
+		return v.RecoverView, &ctl.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", name, v.Name)}
+	case v.State != "sound", v.Pending == "amnesia", v.Pending == "former_history":
+		return v.RecoverView, &ctl.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); without this file, the plan gives up its member", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
+	}
+	return v.RecoverView, nil
+}
+
+func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string) error {
+	const notDone = "the cluster was not recovered"
+	p, err := readPlan(f.IO, file)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	c, err := f.Client(f.Timeout(recoverTimeout))
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	if err := f.ConfirmName(ctx, confirmed, p.Survivor.Name, ctl.Lines(planSummary(p)...)); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	ctx, cancel := f.Within(ctx, recoverTimeout)
+	defer cancel()
+	answer, err := c.Recover(ctx, p)
+	_, lost := errors.AsType[*client.LostError](err)
+	if lost && ctx.Err() == nil {
+		f.Note("the response was lost; sending the plan again, which is safe")
+		answer, err = c.Recover(ctx, p)
+	}
+	if lost && err != nil { // The first request may have succeeded even though the retry failed.
+		return &ctl.ActionError{
+			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: exitcode.Unknown,
+			Try: []string{"tidalctl recover apply " + words.Quote(file)},
+		}
+	}
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	return f.Printer().Print(recoveredDocument(answer, p))
+}
+
+// readPlan parses a plan as strictly as the survivor will. The survivor still does the final validation.
+func readPlan(streams *iostreams.Streams, path string) (api.RecoverPlan, error) {
+	b, name, err := readInput(streams, path)
+	if err != nil {
+		return api.RecoverPlan{}, err
+	}
+	var p api.RecoverPlan
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&p); err != nil || p.Schema != api.RecoverPlanSchema || p.Survivor.HTTPAddr == "" {
+		detail := name + " is not a plan"
+		if len(b) == 0 && path == iostreams.Standard {
+			detail += ": it is empty; kubectl exec and docker exec forward standard input only with -i"
+		} else if err != nil {
+			detail += ": " + err.Error()
+		}
+		return api.RecoverPlan{}, kit.BadArgument(detail, "tidalctl recover plan --out "+words.Quote(path))
+	}
+	return p, nil
+}
+
+// mayBeLost is the heading for the list of possible data loss.
+const mayBeLost = "What may be lost:"
+
+// feedsExpire warns that a recovery starts a new history, which invalidates all change feed positions.
+const feedsExpire = "Every change feed expires: its consumer has to read the data again."
+
+// deletionsLost warns of the lost writes that an application cannot simply ignore.
+const deletionsLost = "Users whose deletions are among the lost writes come back: delete them again from your own records."
+
+// indexesReused warns that an index does not identify a write across a recovery.
+const indexesReused = "New writes reuse the indexes of lost ones, so a read with such a min_index succeeds without the lost write."
+
+// planSummary describes what the plan does.
+func planSummary(p api.RecoverPlan) []string {
+	survivor := recovery.Label(p, p.Survivor)
+	lines := []string{fmt.Sprintf("The cluster continues from %s, whose log ends at index %d in term %d.", survivor, p.Last.Index, p.Last.Term)}
+	if names := planNames(p, p.Keeps); names != "" {
+		lines = append(lines, "Also kept: "+names+".")
+	}
+	lines = append(lines, "Removed permanently: "+planNames(p, p.GivesUp)+".")
+	lines = append(append(lines, mayBeLost), p.MayLose...)
+	return append(lines, feedsExpire, "This cannot be undone.")
+}
+
+func planNames(p api.RecoverPlan, members []api.RecoverMember) string {
+	return strings.Join(kit.NamesOf(members, func(m api.RecoverMember) string { return recovery.Label(p, m) }), ", ")
+}
+
+func planDocument(p api.RecoverPlan) output.Document {
+	return output.Document{Kind: "recover-plan", Value: planAnswer{p}, Names: []string{p.Survivor.Name}, View: func(bool) output.View {
+		t := kit.AdviceTable("member", "becomes", "why")
+		row := func(m api.RecoverMember, becomes string) {
+			kit.AddRow(&t, recovery.Label(p, m), becomes, m.Why)
+		}
+		row(p.Survivor, "survivor")
+		for _, m := range p.Keeps {
+			row(m, "kept")
+		}
+		for _, m := range p.GivesUp {
+			row(m, "given up")
+		}
+		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
+			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire, indexesReused, deletionsLost}, recovery.ShardNotes(p))}
+	}}
+}
+
+// planAnswer is the output of "recover plan". The plan is nested because it has a schema field of its own,
+// for the file format.
+type planAnswer struct {
+	Plan api.RecoverPlan `json:"plan"`
+}
+
+func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
+	return output.Document{Kind: "recovered", Value: a, Names: []string{a.Member}, View: func(bool) output.View {
+		t := kit.Table("what", "value")
+		t.Rows = [][]string{
+			{"survivor", a.Member},
+			{"history", a.History},
+			{"last index before the recovery", strconv.FormatUint(a.Last.Index, 10)},
+		}
+		if a.Already { // This request wrote nothing, so the answer has no index.
+			kit.AddRow(&t, "note", "the plan had already been applied")
+		} else {
+			kit.AddRow(&t, "last index after the recovery", strconv.FormatUint(a.Index, 10))
+		}
+		return output.View{Notes: slices.Concat(
+			[]string{"next: wait until it is the leader:", "tidalctl wait --for=leader=" + a.Member},
+			recovery.ShardNotes(p),
+			[]string{"then start new members with --seed, each with an empty data directory", "a member that reuses a removed member's name also needs --rejoin"},
+		), Sections: []output.Section{t}}
+	}}
+}
+
+func previewRecover(f *kit.Factory) kit.Preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		p, err := readPlan(f.IO, args[0])
+		if err != nil {
+			return nil, err
+		}
+		c, err := f.Connect()
+		if err != nil {
+			return nil, err
+		}
+		views, running, err := askMembers(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		kit.WouldAsk(ctx, p.Survivor.Name)
+		return planChecks(p, views, running), nil
+	}
+}
+
+// planChecks checks p against the members' current views, using the same rules as the survivor.
+func planChecks(p api.RecoverPlan, views []api.RecoverView, running []api.LocalStatus) []api.Check {
+	i := slices.IndexFunc(views, func(v api.RecoverView) bool { return v.Name == p.Survivor.Name })
+	if i < 0 {
+		return []api.Check{{Code: "survivor", Detail: "the survivor, " + p.Survivor.Name + ", does not respond"}}
+	}
+	now, quarantine := views[i], ""
+	if now.Quarantine != nil {
+		quarantine = now.Quarantine.Cause
+	}
+	applied := now.History == p.History && now.ID == p.Survivor.ID
+	if applied && quarantine == "" {
+		return []api.Check{kit.Effect("the plan was already applied, so nothing would change")}
+	}
+	lost, leaderless, fresh := kit.Passed("given_up", "none of the members to be removed is responding"), kit.Passed("leaderless", "no member has a leader"), kit.Passed("plan", "%s still matches the plan", now.Name)
+	for _, m := range p.GivesUp {
+		hasView := slices.ContainsFunc(views, func(v api.RecoverView) bool { return v.ID == m.ID })
+		if hasView || recovery.IsRunning(p, m, running) {
+			lost.OK = false
+			lost.Detail = recovery.Label(p, m) + " would be removed by the plan, but is responding"
+		}
+	}
+	for _, v := range views {
+		if v.Leader != nil {
+			leaderless.OK, leaderless.Detail = false, v.Name+" has a leader, "+*v.Leader
+		}
+	}
+	for _, field := range []struct {
+		what      string
+		plan, now any
+	}{
+		{"cluster", p.ClusterID, now.ClusterID}, {"member", p.Survivor.ID, now.ID}, {"incarnation", p.Survivor.Incarnation, now.Incarnation},
+		{"history", p.HistoryWas, now.History}, {"roster version", p.RosterVersion, now.Roster.Version}, {"term", p.Term, now.Term},
+		{"last entry", p.Last, now.Last}, {"quarantine", cmp.Or(p.Quarantine, "none"), cmp.Or(quarantine, "none")},
+	} {
+		if fresh.OK && !applied && field.plan != field.now {
+			fresh.OK, fresh.Detail = false, fmt.Sprintf("the %s is %v in the plan, and %v now; make a new plan", field.what, field.plan, field.now)
+		}
+	}
+	checks := []api.Check{lost, leaderless, fresh}
+	return kit.WithEffect(checks, kit.AllPass(checks), "%s", strings.Join(planSummary(p), " "))
+}
