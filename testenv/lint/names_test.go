@@ -33,7 +33,7 @@ func TestComments_NameFilesThatExist(t *testing.T) {
 
 var codeName = regexp.MustCompile("`([a-z]+)\\.([A-Za-z]+)(?:\\.([A-Za-z]+))?`")
 
-// docs/reference/architecture.md leads a reader through the code by the names of functions.
+// ARCHITECTURE.md leads a reader through the code by the names of functions.
 func TestArchitecture_NamesFunctionsThatExist(t *testing.T) {
 	exists := map[string]bool{}
 	for _, p := range packages(t) {
@@ -51,7 +51,7 @@ func TestArchitecture_NamesFunctionsThatExist(t *testing.T) {
 			}
 		}
 	}
-	text, err := os.ReadFile(root + "/docs/reference/architecture.md")
+	text, err := os.ReadFile(root + "/ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}
