@@ -56,7 +56,7 @@ var subjects = map[string]string{
 	"ctl/data":    "ctl/base ctl/client daemon/backup daemon/command daemon/model",
 	"ctl/hosts":   "ctl/base ctl/client daemon/auth daemon/backup daemon/config",
 	"ctl":         "ctl/base ctl/client ctl/hosts daemon/auth daemon/backup",
-	"runbooks":    toolkit + " ctl/hosts",
+	"runbooks":    toolkit,
 	"tui":         toolkit + " daemon/model",
 	"ctl/verbs":   toolkit + " " + shared + " ctl ctl/bench ctl/data ctl/forward ctl/hosts runbooks tui",
 	"completions": "ctl ctl/base ctl/verbs",

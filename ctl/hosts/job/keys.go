@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
@@ -42,7 +43,7 @@ func (j *Job) editKeys(change func(credential.KeyFile) credential.KeyFile) error
 	return j.Tx.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) { return []byte(change(credential.KeyFileOf(text))), nil })
 }
 
-// IssueKey adds an API key with a new secret, and also writes the secret to rotation.KeyFile. If the key
+// IssueKey adds an API key with a new secret, and also writes the secret to rotationplan.KeyFile. If the key
 // already exists with the same roles and collections, it keeps its secret.
 func (j *Job) IssueKey(key auth.Principal) error {
 	name := key.Name
@@ -69,7 +70,7 @@ func (j *Job) IssueKey(key auth.Principal) error {
 	}
 
 	secret := setup.NewAPIKey()
-	j.Tx.PutOwn(rotation.KeyFile(name), []byte(secret+"\n"))
+	j.Tx.PutOwn(rotationplan.KeyFile(name), []byte(secret+"\n"))
 	err = j.editKeys(func(keys credential.KeyFile) credential.KeyFile {
 		return appendLine(forgetRevocations(keys, name), name+" "+strings.Join(roles, ",")+" "+secret)
 	})
@@ -94,7 +95,7 @@ func (j *Job) handOut(name string, roles []string, secrets map[string]string) er
 	if j.DryRun {
 		return nil
 	}
-	j.Tx.PutOwn(rotation.KeyFile(name), []byte(secrets[""]+"\n"))
+	j.Tx.PutOwn(rotationplan.KeyFile(name), []byte(secrets[""]+"\n"))
 	return j.Tx.Publish()
 }
 
@@ -166,11 +167,11 @@ func (j *Job) hasHad(name string) bool {
 
 // DiscardKey deletes a revoked key's leftover files from the directory: its secret and any rotation state.
 func (j *Job) DiscardKey(ctx context.Context, name string) error {
-	if err := j.Dir.Delete(rotation.KeyFile(name)); err != nil {
+	if err := j.Dir.Delete(rotationplan.KeyFile(name)); err != nil {
 		return err
 	}
 
-	r, err := rotation.Open(j.Tx, rotation.Request{Kind: rotation.APIKey, Key: name}, time.Now())
+	r, err := rotation.Open(j.Tx, rotation.Request{Kind: rotationplan.APIKey, Key: name}, time.Now())
 	if unfinished := err == nil && r.Void(); !unfinished {
 		return nil
 	}

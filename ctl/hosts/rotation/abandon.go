@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 )
 
@@ -18,7 +19,7 @@ func (r *Rotation) CheckAbandon() error {
 		return nil
 	case r.holding() == holdsNew:
 		return &RefusedError{CodeTooLate, "the old credential is already revoked in the bundles, and cannot be restored; finish the rotation"}
-	case r.state.Kind == Authority && r.needsWayBack() && !r.canSwitchBack():
+	case r.state.Kind == rotationplan.Authority && r.needsWayBack() && !r.canSwitchBack():
 		return &RefusedError{CodeTooLate, "members may have certificates from the new CA, and the directory has neither the old CA's key nor its certificates for all members; finish the rotation"}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -35,7 +36,7 @@ func (c *fakeCluster) beginUntil(q Request, installs int) bool {
 func TestAbandon_GoesBackWithoutAFailingRequest(t *testing.T) {
 	testenv.Slow(t)
 	eachRequest(t, func(t *testing.T, _ *fakeCluster, q Request) {
-		if q.Kind == Certificates {
+		if q.Kind == rotationplan.Certificates {
 			return
 		}
 
@@ -57,7 +58,7 @@ func TestAbandon_GoesBackWithoutAFailingRequest(t *testing.T) {
 			if changes := c.dir().Shared().Credentials().Compare(before); len(changes) > 0 {
 				t.Errorf("after %d installations, the credentials are not as before: %+v", installs, changes)
 			}
-			c.rotate(Request{Kind: Certificates}, c.install)
+			c.rotate(Request{Kind: rotationplan.Certificates}, c.install)
 		}
 	})
 }
@@ -66,7 +67,7 @@ func TestRun_DoesNotUndoARevocationByHand(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
-	q := Request{Kind: APIKey, Key: "gateway"}
+	q := Request{Kind: rotationplan.APIKey, Key: "gateway"}
 	if outcome, _, err := c.run(q, Options{Install: c.install}); outcome != AwaitingClients {
 		t.Fatalf("got %q, %v", outcome, err)
 	}
@@ -90,7 +91,7 @@ func TestRun_OnlyEndsOnceTheOldSecretIsDeleted(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
-	q := Request{Kind: APIKey, Key: "gateway"}
+	q := Request{Kind: rotationplan.APIKey, Key: "gateway"}
 	if outcome, _, err := c.run(q, Options{Install: c.install}); outcome != AwaitingClients {
 		t.Fatalf("got %q, %v", outcome, err)
 	}
@@ -113,7 +114,7 @@ func TestRun_AsksOnlyIfTheOldSecretIsInUse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
-		q := Request{Kind: APIKey, Key: "gateway"}
+		q := Request{Kind: rotationplan.APIKey, Key: "gateway"}
 		if outcome, _, err := c.run(q, Options{Install: c.install}); outcome != AwaitingClients {
 			t.Fatalf("got %q, %v", outcome, err)
 		}
@@ -148,7 +149,7 @@ func TestRun_RenewsAYearAfterAnUnconfirmedRenewal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
-		q := Request{Kind: Certificates}
+		q := Request{Kind: rotationplan.Certificates}
 		for _, install := range []func(context.Context, Lag) error{c.install, nil} {
 			_, lags, err := c.run(q, Options{})
 			check(t, err)
@@ -181,9 +182,9 @@ func TestRun_KeepsTheNamesOfCertificates(t *testing.T) {
 		q    Request
 		a, b []string
 	}{
-		{Request{Kind: Certificates, AddNames: "lb.example,10.0.0.9"}, []string{"10.0.0.9", "a.example", "alias.example", "lb.example"}, []string{"10.0.0.9", "b.example", "lb.example"}},
-		{Request{Kind: Certificates, DropNames: "10.0.0.9"}, []string{"a.example", "alias.example", "lb.example"}, []string{"b.example", "lb.example"}},
-		{Request{Kind: Authority}, []string{"a.example", "alias.example", "lb.example"}, []string{"b.example", "lb.example"}},
+		{Request{Kind: rotationplan.Certificates, AddNames: "lb.example,10.0.0.9"}, []string{"10.0.0.9", "a.example", "alias.example", "lb.example"}, []string{"10.0.0.9", "b.example", "lb.example"}},
+		{Request{Kind: rotationplan.Certificates, DropNames: "10.0.0.9"}, []string{"a.example", "alias.example", "lb.example"}, []string{"b.example", "lb.example"}},
+		{Request{Kind: rotationplan.Authority}, []string{"a.example", "alias.example", "lb.example"}, []string{"b.example", "lb.example"}},
 	} {
 		c.rotate(step.q, c.install)
 		if a, b := setOf(c.hosts[0].setup().Names), setOf(c.hosts[1].setup().Names); !slices.Equal(a, step.a) || !slices.Equal(b, step.b) {
@@ -192,7 +193,7 @@ func TestRun_KeepsTheNamesOfCertificates(t *testing.T) {
 	}
 
 	for _, name := range []string{"b.example", "lb.exmaple"} {
-		_, _, err := c.run(Request{Kind: Certificates, DropNames: name}, Options{})
+		_, _, err := c.run(Request{Kind: rotationplan.Certificates, DropNames: name}, Options{})
 		expectRefusal(t, err, CodeUnknownName, name)
 	}
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -18,21 +18,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
-// KeyFile returns the file in the cluster directory that receives the named API key's new secret once all
-// members accept it.
-func KeyFile(name string) string { return path.Join(setup.KeysDir, name+".key") }
-
 func apiKeyProcedure(name string) procedure {
 	return procedure{
 		prepare: prepareAPIKey,
-		steps: []Step{
-			{Title: "accept the new key beside the old one", write: acceptBothKeys},
-			{Title: "write the new key to " + KeyFile(name), back: "write the old key to " + KeyFile(name), Local: true, write: handOutKey},
-			{
-				Title: "revoke the old key", back: "revoke the new key",
-				Clients: "give " + KeyFile(name) + " to every client that uses the key", write: revokeOldKey,
-			},
-		},
+		writes:  []writeFunc{acceptBothKeys, handOutKey, revokeOldKey},
 		differs: apiKeyDiffers,
 		parts:   func(secret []byte) []string { return []string{string(secret)} },
 		written: func(r *Rotation) []string { return slices.Collect(maps.Values(r.keyFile().Secrets(name))) },
@@ -91,7 +80,7 @@ func acceptBothKeys(r *Rotation, _ time.Time) error {
 // whether its host has the new bundle.
 func handOutKey(r *Rotation, _ time.Time) error {
 	line := []byte(string(r.state.New) + "\n")
-	r.tx.PutOwn(KeyFile(r.state.Key), line)
+	r.tx.PutOwn(rotationplan.KeyFile(r.state.Key), line)
 	if !r.isOperatorKey() {
 		return nil
 	}
@@ -110,7 +99,7 @@ func revokeOldKey(r *Rotation, now time.Time) error {
 	}
 
 	if !r.state.Abandoned { // The step before may have been skipped.
-		r.tx.PutOwn(KeyFile(r.state.Key), []byte(string(r.state.New)+"\n"))
+		r.tx.PutOwn(rotationplan.KeyFile(r.state.Key), []byte(string(r.state.New)+"\n"))
 	}
 	if err := r.writeSecrets(map[string]string{"": string(r.state.New)}); err != nil {
 		return err
@@ -176,11 +165,11 @@ func (r *Rotation) keyFile() credential.KeyFile {
 // checkRevocation asks the caller to confirm the last step of an API key rotation if a client recently used
 // the secret being revoked.
 func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
-	if r.state.Kind != APIKey {
+	if r.state.Kind != rotationplan.APIKey {
 		return nil
 	}
 	if o.Token != nil && o.Token() == string(r.state.Old) {
-		return fmt.Errorf("this tidalctl still sends the key that is about to be revoked; copy %s over its token file", r.tx.File(KeyFile(r.state.Key)))
+		return fmt.Errorf("this tidalctl still sends the key that is about to be revoked; copy %s over its token file", r.tx.File(rotationplan.KeyFile(r.state.Key)))
 	}
 	if o.Revoking == nil {
 		return nil
@@ -200,7 +189,7 @@ func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
 // provided that the members surveyed by CheckStart recently saw that secret. Otherwise it returns nothing.
 func (r *Rotation) InUse(abandon bool) survey.Changes {
 	switch {
-	case r.state.Kind != APIKey, r.void:
+	case r.state.Kind != rotationplan.APIKey, r.void:
 		return nil
 	case abandon && !r.state.Abandoned:
 		return r.usesOf(r.state.New, r.members)

@@ -20,16 +20,7 @@ import (
 func authorityProcedure() procedure {
 	return procedure{
 		prepare: prepareAuthority,
-		steps: []Step{
-			{Title: "trust the new authority beside the old one", write: trustBoth},
-			{
-				Title:   "give every member a certificate of the new authority",
-				Clients: "give " + setup.ClientTrust + ", which contains both CAs, to every client",
-				back:    "give every member a certificate of the old authority again",
-				write:   switchAuthority,
-			},
-			{Title: "stop trusting the old authority", back: "stop trusting the new authority", write: trustOnlyNew},
-		},
+		writes:  []writeFunc{trustBoth, switchAuthority, trustOnlyNew},
 		differs: authorityDiffers,
 		parts:   authorityFingerprints,
 		written: func(r *Rotation) []string { return authorityFingerprints(r.tx.Written(bundle.Authorities)) },

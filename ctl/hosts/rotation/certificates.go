@@ -18,7 +18,7 @@ import (
 func certificatesProcedure() procedure {
 	return procedure{
 		prepare: prepareCertificates,
-		steps:   []Step{{Title: "give every member a new certificate", write: renewCertificates}},
+		writes:  []writeFunc{renewCertificates},
 		differs: certificateDiffers,
 	}
 }

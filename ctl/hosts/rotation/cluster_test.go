@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -209,7 +210,7 @@ func (c *fakeCluster) operatorKey(dir string) string {
 func (c *fakeCluster) prepareClients(q Request) {
 	c.clientTrust = must(c.dir().Read(bundle.Authorities))
 	if q.Key == "gateway" {
-		c.clientKey = strings.TrimSpace(string(must(c.dir().Read(KeyFile(q.Key)))))
+		c.clientKey = strings.TrimSpace(string(must(c.dir().Read(rotationplan.KeyFile(q.Key)))))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
@@ -149,7 +150,7 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 	if r.void {
 		return nil
 	}
-	if r.state.Kind == Authority && !r.state.Abandoned {
+	if r.state.Kind == rotationplan.Authority && !r.state.Abandoned {
 		r.warnOfLastingTrust()
 	}
 
@@ -160,7 +161,7 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 		return nil
 	}
 
-	if err := r.checkMembers(); err != nil || r.state.Kind != Certificates {
+	if err := r.checkMembers(); err != nil || r.state.Kind != rotationplan.Certificates {
 		return err
 	}
 	return r.checkCertificates(now)
@@ -168,25 +169,27 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 
 func (r *Rotation) newCredential() credential.Set {
 	switch r.state.Kind {
-	case Authority:
+	case rotationplan.Authority:
 		return credential.Parse(r.state.New, nil, nil)
-	case PeerKey:
+	case rotationplan.PeerKey:
 		return credential.Parse(nil, r.state.New, nil)
 	}
 	return credential.Parse(nil, nil, r.state.New)
 }
 
 // renews reports whether the rotation gives the members new certificates.
-func (r *Rotation) renews() bool { return r.state.Kind == Certificates || r.state.Kind == Authority }
+func (r *Rotation) renews() bool {
+	return r.state.Kind == rotationplan.Certificates || r.state.Kind == rotationplan.Authority
+}
 
 // concerns reports whether c affects the credential being rotated.
 func (r *Rotation) concerns(c credential.Change) bool {
 	switch r.state.Kind {
-	case Authority:
+	case rotationplan.Authority:
 		return c.Kind == credential.Authority
-	case PeerKey:
+	case rotationplan.PeerKey:
 		return c.Kind == credential.PeerKey
-	case APIKey:
+	case rotationplan.APIKey:
 		return c.Kind == credential.APIKey && c.Key == r.state.Key
 	}
 	return false
@@ -207,7 +210,7 @@ func (r *Rotation) checkMembers() error {
 
 	// A member that is down must not block new certificates for the others, and one with an expired
 	// certificate cannot be queried.
-	if r.state.Kind == Certificates || r.state.Expired {
+	if r.state.Kind == rotationplan.Certificates || r.state.Expired {
 		lags = slices.DeleteFunc(lags, func(lag Lag) bool { return lag.unknown })
 	}
 	if len(lags) == 0 {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/testenv"
@@ -57,7 +58,7 @@ func TestRun_RevokesADeletedKeyAndShipsNoOtherEdit(t *testing.T) {
 		return deleteContractor(keys) + "draft read " + draftSecret + "\n"
 	})
 
-	c.rotate(Request{Kind: Certificates}, c.install)
+	c.rotate(Request{Kind: rotationplan.Certificates}, c.install)
 	c.expectNoMemberAccepts(contractorSecret)
 	c.expectNoMemberAccepts(draftSecret)
 	if !credential.KeyFileOf(must(c.dir().Read(bundle.APIKeys))).Has(draftSecret) {
@@ -69,7 +70,7 @@ func TestRun_RevokesADeletedKeyAndShipsNoOtherEdit(t *testing.T) {
 func TestRun_EndsOnlyOnceEveryHostHasTheRevocation(t *testing.T) {
 	testenv.Slow(t)
 	c := withContractor(t)
-	q := Request{Kind: APIKey, Key: "gateway"}
+	q := Request{Kind: rotationplan.APIKey, Key: "gateway"}
 	_, _, err := c.run(q, Options{Install: c.install})
 	check(t, err)
 	c.editKeys(deleteContractor)
@@ -99,11 +100,11 @@ func TestRun_CarriesBundlesThatWereNotInstalled(t *testing.T) {
 
 	// Without editions, the directory may as well be from before the key was added.
 	c.earlier = true
-	_, _, err := c.run(Request{Kind: Certificates}, Options{Install: c.install})
+	_, _, err := c.run(Request{Kind: rotationplan.Certificates}, Options{Install: c.install})
 	expectRefusal(t, err, CodeMembersDiffer, "remove the API key contractor")
 
 	c.earlier = false
-	c.rotate(Request{Kind: Certificates}, c.install)
+	c.rotate(Request{Kind: rotationplan.Certificates}, c.install)
 	c.expectNoMemberAccepts(contractorSecret)
 }
 
@@ -112,6 +113,6 @@ func TestCheckStart_RefusesARevocationThatItCannotShip(t *testing.T) {
 	c := newCluster(t)
 	c.editKeys(func(keys credential.KeyFile) credential.KeyFile { return keys.With("operator", nil) })
 
-	_, _, err := c.run(Request{Kind: Certificates}, Options{})
+	_, _, err := c.run(Request{Kind: rotationplan.Certificates}, Options{})
 	expectRefusal(t, err, CodeUnwritten, "revokes the API key operator")
 }

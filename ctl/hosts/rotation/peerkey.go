@@ -18,19 +18,11 @@ const maxOldPeerKeys = 7
 func peerKeyProcedure() procedure {
 	return procedure{
 		prepare: preparePeerKey,
-		steps: []Step{{
-			Title: "accept the new peer key beside the old one",
-			write: func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.Old, r.state.New) },
-		}, {
-			Title: "send the new peer key",
-			back:  "send the old peer key again",
-			write: func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.New, r.state.Old) },
-		}, {
-			Title:   "stop accepting the old peer key",
-			back:    "stop accepting the new peer key",
-			Clients: "replace the keys created by tidalctl fleet key, because revoking the old peer key invalidates them",
-			write:   func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.New) },
-		}},
+		writes: []writeFunc{
+			func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.Old, r.state.New) },
+			func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.New, r.state.Old) },
+			func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.New) },
+		},
 		differs: peerKeysDiffer,
 		parts:   credential.PeerKeys,
 		written: func(r *Rotation) []string { return credential.PeerKeys(r.tx.Written(bundle.PeerKeys)) },

@@ -14,26 +14,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Kind is a type of credential, named after its rotate subcommand.
-type Kind string
-
-// The credentials that can be rotated.
-const (
-	Certificates Kind = "certificates"
-	Authority    Kind = "authority"
-	PeerKey      Kind = "peer-key"
-	APIKey       Kind = "api-key"
-)
-
 // Request specifies what to rotate.
 type Request struct {
-	Kind Kind `json:"kind"`
+	Kind rotationplan.Kind `json:"kind"`
 	// Key is the name of the API key.
 	Key string `json:"key,omitempty"`
 
@@ -48,25 +38,15 @@ type Request struct {
 	AddNames, DropNames string `json:"-"`
 }
 
-// Step is one step of a rotation, which makes one change to the directory.
-type Step struct {
-	Title string // in the imperative
-	// Clients describes what clients must do before this step, if anything.
-	Clients string
-	// Local is set if the step usually changes no bundle.
-	Local bool
+// writeFunc performs one step, by changing the directory in memory. It is idempotent.
+type writeFunc func(r *Rotation, now time.Time) error
 
-	// back is the step's title during a rollback.
-	back string
-	// write changes the directory in memory. It is idempotent.
-	write func(r *Rotation, now time.Time) error
-}
-
-// procedure holds the logic that is specific to one Kind.
+// procedure holds the logic that is specific to one kind of credential.
 type procedure struct {
 	// prepare validates the request and puts the new secrets in the state. It writes nothing.
 	prepare func(r *Rotation, now time.Time) error
-	steps   []Step
+	// writes has one entry for each step in rotationplan.Steps, in the same order.
+	writes []writeFunc
 	// differs describes how a member's credential differs from the directory's, or returns an empty string if
 	// they match.
 	differs func(r *Rotation, member string, s api.Setup) (string, error)
@@ -83,11 +63,11 @@ type procedure struct {
 
 func (q Request) procedure() procedure {
 	switch q.Kind {
-	case Certificates:
+	case rotationplan.Certificates:
 		return certificatesProcedure()
-	case Authority:
+	case rotationplan.Authority:
 		return authorityProcedure()
-	case PeerKey:
+	case rotationplan.PeerKey:
 		return peerKeyProcedure()
 	default:
 		return apiKeyProcedure(q.Key)
@@ -95,7 +75,10 @@ func (q Request) procedure() procedure {
 }
 
 // Steps returns the steps of the rotation.
-func (q Request) Steps() []Step { return q.procedure().steps }
+func (q Request) Steps() []rotationplan.Step { return rotationplan.Steps(q.Kind, q.Key) }
+
+// Command returns the command that begins or continues the rotation, without flags.
+func (q Request) Command() string { return rotationplan.Command(q.Kind, q.Key) }
 
 // Rotation is one rotation in a cluster directory. It is not safe for concurrent use.
 type Rotation struct {
@@ -134,7 +117,7 @@ const (
 // nothing.
 func Open(tx *setup.Tx, q Request, now time.Time) (*Rotation, error) {
 	r := &Rotation{tx: tx, state: state{Version: stateVersion, Request: q}}
-	if q.Kind == Certificates {
+	if q.Kind == rotationplan.Certificates {
 		return r, r.openCertificates(now)
 	}
 
@@ -166,7 +149,12 @@ func Open(tx *setup.Tx, q Request, now time.Time) (*Rotation, error) {
 
 // plan prepares a new rotation.
 func (r *Rotation) plan(now time.Time) error {
-	name := map[Kind]string{Certificates: bundle.Certificate, Authority: bundle.Authorities, PeerKey: bundle.PeerKeys, APIKey: bundle.APIKeys}[r.state.Kind]
+	name := map[rotationplan.Kind]string{
+		rotationplan.Certificates: bundle.Certificate,
+		rotationplan.Authority:    bundle.Authorities,
+		rotationplan.PeerKey:      bundle.PeerKeys,
+		rotationplan.APIKey:       bundle.APIKeys,
+	}[r.state.Kind]
 	if bundle.LayoutOf(r.tx.Written(bundle.Settings))[name] == "" {
 		return &RefusedError{CodeNotUsed, "the members do not use " + name + ", because " + r.tx.File(bundle.Settings) + " does not refer to it"}
 	}
@@ -223,11 +211,11 @@ func (r *Rotation) Tx() *setup.Tx { return r.tx }
 func (r *Rotation) Request() Request { return r.state.Request }
 
 // Steps returns the rotation's steps, with their rollback titles if it was abandoned.
-func (r *Rotation) Steps() []Step {
+func (r *Rotation) Steps() []rotationplan.Step {
 	steps := r.state.Steps()
 	for i := range steps {
-		if r.state.Abandoned && steps[i].back != "" {
-			steps[i].Title = steps[i].back
+		if r.state.Abandoned && steps[i].RollbackTitle != "" {
+			steps[i].Title = steps[i].RollbackTitle
 			steps[i].Clients = ""
 		}
 	}
@@ -271,11 +259,11 @@ func (r *Rotation) write(now time.Time) error {
 	}
 
 	// Another command may have written bundles while this one waited.
-	if r.state.Kind != Certificates && r.overtaken() {
+	if r.state.Kind != rotationplan.Certificates && r.overtaken() {
 		r.void = true
 		return r.CheckContinue()
 	}
-	if err := r.Steps()[r.state.Step].write(r, now); err != nil {
+	if err := r.state.procedure().writes[r.state.Step](r, now); err != nil {
 		return err
 	}
 
@@ -312,7 +300,7 @@ func (r *Rotation) finish() error {
 			return err
 		}
 	}
-	if r.state.Kind == Authority {
+	if r.state.Kind == rotationplan.Authority {
 		if err := errors.Join(r.tx.Delete(setup.NextAuthorityKey), r.tx.Delete(setup.NextAuthorityCert)); err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
@@ -25,7 +26,7 @@ import (
 )
 
 func requests() []Request {
-	return []Request{{Kind: Certificates}, {Kind: Authority}, {Kind: PeerKey}, {Kind: APIKey, Key: "gateway"}, {Kind: APIKey, Key: "operator"}}
+	return []Request{{Kind: rotationplan.Certificates}, {Kind: rotationplan.Authority}, {Kind: rotationplan.PeerKey}, {Kind: rotationplan.APIKey, Key: "gateway"}, {Kind: rotationplan.APIKey, Key: "operator"}}
 }
 
 func eachRequest(t *testing.T, test func(*testing.T, *fakeCluster, Request)) {
@@ -43,11 +44,11 @@ func (c *fakeCluster) inUse(q Request) (all []string) {
 	for _, h := range c.hosts {
 		s := h.setup()
 		switch q.Kind {
-		case Certificates:
+		case rotationplan.Certificates:
 			all = append(all, s.Chain[0].Fingerprint)
-		case Authority:
+		case rotationplan.Authority:
 			all = append(all, fingerprints(slices.Concat(s.Chain[:1], s.Authorities))...)
-		case PeerKey:
+		case rotationplan.PeerKey:
 			all = append(all, s.PeerKeys...)
 		}
 		for _, key := range s.APIKeys {
@@ -99,7 +100,7 @@ func TestRun_ReplacesTheCredentialWithoutAFailingRequest(t *testing.T) {
 func TestRun_LeavesRestartedMembersTheRevokedSecret(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	q := Request{Kind: APIKey, Key: "gateway"}
+	q := Request{Kind: rotationplan.APIKey, Key: "gateway"}
 	for _, abandon := range []bool{false, true} {
 		c := newCluster(t)
 		_, _, err := c.run(q, Options{Install: c.install})
@@ -188,7 +189,7 @@ func TestRun_WithAMemberThatIsDown(t *testing.T) {
 		serial := c.dir().Serial
 		_, _, err := c.run(q, Options{Install: c.install})
 
-		if q.Kind != Certificates {
+		if q.Kind != rotationplan.Certificates {
 			expectRefusal(t, err, CodeMembersDiffer, "a: connection refused")
 			if c.dir().Serial != serial || must(Open(c.dir(), q, time.Now())).Begun() {
 				t.Error("the refused rotation has changed the directory")
@@ -209,7 +210,7 @@ func TestRun_GivesARemovedMemberNothing(t *testing.T) {
 	c.removed = c.hosts[2:]
 	c.hosts = c.hosts[:2]
 
-	q := Request{Kind: PeerKey}
+	q := Request{Kind: rotationplan.PeerKey}
 	before := c.inUse(q)
 	c.rotate(q, c.install)
 	c.expectReplaced(q, before)
@@ -255,7 +256,7 @@ func TestRun_ChecksAMemberThatJoinsWhileClientsPrepare(t *testing.T) {
 	check(t, dir.Publish())
 	early := must(os.ReadFile(dir.BundlePath("d")))
 
-	q := Request{Kind: Authority}
+	q := Request{Kind: rotationplan.Authority}
 	if outcome, _, err := c.run(q, Options{Install: c.install}); outcome != AwaitingClients {
 		t.Fatalf("got %q, %v", outcome, err)
 	}
@@ -275,7 +276,7 @@ func TestRun_WaitsForThePublishersOfAHub(t *testing.T) {
 		c.publishers = publishers
 		key := c.hosts[0].peerKeys.PublishKey("carts-*")
 
-		outcome, _, err := c.run(Request{Kind: PeerKey}, Options{Install: c.install})
+		outcome, _, err := c.run(Request{Kind: rotationplan.PeerKey}, Options{Install: c.install})
 		_, valid := c.hosts[0].peerKeys.FindPublisher(key)
 		if outcome != want || valid != (want == AwaitingClients) {
 			t.Errorf("with %d publishers: %q, %v, and their key is valid: %t", publishers, outcome, err, valid)
@@ -288,7 +289,7 @@ func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	o := Options{Install: c.install, ClientsReady: true, Token: func() string { return gatewaySecret }}
-	_, _, err := c.run(Request{Kind: APIKey, Key: "gateway"}, o)
+	_, _, err := c.run(Request{Kind: rotationplan.APIKey, Key: "gateway"}, o)
 	if err == nil || !strings.Contains(err.Error(), "still sends the key that is about to be revoked") {
 		t.Errorf("got %v", err)
 	}
@@ -297,7 +298,7 @@ func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
 func TestRun_AfterExpiry(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	for kind, age := range map[Kind]time.Duration{Certificates: 2 * setup.DefaultLifetime, Authority: 11 * setup.DefaultLifetime} {
+	for kind, age := range map[rotationplan.Kind]time.Duration{rotationplan.Certificates: 2 * setup.DefaultLifetime, rotationplan.Authority: 11 * setup.DefaultLifetime} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			q := Request{Kind: kind}
@@ -328,9 +329,9 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 
 	own := &setup.Dir{Path: t.TempDir()}
 	check(t, own.WriteAuthority(must(setup.NewAuthority("own", time.Now())), "own.pem", "own.key"))
-	withKey := Request{Kind: Authority, CAFile: own.File("own.pem"), CAKeyFile: own.File("own.key")}
+	withKey := Request{Kind: rotationplan.Authority, CAFile: own.File("own.pem"), CAKeyFile: own.File("own.key")}
 	rotate(withKey)
-	rotate(Request{Kind: Certificates})
+	rotate(Request{Kind: rotationplan.Certificates})
 	if _, err := c.dir().Read(setup.AuthorityKey); err == nil {
 		t.Error("the directory has the key of an authority")
 	}
@@ -345,7 +346,7 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 			ca.Issue(filepath.Join(certs, name+".pem"), filepath.Join(certs, name+".key"), time.Hour, name+".example")
 		}
 	}
-	elsewhere := Request{Kind: Authority, CAFile: ca.File, Certs: certs}
+	elsewhere := Request{Kind: rotationplan.Authority, CAFile: ca.File, Certs: certs}
 	issue("a", "b")
 	if _, _, err := c.run(elsewhere, Options{}); err == nil || !strings.Contains(err.Error(), "the certificate of c") {
 		t.Errorf("without the certificate of a member: %v", err)
@@ -353,12 +354,12 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 
 	issue("c")
 	rotate(elsewhere)
-	if _, _, err := c.run(Request{Kind: Certificates}, Options{}); !errors.Is(err, setup.ErrNoAuthority) {
+	if _, _, err := c.run(Request{Kind: rotationplan.Certificates}, Options{}); !errors.Is(err, setup.ErrNoAuthority) {
 		t.Errorf("without --certs: %v", err)
 	}
 
 	// A timer may run more often than the certificates are issued.
-	again := must(Open(c.dir(), Request{Kind: Certificates, Certs: certs}, time.Now()))
+	again := must(Open(c.dir(), Request{Kind: rotationplan.Certificates, Certs: certs}, time.Now()))
 	check(t, again.CheckStart(t.Context(), c))
 	if warnings := again.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "renews nothing") {
 		t.Errorf("with the certificates that are in use, it warns: %q", warnings)
@@ -366,15 +367,15 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 	c.rotate(again.Request(), c.install)
 
 	issue("a", "b", "c")
-	rotate(Request{Kind: Certificates, Certs: certs})
+	rotate(Request{Kind: rotationplan.Certificates, Certs: certs})
 
 	// Without the key of the old authority, its certificates are the way back.
-	before := c.inUse(Request{Kind: Authority})
-	c.beginUntil(Request{Kind: Authority}, 4)
-	if outcome, _, err := c.run(Request{Kind: Authority}, Options{Abandon: true, Install: c.install}); outcome != Abandoned {
+	before := c.inUse(Request{Kind: rotationplan.Authority})
+	c.beginUntil(Request{Kind: rotationplan.Authority}, 4)
+	if outcome, _, err := c.run(Request{Kind: rotationplan.Authority}, Options{Abandon: true, Install: c.install}); outcome != Abandoned {
 		t.Fatalf("got %q, %v", outcome, err)
 	}
-	if after := c.inUse(Request{Kind: Authority}); !slices.Equal(after, before) {
+	if after := c.inUse(Request{Kind: rotationplan.Authority}); !slices.Equal(after, before) {
 		t.Errorf("the members had %q, and have %q", before, after)
 	}
 }
@@ -391,8 +392,8 @@ func TestCheckStart_WarnsIfTheOldAuthorityWouldStillCount(t *testing.T) {
 	check(t, dir.Write("renewed.pem", setup.EncodeCertificates(must(x509.ParseCertificate(der)))))
 
 	for want, q := range map[int]Request{
-		0: {Kind: Authority},
-		1: {Kind: Authority, CAFile: dir.File("renewed.pem"), CAKeyFile: dir.File(setup.AuthorityKey)},
+		0: {Kind: rotationplan.Authority},
+		1: {Kind: rotationplan.Authority, CAFile: dir.File("renewed.pem"), CAKeyFile: dir.File(setup.AuthorityKey)},
 	} {
 		r := must(Open(dir, q, time.Now()))
 		check(t, r.CheckStart(t.Context(), c))
@@ -406,21 +407,21 @@ func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
-	for _, q := range []Request{{Kind: Authority}, {Kind: APIKey, Key: "gateway"}} {
+	for _, q := range []Request{{Kind: rotationplan.Authority}, {Kind: rotationplan.APIKey, Key: "gateway"}} {
 		_, _, err := c.run(q, Options{Install: c.install})
 		check(t, err)
 	}
 
 	// A rotation of the authority that nobody finishes must not let the certificates expire.
-	renewal := Request{Kind: Certificates}
+	renewal := Request{Kind: rotationplan.Certificates}
 	before := c.inUse(renewal)
 	if outcome, _, err := c.run(renewal, Options{Install: c.install}); outcome != Finished || slices.Contains(before, c.inUse(renewal)[0]) {
 		t.Errorf("the renewal beside the other rotations: %q, %v", outcome, err)
 	}
 
-	_, _, err := c.run(Request{Kind: Authority, CAFile: "/other.pem", CAKeyFile: "/other.key"}, Options{})
+	_, _, err := c.run(Request{Kind: rotationplan.Authority, CAFile: "/other.pem", CAKeyFile: "/other.key"}, Options{})
 	expectRefusal(t, err, CodeUnfinished, "different files")
-	_, _, err = c.run(Request{Kind: APIKey, Key: "gatewya"}, Options{})
+	_, _, err = c.run(Request{Kind: rotationplan.APIKey, Key: "gatewya"}, Options{})
 	expectRefusal(t, err, CodeUnknownKey, "it has gateway, operator")
 
 	for _, q := range slices.Backward(requests()) {
@@ -437,6 +438,15 @@ func TestLock_AdmitsOneRotation(t *testing.T) {
 
 	check(t, first.Close())
 	check(t, must(Lock(dir)).Close())
+}
+
+func TestProcedures_HaveAWriteForEachStep(t *testing.T) {
+	t.Parallel()
+	for _, q := range requests() {
+		if writes, steps := len(q.procedure().writes), len(q.Steps()); writes != steps {
+			t.Errorf("%s has %d writes for %d steps", q.Kind, writes, steps)
+		}
+	}
 }
 
 func FuzzParseState(f *testing.F) {

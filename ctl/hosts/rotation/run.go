@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/filelock"
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
@@ -129,7 +130,7 @@ func (r *Rotation) start(ctx context.Context, o Options) error {
 
 	// A command that installs bundles is never just a status check, so if all members already have the last
 	// certificates, issue new ones.
-	if r.state.Kind == Certificates && r.state.Written && o.Install != nil && r.state.Certs == "" {
+	if r.state.Kind == rotationplan.Certificates && r.state.Written && o.Install != nil && r.state.Certs == "" {
 		lags, err := r.lagging(r.members, certificateDiffers)
 		if err != nil {
 			return err
@@ -148,7 +149,7 @@ func (r *Rotation) needsClients(ctx context.Context, o Options) bool {
 	if o.ClientsReady || r.Steps()[r.state.Step+1].Clients == "" {
 		return false
 	}
-	if r.state.Kind != PeerKey {
+	if r.state.Kind != rotationplan.PeerKey {
 		return true
 	}
 
@@ -168,7 +169,7 @@ func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
 
 	// No connection works with an expired CA, so the first step has nothing to protect and cannot be
 	// verified.
-	if r.state.Kind == Authority && r.state.Expired && r.state.Step == 0 {
+	if r.state.Kind == rotationplan.Authority && r.state.Expired && r.state.Step == 0 {
 		return nil, nil
 	}
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
 
@@ -62,7 +63,7 @@ type state struct {
 
 // stateFile returns the name of the file that exists while the rotation is unfinished.
 func (q Request) stateFile() string {
-	if q.Kind == APIKey {
+	if q.Kind == rotationplan.APIKey {
 		return "rotation-api-key-" + q.Key + ".json"
 	}
 	return "rotation-" + string(q.Kind) + ".json"
@@ -105,7 +106,7 @@ func parseState(text []byte, q Request) (s state, err error) {
 }
 
 func (r *Rotation) save() error {
-	if r.state.Kind == Certificates {
+	if r.state.Kind == rotationplan.Certificates {
 		return nil
 	}
 
@@ -186,11 +187,11 @@ func Unfinished(dir *setup.Dir) (all []Pending) {
 
 // requestsIn returns a Request for each rotation that may have a state file in dir.
 func requestsIn(dir *setup.Dir) []Request {
-	all := []Request{{Kind: Authority}, {Kind: PeerKey}}
+	all := []Request{{Kind: rotationplan.Authority}, {Kind: rotationplan.PeerKey}}
 	entries, _ := os.ReadDir(dir.Path) // The directory was just opened.
 	for _, entry := range entries {
 		if key, ok := strings.CutPrefix(entry.Name(), "rotation-api-key-"); ok && filepath.Ext(key) == ".json" {
-			all = append(all, Request{Kind: APIKey, Key: strings.TrimSuffix(key, ".json")})
+			all = append(all, Request{Kind: rotationplan.APIKey, Key: strings.TrimSuffix(key, ".json")})
 		}
 	}
 	return all
@@ -217,7 +218,7 @@ func Reconcile(tx *setup.Tx) (continuing []Request, err error) {
 			err = errors.Join(err, failed)
 			continue
 		}
-		if q.Kind == Authority {
+		if q.Kind == rotationplan.Authority {
 			err = errors.Join(err, tx.SetAside(setup.NextAuthorityCert), tx.SetAside(setup.NextAuthorityKey))
 		}
 	}

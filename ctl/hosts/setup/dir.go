@@ -27,6 +27,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
@@ -38,9 +39,9 @@ const (
 	AuthorityKey  = "authority.key"
 	RecordFile    = "written.json"
 	// ClientTrust is the CA file for applications.
-	ClientTrust = "clients.pem"
+	ClientTrust = rotationplan.ClientTrust
 	// KeysDir holds the secrets that rotations have generated for clients.
-	KeysDir = "keys"
+	KeysDir = rotationplan.KeysDir
 
 	// These files hold a newly generated CA until its rotation finishes.
 	NextAuthorityCert = "next-authority.pem"

@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
-	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -66,7 +66,7 @@ func issueTask(f *kit.Factory, key auth.Principal) *task {
 		return effect, j.IssueKey(key)
 	}
 	t.deliver = func(ctx context.Context, j *job.Job, a *answer) error {
-		a.KeyFile = j.Dir.File(rotation.KeyFile(name))
+		a.KeyFile = j.Dir.File(rotationplan.KeyFile(name))
 		a.headline = "the members accept the key " + name + ", which is in " + a.KeyFile
 		return t.install(ctx, j, a)
 	}

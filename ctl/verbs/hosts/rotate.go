@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
@@ -45,25 +46,25 @@ func NewRotateCmd(f *kit.Factory) *cobra.Command {
 		Long:    "Rotate a credential without failing any requests. The cluster must have been set up with bundles." + rotateHelp,
 		Example: "  tidalctl rotate certificates --install",
 	},
-		newRotateKindCmd(f, rotation.Certificates, &cobra.Command{
+		newRotateKindCmd(f, rotationplan.Certificates, &cobra.Command{
 			Short: "Issue a new certificate to every member",
 			Long: `Issue a new certificate and private key to every member, from the same CA. Clients are not affected,
 because each certificate keeps its names. This works even after the certificates have expired.
 After a run that finishes, the certificates are less than a day old, so you can run the command from a timer.`,
 		}),
-		newRotateKindCmd(f, rotation.Authority, &cobra.Command{
+		newRotateKindCmd(f, rotationplan.Authority, &cobra.Command{
 			Short: "Replace the certificate authority (CA) and all certificates",
 			Long: `Replace the certificate authority (CA) and all certificates. A new CA is generated unless you
 supply your own with --ca-file. The command stops once the members trust both CAs. Distribute clients.pem
 to every client, then run the command again with --clients-ready.`,
 		}),
-		newRotateKindCmd(f, rotation.PeerKey, &cobra.Command{
+		newRotateKindCmd(f, rotationplan.PeerKey, &cobra.Command{
 			Short: "Replace the key that members use to authenticate each other",
 			Long: `Replace the key that members use to authenticate each other. If the cluster is an event hub, the command
 stops before revoking the old key. Replace the keys created by "tidalctl fleet key", then run
 the command again with --clients-ready.`,
 		}),
-		newRotateKindCmd(f, rotation.APIKey, &cobra.Command{
+		newRotateKindCmd(f, rotationplan.APIKey, &cobra.Command{
 			Short: "Replace an API key's secret",
 			Long: `Replace an API key's secret, keeping its name and roles. The command stops once the members
 accept both secrets. Distribute keys/NAME.key to the clients, then run the command again with
@@ -95,9 +96,9 @@ type rotateOptions struct {
 }
 
 // newRotateKindCmd sets up cmd, which holds the help text, as the rotate subcommand for kind.
-func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *cobra.Command {
+func newRotateKindCmd(f *kit.Factory, kind rotationplan.Kind, cmd *cobra.Command) *cobra.Command {
 	o := &rotateOptions{f: f, Request: rotation.Request{Kind: kind}}
-	example := "  " + runbooks.RotateCommand(rotation.Request{Kind: kind, Key: "gateway"})
+	example := "  " + rotationplan.Command(kind, "gateway")
 	cmd.Use = string(kind)
 	cmd.Long += rotateHelp
 	cmd.Example = example + " --install\n" + example + " --exec '" + foldedInstall + "'\n" + example + " --dry-run"
@@ -117,7 +118,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	kit.FlagFiles(cmd, "dir")
 
-	if kind != rotation.Certificates {
+	if kind != rotationplan.Certificates {
 		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "resume a rotation that is waiting for the clients")
 		flags.BoolVar(&o.Now, "now", false, "do not wait for the clients; they will fail until they have the new file")
 		flags.BoolVar(&o.Abandon, "abandon", false, "roll back an unfinished rotation, so that only the old credential remains")
@@ -125,17 +126,17 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 		flags.StringSliceVar(&o.AltNames, "alt-name", nil, "add a `name` or IP address (SAN) to all members' certificates from now on; may be repeated")
 		flags.StringSliceVar(&o.DroppedNames, "drop-name", nil, "remove an alternative `name` from the certificates from now on; may be repeated")
 	}
-	if kind == rotation.Certificates || kind == rotation.Authority {
+	if kind == rotationplan.Certificates || kind == rotationplan.Authority {
 		flags.StringVar(&o.Certs, "certs", "", "a `directory` with each member's NAME.pem and NAME.key, if certificates are issued externally")
 		flags.IntVar(&o.ValidDays, "valid-days", 0, "`number` of days that certificates are valid for from now on; default: unchanged")
 		kit.FlagFiles(cmd, "certs")
 	}
-	if kind == rotation.Authority {
+	if kind == rotationplan.Authority {
 		flags.StringVar(&o.CAFile, "ca-file", "", "your own CA's certificate `file`; needs --ca-key-file or --certs")
 		flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "your own CA's private key `file`, which is not copied")
 		kit.FlagFiles(cmd, "ca-file", "ca-key-file")
 	}
-	if kind == rotation.APIKey {
+	if kind == rotationplan.APIKey {
 		cmd.Use += " NAME"
 		cmd.Args = cobra.ExactArgs(1)
 		cmd.ValidArgsFunction = kit.Names(o.keyNames).First
@@ -145,14 +146,14 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 
 // complete checks the command line, and puts it into the request. The paths become absolute, because a later run uses them too.
 func (o *rotateOptions) complete(args []string) error {
-	if o.Kind == rotation.APIKey {
+	if o.Kind == rotationplan.APIKey {
 		o.Key = args[0]
 		if !auth.IsKeyName(o.Key) {
 			return kit.BadArgument(fmt.Sprintf("invalid key name %q; expected up to 63 letters, digits, dashes, dots and underscores", o.Key), "tidalctl keys list")
 		}
 	}
 
-	if o.Kind == rotation.Authority {
+	if o.Kind == rotationplan.Authority {
 		generated := o.CAFile == "" && o.CAKeyFile == "" && o.Certs == ""
 		own := o.CAFile != "" && (o.CAKeyFile == "") != (o.Certs == "")
 		if !generated && !own {

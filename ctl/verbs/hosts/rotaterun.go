@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
@@ -228,7 +229,7 @@ func (o *rotateOptions) summary(r *rotation.Rotation) []string {
 		return append(lines, "the members revert to the old credential, and clients that have only the new one will fail")
 	}
 
-	if o.Kind == rotation.Authority && o.CAFile == "" {
+	if o.Kind == rotationplan.Authority && o.CAFile == "" {
 		lines = append(lines, "a new CA will be generated")
 	}
 	for i, step := range r.Steps() {
@@ -373,7 +374,7 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 
-		err := sh.Run(ctx, runbooks.FillInBundle(o.Exec, lag))
+		err := sh.Run(ctx, runbooks.FillInBundle(o.Exec, lag.Member, lag.Host, lag.Bundle))
 		if ctx.Err() != nil {
 			return fmt.Errorf("--exec did not finish within %s", limit)
 		}
@@ -416,7 +417,7 @@ func (o *rotateOptions) interrupted(r *rotation.Rotation, step string, err error
 
 // again returns the command that continues the rotation.
 func (o *rotateOptions) again(clientsReady bool) string {
-	line := runbooks.RotateCommand(o.Request)
+	line := o.Command()
 	if o.Dir != "" {
 		line += " --dir " + words.Quote(o.Dir)
 	}
@@ -428,7 +429,7 @@ func (o *rotateOptions) again(clientsReady bool) string {
 	}
 
 	// There is no state file, so the command must repeat its flags.
-	if o.Kind == rotation.Certificates {
+	if o.Kind == rotationplan.Certificates {
 		for _, flag := range [][2]string{{"--certs", o.Certs}, {"--alt-name", o.AddNames}} {
 			if flag[1] != "" {
 				line += " " + flag[0] + " " + words.Quote(flag[1])
@@ -448,7 +449,7 @@ func (o *rotateOptions) again(clientsReady bool) string {
 func installCommands(lags rotation.Lags) (lines []string) {
 	for _, lag := range lags {
 		if lag.Bundle != "" {
-			lines = append(lines, runbooks.FillInBundle(runbooks.CopyAndInstall, lag))
+			lines = append(lines, runbooks.FillInBundle(runbooks.CopyAndInstall, lag.Member, lag.Host, lag.Bundle))
 		}
 	}
 	return lines

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -58,18 +59,18 @@ func newRotationAnswer(r *rotation.Rotation, state string) rotationAnswer {
 		a.Steps = append(a.Steps, rotationStep{Title: step.Title, Done: i < done})
 	}
 
-	if q.Kind == rotation.Authority {
+	if q.Kind == rotationplan.Authority {
 		a.ClientFile = r.Dir().File(setup.ClientTrust)
 	}
-	if q.Kind == rotation.APIKey {
-		a.ClientFile = r.Dir().File(rotation.KeyFile(q.Key))
+	if q.Kind == rotationplan.APIKey {
+		a.ClientFile = r.Dir().File(rotationplan.KeyFile(q.Key))
 	}
-	if finished && (q.Kind == rotation.Certificates || q.Kind == rotation.Authority) {
+	if finished && (q.Kind == rotationplan.Certificates || q.Kind == rotationplan.Authority) {
 		a.ExpiresAt = r.FirstExpiry()
 	}
 
 	a.Warnings = r.Warnings()
-	if state != statePlanned && (q.Kind == rotation.Certificates || q.Kind == rotation.Authority) {
+	if state != statePlanned && (q.Kind == rotationplan.Certificates || q.Kind == rotationplan.Authority) {
 		a.Warnings = slices.Concat(a.Warnings, r.Tx().ClientWarnings())
 	}
 	return a
@@ -118,10 +119,10 @@ func (o *rotateOptions) finishedView(r *rotation.Rotation, a rotationAnswer) out
 	if a.ExpiresAt != nil && r.EndsWithAuthority(*a.ExpiresAt) {
 		v.Notes = append(v.Notes, "that is when the CA expires; for a later date, run: tidalctl rotate authority")
 	}
-	if a.Kind == string(rotation.Authority) {
+	if a.Kind == string(rotationplan.Authority) {
 		v.Notes = append(v.Notes, "clients trust the old CA until you give them "+a.ClientFile+" again")
 	}
-	if a.Kind == string(rotation.APIKey) {
+	if a.Kind == string(rotationplan.APIKey) {
 		v.Notes = append(v.Notes, "the new key is in "+a.ClientFile)
 	}
 	if r.Forgotten() || o.continues && o.Now {

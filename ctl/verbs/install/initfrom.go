@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
@@ -19,7 +20,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/runbooks"
 )
 
 const (
@@ -262,13 +262,13 @@ func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
 
 	// The default context may belong to another cluster.
 	rotate := func(q rotation.Request) string {
-		return strings.Replace(runbooks.RotateCommand(q), "tidalctl ", "tidalctl -c "+o.Name+" ", 1)
+		return strings.Replace(q.Command(), "tidalctl ", "tidalctl -c "+o.Name+" ", 1)
 	}
 	for _, q := range continuing {
 		o.f.Note("a rotation is unfinished; continue it with " + rotate(q))
 	}
 
-	authority := rotation.Request{Kind: rotation.Authority}
+	authority := rotation.Request{Kind: rotationplan.Authority}
 	if !r.HasAuthority() && !r.Plain() && !slices.Contains(continuing, authority) {
 		o.f.Note("the directory lacks the CA's private key, so you cannot issue certificates or add members")
 		o.f.Note("if you have that key, rerun the command with --ca-file and --ca-key-file; if it is lost, the next step is: " + rotate(authority))
