@@ -466,7 +466,7 @@ stage_release() {
 stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCopies_Crash' .)" ./testenv/sweep; }
 
 # The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
-readonly slow_with_race='^\./(daemon|daemon/(apply|data|httpd|member|query/columns|snapshot))$'
+readonly slow_with_race='^\./(daemon|daemon/(cluster/member|query/columns|replication/(apply|snapshot)|server/(data|httpd)))$'
 
 # raced_packages prints the packages of the short form: those that start goroutines in a member or in an application.
 raced_packages() { concurrent_packages ':!*_test.go' | grep -E '^\./(daemon|ctl/client|ctl/forward)(/|$)'; }
