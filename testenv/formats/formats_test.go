@@ -76,12 +76,12 @@ func TestFixtures_HaveEveryKind(t *testing.T) {
 // Every table of a state has a key in a fixture.
 func TestFixtures_HaveEveryTable(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile(daemon + "entity/keys.go")
+	source, err := os.ReadFile(daemon + "model/entity/keys.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	has := map[byte]bool{}
-	for name, sample := range fixtures(t, "entity/testdata/records-*.txt") {
+	for name, sample := range fixtures(t, "model/entity/testdata/records-*.txt") {
 		if strings.Contains(name, " key ") {
 			has[sample[0]] = true
 		}

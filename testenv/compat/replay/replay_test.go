@@ -222,7 +222,7 @@ type refusalPlace struct {
 
 func refusalsOfApply(t *testing.T) (places []refusalPlace) {
 	formats := map[ast.Node]string{}
-	inspect(t, "apply", func(n ast.Node, at token.Position) {
+	inspect(t, "replication/apply", func(n ast.Node, at token.Position) {
 		switch n := n.(type) {
 		case *ast.CallExpr:
 			if len(n.Args) >= 2 {
