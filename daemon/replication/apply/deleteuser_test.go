@@ -144,6 +144,7 @@ func TestDatedDeletion_RemovesOnlyEarlierHardNegatives(t *testing.T) {
 		h.KeepsTime = true
 		return h
 	}
+	olderUnhide := command.HardNeg{Collection: "posts", Item: "a", User: user, At: now - 10, KeepsTime: true}
 	deletion := command.DeleteUser{Collection: "posts", User: user, At: now, KeepsLater: true}
 
 	// Every record arrives after the time of the deletion.
@@ -151,11 +152,12 @@ func TestDatedDeletion_RemovesOnlyEarlierHardNegatives(t *testing.T) {
 		hides []command.Record
 		kept  bool
 	}{
-		"copied from before the deletion":       {[]command.Record{copied(now - 10)}, false},
-		"copied from after the deletion":        {[]command.Record{copied(now + 1)}, true},
-		"written here":                          {[]command.Record{own}, true},
-		"written here, and an older one copied": {[]command.Record{own, copied(now - 10)}, true},
-		"copied, and written here again":        {[]command.Record{copied(now - 10), own}, true},
+		"copied from before the deletion":          {[]command.Record{copied(now - 10)}, false},
+		"copied from after the deletion":           {[]command.Record{copied(now + 1)}, true},
+		"written here":                             {[]command.Record{own}, true},
+		"written here, and an older one copied":    {[]command.Record{own, copied(now - 10)}, true},
+		"written here, and an older unhide copied": {[]command.Record{own, olderUnhide}, true},
+		"copied, and written here again":           {[]command.Record{copied(now - 10), own}, true},
 	} {
 		for _, sameEntry := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/same entry=%t", name, sameEntry), func(t *testing.T) {

@@ -505,18 +505,17 @@ func (w *writer) hide(c *entity.Collection, h command.HardNeg) (done, error) {
 
 	exists := ok && !before.deleted
 	last := op
-	if exists {
-		last = before.Merge(op)
-	}
-	superseded := last != op
-
-	// A copied hard negative competes with the time of its arrival, because the original times are too coarse to order
-	// two operations. It is then stored with its original time, unless it only repeats a more recent operation.
-	if h.KeepsTime && !superseded {
+	if h.KeepsTime {
 		last.Stamp = min(op.Stamp, ident.MakeStamp(max(h.At, 0)))
-		if exists && before.Hidden == last.Hidden {
-			last.Stamp = max(last.Stamp, before.Stamp)
-		}
+	}
+
+	// The last writer wins. A copied time has only milliseconds, so within one of them the order of arrival decides.
+	superseded := exists && before.Merge(op) != op
+	if h.KeepsTime {
+		superseded = exists && before.Stamp.Millis() > last.Stamp.Millis()
+	}
+	if superseded {
+		last = before.HardNeg
 	}
 
 	w.hardNegs.set(string(w.key), hardNeg{HardNeg: last, was: before.was})

@@ -104,6 +104,35 @@ func TestMakeLine(t *testing.T) {
 	})
 }
 
+// The direct encoder lists the fields by name, so it silently drops a new one.
+func TestMakeLine_HasEveryField(t *testing.T) {
+	t.Parallel()
+	notInDataLines := []string{"Sub", "Reweigh", "Phase", "After"}
+	for field := range reflect.TypeFor[api.Change]().Fields() {
+		if field.Name == "ID" || slices.Contains(notInDataLines, field.Name) {
+			continue
+		}
+
+		c := api.Change{Kind: api.KindDeleteUser}
+		switch value := reflect.ValueOf(&c).Elem().FieldByIndex(field.Index); value.Kind() {
+		case reflect.String:
+			value.SetString("x")
+		case reflect.Bool:
+			value.SetBool(true)
+		case reflect.Uint64:
+			value.SetUint(1)
+		default:
+			continue
+		}
+
+		line := change.MakeLine(c, change.Position{History: "0000000a", Index: 7})
+		var got api.Change
+		if err := json.Unmarshal(line.Text, &got); err != nil || !reflect.DeepEqual(got, line.Change) {
+			t.Errorf("%s is missing from %s (%v)", field.Name, line.Text, err)
+		}
+	}
+}
+
 // Every recovery of a cluster, and every other cluster, has another history.
 func TestHistoryOf(t *testing.T) {
 	t.Parallel()

@@ -77,6 +77,9 @@ func text(c *api.Change) []byte {
 		b = appendFloat(append(b, `,"weight":`...), c.Weight, 64)
 	}
 	b = appendField(b, `,"op":`, c.Op)
+	if c.KeepLater {
+		b = append(b, `,"keep_later":true`...)
+	}
 	b = appendField(b, `,"user_hash":`, c.UserHash)
 	b = appendField(b, `,"salt":`, c.Salt)
 	if c.TS != nil {
