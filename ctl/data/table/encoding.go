@@ -133,6 +133,9 @@ type EncodingError struct {
 
 func (e *EncodingError) Error() string {
 	switch {
+	case e.charset.name != nameUTF8 && !e.charset.isLegacy():
+		return fmt.Sprintf("line %d: the text is not valid %s, or contains the replacement character U+FFFD; "+
+			"correct the line, or save the file as UTF-8", e.line, e.charset.name)
 	case e.charset.marked:
 		return fmt.Sprintf("line %d: the text is not valid UTF-8; correct the line, or remove the file's byte order mark and "+
 			"name its encoding, such as --encoding windows-1252", e.line)

@@ -65,13 +65,15 @@ func TestReader_ReadsLatinTextOnlyWithItsEncoding(t *testing.T) {
 }
 
 func TestReader_ReadsUTF16ByItsMarkOrName(t *testing.T) {
-	const text = "id,title\n1,Masło \ufffd\n"
+	const text = "id,title\n1,Masło 😀\n"
 	marked := encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text)
 	unmarked := encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text)
-	want := rows("id=1 title=\"Masło \ufffd\"")
+	want := rows("id=1 title=\"Masło 😀\"")
 	check(t, []fileCase{
 		{name: "the mark overrides the flag", file: marked, opts: Options{Encoding: "windows-1252"}, want: want},
 		{name: "named", file: unmarked, opts: Options{Encoding: "utf-16le"}, want: want},
+		{name: "cut within a code unit", file: marked[:len(marked)-1], want: rows("failed f: line 2: the text is not valid utf-16…")},
+		{name: "cut within a surrogate pair", file: marked[:len(marked)-4], want: rows("failed f: line 2: the text is not valid utf-16…")},
 		{name: "neither", file: unmarked, want: rows("failed f: line 1: …--encoding utf-16le")},
 	})
 }

@@ -158,8 +158,8 @@ func (w *window) fill() error {
 		}
 	}
 
-	// U+FFFD indicates invalid bytes only in a legacy encoding, since a Unicode file may really contain it.
-	if w.charset.isLegacy() {
+	// The other decoders replace invalid bytes with U+FFFD, so only a UTF-8 file may really contain that character.
+	if w.charset.name != nameUTF8 {
 		if i := bytes.Index(w.buf, []byte("\ufffd")); i >= 0 {
 			return w.invalidAt(i)
 		}
