@@ -9,6 +9,7 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/checks"
@@ -54,6 +55,7 @@ func shardedSamples(trouble bool) []viewmodel.Sample {
 			scenes.Row(st, "ap-south").Faults = []api.Fault{{
 				ID: "f-0ac8", Member: "ap-south", Peer: "us-east", Direction: api.DirectionBoth, Effect: api.FaultDelay, DelayMS: 200, LeftMS: end.Sub(st.At).Milliseconds(), ExpiresAt: end,
 			}}
+			st.BadLinks = forecast.DrillLinks("ap-south", scenes.Row(st, "ap-south").Faults)
 			scenes.Because(st, api.HealthDegraded, "fault_injected", "ap-south", "f-0ac8")
 		}
 	}

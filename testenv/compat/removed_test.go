@@ -20,7 +20,7 @@ var removals = []removal{
 	{"GET /cluster/history", `^route GET /cluster/history\b|^schema History\b|^json api\.History `},
 	{"POST /cluster/reconcile/snapshot", `^route POST /cluster/reconcile/snapshot\b|^json api\.Exchange `},
 	{"POST /internal/writes", `^route POST /internal/writes\b`},
-	{"analysis_ignored", ` analysis_ignored$|: Declared\.AnalysisIgnored: removed`},
+	{"analysis_ignored", `\banalysis_ignored\b|: Declared\.AnalysisIgnored: removed`},
 	{"Client.History", `: (\(\*Client\)\.)?History: removed`},
 	{"ErrLogUnsupported", `^ctl/client: Err(LogUnsupported|NoBackupRecord|NoSetup|NotKept): removed`},
 	{"Tombstone.Told", `^daemon/api: .*Tombstone\)?\.(Told|MarshalJSON|UnmarshalJSON): removed`},

@@ -83,7 +83,7 @@ func TestRepetition_GetsTheSameDetails(t *testing.T) {
 }
 
 // deciding are the packages of the daemon whose results are stored in the replicated state.
-var deciding = []string{"apply", "command", "entity", "fields", "postings", "shard", "text", "vector"}
+var deciding = []string{"command", "fields", "index/postings", "index/vector", "model/entity", "model/shard", "model/text", "replication/apply"}
 
 // No log can have every text, so the code that decides the state must not use what a newer Go or a newer library changes: the
 // tables of Unicode, and the stemmers. Package text has its own tables, and its tests have their sums.
