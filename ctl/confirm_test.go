@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 )
 
@@ -43,7 +44,7 @@ func TestConfirm(t *testing.T) {
 			return ""
 		}}
 		err := f.Confirm(t.Context(), tc.yes, "Do it?", ctl.Lines("It will hurt."))
-		_, usage := errors.AsType[*ctl.UsageError](err)
+		_, usage := errors.AsType[*cmderr.UsageError](err)
 		_, declined := errors.AsType[*ctl.DeclinedError](err)
 		if usage != tc.usage || declined != tc.refused || (err == nil) != (!tc.usage && !tc.refused) {
 			t.Errorf("%s: %v", tc.name, err)

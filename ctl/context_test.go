@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-const contexts = `
+const contextsFile = `
 version: 1
 current_context: stage
 contexts:
@@ -63,7 +64,7 @@ func TestContext_Precedence(t *testing.T) {
 		{"TIDALCTL_CONTEXT=stage TIDALCTL_ENDPOINTS=http://e:1 TIDALCTL_TOKEN_FILE=" + key, "-c prod", "http://p:1 http://p:2 prod-key"},
 		{"", "-c prod --endpoint http://p:3", "http://p:3 prod-key"},
 	} {
-		exit, _, errs := runVerb(t, ctl.ImpactRead, configured(t, contexts, strings.Fields(tc.vars)...), act, strings.Fields(tc.args)...)
+		exit, _, errs := runVerb(t, ctl.ImpactRead, configured(t, contextsFile, strings.Fields(tc.vars)...), act, strings.Fields(tc.args)...)
 		if exit != 0 || got != tc.want {
 			t.Errorf("%s tidalctl %s: exit %d, %q, want %q; %s", tc.vars, tc.args, exit, got, tc.want, errs)
 		}
@@ -78,7 +79,7 @@ func TestContext_Errors(t *testing.T) {
 		exit       int
 		want       string
 	}{
-		{contexts, "-c prdo", 5, "prod"},
+		{contextsFile, "-c prdo", 5, "prod"},
 		{"", "-c prod", 5, "prod"},
 		{"version: 2\nnew: 1", "", 78, "upgrade tidalctl"},
 		{"contexts: [{name: prod, endpoints: [\"http://p:1\"], protcted: true}]", "-c prod", 78, "protcted"},
@@ -109,7 +110,7 @@ func TestContext_Protected(t *testing.T) {
 		{args: "-c stage", answer: "y\n"},
 		{yes: true},
 	} {
-		env := configured(t, contexts, strings.Fields(tc.vars)...)
+		env := configured(t, contextsFile, strings.Fields(tc.vars)...)
 		ask := func(f *ctl.Factory) error {
 			f.IO.In, f.IO.InTTY, f.IO.ErrTTY = strings.NewReader(tc.answer), tc.answer != "", true
 			return f.Confirm(t.Context(), tc.yes, "Do it?", ctl.Lines())
@@ -119,9 +120,9 @@ func TestContext_Protected(t *testing.T) {
 		}
 	}
 	streams, _, _ := iostreams.Test()
-	env := configured(t, contexts, "TIDALCTL_CONTEXT=prod")
+	env := configured(t, contextsFile, "TIDALCTL_CONTEXT=prod")
 	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }}
-	if _, refused := errors.AsType[*ctl.UsageError](f.ConfirmName(t.Context(), "a", "a", ctl.Lines())); !refused {
+	if _, refused := errors.AsType[*cmderr.UsageError](f.ConfirmName(t.Context(), "a", "a", ctl.Lines())); !refused {
 		t.Error("--confirm alone changed a protected cluster")
 	}
 	// What runs for a drill was confirmed as a whole.
@@ -139,7 +140,7 @@ func TestContext_WrongKey(t *testing.T) {
 	for args, want := range map[string]string{"": "TIDALCTL_TOKEN_FILE=FILE", "-c prod": "the key comes from token_file in the context prod"} {
 		env := map[string]string{}
 		if args != "" {
-			env = configured(t, contexts)
+			env = configured(t, contextsFile)
 		}
 		exit, _, errs := runVerb(t, ctl.ImpactRead, env, refused, strings.Fields(args)...)
 		if exit != 4 || !strings.Contains(errs, want) || (args == "") != strings.Contains(errs, "TIDALCTL_TOKEN_FILE") {

@@ -2,14 +2,12 @@ package ctl_test
 
 import (
 	"crypto/tls"
-	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -119,48 +117,4 @@ func TestClient_FollowsTheFilesOfItsCredentials(t *testing.T) {
 
 	overwrite(t, env["TIDALCTL_TOKEN_FILE"], "third")
 	expect("with a new key beside unusable certificates", "third")
-}
-
-// A shell passes the output of a password manager as a pipe: TIDALCTL_TOKEN_FILE=<(pass show tidal).
-func TestCredentials_ReadAPipeOnce(t *testing.T) {
-	t.Parallel()
-	if runtime.GOOS == "windows" {
-		t.Skip("needs /dev/fd")
-	}
-	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = r.Close() }()
-	_, _ = io.WriteString(w, "secret\n")
-	_ = w.Close()
-
-	env := map[string]string{"TIDALCTL_TOKEN_FILE": fmt.Sprint("/dev/fd/", r.Fd())}
-	f := &ctl.Factory{Env: func(name string) string { return env[name] }}
-	for range 2 {
-		got, err := f.Credentials()
-		if err != nil || got.Token != "secret" {
-			t.Fatalf("the key is %q, %v", got.Token, err)
-		}
-	}
-}
-
-func TestCredentials_UseTheKeyOfAMemberOnlyOnItsMachine(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "key")
-	if err := os.WriteFile(file, []byte("from-file"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	for _, c := range []struct{ name, value, want string }{
-		{"TIDALCTL_ENDPOINTS", "", "of-member"},
-		{"TIDALCTL_ENDPOINTS", "http://localhost:9500", "of-member"},
-		{"TIDALCTL_ENDPOINTS", "http://localhost:9500,https://db.example", ""},
-		{"TIDALCTL_TOKEN_FILE", file, "from-file"},
-	} {
-		env := map[string]string{"TIDAL_API_KEY": "of-member", c.name: c.value}
-		f := &ctl.Factory{Env: func(name string) string { return env[name] }}
-		if got, err := f.Credentials(); err != nil || got.Token != c.want {
-			t.Errorf("with %s=%s, the key is %q (%v), want %q", c.name, c.value, got.Token, err, c.want)
-		}
-	}
 }

@@ -51,41 +51,6 @@ func Doubtful(what string, err error, try ...string) error {
 	return &ActionError{What: what, Err: err, Effect: api.EffectUnknown, Try: try}
 }
 
-// UsageError refuses a command line.
-type UsageError struct {
-	Code   string // unknown_command, unknown_flag, bad_argument, …
-	Detail string
-	Try    []string
-}
-
-func (e *UsageError) Error() string { return e.Detail }
-
-// ConfigError refuses what the environment or a file says.
-type ConfigError struct {
-	Where string // the variable or file
-	Err   error
-}
-
-func (e *ConfigError) Error() string { return fmt.Sprintf("%s: %v", e.Where, e.Err) }
-
-// Unwrap returns the cause.
-func (e *ConfigError) Unwrap() error { return e.Err }
-
-// NotFoundError: there is no such thing in the cluster.
-type NotFoundError struct {
-	Kind, Name string   // "member", "us-eest"
-	Nearest    []string // names that are close
-	Try        []string
-}
-
-func (e *NotFoundError) Error() string {
-	s := fmt.Sprintf("there is no %s %q", e.Kind, e.Name)
-	if len(e.Nearest) > 0 {
-		s += "; did you mean: " + strings.Join(e.Nearest, ", ")
-	}
-	return s
-}
-
 // DeclinedError: the question was answered with no.
 type DeclinedError struct{}
 
@@ -143,17 +108,6 @@ func (e *InterruptedError) Exit() int {
 	}
 	return exitcode.Interrupted
 }
-
-// RefusedError: the work makes no sense as things are; nothing was begun.
-type RefusedError struct {
-	Code   string
-	Detail string
-	Try    []string
-	// Retryable says that the cause can pass without an operator.
-	Retryable bool
-}
-
-func (e *RefusedError) Error() string { return e.Detail }
 
 // ConditionError only sets the exit code: the printed data already shows the reason.
 type ConditionError struct{ Exit int }

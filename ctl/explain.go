@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -49,7 +50,7 @@ func Explain(err error, impact Impact) Fault {
 
 	// The order matters where one error wraps another: what the user did comes before what the
 	// network did.
-	if e, ok := errors.AsType[*UsageError](err); ok {
+	if e, ok := errors.AsType[*cmderr.UsageError](err); ok {
 		f.Exit, f.Code, f.Try = exitcode.Usage, e.Code, e.Try
 	} else if e, ok := errors.AsType[*output.FormatError](err); ok {
 		f.Exit, f.Code, f.Try = exitcode.Usage, "unknown_format", []string{"tidalctl help formatting"}
@@ -61,7 +62,7 @@ func Explain(err error, impact Impact) Fault {
 		f.Try = []string{"tidalctl faults list", "tidalctl heal --all"}
 		f.State = fmt.Sprintf("faults may remain until %s (%s), when they end automatically", e.Until.UTC().Format(time.RFC3339), words.Age(max(time.Until(e.Until), 0)))
 		why(e.Why...)
-	} else if _, ok := errors.AsType[*ConfigError](err); ok {
+	} else if _, ok := errors.AsType[*cmderr.ConfigError](err); ok {
 		f.Exit, f.Code, f.Try = exitcode.Config, "bad_config", []string{"tidalctl help environment"}
 	} else if e, ok := errors.AsType[*InterruptedError](err); ok {
 		f.Exit, f.Code, f.Retryable = e.Exit(), "interrupted", true
@@ -70,10 +71,10 @@ func Explain(err error, impact Impact) Fault {
 		why(explainRelease(&f, e)...)
 	} else if e, ok := errors.AsType[*TimeoutError](err); ok {
 		f.Exit, f.Code, f.Try, f.Retryable = exitcode.Timeout, "timeout", e.Try, true
-	} else if e, ok := errors.AsType[*NotFoundError](err); ok {
+	} else if e, ok := errors.AsType[*cmderr.NotFoundError](err); ok {
 		f.Exit, f.Code, f.Try = exitcode.NotFound, strings.ReplaceAll(e.Kind, " ", "_")+"_not_found", e.Try
 		f.Details = map[string]any{"name": e.Name, "nearest": nonNil(e.Nearest)}
-	} else if e, ok := errors.AsType[*RefusedError](err); ok {
+	} else if e, ok := errors.AsType[*cmderr.RefusedError](err); ok {
 		f.Exit, f.Code, f.Try, f.Retryable = exitcode.Refused, e.Code, e.Try, e.Retryable
 	} else if _, ok := errors.AsType[*crypt.RecipientsError](err); ok {
 		f.Exit, f.Code = exitcode.Refused, "recipients_differ"

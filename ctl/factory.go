@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -14,32 +12,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/effects"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The environment of tidalctl, beside what decides colour and ASCII.
-const (
-	EnvEndpoints = "TIDALCTL_ENDPOINTS" // comma-separated
-	envTokenFile = "TIDALCTL_TOKEN_FILE"
-	envMemberKey = "TIDAL_API_KEY" // a variable of tidald
-	envCAFile    = "TIDALCTL_CA_FILE"
-	envCertFile  = "TIDALCTL_CERT_FILE"
-	envKeyFile   = "TIDALCTL_KEY_FILE"
-	envNoInput   = "TIDALCTL_NO_INPUT"
-	envContext   = "TIDALCTL_CONTEXT"
-	envConfig    = "TIDALCTL_CONFIG" // the file of contexts
-)
-
-// defaultEndpoints returns the members of `tidald dev`.
-func defaultEndpoints() []string {
-	return []string{"http://127.0.0.1:9501", "http://127.0.0.1:9502", "http://127.0.0.1:9503"}
-}
+// envNoInput disables prompts.
+const envNoInput = "TIDALCTL_NO_INPUT"
 
 // Factory gives a verb what it works with. IO, Env and Build are required.
 type Factory struct {
@@ -57,8 +42,7 @@ type Factory struct {
 	atExit []func()
 
 	flags struct {
-		context   string
-		endpoints []string
+		cluster   contexts.Flags
 		output    string
 		timeout   time.Duration
 		color     string
@@ -86,68 +70,54 @@ type Factory struct {
 	// format is flags.output as the root's pre-run parsed it.
 	format output.Format
 
-	credentials credentialFiles
-
-	// prefersHost is set by PreferHost.
-	prefersHost bool
-
 	// detached is set by Detach.
 	detached bool
 
-	// chosen is what context returns.
-	chosen struct {
-		once    sync.Once
-		context *clusterContext
-		err     error
-	}
+	// selection is created by the first call of Selection.
+	selection     *contexts.Selection
+	selectionOnce sync.Once
 }
+
+// Selection returns the cluster that the command line selects, with its context and credentials. Env must not be
+// replaced after the first call.
+func (f *Factory) Selection() *contexts.Selection {
+	f.selectionOnce.Do(func() { f.selection = contexts.Select(f.Env, &f.flags.cluster) })
+	return f.selection
+}
+
+// UnderSudo reports whether an operator runs the command with sudo.
+func (f *Factory) UnderSudo() bool { return f.Env("SUDO_USER") != "" }
 
 // On returns a factory for other command lines, which use endpoints with the keys of f, and have streams of their own.
 func (f *Factory) On(endpoints []string, io *iostreams.Streams) *Factory {
 	other := f.Fork(io)
-	other.Env = func(name string) string {
-		if name == EnvEndpoints {
-			return strings.Join(endpoints, ",")
-		}
-		return f.setting(name)
-	}
+	other.Env = f.Selection().EnvAt(endpoints)
 	return other
-}
-
-// Connection returns the environment with which another process connects to the endpoints as f does.
-func (f *Factory) Connection(endpoints []string) []string {
-	all := []string{EnvEndpoints + "=" + strings.Join(endpoints, ",")}
-	for _, name := range []string{envTokenFile, envCAFile, envCertFile, envKeyFile} {
-		all = append(all, name+"="+f.setting(name))
-	}
-	return all
 }
 
 // Client returns a client of the endpoints that the flags, the context or the environment name. It does not dial.
 // timeout bounds each read; 0 means client.ReadTimeout.
 func (f *Factory) Client(timeout time.Duration) (*client.Client, error) {
-	endpoints, fromEnv := f.endpoints()
+	endpoints, fromEnv := f.Selection().Endpoints()
 	return f.clientOf(endpoints, fromEnv, timeout)
 }
 
-// Local returns a client of the member on this machine, for which no other may respond: of the first --endpoint, or else of
-// the first endpoint of the context or the environment that is on this machine. If they name only other machines, it is the
-// member whose bundle is installed here, or else the address that tidald has by default.
+// Local returns a client that reaches only the member on this machine.
 func (f *Factory) Local(timeout time.Duration) (*client.Client, error) {
-	endpoints, fromEnv := f.endpoints()
-	if fromEnv {
-		endpoints = slices.Concat(slices.DeleteFunc(slices.Clone(endpoints), elsewhere), f.hostEndpoints(), defaultEndpoints())
-	}
-	return f.clientOf(endpoints[:1], fromEnv, timeout)
+	endpoint, fromEnv := f.Selection().LocalEndpoint()
+	return f.clientOf([]string{endpoint}, fromEnv, timeout)
 }
 
-// elsewhere reports whether an endpoint may be on another machine. One that cannot be parsed is not: clientOf refuses it.
-func elsewhere(endpoint string) bool {
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Hostname() == "" || u.Hostname() == "localhost" {
-		return false
+// LocalLike returns a loopback client that uses the same scheme and port as the remote endpoint. It returns
+// nil if Local has an explicitly configured address, or if endpoint is on this machine.
+func (f *Factory) LocalLike(endpoint string, timeout time.Duration) *client.Client {
+	loopback := f.Selection().LoopbackLike(endpoint)
+	if loopback == "" {
+		return nil
 	}
-	return !net.ParseIP(u.Hostname()).IsLoopback()
+
+	c, _ := f.At(loopback, timeout) // The command reports a wrong scheme when it uses endpoint.
+	return c
 }
 
 // At returns a client of the member at one URL that the command line names.
@@ -156,15 +126,23 @@ func (f *Factory) At(endpoint string, timeout time.Duration) (*client.Client, er
 }
 
 func (f *Factory) clientOf(endpoints []string, fromEnv bool, timeout time.Duration) (*client.Client, error) {
-	if _, err := f.context(); err != nil {
+	selection := f.Selection()
+	if _, err := selection.Context(); err != nil {
 		return nil, err
 	}
-	if _, err := f.Credentials(); err != nil {
+	if _, err := selection.Credentials(); err != nil {
 		return nil, err
+	}
+
+	// A running client ignores errors, as members do: a file may be half written, or a certificate may have been
+	// replaced before its key.
+	lastUsable := func() client.Credentials {
+		credentials, _ := selection.Credentials()
+		return credentials
 	}
 	c, err := client.New(client.Options{
 		Endpoints:   endpoints,
-		Credentials: f.usableCredentials,
+		Credentials: lastUsable,
 		UserAgent:   "tidalctl/" + f.Build.Version,
 		Timeout:     timeout,
 		Transport:   f.Transport,
@@ -173,9 +151,9 @@ func (f *Factory) clientOf(endpoints []string, fromEnv bool, timeout time.Durati
 	})
 	if e, ok := errors.AsType[*client.EndpointError](err); ok {
 		if fromEnv {
-			return nil, &ConfigError{f.where(EnvEndpoints), e}
+			return nil, &cmderr.ConfigError{Where: selection.Where(contexts.EnvEndpoints), Err: e}
 		}
-		return nil, &UsageError{Code: "bad_endpoint", Detail: e.Error(), Try: []string{"tidalctl --endpoint " + e.Like + " status"}}
+		return nil, &cmderr.UsageError{Code: "bad_endpoint", Detail: e.Error(), Try: []string{"tidalctl --endpoint " + e.Like + " status"}}
 	}
 	return c, err
 }
@@ -186,33 +164,18 @@ func (f *Factory) Target() (endpoints []string, token string, err error) {
 	if _, err := f.Client(0); err != nil { // it refuses what is no endpoint
 		return nil, "", err
 	}
-	endpoints, _ = f.endpoints()
-	return endpoints, f.usableCredentials().Token, nil
-}
-
-// endpoints returns the list to use: of the flag, else of the context or the environment, else the default.
-func (f *Factory) endpoints() (list []string, fromEnv bool) {
-	if len(f.flags.endpoints) > 0 {
-		return f.WithSchemes(f.flags.endpoints), false
-	}
-	for e := range strings.SplitSeq(f.setting(EnvEndpoints), ",") {
-		if e = strings.TrimSpace(e); e != "" {
-			list = append(list, e)
-		}
-	}
-	if len(list) > 0 {
-		return list, true
-	}
-	return defaultEndpoints(), false
+	endpoints, _ = f.Selection().Endpoints()
+	credentials, _ := f.Selection().Credentials() // Client has checked them.
+	return endpoints, credentials.Token, nil
 }
 
 // origin says where endpoints come from that no flag names.
 func (f *Factory) origin(fromEnv bool) string {
-	switch name := f.Context(); {
+	switch name := f.Selection().Name(); {
 	case name != "":
 		return "these are the endpoints of the context " + name
 	case fromEnv:
-		return "these are the endpoints in " + EnvEndpoints
+		return "these are the endpoints in " + contexts.EnvEndpoints
 	}
 	return "no context or endpoint is set, so these are the addresses of \"tidald dev\""
 }
@@ -248,7 +211,7 @@ func (f *Factory) Commands(text string) string {
 	if f.detached || !strings.Contains(text, "tidalctl ") {
 		return text
 	}
-	return f.connect(text, cmp.Or(f.Context(), f.flags.context), f.flags.endpoints)
+	return f.connect(text, cmp.Or(f.Selection().Name(), f.flags.cluster.Context), f.flags.cluster.Endpoints)
 }
 
 // Detach declares that the command works on a cluster that it starts itself. From then on, its messages and questions do not name the
@@ -257,7 +220,7 @@ func (f *Factory) Detach() { f.detached = true }
 
 // CommandsAt is Commands for the cluster at other endpoints, such as that of a recording.
 func (f *Factory) CommandsAt(endpoints []string) func(string) string {
-	return func(text string) string { return f.connect(text, f.flags.context, endpoints) }
+	return func(text string) string { return f.connect(text, f.flags.cluster.Context, endpoints) }
 }
 
 func (f *Factory) connect(text, context string, endpoints []string) string {
@@ -360,16 +323,16 @@ func (f *Factory) Report(err error, impact Impact) {
 		fault.admitUnprinted(err)
 	}
 
-	setsKey := func(line string) bool { return strings.HasPrefix(line, envTokenFile) }
-	if name := f.Context(); name != "" && slices.ContainsFunc(fault.Try, setsKey) { // which would be ignored
+	setsKey := func(line string) bool { return strings.HasPrefix(line, contexts.EnvTokenFile) }
+	if name := f.Selection().Name(); name != "" && slices.ContainsFunc(fault.Try, setsKey) { // which would be ignored
 		fault.Why = append(fault.Why, "the key comes from token_file in the context "+name)
 		fault.Try = []string{"tidalctl help contexts"}
 	}
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok {
-		if endpoints, fromEnv := f.endpoints(); silent.At(endpoints) && len(f.flags.endpoints) == 0 {
+		if endpoints, fromEnv := f.Selection().Endpoints(); silent.At(endpoints) && len(f.flags.cluster.Endpoints) == 0 {
 			fault.Why = append(fault.Why, f.origin(fromEnv))
 		}
-		if _, closed := f.hostContext(); closed != nil && silent.At(defaultEndpoints()) && os.Geteuid() != 0 {
+		if _, closed := contexts.Installed(f.Env); closed != nil && silent.At(contexts.DefaultEndpoints()) && os.Geteuid() != 0 {
 			fault.Try = []string{"sudo tidalctl" + quoteWords(f.line) + "  # the member on this machine belongs to root"}
 		}
 	}
@@ -384,4 +347,20 @@ func (f *Factory) Report(err error, impact Impact) {
 		return
 	}
 	fault.text(f.IO.Err, iostreams.UseColor(f.flags.color, f.Env, f.IO.ErrTTY), !iostreams.UseLetters(f.flags.ascii, f.Env))
+}
+
+// ContextInUse returns the name of the context in use, or an error that says why there is none.
+func (f *Factory) ContextInUse() (string, error) {
+	c, err := f.Selection().Context()
+	switch {
+	case err != nil:
+		return "", err
+	case c == nil:
+		why := "the contexts file has no current_context"
+		if len(f.flags.cluster.Endpoints) > 0 || f.Env(contexts.EnvEndpoints) != "" {
+			why = "--endpoint or " + contexts.EnvEndpoints + " takes precedence"
+		}
+		return "", &ActionError{What: "no context is in use", Err: errors.New(why), Exit: exitcode.NotFound, Try: []string{"tidalctl context list"}}
+	}
+	return c.Name, nil
 }

@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/contexts"
 )
 
 // foreignFlags maps other tools' flags to hints about their tidalctl equivalents. The first row that lists
@@ -26,9 +29,9 @@ var foreignFlags = []struct{ names, flag, hint string }{
 	{"format jq template jsonpath write-out yaml wide", "", "set the format with -o, such as -o yaml, -o wide or -o 'template={{.schema}}'"},
 	{"server s url host H address addr endpoints port", "", "connect to a member with --endpoint URL, which can be repeated"},
 	{"cluster profile", "", "choose a cluster with -c CONTEXT"},
-	{"token api-key apikey key password", "", "keys are never passed in flags; specify a key file with " + envTokenFile + ", or with \"tidalctl context add --token-file\""},
+	{"token api-key apikey key password", "", "keys are never passed in flags; specify a key file with " + contexts.EnvTokenFile + ", or with \"tidalctl context add --token-file\""},
 	{"cacert ca-file cert cert-file key-file token-file insecure insecure-skip-tls-verify k", "", "keys and certificates are set in a context, or in the environment: tidalctl help environment"},
-	{"config kubeconfig", "", "specify the contexts file with " + envConfig},
+	{"config kubeconfig", "", "specify the contexts file with " + contexts.EnvConfig},
 	{"debug trace", "", "-v shows the requests"},
 	{"no-color no-colour", "", "use --color never"},
 	{"version V", "", "\"tidalctl version\" shows the versions"},
@@ -38,8 +41,8 @@ var foreignFlags = []struct{ names, flag, hint string }{
 
 // flagError turns pflag's complaint into a usage error, with the flag that was probably meant.
 func (f *Factory) flagError(cmd *cobra.Command, err error) error {
-	e := &UsageError{Code: "bad_flag", Detail: err.Error(), Try: []string{cmd.CommandPath() + " --help"}}
-	if explained, ok := errors.AsType[*UsageError](err); ok {
+	e := &cmderr.UsageError{Code: "bad_flag", Detail: err.Error(), Try: []string{cmd.CommandPath() + " --help"}}
+	if explained, ok := errors.AsType[*cmderr.UsageError](err); ok {
 		e.Detail = explained.Detail
 	} else if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		e.Detail = fmt.Sprintf("--%s %q: expected %s", wrong.GetFlag().Name, wrong.GetValue(), wantOf(wrong.GetFlag().Value.Type()))
@@ -49,7 +52,7 @@ func (f *Factory) flagError(cmd *cobra.Command, err error) error {
 		return e
 	}
 	// The flag may be valid for the command that the user meant.
-	if first, ok := errors.AsType[*UsageError](cmd.ValidateArgs(cmd.Flags().Args())); ok && first.Code == "unknown_command" {
+	if first, ok := errors.AsType[*cmderr.UsageError](cmd.ValidateArgs(cmd.Flags().Args())); ok && first.Code == "unknown_command" {
 		return first
 	}
 	var names []string

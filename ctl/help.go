@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/manual"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -189,7 +190,7 @@ func contextsText() string {
       backup_recipients_file: prod.recipients
       protected: true               # changes require the flag "-c prod"
 
-The order of precedence is: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
+The order of precedence is: -c NAME, --endpoint, ` + contexts.EnvEndpoints + `, ` + contexts.EnvContext + `,
 current_context, and finally the context of the member that "tidalctl start" started on this
 machine. When combined with -c, --endpoint replaces only the context's endpoints. A bare HOST:PORT
 uses the context's scheme, and also its credentials if it is one of the context's endpoints.
@@ -201,18 +202,18 @@ it. "tidalctl context list" lists all contexts, and "tidalctl context use NAME" 
 func environmentText() string {
 	return `tidalctl reads the following environment variables. Flags take precedence over them.
 
-  ` + EnvEndpoints + `   comma-separated URLs of members; --endpoint overrides them.
-                       Default: ` + strings.Join(defaultEndpoints(), ",\n                       ") + `
+  ` + contexts.EnvEndpoints + `   comma-separated URLs of members; --endpoint overrides them.
+                       Default: ` + strings.Join(contexts.DefaultEndpoints(), ",\n                       ") + `
                        (the "tidald dev" cluster)
-  ` + envTokenFile + `  the file that contains the API key. Keys are never passed in flags.
-  ` + envMemberKey + `        the key itself, as tidald reads it; used only if there is no token file or
+  ` + contexts.EnvTokenFile + `  the file that contains the API key. Keys are never passed in flags.
+  ` + contexts.EnvMemberKey + `        the key itself, as tidald reads it; used only if there is no token file or
                        context, and all endpoints are on loopback
-  ` + envCAFile + `     the cluster's CA certificates, in PEM format. Default: the
+  ` + contexts.EnvCAFile + `     the cluster's CA certificates, in PEM format. Default: the
                        system trust store.
-  ` + envCertFile + `, ` + envKeyFile + `
+  ` + contexts.EnvCertFile + `, ` + contexts.EnvKeyFile + `
                        the client certificate and its key, for a cluster that requires mTLS
-  ` + envContext + `     the context to use if neither -c nor endpoints are given; see "tidalctl help contexts"
-  ` + envConfig + `      the contexts file
+  ` + contexts.EnvContext + `     the context to use if neither -c nor endpoints are given; see "tidalctl help contexts"
+  ` + contexts.EnvConfig + `      the contexts file
   TIDAL_CONFIG         the local member's tidal.yaml, used by start, join and
                        bundle install. Default: in /etc/tidal, or ~/.config/tidal.
   ` + envNoInput + `    if set, never prompt for confirmation (also implied by CI)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -23,7 +24,7 @@ func (f *Factory) noSuchCommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 
-	e := &UsageError{Code: "unknown_command", Detail: fmt.Sprintf("%s has no command %q", cmd.CommandPath(), args[0])}
+	e := &cmderr.UsageError{Code: "unknown_command", Detail: fmt.Sprintf("%s has no command %q", cmd.CommandPath(), args[0])}
 	guesses := guessCommands(cmd, args)
 
 	// A noun after the verb, as in "restart faults", is stronger evidence than the verb alone.
@@ -352,7 +353,7 @@ func (f *Factory) usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if err == nil {
 			return nil
 		}
-		if e, ok := errors.AsType[*UsageError](err); ok {
+		if e, ok := errors.AsType[*cmderr.UsageError](err); ok {
 			return e
 		}
 		detail := err.Error()
@@ -365,7 +366,7 @@ func (f *Factory) usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if len(args) > 0 {
 			detail += detachedValue(cmd, args[len(args)-1])
 		}
-		return &UsageError{Code: "bad_argument", Detail: detail, Try: append(f.insteadOf(cmd, args), cmd.CommandPath()+" --help")}
+		return &cmderr.UsageError{Code: "bad_argument", Detail: detail, Try: append(f.insteadOf(cmd, args), cmd.CommandPath()+" --help")}
 	}
 }
 

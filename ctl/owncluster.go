@@ -1,13 +1,15 @@
 package ctl
 
+import "github.com/tidaldb/tidal/ctl/contexts"
+
 // OnOwnCluster returns a copy of f, without a context, for a cluster that the command has started. If caFile
 // is not empty, caFile and tokenFile replace all of f's credentials.
 func (f *Factory) OnOwnCluster(endpoints []string, caFile, tokenFile string) *Factory {
 	var credentials map[string]string
 	if caFile != "" {
-		credentials = map[string]string{envCAFile: caFile, envTokenFile: tokenFile, envCertFile: "", envKeyFile: ""}
+		credentials = map[string]string{contexts.EnvCAFile: caFile, contexts.EnvTokenFile: tokenFile, contexts.EnvCertFile: "", contexts.EnvKeyFile: ""}
 	}
-	inherited := f.On(endpoints, f.IO).Env
+	inherited := f.Selection().EnvAt(endpoints)
 
 	other := f.InContext("")
 	other.format = f.format

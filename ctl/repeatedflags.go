@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 )
 
 // lastValueWins lists the flags that may be repeated with another value, so that a command line can override a shell
@@ -69,7 +71,7 @@ func (v *singleValue) Set(text string) error {
 
 	// Compare the parsed values, so that 60s repeats 1m.
 	if v.flag.Changed && v.String() != first {
-		return &UsageError{Code: "bad_flag", Detail: fmt.Sprintf("--%s is given twice, as %q and %q; it takes only one value", v.flag.Name, first, text)}
+		return &cmderr.UsageError{Code: "bad_flag", Detail: fmt.Sprintf("--%s is given twice, as %q and %q; it takes only one value", v.flag.Name, first, text)}
 	}
 	return nil
 }

@@ -9,8 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/contexts"
 )
 
 // The groups of the help, by task.
@@ -40,9 +42,9 @@ func NewRoot(f *Factory, verbs Verbs) *cobra.Command {
 
 Any member can respond for the whole cluster, so tidalctl needs only one reachable
 endpoint. "tidalctl help contexts" shows how to give a cluster a name. Without a context,
---endpoint or ` + EnvEndpoints + `, it connects to the cluster that "tidald dev" starts on
+--endpoint or ` + contexts.EnvEndpoints + `, it connects to the cluster that "tidald dev" starts on
 this machine:
-` + "  " + strings.Join(defaultEndpoints(), "\n  "),
+` + "  " + strings.Join(contexts.DefaultEndpoints(), "\n  "),
 		Example: `  tidalctl status
   tidalctl wait --for=healthy --timeout 2m
   tidalctl --endpoint http://db1:9501 --endpoint http://db2:9501 members list -o json`,
@@ -106,8 +108,8 @@ this machine:
 
 func (f *Factory) addFlags(flags *pflag.FlagSet) {
 	flags.SortFlags = false
-	flags.StringVarP(&f.flags.context, "context", "c", "", "`name` of the cluster in the contexts file")
-	flags.StringArrayVar(&f.flags.endpoints, "endpoint", nil, "`URL` of a member (repeatable; default: $"+EnvEndpoints+", else the dev cluster)")
+	flags.StringVarP(&f.flags.cluster.Context, "context", "c", "", "`name` of the cluster in the contexts file")
+	flags.StringArrayVar(&f.flags.cluster.Endpoints, "endpoint", nil, "`URL` of a member (repeatable; default: $"+contexts.EnvEndpoints+", else the dev cluster)")
 	flags.StringVarP(&f.flags.output, "output", "o", output.Table, "output `format`: "+strings.Join(output.Formats(), "|"))
 	flags.DurationVar(&f.flags.timeout, "timeout", 0, "give up after this long (default: reads 5s, wait 1m)")
 	flags.StringVar(&f.flags.color, "color", iostreams.ColorAuto, "`when` to use colour: auto|always|never")
@@ -127,8 +129,8 @@ func completeFlag(cmd *cobra.Command, flag string, words ...cobra.Completion) {
 
 // completeContexts offers the names of the contexts. A file that cannot be read has none.
 func (f *Factory) completeContexts(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	file, _ := readContexts(f.contextsPath())
-	return file.names(), cobra.ShellCompDirectiveNoFileComp
+	names, _ := contexts.Names(f.Env)
+	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
 // checkFlags refuses common flags before any verb runs, and keeps the parsed format.
@@ -146,10 +148,10 @@ func (f *Factory) checkFlags() error {
 	switch f.flags.color {
 	case iostreams.ColorAuto, iostreams.ColorAlways, iostreams.ColorNever:
 	default:
-		return &UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--color %q: expected auto, always or never", f.flags.color)}
+		return &cmderr.UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--color %q: expected auto, always or never", f.flags.color)}
 	}
 	if f.flags.timeout < 0 {
-		return &UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--timeout %s: expected a positive duration", f.flags.timeout)}
+		return &cmderr.UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--timeout %s: expected a positive duration", f.flags.timeout)}
 	}
 	return nil
 }
@@ -165,7 +167,7 @@ func (f *Factory) strict(cmd *cobra.Command) {
 		}
 		if cmd.RunE == nil {
 			cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-				return &UsageError{Code: "missing_command", Detail: cmd.CommandPath() + " needs a command: " + strings.Join(subcommands(cmd), ", "), Try: append(firstExample(cmd), cmd.CommandPath()+" --help")}
+				return &cmderr.UsageError{Code: "missing_command", Detail: cmd.CommandPath() + " needs a command: " + strings.Join(subcommands(cmd), ", "), Try: append(firstExample(cmd), cmd.CommandPath()+" --help")}
 			}
 		}
 	case cmd.Args == nil:

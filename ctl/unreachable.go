@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 )
 
 // explainUnreachable fills in f for a request that no member responded to, and returns the reasons. Its hints
@@ -24,7 +25,7 @@ func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 	if e.Declined() {
 		why[0] = "no endpoint served the request:"
 	}
-	if e.At(defaultEndpoints()) { // The user specified no endpoint.
+	if e.At(contexts.DefaultEndpoints()) { // The user specified no endpoint.
 		f.Try = append(f.Try, "tidald dev  # starts a cluster on this machine, to try it out")
 	}
 	if e.Member != "" {
@@ -66,7 +67,7 @@ func otherEndpoint(e *client.UnreachableError) (endpoint, remark string) {
 // commandsAfter returns a function like Commands for err's hints. If err reveals a mistake in this command's
 // endpoints, the hints use the corrected endpoint.
 func (f *Factory) commandsAfter(err error) func(string) string {
-	endpoints, _ := f.endpoints()
+	endpoints, _ := f.Selection().Endpoints()
 
 	lost, _ := errors.AsType[*client.LostError](err)
 	if remain, ok := errors.AsType[*FaultsRemainError](err); ok {
@@ -84,7 +85,7 @@ func (f *Factory) commandsAfter(err error) func(string) string {
 		return f.Commands
 	}
 	return func(text string) string {
-		return f.connect(text, cmp.Or(f.Context(), f.flags.context), []string{corrected})
+		return f.connect(text, cmp.Or(f.Selection().Name(), f.flags.cluster.Context), []string{corrected})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -51,7 +52,7 @@ a schema version, so your code must tolerate unknown ones.`,
 			}
 			i := slices.IndexFunc(kinds, func(kind string) bool { return kind == args[0] || output.Schema(kind) == args[0] })
 			if i < 0 {
-				return ctl.Failed("the schema was not found", &ctl.NotFoundError{Kind: "schema", Name: args[0], Nearest: api.Nearest(args[0], kinds), Try: []string{"tidalctl schema"}})
+				return ctl.Failed("the schema was not found", &cmderr.NotFoundError{Kind: "schema", Name: args[0], Nearest: api.Nearest(args[0], kinds), Try: []string{"tidalctl schema"}})
 			}
 			if out.Format.Name == output.Table || out.Format.Name == output.Wide {
 				out.Format.Name = output.JSON // there is no table of it

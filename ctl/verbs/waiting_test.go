@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -38,7 +39,7 @@ func runStuck(t *testing.T, line string, reportWaits bool) (exit int, out, errs 
 func runWaiting(t *testing.T, member http.RoundTripper, line string, reportWaits bool) (exit int, out, errs string) {
 	home := t.TempDir()
 	env := func(name string) string {
-		return map[string]string{"HOME": home, ctl.EnvEndpoints: "http://db1.invalid:9501"}[name]
+		return map[string]string{"HOME": home, contexts.EnvEndpoints: "http://db1.invalid:9501"}[name]
 	}
 	synctest.Test(t, func(t *testing.T) {
 		streams, stdout, stderr := iostreams.Test()

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
@@ -54,7 +55,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	leader := c.Member(c.Leader())
 	follower := c.Members[slices.IndexFunc(c.Members, func(m api.DevMember) bool { return m.Name != leader.Name })].Name
 	dir := t.TempDir()
-	env := map[string]string{ctl.EnvEndpoints: leader.HTTP, "HOME": dir, "TIDALCTL_CONFIG": filepath.Join(dir, "config.yaml")}
+	env := map[string]string{contexts.EnvEndpoints: leader.HTTP, "HOME": dir, "TIDALCTL_CONFIG": filepath.Join(dir, "config.yaml")}
 	network := &writeCounter{}
 	t.Cleanup(network.CloseIdleConnections)
 	factory := func(io *iostreams.Streams) *ctl.Factory {

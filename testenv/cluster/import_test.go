@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
@@ -56,7 +57,7 @@ func (i *importing) run(exit int, line string, want ...string) string {
 	for _, m := range i.Members {
 		endpoints = append(endpoints, m.HTTP)
 	}
-	env := map[string]string{ctl.EnvEndpoints: strings.Join(endpoints, ","), "HOME": "."}
+	env := map[string]string{contexts.EnvEndpoints: strings.Join(endpoints, ","), "HOME": "."}
 	io, out, errs := iostreams.Test()
 	io.In = strings.NewReader(i.stdin)
 	got := ctl.Run(i.t.Context(), &ctl.Factory{IO: io, Env: func(name string) string { return env[name] }, Transport: i.network}, verbs.All, strings.Fields(line))

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/contexts"
 )
 
 // BenchmarkCostOfImport loads the same records into new clusters of three members: as prepared lines through one POST /ingest,
@@ -74,7 +74,7 @@ func BenchmarkCostOfImport(b *testing.B) {
 				raw += inNewCluster(func(leader string) { ingestFile(b, leader, lines, rows) })
 				imported += inNewCluster(func(leader string) {
 					cmd := exec.CommandContext(b.Context(), tidalctl, "import", kind.name, csv, "--yes", "-o", "template={{.result.imported}}")
-					cmd.Env = []string{ctl.EnvEndpoints + "=" + leader, "HOME=" + b.TempDir()}
+					cmd.Env = []string{contexts.EnvEndpoints + "=" + leader, "HOME=" + b.TempDir()}
 					if out, err := cmd.Output(); err != nil || strings.TrimSpace(string(out)) != strconv.Itoa(rows) {
 						b.Fatalf("imported %s of %d rows: %v", out, rows, err)
 					}

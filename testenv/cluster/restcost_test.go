@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/contexts"
 )
 
 // BenchmarkMemoryAtRest reports each member's memory after 100,000 small writes, and again three idle minutes later:
@@ -75,7 +75,7 @@ func exportCost(b *testing.B, collections int) time.Duration {
 	}
 	export := func() {
 		cmd := exec.CommandContext(b.Context(), Ctl(b), "export", filepath.Join(b.TempDir(), "export"))
-		cmd.Env = []string{ctl.EnvEndpoints + "=" + c.Members[0].HTTP, "HOME=" + b.TempDir()}
+		cmd.Env = []string{contexts.EnvEndpoints + "=" + c.Members[0].HTTP, "HOME=" + b.TempDir()}
 		if out, err := cmd.CombinedOutput(); err != nil {
 			b.Fatalf("export: %v: %s", err, out)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
-	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -133,8 +133,8 @@ func TestGuides_WithoutSSH(t *testing.T) {
 	o.run("rm -r prod")
 	o.followWhereSudoAsks(manualPage, "Rebuild the cluster directory from a host")
 	o.followWhereSudoAsks(manualPage, "Merge concurrent changes")
-	o.RunWhereSudoAsks(kit.RefreshFrom("db1.example", "prod"))
-	o.RunWhereSudoAsks(kit.RefreshFromAll([]string{"db1.example", "db2.example"}, "prod")[0])
+	o.RunWhereSudoAsks(hostaccess.RefreshFrom("db1.example", "prod"))
+	o.RunWhereSudoAsks(hostaccess.RefreshFromAll([]string{"db1.example", "db2.example"}, "prod")[0])
 	if left := o.Run("ssh db1.example ls"); left != "" {
 		t.Errorf("files with secrets were left on db1:\n%s", left)
 	}

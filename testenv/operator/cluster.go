@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/base/beat"
@@ -306,7 +307,7 @@ func (c *cluster) endpoints() (urls []string) {
 // tidalctl runs a command, and returns its exit code and its output or, if it has none, its errors.
 func (c *cluster) tidalctl(args ...string) (exit int, output string) {
 	streams, out, errs := iostreams.Test()
-	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
+	env := map[string]string{contexts.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
 	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web}
 	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
 	if exit != exitcode.OK {

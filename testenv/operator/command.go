@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
@@ -152,7 +153,7 @@ func (i *interrupter) RoundTrip(req *http.Request) (*http.Response, error) {
 func (x *crossing) invoke(ctx context.Context, c *command, manner Manner, extra ...string) result {
 	v := x.view.Load()
 	env := map[string]string{
-		ctl.EnvEndpoints:      cmp.Or(c.endpoint, strings.Join(v.endpoints, ",")),
+		contexts.EnvEndpoints: cmp.Or(c.endpoint, strings.Join(v.endpoints, ",")),
 		"TIDALCTL_TOKEN_FILE": v.cluster.credentials.tokenFile,
 		"TIDALCTL_CONFIG":     c.contexts,
 		"HOME":                v.cluster.dir,

@@ -26,7 +26,7 @@ func (o *operator) application() func() client.Credentials {
 	env := map[string]string{"TIDALCTL_CA_FILE": o.Path("app/ca.pem"), "TIDALCTL_TOKEN_FILE": o.Path("app/gateway.key")}
 	f := &ctl.Factory{Env: func(name string) string { return env[name] }}
 	return func() client.Credentials {
-		credentials, _ := f.Credentials() // The test may be copying a file.
+		credentials, _ := f.Selection().Credentials() // The test may be copying a file.
 		return credentials
 	}
 }

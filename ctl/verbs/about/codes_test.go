@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
-	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -18,7 +18,7 @@ func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
 		transfer.ConflictPositions, transfer.ConflictOtherRestore, transfer.ConflictOwnData, transfer.ConflictDeleted, transfer.ConflictData,
 		transfer.ConflictSalt, transfer.ConflictSignals, bundle.CodeOtherMember, bundle.CodeOlderBundle, bundle.CodeEditedFile,
 		rotation.CodeUnfinished, rotation.CodeBusy, rotation.CodeMembersDiffer, rotation.CodeUnknownKey,
-		bundle.CodeStaleBundle, bundle.CodeNoCertificate, bundle.CodeFileElsewhere, kit.CodeStaleDirectory, rotation.CodeUnknownName,
+		bundle.CodeStaleBundle, bundle.CodeNoCertificate, bundle.CodeFileElsewhere, hostaccess.CodeStaleDirectory, rotation.CodeUnknownName,
 		rotation.CodeUnwritten, rotation.CodeNotUsed, rotation.CodeNoRotation, rotation.CodeTooLate,
 		"clock_skew",
 	}

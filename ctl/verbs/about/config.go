@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -113,7 +114,7 @@ func (a *configAnswer) keepBlock(name string) error {
 			known = append(known, block)
 		}
 	}
-	return &ctl.NotFoundError{Kind: "setting", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl config show"}}
+	return &cmderr.NotFoundError{Kind: "setting", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl config show"}}
 }
 
 // isNotable reports whether --differences shows s. Addresses and paths are expected to differ between

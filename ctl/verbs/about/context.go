@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -26,14 +27,14 @@ remove contexts, and choose the default. "tidalctl help contexts" describes the 
 }
 
 func newContextListCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("contexts", "The configured contexts: context list.", ctl.Contexts{})
+	f.Prints("contexts", "The configured contexts: context list.", contexts.List{})
 	return &cobra.Command{
 		Use:         "list",
 		Short:       "List contexts and mark the current one",
 		Example:     "  tidalctl context list\n  tidalctl context list -o name",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(*cobra.Command, []string) error {
-			all, err := f.Contexts()
+			all, err := f.Selection().List()
 			if err != nil {
 				return ctl.Failed("the contexts could not be read", err)
 			}
@@ -42,8 +43,8 @@ func newContextListCmd(f *kit.Factory) *cobra.Command {
 	}
 }
 
-func contextsDocument(all ctl.Contexts) output.Document {
-	return output.Document{Kind: "contexts", Value: all, Names: kit.NamesOf(all.Contexts, func(c ctl.ContextInfo) string { return c.Name }), View: func(bool) output.View {
+func contextsDocument(all contexts.List) output.Document {
+	return output.Document{Kind: "contexts", Value: all, Names: kit.NamesOf(all.Contexts, func(c contexts.Info) string { return c.Name }), View: func(bool) output.View {
 		if len(all.Contexts) == 0 {
 			return output.View{Notes: []string{"there are no contexts; to add one: tidalctl context add NAME URL"}}
 		}
@@ -56,7 +57,7 @@ func contextsDocument(all ctl.Contexts) output.Document {
 }
 
 func newContextShowCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("context", "One context: context show, use, add, remove.", ctl.ContextInfo{})
+	f.Prints("context", "One context: context show, use, add, remove.", contexts.Info{})
 	return &cobra.Command{
 		Use:               "show [NAME]",
 		Short:             "Show a context's settings (the current context by default)",
@@ -83,16 +84,16 @@ func newContextShowCmd(f *kit.Factory) *cobra.Command {
 	}
 }
 
-func findContext(f *kit.Factory, name string) (ctl.Contexts, ctl.ContextInfo, error) {
-	all, err := f.Contexts()
+func findContext(f *kit.Factory, name string) (contexts.List, contexts.Info, error) {
+	all, err := f.Selection().List()
 	if err != nil {
-		return all, ctl.ContextInfo{}, err
+		return all, contexts.Info{}, err
 	}
 	c, err := all.Named(name)
 	return all, c, err
 }
 
-func contextDocument(c ctl.ContextInfo) output.Document {
+func contextDocument(c contexts.Info) output.Document {
 	return output.Document{Kind: "context", Value: c, Names: []string{c.Name}, View: func(bool) output.View {
 		return output.View{Sections: []output.Section{kit.Details(
 			"context", c.Name, "in use", kit.YesOrDash(c.InUse), "protected", kit.YesOrDash(c.Protected), "endpoints", strings.Join(c.Endpoints, ","),

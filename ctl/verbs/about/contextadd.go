@@ -7,21 +7,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
 func newContextAddCmd(f *kit.Factory) *cobra.Command {
-	var given ctl.ContextInfo
+	var given contexts.Info
 	var use bool
-	prepare := func(args []string) (ctl.Contexts, ctl.ContextInfo, error) {
-		all, err := f.Contexts()
+	prepare := func(args []string) (contexts.List, contexts.Info, error) {
+		all, err := f.Selection().List()
 		if err != nil {
 			return all, given, err
 		}
 		given.Name, given.Endpoints = args[0], nil
-		for _, list := range append(f.EndpointFlags(), args[1:]...) {
+		for _, list := range append(f.Selection().Flags().Endpoints, args[1:]...) {
 			given.Endpoints = append(given.Endpoints, strings.Split(list, ",")...)
 		}
 		c, err := all.Prepare(given)
@@ -74,10 +76,10 @@ to key files are stored, never the keys. To undo, run "tidalctl context remove N
 }
 
 func newContextRemoveCmd(f *kit.Factory) *cobra.Command {
-	find := func(name string) (ctl.Contexts, ctl.ContextInfo, error) {
+	find := func(name string) (contexts.List, contexts.Info, error) {
 		all, c, err := findContext(f, name)
-		if err == nil && c.Protected && !f.NamesContext(name) {
-			err = &ctl.UsageError{
+		if err == nil && c.Protected && f.Selection().Flags().Context != name {
+			err = &cmderr.UsageError{
 				Code: "confirmation_missing", Detail: "the context " + name + " is protected: removing it requires -c " + name,
 				Try: []string{"tidalctl -c " + words.Quote(name) + " context remove " + words.Quote(name)},
 			}
@@ -119,7 +121,7 @@ files are not affected. Removing a protected context also requires -c NAME.`,
 // overrides the default.
 func noteDefault(f *kit.Factory, name string) bool {
 	f.Note(name + " is the default context")
-	variable := f.Overriding()
+	variable := contexts.Overriding(f.Env)
 	if variable != "" {
 		f.Note("but in this terminal " + variable + " is set, which takes precedence")
 	}

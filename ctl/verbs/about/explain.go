@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -45,7 +46,7 @@ tidald startup failures and common tidalctl errors. No cluster is needed.`,
 			}
 			i := slices.Index(names, args[0])
 			if i < 0 {
-				return ctl.Failed("the code was not found", &ctl.NotFoundError{Kind: "code", Name: args[0], Nearest: api.Nearest(args[0], names), Try: []string{"tidalctl explain"}})
+				return ctl.Failed("the code was not found", &cmderr.NotFoundError{Kind: "code", Name: args[0], Nearest: api.Nearest(args[0], names), Try: []string{"tidalctl explain"}})
 			}
 			return f.Printer().Print(explanationDocument(all[i]))
 		},

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -128,7 +129,7 @@ func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog,
 	}
 	c, err := backup.Scan(ctx, store)
 	if err == nil && len(c.All())+len(c.Damaged) == 0 {
-		err = &ctl.NotFoundError{Kind: "backup store", Name: o.Store, Try: []string{"tidalctl backup save " + words.Quote(o.Store)}}
+		err = &cmderr.NotFoundError{Kind: "backup store", Name: o.Store, Try: []string{"tidalctl backup save " + words.Quote(o.Store)}}
 	}
 	return store, c, err
 }

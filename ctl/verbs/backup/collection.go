@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -188,7 +189,7 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 		job, err = transfer.NewRestore(ctx, source, r.from, r.cluster, r.name(), r.noPersonalFeeds)
 	}
 	if err == nil && job.Schema.Sharded && len(p.Backup.MissingShards) > 0 {
-		err = &ctl.RefusedError{Code: "partial_backup", Try: []string{"tidalctl backup list " + words.Quote(r.Store)},
+		err = &cmderr.RefusedError{Code: "partial_backup", Try: []string{"tidalctl backup list " + words.Quote(r.Store)},
 			Detail: fmt.Sprintf("the collection is sharded, and backup %s is missing shards %v", p.Backup.Short(), p.Backup.MissingShards)}
 	}
 	if err != nil {
@@ -226,12 +227,12 @@ func (r *collectionRestore) explain(err error) error {
 		known := slices.DeleteFunc(e.Known, func(name string) bool { return strings.HasPrefix(name, api.ReservedPrefix) })
 		return &ctl.ActionError{
 			What:   fmt.Sprintf("%s: at %s, the backup has the collections %s", r.notRestored(), r.from.Target, strings.Join(known, ", ")),
-			Err:    &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, known)},
+			Err:    &cmderr.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, known)},
 			Effect: api.EffectNone, Try: []string{"tidalctl backup log " + words.Quote(r.Store)},
 		}
 	}
 	if e, ok := errors.AsType[*transfer.ConflictError](err); ok {
-		refused := &ctl.RefusedError{Code: e.Reason, Detail: e.Detail}
+		refused := &cmderr.RefusedError{Code: e.Reason, Detail: e.Detail}
 		if e.Reason != transfer.ConflictSalt {
 			refused.Try = []string{r.besideCommand(), "tidalctl collections delete " + words.Quote(r.name()) + " --dry-run"}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
@@ -123,7 +124,7 @@ func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
 
 // awaitKey waits until every reachable member accepts the backup key, since any of them may serve a backup.
 func (o *enableOptions) awaitKey(ctx context.Context, p enablePlan) error {
-	credentials, err := p.host.Credentials()
+	credentials, err := p.host.Selection().Credentials()
 	if err != nil {
 		return err
 	}
@@ -140,7 +141,7 @@ func (o *enableOptions) awaitKey(ctx context.Context, p enablePlan) error {
 				break
 			}
 			if time.Now().After(deadline) {
-				return &ctl.RefusedError{Code: "key", Detail: endpoint + " does not accept the key " + p.keyName + "; install it on every host", Try: []string{"tidalctl keys list"}}
+				return &cmderr.RefusedError{Code: "key", Detail: endpoint + " does not accept the key " + p.keyName + "; install it on every host", Try: []string{"tidalctl keys list"}}
 			}
 			if err := client.Sleep(ctx, time.Second); err != nil {
 				return err

@@ -15,8 +15,10 @@ import (
 	"unicode"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -53,7 +55,7 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 
 	topology, err := os.ReadFile(filepath.Join(hostDir, bundle.Settings))
 	if _, noBundle := bundle.Installed(hostDir); err != nil || noBundle != nil {
-		return p, &ctl.RefusedError{Code: "no_member", Detail: hostDir + " has no bundle; run the command on a host whose member was started with tidalctl start"}
+		return p, &cmderr.RefusedError{Code: "no_member", Detail: hostDir + " has no bundle; run the command on a host whose member was started with tidalctl start"}
 	}
 	p.keyName, p.key, err = readBackupKey(topology)
 	if err != nil {
@@ -101,7 +103,7 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 // checkHost returns the service user's uid and gid, or an error if this process cannot enable the backup
 // units.
 func checkHost(ctx context.Context) (uid, gid int, err error) {
-	noUnits := &ctl.RefusedError{Code: "no_units", Detail: "this machine lacks systemd or the backup units; run the command on a member's host, where the package is installed"}
+	noUnits := &cmderr.RefusedError{Code: "no_units", Detail: "this machine lacks systemd or the backup units; run the command on a member's host, where the package is installed"}
 	if !systemd.Runs() {
 		return 0, 0, noUnits
 	}
@@ -131,7 +133,7 @@ func readBackupKey(topology []byte) (name, secret string, err error) {
 
 	name, secret = chooseBackupKey(text)
 	if secret == "" {
-		return "", "", &ctl.RefusedError{
+		return "", "", &cmderr.RefusedError{
 			Code:   "key",
 			Detail: file + " has no key that has the backup role without the write and operate roles; add one to the cluster and run the command again",
 			Try:    []string{ctl.Elsewhere("tidalctl keys issue backup --roles backup", "you ran init")},
@@ -193,7 +195,7 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 	}
 
 	if len(all) > 0 && all[0].ClusterID != cluster {
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code:   otherCluster,
 			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; after a restore, first save one backup by hand", dir, all[0].ClusterID, cluster),
 			Try:    []string{"sudo tidalctl backup save " + words.Quote(dir) + " --override=" + otherCluster},
@@ -224,7 +226,7 @@ func endpointsOf(s api.Status, secure bool) (endpoints []string) {
 // connectionVariables returns the environment variables that the units need to connect to the cluster. The
 // TLS variables point to the member's own files, so that rotations keep them current.
 func connectionVariables(topology []byte, endpoints []string) map[string]string {
-	variables := map[string]string{ctl.EnvEndpoints: strings.Join(endpoints, ","), "TIDALCTL_TOKEN_FILE": keyFile}
+	variables := map[string]string{contexts.EnvEndpoints: strings.Join(endpoints, ","), "TIDALCTL_TOKEN_FILE": keyFile}
 	if bundle.LayoutOf(topology)[bundle.Certificate] != "" {
 		variables["TIDALCTL_CA_FILE"] = inHostDir(bundle.Authorities)
 	}

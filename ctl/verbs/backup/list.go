@@ -27,7 +27,7 @@ func newBackupListCmd(f *kit.Factory) *cobra.Command {
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			args = append(args, f.Backups())[:1]
+			args = append(args, f.Selection().Backups())[:1]
 			if args[0] == "" {
 				return kit.BadArgument("want tidalctl backup list STORE, or a context with a backup store", "tidalctl help contexts")
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -101,7 +102,7 @@ func runBackupLog(ctx context.Context, o *backupOptions, selection backuplog.Opt
 		return output.Document{}, err
 	}
 	if len(segments) == 0 {
-		return output.Document{}, &ctl.RefusedError{
+		return output.Document{}, &cmderr.RefusedError{
 			Code: "not_covered", Detail: "the store has no log; tidalctl backup follow archives it", Try: []string{"tidalctl backup list " + words.Quote(o.Store)},
 		}
 	}

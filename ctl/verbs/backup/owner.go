@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -53,7 +53,7 @@ func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store,
 		return b.Supersedes, nil
 	}
 
-	return time.Time{}, &ctl.RefusedError{
+	return time.Time{}, &cmderr.RefusedError{
 		Code: otherCluster, Try: []string{"tidalctl backup list " + words.Quote(place)},
 		Detail: fmt.Sprintf("%s belongs to cluster %s, but this backup is from cluster %s and would become its newest; choose another store, or pass --override=%s",
 			place, owner.ClusterID, b.ClusterID, otherCluster),

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -109,7 +110,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	if o.DryRun {
 		if err := stores.Probe(ctx, o.Store, store, stores.RemoveFiles); err != nil {
 			check := unwritable(o.Store, err)
-			return output.Document{}, &ctl.RefusedError{Code: check.Code, Detail: check.Detail, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
+			return output.Document{}, &cmderr.RefusedError{Code: check.Code, Detail: check.Detail, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
 		}
 	} else {
 		var done int64

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -42,7 +43,7 @@ func (o *backupOptions) planRestore(ctx context.Context, store backup.Store, pla
 	_, uncovered := errors.AsType[*archive.UncoveredError](err)
 	_, doubtful := errors.AsType[*archive.DoubtError](err)
 	if doubtful || uncovered && (!t.Latest || !isDamage(err)) { // A corrupt manifest may belong to the latest backup.
-		err = &ctl.RefusedError{Code: "not_covered", Detail: err.Error(), Try: []string{"tidalctl backup list " + words.Quote(place)}}
+		err = &cmderr.RefusedError{Code: "not_covered", Detail: err.Error(), Try: []string{"tidalctl backup list " + words.Quote(place)}}
 	}
 	if err != nil || !l.Target.NeedsLog() {
 		return l.Plan, l.Target, err

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -159,7 +160,7 @@ func (o *redeleteOptions) find(ctx context.Context, source string) (*client.Clie
 		return nil, nil, err
 	}
 	if ambiguity := resolved.Ambiguity(); ambiguity != "" {
-		return nil, nil, &ctl.RefusedError{Code: "ambiguous_target", Detail: ambiguity + "; name the one that was restored"}
+		return nil, nil, &cmderr.RefusedError{Code: "ambiguous_target", Detail: ambiguity + "; name the one that was restored"}
 	}
 	if err := o.checkRestored(record.RestoredFrom, api.RestorePoint{ClusterID: resolved.Backup.ClusterID, History: resolved.Backup.History, Index: resolved.Upto}); err != nil {
 		return nil, nil, err
@@ -200,7 +201,7 @@ func inRestoredHistory(target archive.Target, restored api.RestorePoint) archive
 // checkRestored refuses a cluster whose actual restore point is not target. Another cluster's store has other people
 // under the same ids, and another index would skip deletions or repeat too many.
 func (o *redeleteOptions) checkRestored(actual, target api.RestorePoint) error {
-	refused := &ctl.RefusedError{Code: notRestored, Try: []string{"tidalctl status"}}
+	refused := &cmderr.RefusedError{Code: notRestored, Try: []string{"tidalctl status"}}
 	switch {
 	case o.clusterID == target.ClusterID:
 		refused.Detail = "the target belongs to this very cluster, and a restore creates a new one, so --override does not apply; " +

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -62,7 +63,7 @@ func followedStore(s api.Status, store string) (string, error) {
 			try = append(try, "tidalctl backup disable --store "+words.Quote(followed.Store))
 		}
 	}
-	return "", &ctl.NotFoundError{Kind: "followed store", Name: store, Try: try}
+	return "", &cmderr.NotFoundError{Kind: "followed store", Name: store, Try: try}
 }
 
 // ownStore returns the name of the store that this host's backup jobs use, or "".

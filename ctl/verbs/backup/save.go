@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
@@ -215,7 +216,7 @@ func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
 	if len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
 		return nil
 	}
-	return &ctl.RefusedError{
+	return &cmderr.RefusedError{
 		Code:   otherCluster,
 		Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; after a restore, which creates a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
 		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},

@@ -38,7 +38,7 @@ func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
 		return check(cmd, withStore(name, "STORE", args))
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		store := f.Backups()
+		store := f.Selection().Backups()
 		full := withStore(name, store, args)
 		switch {
 		case slices.Equal(withStore(name, "STORE", args), args):

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -61,7 +62,7 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 	if o.ID != "" {
 		one, err := backup.Find(ctx, store, o.ID)
 		if missing, ok := errors.AsType[*backup.NotFoundError](err); ok {
-			err = &ctl.NotFoundError{Kind: "backup", Name: o.ID, Nearest: missing.Has, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
+			err = &cmderr.NotFoundError{Kind: "backup", Name: o.ID, Nearest: missing.Has, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
 		}
 		if d, ok := errors.AsType[*backup.DamagedError](err); ok {
 			c = backup.Catalog{Damaged: []backup.DamagedError{*d}}

@@ -61,7 +61,7 @@ func gather(ctx context.Context, f *kit.Factory, c *client.Client) (evidence, er
 	if err != nil {
 		return evidence{}, err
 	}
-	g := gatherer{client: c, found: evidence{Endpoints: c.Endpoints(), Context: f.Context(), Tool: f.Build.Version}}
+	g := gatherer{client: c, found: evidence{Endpoints: c.Endpoints(), Context: f.Selection().Name(), Tool: f.Build.Version}}
 	g.found.Sample = viewmodel.Sample{At: time.Now(), Status: &status, Endpoint: source.Endpoint}
 	limited, cancel := context.WithTimeout(ctx, f.Timeout(pollTimeout))
 	defer cancel()

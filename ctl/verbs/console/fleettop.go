@@ -14,8 +14,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui"
@@ -40,7 +42,7 @@ their age. It also shows whether the hub's own data is stale, and since when.`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !o.screen() {
-				return &ctl.UsageError{Code: "no_terminal", Detail: "fleet top needs a terminal", Try: []string{"tidalctl fleet status"}}
+				return &cmderr.UsageError{Code: "no_terminal", Detail: "fleet top needs a terminal", Try: []string{"tidalctl fleet status"}}
 			}
 			if err := o.check(false); err != nil {
 				return err
@@ -53,14 +55,14 @@ their age. It also shows whether the hub's own data is stale, and since when.`,
 			if err != nil {
 				return ctl.Failed("could not read the fleet status", err)
 			}
-			names, _ := f.ContextNames() // Connect has already rejected a broken contexts file, unless the hub was given without one.
-			contexts := map[string]bool{}
+			names, _ := contexts.Names(f.Env) // Connect has already rejected a broken contexts file, unless the hub was given without one.
+			known := map[string]bool{}
 			for _, name := range names {
-				contexts[name] = true
+				known[name] = true
 			}
 			return fullScreen(cmd.Context(), f, func(ctx context.Context) error {
 				return tui.RunFleet(ctx, tui.FleetOptions{
-					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: contexts, Cluster: f.Context(),
+					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: known, Cluster: f.Selection().Name(),
 					Theme: o.theme(), AskBackground: o.Theme == "auto" && f.Printer().Color, Commands: f.Commands, Now: time.Now,
 					Open: func(ctx context.Context, name string) error { return openCluster(ctx, f, cmd.Flags(), name) },
 				})

@@ -86,7 +86,7 @@ func (p *tabPoller) operations(ctx context.Context) (operations.Report, error) {
 // backups lists the context's backup store. Errors are returned inside the report, because the other findings
 // remain valid.
 func (p *tabPoller) backups(ctx context.Context) checks.BackupsReport {
-	place := p.f.Backups()
+	place := p.f.Selection().Backups()
 	if place == "" {
 		return checks.BackupsReport{}
 	}

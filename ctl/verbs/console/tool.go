@@ -13,9 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
@@ -47,7 +49,7 @@ func (t *consoleTool) Actions(kind, name string, args []string, s *api.Status) [
 			continue
 		}
 		line := a.Command.CommandPath()
-		if store := t.f.Backups(); line == "tidalctl backup save" && store != "" {
+		if store := t.f.Selection().Backups(); line == "tidalctl backup save" && store != "" {
 			line += " " + words.Command(store)
 		} else if a.Args != "" {
 			line += " " + strings.ReplaceAll(strings.TrimLeft(a.Args, " "), "{}", words.Command(args...))
@@ -72,7 +74,7 @@ func (t *consoleTool) Drills() []tui.Action {
 		}
 		actions = append(actions, a)
 	}
-	if t.f.Backups() != "" {
+	if t.f.Selection().Backups() != "" {
 		d := runbooks.Restore()
 		actions = append(actions, tui.Action{Title: d.Name, About: d.Goal, Line: d.Runs})
 	}
@@ -80,13 +82,13 @@ func (t *consoleTool) Drills() []tui.Action {
 }
 
 func (t *consoleTool) Contexts() ([]tui.Context, error) {
-	names, err := t.f.ContextNames()
-	contexts := make([]tui.Context, len(names))
+	names, err := contexts.Names(t.f.Env)
+	all := make([]tui.Context, len(names))
 	for i, name := range names {
-		contexts[i].Name = name
-		contexts[i].Endpoints, _, contexts[i].Err = t.f.InContext(name).Target()
+		all[i].Name = name
+		all[i].Endpoints, _, all[i].Err = t.f.InContext(name).Target()
 	}
-	return contexts, err
+	return all, err
 }
 
 // completeWithin is the timeout for tab completion, which may query the cluster.
@@ -154,7 +156,7 @@ func (t *consoleTool) parse(line string) (invocation, error) {
 	if err == nil && !isSet(cmd, "help") {
 		err = cmd.ValidateArgs(cmd.Flags().Args())
 	}
-	if usage, ok := errors.AsType[*ctl.UsageError](err); ok {
+	if usage, ok := errors.AsType[*cmderr.UsageError](err); ok {
 		return invocation{}, errors.New(usage.Detail)
 	} else if err != nil {
 		return invocation{}, err
@@ -212,10 +214,10 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 		args = in.with("--yes")
 	}
 	plan.Line = "tidalctl " + words.Command(args...)
-	if f.Protected() {
-		plan.Names = append(plan.Names, f.Context())
-	} else if f.Context() == "" && t.f.Protected() { // An endpoint that is named in the line may well belong to the cluster on the screen.
-		plan.Names = append(plan.Names, t.f.Context())
+	if f.Selection().Protected() {
+		plan.Names = append(plan.Names, f.Selection().Name())
+	} else if f.Selection().Name() == "" && t.f.Selection().Protected() { // An endpoint that is named in the line may well belong to the cluster on the screen.
+		plan.Names = append(plan.Names, t.f.Selection().Name())
 	}
 	if asked != "" {
 		plan.Names = append(plan.Names, asked)

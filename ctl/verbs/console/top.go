@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
@@ -143,7 +144,7 @@ func runTop(ctx context.Context, o *topOptions) error {
 
 func showTop(ctx context.Context, o *topOptions) (err error) {
 	if !o.Once && !o.screen() {
-		return &ctl.UsageError{
+		return &cmderr.UsageError{
 			Code: "no_terminal", Detail: "top needs a terminal",
 			Try: []string{"tidalctl status --watch", "tidalctl top --once"},
 		}
@@ -171,7 +172,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 			defer look.following.Wait()
 			defer cancel()
 		}
-		t.Source, t.Endpoints, t.Cluster, t.Protected = look, c.Endpoints(), o.f.Context(), o.f.Protected()
+		t.Source, t.Endpoints, t.Cluster, t.Protected = look, c.Endpoints(), o.f.Selection().Name(), o.f.Selection().Protected()
 		t.Poller = newTabPoller(o.f, c)
 	}
 	if o.Record != "" {
@@ -196,7 +197,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 	if o.Once {
 		return o.once(ctx, t)
 	}
-	tool := &consoleTool{f: o.f, cluster: o.f.ClusterFlags()}
+	tool := &consoleTool{f: o.f, cluster: o.f.Selection().PinnedArgs()}
 	if t.Replay != nil {
 		tool.cluster = nil
 		for _, e := range t.Endpoints {
@@ -287,7 +288,7 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 		}
 		now = state.Tried().At
 	} else {
-		store := stores.Read(ctx, o.f.Backups())
+		store := stores.Read(ctx, o.f.Selection().Backups())
 		sample, err := t.Source.Look(ctx)
 		if err != nil {
 			return ctl.Failed("could not record the update", err)
@@ -316,7 +317,7 @@ func readRecording(streams *iostreams.Streams, path string) (tui.Recording, erro
 
 	f, err := streams.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return tui.Recording{}, &ctl.NotFoundError{Kind: "recording", Name: path}
+		return tui.Recording{}, &cmderr.NotFoundError{Kind: "recording", Name: path}
 	}
 	if err != nil {
 		return tui.Recording{}, ctl.Failed("could not read the recording", err)

@@ -61,7 +61,7 @@ succeeded. 7: no endpoint responded.`,
 			}
 			o.Out, o.Load.Op = f.Printer(), bench.Op(op)
 			o.Load.Wrap = f.Traced
-			credentials, _ := f.Credentials() // o.Target returns the error
+			credentials, _ := f.Selection().Credentials() // o.Target returns the error
 			o.Load.TLS = credentials.TLS
 			return runBench(cmd.Context(), o)
 		},

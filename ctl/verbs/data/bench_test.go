@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
@@ -90,7 +91,7 @@ func TestBench_RefusesWhatCannotBe(t *testing.T) {
 		Load:   bench.Options{Op: "singals"},
 	}
 	err := runBench(context.Background(), o)
-	if _, ok := err.(*ctl.UsageError); !ok {
+	if _, ok := err.(*cmderr.UsageError); !ok {
 		t.Errorf("runBench = %v, want a usage error", err)
 	}
 }

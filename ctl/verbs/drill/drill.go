@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -176,7 +177,7 @@ func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook
 			}
 			next, o.files[file.Name] = file.Runbook(), file
 		default:
-			return nil, ctl.Failed("no drill was run", &ctl.NotFoundError{Kind: "drill", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl drill run --help"}})
+			return nil, ctl.Failed("no drill was run", &cmderr.NotFoundError{Kind: "drill", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl drill run --help"}})
 		}
 		if slices.ContainsFunc(chosen, func(d runbooks.Runbook) bool { return d.Name == next.Name }) {
 			return nil, kit.BadArgument("the drill " + next.Name + " is named twice")

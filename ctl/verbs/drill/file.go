@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
@@ -45,7 +46,7 @@ func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 	case err != nil && bytes.HasPrefix(data, []byte("#!")):
 		return file, kit.BadArgument(path+" is a script, not a drill file; put commands after --", "tidalctl drill run -- "+path)
 	case err != nil:
-		return file, &ctl.UsageError{Code: "bad_drill", Detail: path + ": " + err.Error(), Try: []string{"tidalctl drill show --help"}}
+		return file, &cmderr.UsageError{Code: "bad_drill", Detail: path + ": " + err.Error(), Try: []string{"tidalctl drill show --help"}}
 	}
 	if dir != "" {
 		file.Name = cmp.Or(file.Name, strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)))
@@ -97,7 +98,7 @@ func (o *drillOptions) checkMembers(d runbooks.Runbook) error {
 		return nil
 	}
 	if err := o.files[d.Name].CheckMembers(cmp.Or(d.Local.Members, 3), d.Local.NonVoters); err != nil {
-		return &ctl.UsageError{Code: "bad_drill", Detail: d.Name + ": " + err.Error(), Try: []string{"tidalctl drill show --help"}}
+		return &cmderr.UsageError{Code: "bad_drill", Detail: d.Name + ": " + err.Error(), Try: []string{"tidalctl drill show --help"}}
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -19,7 +20,7 @@ import (
 
 func forecaster() *drillOptions {
 	streams, _, _ := iostreams.Test()
-	env := map[string]string{ctl.EnvEndpoints: "http://member.invalid"}
+	env := map[string]string{contexts.EnvEndpoints: "http://member.invalid"}
 	base := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }}
 
 	o := &drillOptions{f: kit.NewFactory(base, nil), Restart: "ssh {name} restart"}

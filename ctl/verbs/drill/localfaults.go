@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -127,7 +128,7 @@ func (o *localFaultOptions) send(ctx context.Context, action local.Action, args 
 	req := local.Request{Action: action, Members: namesIn(args), All: o.All, For: o.For, DryRun: dryRun}
 	done, err := local.Send(ctx, o.f.Env(local.EnvControl), req)
 	if errors.Is(err, local.ErrNoDrill) {
-		return done, &ctl.RefusedError{
+		return done, &cmderr.RefusedError{
 			Code: "no_local_drill", Detail: "this works only in a step or a script of a drill that is running with --local, on the members that it has started",
 			Try: []string{"tidalctl drill run --local -- " + o.example(), "tidalctl partition --help"},
 		}

@@ -47,8 +47,6 @@ func (o *drillOptions) writtenSteps(d runbooks.Runbook) []runbooks.Step {
 
 // localFactory returns a factory like f for a local cluster. It has no context.
 func localFactory(f *kit.Factory, cluster *local.Cluster) *kit.Factory {
-	other := *f
 	caFile, tokenFile := cluster.Credentials()
-	other.Factory = f.OnOwnCluster(cluster.Endpoints(), caFile, tokenFile)
-	return &other
+	return &kit.Factory{Factory: f.OnOwnCluster(cluster.Endpoints(), caFile, tokenFile), Tree: f.Tree, Schemas: f.Schemas}
 }

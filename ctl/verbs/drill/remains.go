@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -263,7 +264,7 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) (s
 // notUndone is the error after an undo command has failed.
 func (o *drillOptions) notUndone(what, why string) error {
 	return &ctl.ActionError{
-		What: what, Err: &ctl.RefusedError{Code: "faults_remain", Detail: why, Retryable: true},
+		What: what, Err: &cmderr.RefusedError{Code: "faults_remain", Detail: why, Retryable: true},
 		Exit: exitcode.FaultsRemain, Effect: api.EffectUnknown, State: "a step was not undone, and its fault does not end automatically",
 		Try: []string{o.undoCommand(), o.undoCommand() + " --forget  # if you have undone it yourself"},
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
@@ -25,7 +25,7 @@ func (o *drillOptions) findBackup(ctx context.Context, where string) (backup.Sto
 		return nil, archive.Location{}, kit.BadArgument("--backup: "+err.Error(), "tidalctl backup list")
 	}
 	if place == "" {
-		place = o.f.Backups()
+		place = o.f.Selection().Backups()
 	}
 	if place == "" {
 		return nil, archive.Location{}, kit.BadArgument("restore needs a backup: pass --backup, or set a backup store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
@@ -80,7 +80,7 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 	if err == nil {
 		defer member.Stop()
 	}
-	if refused, ok := errors.AsType[*ctl.RefusedError](err); ok { // tidald is not installed
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok { // tidald is not installed
 		return report, refused
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -62,18 +63,18 @@ the drill began, and {leader-now} is the leader when the step begins. {leader.ho
 			const notShown = "no drill was printed"
 			i := slices.Index(names, args[0])
 			if args[0] == randomDrill().Name {
-				return ctl.Failed(notShown, &ctl.RefusedError{
+				return ctl.Failed(notShown, &cmderr.RefusedError{
 					Code: "no_file", Detail: "random generates its steps when it runs, and writes them to a file if it does not pass", Try: []string{randomDrill().Runs},
 				})
 			}
 			if i < 0 && slices.ContainsFunc(drillsAlone(), func(d runbooks.Runbook) bool { return d.Name == args[0] }) {
-				return ctl.Failed(notShown, &ctl.RefusedError{
+				return ctl.Failed(notShown, &cmderr.RefusedError{
 					Code: "no_file", Detail: args[0] + " has steps that a file cannot express; the drills available as files are " + strings.Join(names, ", "),
 					Try: []string{"tidalctl drill show leader-loss"},
 				})
 			}
 			if i < 0 {
-				return ctl.Failed(notShown, &ctl.NotFoundError{Kind: "drill", Name: args[0], Nearest: api.Nearest(args[0], names), Try: []string{"tidalctl drill list"}})
+				return ctl.Failed(notShown, &cmderr.NotFoundError{Kind: "drill", Name: args[0], Nearest: api.Nearest(args[0], names), Try: []string{"tidalctl drill list"}})
 			}
 			text := files[i].Marshal()
 			if format := f.Printer().Format.Name; format == output.Table || format == output.Wide || format == output.YAML {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/ctl/forward"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -100,7 +101,7 @@ must not exit with status 0. Because kcat does, the example blocks its signals.`
 					return ctl.Failed("the feed "+args[0]+" was not forwarded", kit.BadArgument(err.Error(), "tidalctl feeds create --help"))
 				}
 				if errors.Is(err, forward.ErrGone) {
-					err = &ctl.RefusedError{Code: "webhook_gone", Detail: err.Error() + "; the feed and its checkpoint remain", Try: []string{"tidalctl feeds list"}}
+					err = &cmderr.RefusedError{Code: "webhook_gone", Detail: err.Error() + "; the feed and its checkpoint remain", Try: []string{"tidalctl feeds list"}}
 				}
 				return from.failed(notDone, err)
 			}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -51,7 +52,7 @@ func (p *forwardProgress) Follow(ctx context.Context, q client.FeedQuery, handle
 // failed is like ctl.Failed, but also describes the state of the target and the checkpoint.
 func (p *forwardProgress) failed(what string, err error) error {
 	e := &ctl.ActionError{What: what, Err: err}
-	_, refused := errors.AsType[*ctl.RefusedError](err) // The target explicitly rejected the delivery.
+	_, refused := errors.AsType[*cmderr.RefusedError](err) // The target explicitly rejected the delivery.
 	switch n := p.accepted.Load(); {
 	case isGap(err):
 		p.admitGap(e)

@@ -53,7 +53,7 @@ health is critical or unknown.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
-			store := stores.Read(ctx, f.Backups())
+			store := stores.Read(ctx, f.Selection().Backups())
 			s, source, err := readStatus(cmd.Context(), f, true)
 			if err != nil {
 				return err
@@ -66,7 +66,7 @@ health is critical or unknown.`,
 			limit := f.Timeout(client.ReadTimeout)
 			backups := store.Within(limit, s.ClusterID)
 			if backups.Pending {
-				backups = doctor.Backups{Store: f.Backups(), Err: fmt.Errorf("%s has not responded for %s", f.Backups(), limit)}
+				backups = doctor.Backups{Store: f.Selection().Backups(), Err: fmt.Errorf("%s has not responded for %s", f.Selection().Backups(), limit)}
 			}
 			in := doctor.Input{Status: s, Backups: backups, Setups: setups}
 			a := doctorAnswer{

@@ -69,7 +69,7 @@ The exit code is 0 whenever the cluster responds. With --exit-code, it reflects 
 			}
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
-			store := stores.Read(ctx, f.Backups())
+			store := stores.Read(ctx, f.Selection().Backups())
 			s, _, err := readStatus(ctx, f, exitCode)
 			if err != nil {
 				return err
@@ -144,7 +144,7 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 	}
 	var last []byte
 	var retry client.Retrier
-	store := stores.Read(ctx, f.Backups())
+	store := stores.Read(ctx, f.Selection().Backups())
 	for {
 		store = store.Refreshed(ctx, time.Minute)
 		status, _, err := c.Status(ctx)

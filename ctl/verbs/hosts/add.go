@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -85,7 +86,7 @@ unreachable. 124: the join made no progress for --stall-timeout.`,
 // offer completes the removed members with --rejoin, and otherwise the members added after init, whose join
 // may have to be resumed.
 func (o *addOptions) offer(ctx context.Context) []kit.Offer {
-	d, err := o.f.SetupDir("")
+	d, err := o.f.Dirs().Open("")
 	if err != nil {
 		return nil
 	}
@@ -100,7 +101,7 @@ func (o *addOptions) preview(ctx context.Context, args []string) ([]api.Check, e
 	if err != nil {
 		return nil, err
 	}
-	j, err := o.plan(ctx, d, o.f.JobOptions(hosts, true))
+	j, err := o.plan(ctx, d, o.f.Hosts().JobOptions(hosts, true))
 	if err != nil {
 		return nil, explained(err)
 	}
@@ -151,7 +152,7 @@ func (o *addOptions) start(ctx context.Context, d *setup.Dir, hosts *ssh.Runner)
 	}
 	defer func() { _ = lock.Close() }() // The file has no content.
 
-	j, err := o.plan(ctx, d, o.f.JobOptions(hosts, false))
+	j, err := o.plan(ctx, d, o.f.Hosts().JobOptions(hosts, false))
 	if err != nil {
 		return err
 	}
@@ -209,13 +210,13 @@ func (o *addOptions) updateHosts(ctx context.Context, d *setup.Dir, hosts *ssh.R
 	}
 	defer func() { _ = lock.Close() }() // The file has no content.
 
-	options := o.f.JobOptions(hosts, false)
+	options := o.f.Hosts().JobOptions(hosts, false)
 	options.Added = o.Member.Name
 	j, err := t.open(ctx, d, options)
 	if err != nil {
 		return nil, err
 	}
-	o.f.FollowDir(j.Dir, d.Members)
+	o.f.Dirs().FollowMembers(j.Dir, d.Members)
 	if _, belongs := j.Roster.Named(o.Member.Name); !belongs {
 		return nil, cmp.Or(j.RosterErr, errors.New("the member that responded does not list it yet"))
 	}
@@ -227,7 +228,7 @@ func (o *addOptions) updateHosts(ctx context.Context, d *setup.Dir, hosts *ssh.R
 
 	left := a.left()
 	if slices.Contains(namesOf(left), o.Member.Name) {
-		return nil, &ctl.RefusedError{Code: codeHostsLeft, Detail: describe(left), Try: advise(left), Retryable: true}
+		return nil, &cmderr.RefusedError{Code: codeHostsLeft, Detail: describe(left), Try: advise(left), Retryable: true}
 	}
 	if len(left) > 0 {
 		o.f.Note("warning: not all hosts have the new member list: " + describe(left) + "; to finish, run tidalctl hosts sync")

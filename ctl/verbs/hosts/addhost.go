@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
@@ -23,7 +24,7 @@ func (o *addOptions) checkHost(ctx context.Context, j *job.Job) error {
 		return o.checkContents(ctx, j)
 	}
 
-	unusable := &ctl.RefusedError{Code: codeNoHost, Detail: host.Host + ": " + host.Detail}
+	unusable := &cmderr.RefusedError{Code: codeNoHost, Detail: host.Host + ": " + host.Detail}
 	if host.State != job.Unreached {
 		unusable.Detail += "; the host needs the Tidal package, and must have no other member"
 		return unusable
@@ -50,7 +51,7 @@ func (o *addOptions) checkContents(ctx context.Context, j *job.Job) error {
 
 	isLacking := func(capability string) bool { return !slices.Contains(report.Capabilities, capability) }
 	if slices.ContainsFunc(o.requiredCapabilities(ctx), isLacking) {
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code: "capability_missing", Try: []string{"tidalctl version  # shows the members' version"},
 			Detail: o.Member.Host() + " has an earlier release than the cluster requires; install the members' version of Tidal there",
 		}
@@ -58,7 +59,7 @@ func (o *addOptions) checkContents(ctx context.Context, j *job.Job) error {
 
 	if _, belongs := j.Roster.Named(o.Member.Name); report.HasData && !belongs {
 		moveAway := "sudo systemctl stop tidald && sudo mv -T " + words.Quote(report.DataDir) + " " + words.Quote(report.DataDir+".old")
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code: "has_data", Try: []string{moveAway + "  # on that host; then rerun the command"},
 			Detail: report.DataDir + " on " + o.Member.Host() + " has the data of a removed member or of another cluster",
 		}

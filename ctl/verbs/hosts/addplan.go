@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -33,8 +33,8 @@ func (o *addOptions) prepare(host string) (*setup.Dir, *ssh.Runner, error) {
 		return nil, nil, kit.BadArgument(fmt.Sprintf("--stall-timeout is %s; expected a positive duration", o.Stall))
 	}
 
-	d, err := o.f.SetupDir("")
-	if missing, ok := errors.AsType[*ctl.UsageError](err); ok {
+	d, err := o.f.Dirs().Open("")
+	if missing, ok := errors.AsType[*cmderr.UsageError](err); ok {
 		missing.Try = append([]string{"tidalctl join --seed URL  # on the new host; it needs no cluster directory"}, missing.Try...)
 	}
 	if err != nil {
@@ -48,7 +48,7 @@ func (o *addOptions) prepare(host string) (*setup.Dir, *ssh.Runner, error) {
 	}
 	o.Member.Plain = d.Plain()
 
-	hosts, err := o.f.Hosts(d)
+	hosts, err := o.f.Hosts().Runner(d)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -76,7 +76,7 @@ func (o *addOptions) plan(ctx context.Context, d *setup.Dir, options job.Options
 		return nil, err
 	}
 	if !j.DryRun {
-		o.f.FollowDir(j.Dir, d.Members)
+		o.f.Dirs().FollowMembers(j.Dir, d.Members)
 	}
 	if j.RosterErr != nil {
 		return nil, j.RosterErr
@@ -109,14 +109,14 @@ func (o *addOptions) checkName(j *job.Job) error {
 
 	switch {
 	case j.Dir.Removals().Has(m.Name) && !o.Rejoin:
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code: string(api.CodeRemoved), Detail: m.Name + " was removed from the cluster",
 			Try: []string{o.Command() + " --rejoin  # once its data directory is empty"},
 		}
 	case belongs && listed.Spec() != m.Spec():
 		return kit.BadArgument(m.Name + " is the name of the member at " + listed.HTTPAddr + "; choose another one with NAME=HOST")
 	case present.Role == api.RoleVoter && o.NonVoter:
-		return &ctl.RefusedError{Code: "other_role", Detail: m.Name + " has already joined as a voter", Try: []string{"tidalctl members demote " + m.Name}}
+		return &cmderr.RefusedError{Code: "other_role", Detail: m.Name + " has already joined as a voter", Try: []string{"tidalctl members demote " + m.Name}}
 	}
 
 	others := slices.DeleteFunc(slices.Clone(j.Dir.Members), func(other bundle.Member) bool { return other.Name == m.Name })
@@ -140,7 +140,7 @@ func (o *addOptions) enlist(j *job.Job) error {
 	switch noAuthority := errors.Is(err, setup.ErrNoAuthority); {
 	case noAuthority && m.Plain:
 	case err != nil:
-		return &ctl.ConfigError{Where: j.Dir.Path, Err: err}
+		return &cmderr.ConfigError{Where: j.Dir.Path, Err: err}
 	}
 
 	if err := j.Tx.Add(m, certificate); err != nil || !o.NonVoter {

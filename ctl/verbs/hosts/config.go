@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
@@ -111,11 +112,11 @@ func checkKey(key string) error {
 	if job.IsSetting(key) {
 		return nil
 	}
-	return &ctl.NotFoundError{Kind: "setting", Name: key, Nearest: api.Nearest(key, job.SettingKeys()), Try: []string{"tidalctl config show"}}
+	return &cmderr.NotFoundError{Kind: "setting", Name: key, Nearest: api.Nearest(key, job.SettingKeys()), Try: []string{"tidalctl config show"}}
 }
 
 func (o *configOptions) change(ctx context.Context, j *job.Job) (_ string, err error) {
-	credentials, _ := o.f.Credentials() // The job has connected with them.
+	credentials, _ := o.f.Selection().Credentials() // The job has connected with them.
 	o.undo, err = j.Configure(o.settings, credentials.TLS != nil && len(credentials.TLS.Certificates) > 0)
 	if refused, ok := errors.AsType[*job.SettingError](err); ok {
 		return "", kit.BadArgument(refused.Error())
@@ -202,7 +203,7 @@ func (o *configOptions) deliver(ctx context.Context, t *task, j *job.Job, a *ans
 // restartPending restarts the members in a.RestartPending. Any that it does not get to remain in that list.
 // The restart runs even if the list is empty, because an earlier one may have stopped before it returned leadership.
 func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answer) error {
-	c, err := o.f.ConnectTo(j.Dir)
+	c, err := o.f.Hosts().ConnectTo(j.Dir)
 	if err != nil {
 		return err
 	}
@@ -236,7 +237,7 @@ func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answe
 func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *answer, problems []string) error {
 	o.undo()
 	refused := &ctl.ActionError{
-		What: t.notDone, Err: &ctl.RefusedError{Code: job.CodeNotRolling, Detail: strings.Join(problems, "; ")}, Effect: api.EffectNone,
+		What: t.notDone, Err: &cmderr.RefusedError{Code: job.CodeNotRolling, Detail: strings.Join(problems, "; ")}, Effect: api.EffectNone,
 		State: "nothing changed: the previous settings were restored on the hosts",
 	}
 

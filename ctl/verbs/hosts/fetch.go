@@ -79,7 +79,7 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 
 	// The context has only just been written.
 	f := o.f.InContext(name)
-	d, err := f.SetupDir("")
+	d, err := f.Dirs().Open("")
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 	if _, err := ssh.Update(d, func() (ssh.Ways, error) { return o.waysOf(name, members), nil }); err != nil {
 		return kit.Halfway(notStored, err, "the directory was written; it is safe to rerun the command")
 	}
-	return list(ctx, o.f, d, f.JobOptions(runner, true))
+	return list(ctx, o.f, d, f.Hosts().JobOptions(runner, true))
 }
 
 // fetch passes a host's files to "tidalctl init --from". It returns the runner that it connected with, and
@@ -106,7 +106,7 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 		members = append(members, m)
 	}
 
-	runner := o.f.HostsBy(o.waysOf(name, members))
+	runner := o.f.Hosts().RunnerWith(o.waysOf(name, members))
 	archive, err := firstArchive(ctx, runner, members)
 	if err != nil {
 		return nil, nil, err
@@ -128,7 +128,7 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 
 // waysOf returns the connection settings from the flags, applied on top of an existing directory's settings.
 func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways ssh.Ways) {
-	if former, err := o.f.InContext(name).SetupDir(o.Path); err == nil {
+	if former, err := o.f.InContext(name).Dirs().Open(o.Path); err == nil {
 		if stored, err := ssh.Load(former); err == nil {
 			ways = stored
 		}

@@ -41,13 +41,13 @@ func newListCmd(f *kit.Factory) *cobra.Command {
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			const notRead = "the hosts were not read"
-			d, err := f.SetupDir("")
+			d, err := f.Dirs().Open("")
 			if err != nil {
 				return ctl.Failed(notRead, err)
 			}
-			hosts, err := f.Hosts(d)
+			hosts, err := f.Hosts().Runner(d)
 			if err == nil {
-				err = list(cmd.Context(), f, d, f.JobOptions(hosts, true))
+				err = list(cmd.Context(), f, d, f.Hosts().JobOptions(hosts, true))
 			}
 			if err != nil {
 				return ctl.Failed(notRead, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -100,7 +101,7 @@ func revokeTask(f *kit.Factory, name string, yes bool) *task {
 		again: []string{"keys", "revoke", name},
 	}
 	t.change = func(ctx context.Context, j *job.Job) (string, error) {
-		credentials, _ := f.Credentials() // The job has connected with them.
+		credentials, _ := f.Selection().Credentials() // The job has connected with them.
 		if err := j.RevokeKey(name, credentials.Token, time.Now()); err != nil {
 			return "", revocationError(name, err)
 		}
@@ -129,10 +130,10 @@ func revokeTask(f *kit.Factory, name string, yes bool) *task {
 
 func revocationError(name string, err error) error {
 	if unknown, ok := errors.AsType[*job.UnknownKeyError](err); ok {
-		return &ctl.NotFoundError{Kind: "key", Name: name, Nearest: api.Nearest(name, unknown.Known), Try: []string{"tidalctl keys list"}}
+		return &cmderr.NotFoundError{Kind: "key", Name: name, Nearest: api.Nearest(name, unknown.Known), Try: []string{"tidalctl keys list"}}
 	}
 	if refused, ok := errors.AsType[*job.RefusedError](err); ok && refused.Code == job.CodeOperatorKey {
-		return &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail, Try: []string{"tidalctl rotate api-key " + name + " --now --install  # replaces its secret"}}
+		return &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail, Try: []string{"tidalctl rotate api-key " + name + " --now --install  # replaces its secret"}}
 	}
 	return err
 }
@@ -140,7 +141,7 @@ func revocationError(name string, err error) error {
 // offerKeys completes the names of the keys in the cluster directory.
 func offerKeys(f *kit.Factory) kit.Names {
 	return func(ctx context.Context) []kit.Offer {
-		d, err := f.SetupDir("")
+		d, err := f.Dirs().Open("")
 		if err != nil {
 			return nil
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -128,7 +129,7 @@ func (l *lab) restart(_ context.Context, _ *kit.Factory, _ *client.Client, _ *ss
 	}
 	for _, name := range members {
 		if l.exists(name + ".no-restart") {
-			return &ctl.RefusedError{Code: "not_healthy", Detail: name + " does not restart"}
+			return &cmderr.RefusedError{Code: "not_healthy", Detail: name + " does not restart"}
 		}
 		l.write(name+".running", l.read(name, bundle.Settings))
 		l.check(l.append("restarts", name))

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
@@ -63,7 +63,7 @@ func TestMembersAdd_ResumesAndDeliversMissedKeys(t *testing.T) {
 		}
 	}
 
-	l.duringJoin = func() error { return &ctl.RefusedError{Code: api.CheckReachable, Detail: "blocked"} }
+	l.duringJoin = func() error { return &cmderr.RefusedError{Code: api.CheckReachable, Detail: "blocked"} }
 	l.want(exitcode.Partial, "members add d", "ann", "members add d --yes")
 	l.expectListed(false, "d", "ann/prod/tidal.yaml")
 

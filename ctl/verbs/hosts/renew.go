@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -104,7 +105,7 @@ func nothingDue(r job.Renewal) string {
 
 func lacksAuthority(what string, d *setup.Dir) error {
 	return &ctl.ActionError{
-		What: what, Err: &ctl.ConfigError{Where: d.Path, Err: errors.New("it lacks the private key of the CA that the members trust")},
+		What: what, Err: &cmderr.ConfigError{Where: d.Path, Err: errors.New("it lacks the private key of the CA that the members trust")},
 		Try: []string{
 			"tidalctl hosts fetch " + d.Name + " HOST --ca-file FILE --ca-key-file FILE  # if another operator has it",
 			"tidalctl rotate certificates --certs DIR --install  # if certificates are issued elsewhere",

@@ -29,7 +29,7 @@ type restarts struct {
 // rest.
 func readRestarts(ctx context.Context, f *kit.Factory, j *job.Job) (restarts, error) {
 	r := restarts{next: map[string]map[string]string{}, problems: map[string][]string{}}
-	c, err := f.ConnectTo(j.Dir)
+	c, err := f.Hosts().ConnectTo(j.Dir)
 	if err != nil {
 		return r, err
 	}

@@ -78,7 +78,7 @@ Exit 0: restored. 3: begun, but not finished. 6: refused; no member was stopped.
 
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
 		o.Source = args[0]
-		d, err := f.SetupDir("")
+		d, err := f.Dirs().Open("")
 		if err != nil {
 			return nil, err
 		}
@@ -97,7 +97,7 @@ func (o *restoreOptions) run(ctx context.Context) error {
 	if err := o.f.MayChange(); err != nil {
 		return err
 	}
-	d, err := o.f.SetupDir("")
+	d, err := o.f.Dirs().Open("")
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (o *restoreOptions) prepare(ctx context.Context, d *setup.Dir) (*restoratio
 	if err != nil {
 		return nil, nil, err
 	}
-	runner, err := o.f.Hosts(d)
+	runner, err := o.f.Hosts().Runner(d)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
@@ -36,7 +37,7 @@ func (o *restoreOptions) explained(err error) error {
 		return explained(err)
 	}
 
-	e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
+	e := &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail}
 	if refused.Again != "" {
 		purpose := "only to restore again, as after a new disaster"
 		if refused.Code == restoration.CodeUnfinished {
@@ -70,7 +71,7 @@ func (o *restoreOptions) explained(err error) error {
 // advice includes the step that must not be forgotten.
 func (o *restoreOptions) ended(p restoration.Plan, err error) error {
 	err = o.explained(err)
-	if refused, ok := errors.AsType[*ctl.RefusedError](err); ok {
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
 		const purpose = "  # on a host that can read the store, if users were deleted after the target"
 		refused.Try = append(refused.Try, redeleteCommand(p)+purpose)
 	}
@@ -86,7 +87,7 @@ func (o *restoreOptions) ended(p restoration.Plan, err error) error {
 func overtaken(r *restoration.Restore, refused *restoration.RefusedError) error {
 	const warning = "; check with your colleagues before you rerun this command, because it would replace the restored cluster"
 	e := &ctl.ActionError{
-		What: notRestored, Err: &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}, Effect: api.EffectNone,
+		What: notRestored, Err: &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail}, Effect: api.EffectNone,
 		State: "this run stopped no member, but may have left its copy of the backup on the hosts, in *.restore-copy" + warning,
 		Try:   []string{"tidalctl status"},
 	}
@@ -132,7 +133,7 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 	case timedOut:
 		e.Err = &ctl.TimeoutError{After: r.Timeout, Last: late.Detail}
 	case !interrupted:
-		e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: err.Error(), Retryable: true}
+		e.Err = &cmderr.RefusedError{Code: codeHostsLeft, Detail: err.Error(), Retryable: true}
 		e.Exit = exitcode.Partial
 	}
 	return e

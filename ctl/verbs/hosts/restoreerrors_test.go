@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
@@ -20,7 +21,7 @@ func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
 		"b": &ssh.Error{Unreached: true, Detail: "ssh: no route to host"},
 	}})
 
-	refused, _ := errors.AsType[*ctl.RefusedError](err)
+	refused, _ := errors.AsType[*cmderr.RefusedError](err)
 	if advice := strings.Join(refused.Try, "\n"); !strings.Contains(advice, "--without b ") {
 		t.Errorf("the advice is:\n%s", advice)
 	}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
@@ -35,7 +35,7 @@ type restoreFiles struct {
 }
 
 func (files *restoreFiles) open(ctx context.Context, options job.Options) (err error) {
-	files.job, err = files.f.OpenJob(ctx, files.original, options)
+	files.job, err = files.f.Hosts().OpenJob(ctx, files.original, options)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (files *restoreFiles) open(ctx context.Context, options job.Options) (err e
 // survey refreshes the directory in memory, and describes the cluster. without names the members that the
 // operator wants to leave out.
 func (files *restoreFiles) survey(ctx context.Context, without []string) (c restoration.Cluster, _ error) {
-	options := files.f.JobOptions(files.runner, true)
+	options := files.f.Hosts().JobOptions(files.runner, true)
 	options.Note = func(string) {} // Refresh prints the same notes.
 	if err := files.open(ctx, options); err != nil {
 		return c, err
@@ -62,7 +62,7 @@ func (files *restoreFiles) requireStopped(names []string, advice string) error {
 	for _, name := range names {
 		if _, responds := files.job.Roster.Reporting().Named(name); responds {
 			detail := name + " is still running, and would keep the others from creating a new cluster; " + advice
-			return &ctl.RefusedError{Code: "still_running", Detail: detail}
+			return &cmderr.RefusedError{Code: "still_running", Detail: detail}
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ func (withoutRoster) Status(context.Context) (api.Status, client.Source, error) 
 }
 
 func (files *restoreFiles) Refresh(ctx context.Context) error {
-	options := files.f.JobOptions(files.runner, false)
+	options := files.f.Hosts().JobOptions(files.runner, false)
 	if files.restore.Continues {
 		// A non-voter that has yet to join the new cluster would look as if it had been removed.
 		options.Connect = func(*setup.Dir) (survey.Cluster, error) { return withoutRoster{}, nil }
@@ -144,7 +144,7 @@ func (files *restoreFiles) checkMembers() error {
 	members := slices.DeleteFunc(now.Members, func(m bundle.Member) bool { return slices.Contains(r.Without, m.Name) })
 	hasNew := slices.ContainsFunc(members, func(m bundle.Member) bool { return !r.Plan.Has(m.Name) })
 	if hasNew || len(members) != len(r.Plan.Members) {
-		return &ctl.RefusedError{Code: "members_changed", Detail: "the members changed while the backup was being copied; rerun the command", Retryable: true}
+		return &cmderr.RefusedError{Code: "members_changed", Detail: "the members changed while the backup was being copied; rerun the command", Retryable: true}
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func (files *restoreFiles) renewExpired(now time.Time) error {
 
 		issued, err := j.Dir.NewCertificate(m, "", bundle.NamesIn(present), now)
 		if err != nil {
-			return &ctl.RefusedError{
+			return &cmderr.RefusedError{
 				Code: "certificate", Detail: fmt.Sprintf("the certificate of %s is unusable (%v), and no new one could be issued: %v", m.Name, invalid, err),
 				Try: []string{"tidalctl rotate certificates --help"},
 			}
@@ -219,7 +219,7 @@ func (files *restoreFiles) Publish() error {
 		return err
 	}
 
-	files.f.FollowDir(files.job.Dir, files.original.Members)
+	files.f.Dirs().FollowMembers(files.job.Dir, files.original.Members)
 	return nil
 }
 
@@ -235,7 +235,7 @@ func (files *restoreFiles) Bundle(m bundle.Member) ([]byte, error) {
 }
 
 func (files *restoreFiles) Pin(ctx context.Context, clusterID string) error {
-	if err := files.open(ctx, files.f.JobOptions(files.runner, false)); err != nil {
+	if err := files.open(ctx, files.f.Hosts().JobOptions(files.runner, false)); err != nil {
 		return err
 	}
 	if _, err := files.job.Configure([]job.Setting{{Key: clusterIDSetting, Value: strconv.Quote(clusterID)}}, true); err != nil {

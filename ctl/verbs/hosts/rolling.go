@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
@@ -289,7 +290,7 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 // result is only a warning, because the restart may be what repairs a member that cannot report.
 func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
 	var checks []api.Check
-	var refusal *ctl.RefusedError
+	var refusal *cmderr.RefusedError
 	var warnedUnknown bool
 	for _, f := range doctor.BeforeRollingRestart(in) {
 		gate := slices.Contains(doctor.RestartGates(), f.Check)
@@ -301,7 +302,7 @@ func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
 		switch {
 		case !gate || !f.Fails() || slices.Contains(override, f.Check):
 		case refusal == nil:
-			refusal = &ctl.RefusedError{Code: f.Check, Detail: f.Sentence(), Try: []string{"tidalctl doctor", f.Command}}
+			refusal = &cmderr.RefusedError{Code: f.Check, Detail: f.Sentence(), Try: []string{"tidalctl doctor", f.Command}}
 		default:
 			refusal.Detail += " " + f.Sentence()
 		}
@@ -314,5 +315,5 @@ func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
 
 // notHealthy returns a retryable refusal of a rolling restart.
 func notHealthy(detail string) error {
-	return &ctl.RefusedError{Code: "not_healthy", Detail: detail, Try: []string{"tidalctl status"}, Retryable: true}
+	return &cmderr.RefusedError{Code: "not_healthy", Detail: detail, Try: []string{"tidalctl status"}, Retryable: true}
 }

@@ -48,12 +48,12 @@ func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *ssh.Runner) {
 // chooseHosts uses the hosts' connection settings if --exec was not given and the context has a cluster
 // directory.
 func (o *rollingOptions) chooseHosts(hasExec bool) error {
-	d, err := o.f.SetupDir("")
+	d, err := o.f.Dirs().Open("")
 	if hasExec || err != nil {
 		return nil
 	}
 
-	o.hosts, err = o.f.Hosts(d)
+	o.hosts, err = o.f.Hosts().Runner(d)
 	return err
 }
 

@@ -3,7 +3,7 @@ package hosts
 import (
 	"context"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
@@ -22,7 +22,7 @@ func checkUpgrade(ctx context.Context, c *client.Client, s api.Status) error {
 	local, _, _ := c.LocalStatus(ctx)
 
 	if obstacle := drift.UpgradeObstacle(s, local.Upgrade); obstacle != "" {
-		return &ctl.RefusedError{Code: checkUpgradePath, Detail: obstacle, Try: []string{"tidalctl upgrade status"}}
+		return &cmderr.RefusedError{Code: checkUpgradePath, Detail: obstacle, Try: []string{"tidalctl upgrade status"}}
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/runbooks"
 )
@@ -113,7 +114,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotationplan.Kind, cmd *cobra.Command
 	flags := cmd.Flags()
 	flags.BoolVar(&o.Install, "install", false, "refresh the directory from the hosts, and install the bundles there")
 	flags.StringVar(&o.Exec, "exec", "", "`command` that installs a bundle on its host; {name}, {host} and {bundle} are replaced")
-	flags.StringVar(&o.Dir, "dir", "", kit.UsageSetupDir)
+	flags.StringVar(&o.Dir, "dir", "", hostaccess.UsageDir)
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show the steps and the state of an unfinished rotation, and change nothing")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	kit.FlagFiles(cmd, "dir")
@@ -212,7 +213,7 @@ func (o *rotateOptions) completeNames() error {
 
 // keyNames completes the names of the keys in the cluster directory.
 func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
-	dir, err := o.f.SetupDir(o.Dir)
+	dir, err := o.f.Dirs().Open(o.Dir)
 	if err != nil {
 		return nil
 	}

@@ -10,13 +10,13 @@ import (
 
 // refresh returns a transaction on dir after updating it with the hosts' latest change.
 func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Tx, err error) {
-	o.hosts, err = o.f.Hosts(dir)
+	o.hosts, err = o.f.Hosts().Runner(dir)
 	if err != nil {
 		return nil, err
 	}
-	options := o.f.JobOptions(o.hosts, o.DryRun)
+	options := o.f.Hosts().JobOptions(o.hosts, o.DryRun)
 	options.Rotating = o.Key
-	j, err := o.f.OpenJob(ctx, dir, options)
+	j, err := o.f.Hosts().OpenJob(ctx, dir, options)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.T
 	}
 
 	if !o.DryRun {
-		o.f.FollowDir(j.Dir, dir.Members)
+		o.f.Dirs().FollowMembers(j.Dir, dir.Members)
 	}
 	return j.Tx, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -19,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
@@ -42,10 +44,10 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 
 	// With --install, the refresh does this.
 	if !o.DryRun && !o.Install {
-		o.f.RecordRemovals(ctx, o.Dir)
+		o.f.Dirs().RecordRemovals(ctx, o.Dir)
 	}
 
-	tx, err := o.f.SetupTx(o.Dir)
+	tx, err := o.f.Dirs().Begin(o.Dir)
 	if err != nil {
 		return ctl.Failed(notRotated, err)
 	}
@@ -104,7 +106,7 @@ func (o *rotateOptions) warnOfOtherCluster(dir *setup.Dir) {
 		return
 	}
 
-	own, err := o.f.SetupDir("")
+	own, err := o.f.Dirs().Open("")
 	if err == nil && own.Name != dir.Name {
 		o.f.Note("warning: --dir is the directory of " + dir.Name + ", but the current context belongs to " + own.Name + "; choose the cluster with -c")
 	}
@@ -125,7 +127,7 @@ func (o *rotateOptions) open(ctx context.Context, c *client.Client, tx *setup.Tx
 	case o.Abandon:
 		err = r.CheckAbandon()
 	case o.ClientsReady && !o.Now && !r.Begun():
-		err = &ctl.RefusedError{
+		err = &cmderr.RefusedError{
 			Code:   rotation.CodeNoRotation,
 			Detail: "--clients-ready resumes a rotation, but none is in progress; start one without that flag, or with --now if it should not wait for the clients",
 		}
@@ -211,10 +213,10 @@ func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier 
 func notBegun(dir *setup.Dir, err error) error {
 	e := &ctl.ActionError{What: notRotated, Err: kit.RotationRefusal(err), Effect: api.EffectNone}
 	if stale, ok := errors.AsType[*judge.Refusal](err); ok {
-		e.Err = kit.Outdated(dir, stale)
+		e.Err = hostaccess.Outdated(dir, stale)
 	}
 	if survey.RefusesKey(err) || survey.HasOtherAuthority(err) {
-		e.Try = []string{kit.RefreshCommand(dir, "") + "  # if the directory is an old copy"}
+		e.Try = []string{hostaccess.RefreshCommand(dir, "") + "  # if the directory is an old copy"}
 	}
 	return e
 }
@@ -298,7 +300,7 @@ func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.R
 		ClientsReady: o.ClientsReady || o.Now,
 		Abandon:      o.Abandon,
 		Token: func() string {
-			credentials, _ := o.f.Credentials() // The client sends the last usable key.
+			credentials, _ := o.f.Selection().Credentials() // The client sends the last usable key.
 			return credentials.Token
 		},
 		Revoking: func(ctx context.Context, used survey.Changes) error {
@@ -338,7 +340,7 @@ func (o *rotateOptions) ask(ctx context.Context, question string, lines []string
 	}
 
 	err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines(append(lines, o.describeUse(used))...))
-	if missing, ok := errors.AsType[*ctl.UsageError](err); ok {
+	if missing, ok := errors.AsType[*cmderr.UsageError](err); ok {
 		missing.Detail = o.describeUse(used) + "; " + missing.Detail
 	}
 	o.revocationConfirmed = err == nil

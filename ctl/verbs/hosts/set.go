@@ -65,7 +65,7 @@ These settings are saved in the cluster directory and not in the bundles, so eac
 			}
 
 			f.Note("the connection settings are saved in " + d.File(ssh.File))
-			return list(cmd.Context(), f, d, f.JobOptions(f.HostsBy(ways), true))
+			return list(cmd.Context(), f, d, f.Hosts().JobOptions(f.Hosts().RunnerWith(ways), true))
 		},
 	}
 	addWayFlags(cmd, &o.Way)
@@ -101,12 +101,12 @@ func (o *setOptions) openDir() (*setup.Dir, error) {
 	if err := o.Check(); err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
-	return o.f.SetupDir("")
+	return o.f.Dirs().Open("")
 }
 
 // plan returns d's connection settings with the command line's change applied.
 func (o *setOptions) plan(d *setup.Dir, args []string) (ssh.Ways, error) {
-	hosts, err := o.f.Hosts(d)
+	hosts, err := o.f.Hosts().Runner(d)
 	if err != nil {
 		return ssh.Ways{}, err
 	}

@@ -82,7 +82,7 @@ func reinstate(f *kit.Factory, j *job.Job, names []string) error {
 	if err := j.Tx.Publish(); err != nil {
 		return err
 	}
-	f.FollowDir(j.Dir, former)
+	f.Dirs().FollowMembers(j.Dir, former)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -21,6 +22,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -91,7 +93,7 @@ func (t *task) run(ctx context.Context) error {
 	if err := t.f.MayChange(); err != nil {
 		return err
 	}
-	d, err := t.f.SetupDir("")
+	d, err := t.f.Dirs().Open("")
 	if err != nil {
 		return err
 	}
@@ -102,14 +104,14 @@ func (t *task) run(ctx context.Context) error {
 	}
 	defer func() { _ = lock.Close() }() // The file has no content.
 
-	hosts, err := t.f.Hosts(d)
+	hosts, err := t.f.Hosts().Runner(d)
 	if err != nil {
 		return err
 	}
 	if t.confirm != nil {
 		options := t.options(hosts, true)
 		options.Note = func(string) {}
-		planned, err := t.f.OpenJob(ctx, d, options)
+		planned, err := t.f.Hosts().OpenJob(ctx, d, options)
 		if err != nil {
 			return err
 		}
@@ -122,7 +124,7 @@ func (t *task) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.f.FollowDir(j.Dir, d.Members)
+	t.f.Dirs().FollowMembers(j.Dir, d.Members)
 	if _, err := t.change(ctx, j); err != nil {
 		return err
 	}
@@ -138,7 +140,7 @@ func (t *task) lock(ctx context.Context, d *setup.Dir) (io.Closer, error) {
 	end := waits.Begin(ctx, "another command in "+d.Path)
 	defer end()
 
-	deadline := time.Now().Add(t.f.Timeout(kit.MembersTimeout))
+	deadline := time.Now().Add(t.f.Timeout(hostaccess.MembersTimeout))
 	for {
 		lock, err := rotation.Lock(d)
 		busy, held := errors.AsType[*rotation.RefusedError](err)
@@ -146,7 +148,7 @@ func (t *task) lock(ctx context.Context, d *setup.Dir) (io.Closer, error) {
 			return lock, err
 		}
 		if time.Now().After(deadline) {
-			return nil, &ctl.RefusedError{Code: busy.Code, Detail: "another command is changing the hosts from " + d.Path, Retryable: true}
+			return nil, &cmderr.RefusedError{Code: busy.Code, Detail: "another command is changing the hosts from " + d.Path, Retryable: true}
 		}
 		if client.Sleep(ctx, lockInterval) != nil {
 			return nil, context.Cause(ctx)
@@ -155,7 +157,7 @@ func (t *task) lock(ctx context.Context, d *setup.Dir) (io.Closer, error) {
 }
 
 func (t *task) options(hosts *ssh.Runner, dryRun bool) job.Options {
-	options := t.f.JobOptions(hosts, dryRun)
+	options := t.f.Hosts().JobOptions(hosts, dryRun)
 	if t.configure != nil {
 		t.configure(&options)
 	}
@@ -164,7 +166,7 @@ func (t *task) options(hosts *ssh.Runner, dryRun bool) job.Options {
 
 // open returns the job, with a directory that is up to date.
 func (t *task) open(ctx context.Context, d *setup.Dir, options job.Options) (*job.Job, error) {
-	j, err := t.f.OpenJob(ctx, d, options)
+	j, err := t.f.Hosts().OpenJob(ctx, d, options)
 	if err != nil || t.first {
 		return j, err
 	}
@@ -185,11 +187,11 @@ func (t *task) open(ctx context.Context, d *setup.Dir, options job.Options) (*jo
 }
 
 func (t *task) preview(ctx context.Context) ([]api.Check, error) {
-	d, err := t.f.SetupDir("")
+	d, err := t.f.Dirs().Open("")
 	if err != nil {
 		return nil, err
 	}
-	hosts, err := t.f.Hosts(d)
+	hosts, err := t.f.Hosts().Runner(d)
 	if err != nil {
 		return nil, err
 	}
@@ -261,14 +263,14 @@ func (t *task) finish(a answer, err error) error {
 		return e
 	}
 
-	e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: describe(left), Retryable: true}
+	e.Err = &cmderr.RefusedError{Code: codeHostsLeft, Detail: describe(left), Retryable: true}
 	e.Exit = exitcode.Partial
 	e.State = "not done on " + strings.Join(namesOf(left), ", ") + "; rerun the command to finish"
 	if slices.ContainsFunc(left, func(o job.Outcome) bool { return len(o.Edited) > 0 }) {
 		e.State += " once you have adopted or discarded the edit"
 	}
 	if !slices.ContainsFunc(left, func(o job.Outcome) bool { return o.State != job.NotInUse }) {
-		e.Err = &ctl.TimeoutError{After: t.f.Timeout(kit.MembersTimeout), Last: describe(left)}
+		e.Err = &ctl.TimeoutError{After: t.f.Timeout(hostaccess.MembersTimeout), Last: describe(left)}
 		e.Exit = 0
 	}
 	e.Try = append(e.Try, advise(left)...)
@@ -307,14 +309,14 @@ func adviseOnEdit(o job.Outcome) []string {
 
 // noHost returns the error for a command that could not read any host.
 func noHost(what, reasons, try string) error {
-	unread := &ctl.RefusedError{Code: codeNoHost, Detail: "no host could be read: " + reasons, Try: []string{try}, Retryable: true}
+	unread := &cmderr.RefusedError{Code: codeNoHost, Detail: "no host could be read: " + reasons, Try: []string{try}, Retryable: true}
 	return &ctl.ActionError{What: what, Err: unread, Exit: exitcode.Unreachable}
 }
 
 // explained maps package job's errors to exit codes, and returns other errors unchanged.
 func explained(err error) error {
 	if refused, ok := errors.AsType[*job.RefusedError](err); ok {
-		return &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
+		return &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail}
 	}
 	return err
 }
@@ -340,7 +342,7 @@ func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
 	m, listed := d.Member(name)
 	if !listed {
 		names := kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })
-		return m, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl members add HOST  # for a new one"}}
+		return m, &cmderr.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl members add HOST  # for a new one"}}
 	}
 	return m, nil
 }
@@ -348,7 +350,7 @@ func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
 // offerMembers completes member names from the cluster directory, so the members need not be running.
 func offerMembers(f *kit.Factory) kit.Names {
 	return func(ctx context.Context) []kit.Offer {
-		d, err := f.SetupDir("")
+		d, err := f.Dirs().Open("")
 		if err != nil {
 			return nil
 		}

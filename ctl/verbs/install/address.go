@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -36,7 +36,7 @@ func (o *startOptions) checkAddress(ctx context.Context, l *launch) error {
 	switch {
 	case slices.ContainsFunc(addresses, isLocal):
 	case net.ParseIP(m.Host()) != nil:
-		return &ctl.RefusedError{Code: "other_host", Detail: fmt.Sprintf("the bundle is for %s at %s, which is not an address of this machine; "+
+		return &cmderr.RefusedError{Code: "other_host", Detail: fmt.Sprintf("the bundle is for %s at %s, which is not an address of this machine; "+
 			"if a gateway forwards that address, set TIDAL_HTTP and TIDAL_GRPC in tidald.env", m.Name, m.Host())}
 	case err != nil:
 		o.f.Note(fmt.Sprintf("warning: the bundle is for %s, and this machine cannot resolve that name: %v", m.Host(), err))

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
@@ -30,17 +30,17 @@ func updateBackupJobs(dir string, former, current bundle.Manifest) error {
 	}
 
 	variables, err := systemd.Unit{EnvironmentFiles: []string{path}}.Variables()
-	if err != nil || variables[ctl.EnvEndpoints] == "" {
+	if err != nil || variables[contexts.EnvEndpoints] == "" {
 		return err
 	}
 
-	configured := strings.Split(variables[ctl.EnvEndpoints], ",")
+	configured := strings.Split(variables[contexts.EnvEndpoints], ",")
 	updated := followMembers(configured, memberURLs(former), memberURLs(current))
 	if slices.Equal(updated, configured) {
 		return nil
 	}
 
-	settings := systemd.WithVariables(string(text), map[string]string{ctl.EnvEndpoints: strings.Join(updated, ",")})
+	settings := systemd.WithVariables(string(text), map[string]string{contexts.EnvEndpoints: strings.Join(updated, ",")})
 	return bundle.WriteFile(path, []byte(settings), 0o600, bundle.NoGroup)
 }
 

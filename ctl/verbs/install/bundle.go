@@ -8,11 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 )
 
 // NewBundleCmd makes "tidalctl bundle".
@@ -29,7 +31,7 @@ on a host. They compare the files with the running members, but also work if non
 
 // dirFlag adds the --dir flag for the cluster directory to cmd.
 func dirFlag(cmd *cobra.Command, path *string) {
-	cmd.Flags().StringVar(path, "dir", "", kit.UsageSetupDir)
+	cmd.Flags().StringVar(path, "dir", "", hostaccess.UsageDir)
 	kit.FlagFiles(cmd, "dir")
 }
 
@@ -59,7 +61,7 @@ func unusable(d *setup.Dir, err error) error {
 // badFile returns the error for an unusable file. try replaces the default advice, which is about tidalctl's
 // environment variables.
 func badFile(what, where string, err error, try string) error {
-	return &ctl.ActionError{What: what, Err: &ctl.ConfigError{Where: where, Err: err}, Try: []string{try}}
+	return &ctl.ActionError{What: what, Err: &cmderr.ConfigError{Where: where, Err: err}, Try: []string{try}}
 }
 
 // bundlesAnswer lists bundles in the cluster directory.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -74,7 +75,7 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	if err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
-	tx, err := o.f.SetupTx(o.Path)
+	tx, err := o.f.Dirs().Begin(o.Path)
 	if err != nil {
 		return nil, err
 	}
@@ -84,13 +85,13 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	former, exists := tx.Member(m.Name)
 	switch {
 	case exists && former == m && !o.Move:
-		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s already has a bundle, which you can also use to replace a lost disk: %s", m.Name, tx.BundlePath(m.Name))}
+		return nil, &cmderr.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s already has a bundle, which you can also use to replace a lost disk: %s", m.Name, tx.BundlePath(m.Name))}
 	case exists && !o.Move:
-		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s is the name of the member at %s; choose another one with NAME=HOST, or move that member with --move", m.Name, former.HTTPAddr)}
+		return nil, &cmderr.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s is the name of the member at %s; choose another one with NAME=HOST, or move that member with --move", m.Name, former.HTTPAddr)}
 	case exists:
 		a.formerURL = former.URL()
 	case o.Move && !tx.Removals().Has(m.Name):
-		return nil, &ctl.NotFoundError{Kind: "bundle", Name: m.Name, Nearest: api.Nearest(m.Name, memberNames(tx.Dir)), Try: []string{"tidalctl bundle add NAME=HOST --move"}}
+		return nil, &cmderr.NotFoundError{Kind: "bundle", Name: m.Name, Nearest: api.Nearest(m.Name, memberNames(tx.Dir)), Try: []string{"tidalctl bundle add NAME=HOST --move"}}
 	}
 
 	others := slices.DeleteFunc(slices.Clone(tx.Members), func(other bundle.Member) bool { return other.Name == m.Name })
@@ -146,7 +147,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 		return ctl.Failed(notWritten, err)
 	}
 	a.compared.updateContexts(o.f, tx.Dir)
-	o.f.UpdateContexts(tx.Dir, []string{a.formerURL}, []string{a.member.URL()})
+	o.f.Dirs().UpdateContexts(tx.Dir, []string{a.formerURL}, []string{a.member.URL()})
 
 	if err := printBundles(o.f, tx, []bundle.Member{a.member}, a.compared); err != nil {
 		return err
@@ -158,7 +159,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 func (o *addOptions) advise(a *addition) {
 	f := o.f.ForDir(a.tx.Dir)
 	next := "copy the bundle to " + a.member.Host() + " and, on that host, run: sudo tidalctl start " + filepath.Base(a.tx.BundlePath(a.member.Name))
-	if f.FindsDir(a.tx.Dir) {
+	if f.Dirs().IsDefault(a.tx.Dir) {
 		next = "run tidalctl hosts start " + a.member.Name + ", or " + next
 	}
 	next = "next, " + next

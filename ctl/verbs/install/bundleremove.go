@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -54,7 +55,7 @@ It does not revoke anything: if you no longer control the host, rotate the keys 
 }
 
 func (o *removeOptions) offer(ctx context.Context) []kit.Offer {
-	d, err := o.f.SetupDir(o.Path)
+	d, err := o.f.Dirs().Open(o.Path)
 	if err != nil {
 		return nil
 	}
@@ -62,12 +63,12 @@ func (o *removeOptions) offer(ctx context.Context) []kit.Offer {
 }
 
 func (o *removeOptions) plan(ctx context.Context, name string) (*removal, error) {
-	tx, err := o.f.SetupTx(o.Path)
+	tx, err := o.f.Dirs().Begin(o.Path)
 	if err != nil {
 		return nil, err
 	}
 	if names := memberNames(tx.Dir); !slices.Contains(names, name) && !tx.Removals().Has(name) {
-		return nil, &ctl.NotFoundError{Kind: "bundle", Name: name, Nearest: api.Nearest(name, names)}
+		return nil, &cmderr.NotFoundError{Kind: "bundle", Name: name, Nearest: api.Nearest(name, names)}
 	}
 
 	r := &removal{tx: tx, compared: askAbout(ctx, o.f, tx.Dir)}
@@ -101,7 +102,7 @@ func (o *removeOptions) run(ctx context.Context, name string) error {
 	}
 
 	r.compared.updateContexts(o.f, r.tx.Dir)
-	o.f.UpdateContexts(r.tx.Dir, []string{r.member.URL()}, nil)
+	o.f.Dirs().UpdateContexts(r.tx.Dir, []string{r.member.URL()}, nil)
 	o.f.Note("removed the bundle of " + name + "; these remain:")
 	return printBundles(o.f, r.tx, r.tx.Members, r.compared)
 }

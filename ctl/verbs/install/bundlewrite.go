@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
@@ -64,7 +65,7 @@ undo that change. Refresh the directory with "tidalctl init NAME --from".`,
 
 // plan returns the directory with the operator's edits, and writes nothing.
 func (o *writeOptions) plan(ctx context.Context) (*setup.Tx, *comparison, error) {
-	tx, err := o.f.SetupTx(o.Path)
+	tx, err := o.f.Dirs().Begin(o.Path)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -117,7 +118,7 @@ func (o *writeOptions) run(ctx context.Context) error {
 
 	f := o.f.ForDir(tx.Dir)
 	next := "copy each bundle to its host and, on that host, run: sudo tidalctl bundle install BUNDLE"
-	if f.FindsDir(tx.Dir) {
+	if f.Dirs().IsDefault(tx.Dir) {
 		next = "run tidalctl hosts sync; or " + next
 	}
 	defer f.Note("next, " + next)
@@ -156,7 +157,7 @@ func remarksOnEdits(tx *setup.Tx, compared *comparison) (lines []string) {
 	}
 
 	if tx.ChangesScheme() {
-		lines = append(lines, "this turns TLS on or off, so restart all members together, and then correct the context with: "+kit.RefreshCommand(tx.Dir, ""))
+		lines = append(lines, "this turns TLS on or off, so restart all members together, and then correct the context with: "+hostaccess.RefreshCommand(tx.Dir, ""))
 	}
 
 	for _, m := range tx.Members {

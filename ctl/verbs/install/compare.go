@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
@@ -75,8 +76,8 @@ func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 
 	// A context for this directory may reach the members at endpoints other than their advertised addresses.
 	endpoints := kit.NamesOf(d.Members, bundle.Member.URL)
-	contexts, _ := f.Contexts() // On error, fall back to the members' addresses.
-	for _, c := range contexts.Contexts {
+	stored, _ := f.Selection().List() // On error, fall back to the members' addresses.
+	for _, c := range stored.Contexts {
 		if c.CAFile == d.File(bundle.Authorities) {
 			endpoints = append(endpoints, slices.DeleteFunc(slices.Clone(c.Endpoints), func(e string) bool { return slices.Contains(endpoints, e) })...)
 		}
@@ -115,12 +116,12 @@ func (c *comparison) check(ctx context.Context, tx *setup.Tx, purpose judge.Purp
 
 	refusal, refused := errors.AsType[*judge.Refusal](tx.Judge(purpose, c.members, c.err))
 	if refused && refusal.Reason == judge.Outdated {
-		return kit.Outdated(tx.Dir, refusal)
+		return hostaccess.Outdated(tx.Dir, refusal)
 	}
 	if refused {
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code: codeMembersDiffer, Detail: refusal.Detail,
-			Try: []string{kit.RefreshCommand(tx.Dir, "") + "  # if the directory is an old copy; otherwise install its latest bundles on the members first"},
+			Try: []string{hostaccess.RefreshCommand(tx.Dir, "") + "  # if the directory is an old copy; otherwise install its latest bundles on the members first"},
 		}
 	}
 
@@ -135,7 +136,7 @@ func (c *comparison) check(ctx context.Context, tx *setup.Tx, purpose judge.Purp
 // updateContexts applies the changes in d's member list to the contexts that use d.
 func (c *comparison) updateContexts(f *kit.Factory, d *setup.Dir) {
 	if c.err == nil {
-		f.FollowDir(d, c.listed)
+		f.Dirs().FollowMembers(d, c.listed)
 	}
 }
 
@@ -167,12 +168,12 @@ func (c *comparison) lines(tx *setup.Tx) (lines []string) {
 		lines = append(lines, why)
 	}
 	if survey.RefusesKey(c.err) || survey.HasOtherAuthority(c.err) {
-		lines = append(lines, "warning: if "+tx.Path+" is an old copy, the hosts will refuse its bundles; to refresh it: "+kit.RefreshCommand(tx.Dir, ""))
+		lines = append(lines, "warning: if "+tx.Path+" is an old copy, the hosts will refuse its bundles; to refresh it: "+hostaccess.RefreshCommand(tx.Dir, ""))
 	}
 
 	for _, m := range c.members {
 		if _, listed := tx.Member(m.Name); !listed && !tx.HasRemoved(m.Name) {
-			lines = append(lines, fmt.Sprintf("warning: the member %s has no bundle here; to get one: %s", m.Name, kit.RefreshCommand(tx.Dir, "")))
+			lines = append(lines, fmt.Sprintf("warning: the member %s has no bundle here; to get one: %s", m.Name, hostaccess.RefreshCommand(tx.Dir, "")))
 		}
 	}
 	return lines

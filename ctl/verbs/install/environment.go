@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
@@ -29,7 +29,7 @@ const (
 func (o *hostOptions) chooseEnvironment(l *launch) (err error) {
 	l.env, err = l.Bundle.Environment(l.Dir)
 	if err != nil {
-		return &ctl.ConfigError{Where: filepath.Join(l.Dir, bundle.OwnEnvFile), Err: err}
+		return &cmderr.ConfigError{Where: filepath.Join(l.Dir, bundle.OwnEnvFile), Err: err}
 	}
 	if l.unit != nil {
 		return o.takeEnvironmentOfUnit(l)
@@ -68,7 +68,7 @@ func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 			err = keyfile.AddVariables(text, l.env)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // systemd refuses the start if it needs the file.
-			return &ctl.ConfigError{Where: path, Err: err}
+			return &cmderr.ConfigError{Where: path, Err: err}
 		}
 	}
 
@@ -81,7 +81,7 @@ func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 
 	settings := filepath.Join(l.Dir, bundle.Settings)
 	if config, name := l.setting(envConfig), l.setting(envName); filepath.Clean(config) != settings || name != l.Bundle.Member.Name {
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code: codeOtherService,
 			Detail: fmt.Sprintf("%s would run %q with %q, but the bundle is for %q with %q; correct %s and %s in the unit or in its files",
 				serviceUnit, name, config, l.Bundle.Member.Name, settings, envName, envConfig),

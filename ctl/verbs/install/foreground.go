@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 )
 
 // checkForeground detects a running member that is waiting for --new-cluster. It refuses if that member's
@@ -20,7 +21,7 @@ func (o *startOptions) checkForeground(ctx context.Context, l *launch) error {
 	}
 
 	if changed, _ := o.changedSince(ctx, l, s.PID, s.StartedAt); changed != "" {
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code:   codeOtherProcess,
 			Detail: fmt.Sprintf("%s is running as process %d, and %s has changed since it was started; stop it and rerun the command", s.Name, s.PID, changed),
 		}

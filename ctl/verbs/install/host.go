@@ -13,9 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
@@ -36,7 +39,7 @@ func (o *hostOptions) addFlags(cmd *cobra.Command) {
 
 // hostDir returns the absolute path of the member's directory.
 func (o *hostOptions) hostDir() (string, error) {
-	dir := cmp.Or(o.Dir, o.f.HostDir())
+	dir := cmp.Or(o.Dir, contexts.HostDir(o.f.Env))
 	if dir == "" {
 		return "", kit.BadArgument("--dir is required, because there is no home directory")
 	}
@@ -70,7 +73,7 @@ func (o *hostOptions) plan(ctx context.Context, path string) (*bundle.Installati
 
 	// A running member would keep its old keys, and then fail at its next start.
 	if _, err := auth.ParseKeys(b.Files[bundle.APIKeys]); err != nil {
-		return nil, &ctl.ConfigError{Where: "the bundle's " + bundle.APIKeys, Err: err}
+		return nil, &cmderr.ConfigError{Where: "the bundle's " + bundle.APIKeys, Err: err}
 	}
 
 	in, err := bundle.Plan(dir, b, o.Overwrite)
@@ -119,7 +122,7 @@ func (o *hostOptions) checkWithOthers(ctx context.Context, in *bundle.Installati
 	}
 
 	if refused := in.Judge(members, err); refused != nil {
-		return &ctl.RefusedError{Code: bundle.CodeOf(refused), Detail: refused.Detail, Try: refreshAdvice(b, refused.Source())}
+		return &cmderr.RefusedError{Code: bundle.CodeOf(refused), Detail: refused.Detail, Try: refreshAdvice(b, refused.Source())}
 	}
 	if in.Fresh && b.Joins && err != nil {
 		o.f.Note("could not compare the bundle with the other members: " + survey.WhyFailed(err))
@@ -200,7 +203,7 @@ func refusal(err error, b *bundle.Bundle) error {
 		return err
 	}
 
-	refused := &ctl.RefusedError{Code: conflict.Code, Detail: conflict.Detail}
+	refused := &cmderr.RefusedError{Code: conflict.Code, Detail: conflict.Detail}
 	switch conflict.Code {
 	case bundle.CodeOlderBundle:
 		refused.Try = refreshAdvice(b, b.Member.Host())
@@ -209,7 +212,7 @@ func refusal(err error, b *bundle.Bundle) error {
 		refused.Try = refreshAdvice(b, b.Member.Host())
 	case bundle.CodeEditedFile:
 		refused.Detail += "; to keep the edit, refresh the cluster directory from this host; --overwrite discards it"
-		refused.Try = []string{ctl.Elsewhere(kit.RefreshFrom(b.Member.Host(), b.Cluster), "the bundle was written; then repeat your change")}
+		refused.Try = []string{ctl.Elsewhere(hostaccess.RefreshFrom(b.Member.Host(), b.Cluster), "the bundle was written; then repeat your change")}
 	case bundle.CodeOtherMember:
 		refused.Detail += "; --overwrite replaces the files anyway"
 	case bundle.CodeNoCertificate:
@@ -223,5 +226,5 @@ func refusal(err error, b *bundle.Bundle) error {
 // refreshAdvice returns the advice for an outdated bundle. host is the host to refresh the cluster directory
 // from, or empty if any will do.
 func refreshAdvice(b *bundle.Bundle, host string) []string {
-	return []string{ctl.Elsewhere(kit.RefreshFrom(host, b.Cluster), "the bundle was written, unless a newer bundle is there; if the hosts differ, pass --from for each; then repeat your change")}
+	return []string{ctl.Elsewhere(hostaccess.RefreshFrom(host, b.Cluster), "the bundle was written, unless a newer bundle is there; if the hosts differ, pass --from for each; then repeat your change")}
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -117,18 +119,18 @@ func (o *initOptions) plan(ctx context.Context, args []string) (*setup.Draft, er
 
 	draft, err := setup.Plan(o.Options, time.Now())
 	if errors.Is(err, setup.ErrExists) {
-		return nil, &ctl.RefusedError{Code: "directory_exists", Detail: err.Error(), Try: o.elsewhere()}
+		return nil, &cmderr.RefusedError{Code: "directory_exists", Detail: err.Error(), Try: o.elsewhere()}
 	}
 	if err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
 
-	contexts, err := o.f.Contexts()
+	stored, err := o.f.Selection().List()
 	if err != nil {
 		return nil, err
 	}
 	if _, replaces := o.lostContext(); !replaces {
-		_, err = contexts.Prepare(o.context())
+		_, err = stored.Prepare(o.context())
 	}
 	return draft, err
 }
@@ -143,9 +145,9 @@ func (o *initOptions) elsewhere() []string {
 
 // lostContext returns the previous cluster's context if the new cluster reuses its name and its directory is
 // gone.
-func (o *initOptions) lostContext() (ctl.ContextInfo, bool) {
-	contexts, _ := o.f.Contexts() // The caller has read them.
-	former, err := contexts.Named(o.Name)
+func (o *initOptions) lostContext() (contexts.Info, bool) {
+	stored, _ := o.f.Selection().List() // The caller has read them.
+	former, err := stored.Named(o.Name)
 	return former, err == nil && len(o.From) > 0 && former.CAFile != "" && !exists(former.CAFile)
 }
 
@@ -200,8 +202,8 @@ func (o *initOptions) parse(args []string) error {
 }
 
 // context returns the context of the cluster without its files, which may not exist yet.
-func (o *initOptions) context() ctl.ContextInfo {
-	return ctl.ContextInfo{Name: o.Name, Endpoints: kit.NamesOf(o.Members, bundle.Member.URL), Backup: o.Backup, Protected: o.Protected}
+func (o *initOptions) context() contexts.Info {
+	return contexts.Info{Name: o.Name, Endpoints: kit.NamesOf(o.Members, bundle.Member.URL), Backup: o.Backup, Protected: o.Protected}
 }
 
 func (o *initOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
@@ -257,8 +259,8 @@ func (o *initOptions) run(ctx context.Context, args []string) error {
 
 // storeContext points c at d's files and saves it as the default context. If it replaces the context of a
 // cluster that still exists, the default is left unchanged.
-func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces bool) error {
-	contexts, err := o.f.Contexts()
+func (o *initOptions) storeContext(d *setup.Dir, c contexts.Info, replaces bool) error {
+	stored, err := o.f.Selection().List()
 	if err != nil {
 		return err
 	}
@@ -266,28 +268,28 @@ func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces boo
 	c.CAFile = d.File(bundle.Authorities)
 
 	// Validate the context as if it were new before removing the previous one.
-	c, err = ctl.Contexts{File: contexts.File}.Prepare(c)
+	c, err = contexts.List{File: stored.File}.Prepare(c)
 	if err != nil {
 		return err
 	}
 	if !replaces {
-		return contexts.Add(c, true)
+		return stored.Add(c, true)
 	}
 
-	former, _ := contexts.Named(c.Name) // The caller has found it.
+	former, _ := stored.Named(c.Name) // The caller has found it.
 	c.InUse = former.InUse
 	if reflect.DeepEqual(c, former) {
 		return nil
 	}
-	if err := contexts.Remove(c.Name); err != nil {
+	if err := stored.Remove(c.Name); err != nil {
 		return err
 	}
-	return contexts.Add(c, contexts.Current == c.Name || contexts.Current == "" || o.Former != nil)
+	return stored.Add(c, stored.Current == c.Name || stored.Current == "" || o.Former != nil)
 }
 
 func (o *initOptions) advise(tx *setup.Tx) {
 	o.f.Note(tx.Name + " is the default context; keep " + tx.Path + ", which contains its secrets")
-	if variable := o.f.Overriding(); variable != "" {
+	if variable := contexts.Overriding(o.f.Env); variable != "" {
 		o.f.Note("but in this terminal " + variable + " is set, which takes precedence")
 	}
 	if len(tx.Members) < 3 {

@@ -11,14 +11,17 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/rotationplan"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -40,12 +43,12 @@ func (o *initOptions) readSources(now time.Time) (*setup.Truth, error) {
 	var sources []setup.Source
 	for _, path := range o.From {
 		if path == iostreams.Standard && o.f.IO.InTTY {
-			return nil, kit.BadArgument("--from - reads a tar archive from stdin", kit.RefreshFrom("", o.Name))
+			return nil, kit.BadArgument("--from - reads a tar archive from stdin", hostaccess.RefreshFrom("", o.Name))
 		}
 
 		s, err := setup.ReadSource(path, o.f.IO.In)
 		if err != nil {
-			return nil, badFile(notRefreshed, "--from "+path, err, kit.RefreshFrom("", o.Name))
+			return nil, badFile(notRefreshed, "--from "+path, err, hostaccess.RefreshFrom("", o.Name))
 		}
 		sources = append(sources, s)
 	}
@@ -79,7 +82,7 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 
 	planned, err := setup.PlanRefresh(o.Options, truth)
 	if errors.Is(err, setup.ErrExists) {
-		return nil, &ctl.RefusedError{Code: "directory_exists", Detail: err.Error() + "; name another directory with --dir"}
+		return nil, &cmderr.RefusedError{Code: "directory_exists", Detail: err.Error() + "; name another directory with --dir"}
 	}
 	if err != nil {
 		return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
@@ -125,8 +128,8 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 // dirOfContext returns the cluster directory used by the context named o.Name, or an empty string if there is
 // none.
 func (o *initOptions) dirOfContext() string {
-	contexts, _ := o.f.Contexts() // contextOf reports a file that cannot be read.
-	c, err := contexts.Named(o.Name)
+	stored, _ := o.f.Selection().List() // contextOf reports a file that cannot be read.
+	c, err := stored.Named(o.Name)
 	if err != nil || filepath.Base(c.CAFile) != bundle.Authorities || !exists(filepath.Join(filepath.Dir(c.CAFile), setup.StateFile)) {
 		return ""
 	}
@@ -154,21 +157,21 @@ func (r *refresh) checkCopy(truth *setup.Truth) error {
 			hosts = append(hosts, own)
 		}
 	}
-	return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail, Try: kit.RefreshFromAll(hosts, r.Name)}
+	return &cmderr.RefusedError{Code: hostaccess.CodeStaleDirectory, Detail: refusal.Detail, Try: hostaccess.RefreshFromAll(hosts, r.Name)}
 }
 
 // contextOf returns the context for the directory, and whether it replaces an existing one with the same
 // name.
-func (o *initOptions) contextOf(r *refresh) (_ ctl.ContextInfo, replaces bool, _ error) {
-	contexts, err := o.f.Contexts()
+func (o *initOptions) contextOf(r *refresh) (_ contexts.Info, replaces bool, _ error) {
+	stored, err := o.f.Selection().List()
 	if err != nil {
-		return ctl.ContextInfo{}, false, err
+		return contexts.Info{}, false, err
 	}
 
-	c := ctl.ContextInfo{Name: o.Name, Endpoints: kit.NamesOf(r.Members, bundle.Member.URL), Backup: o.Backup, Protected: o.Protected}
-	former, err := contexts.Named(o.Name)
+	c := contexts.Info{Name: o.Name, Endpoints: kit.NamesOf(r.Members, bundle.Member.URL), Backup: o.Backup, Protected: o.Protected}
+	former, err := stored.Named(o.Name)
 	if err != nil {
-		_, err := contexts.Prepare(c)
+		_, err := stored.Prepare(c)
 		return c, false, err
 	}
 
@@ -179,7 +182,7 @@ func (o *initOptions) contextOf(r *refresh) (_ ctl.ContextInfo, replaces bool, _
 	isOurs := former.CAFile == r.File(bundle.Authorities)
 	isLost := former.CAFile != "" && !exists(former.CAFile)
 	if !isOurs && !isLost && !slices.ContainsFunc(former.Endpoints, isMember) {
-		_, err := contexts.Prepare(c) // It refuses the name.
+		_, err := stored.Prepare(c) // It refuses the name.
 		return c, false, err
 	}
 
@@ -295,7 +298,7 @@ func (o *initOptions) inherit(ctx context.Context) (err error) {
 	}
 	members, err := askMembers(ctx, o.f, endpoints, o.Former.Files)
 	if refusal := judge.Judge(judge.Case{Purpose: judge.Inherit, Bundle: o.Former.ToJudge(theCopy), Members: members, SurveyErr: err}); refusal != nil {
-		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail + "; copy the files of " + cmp.Or(refusal.Source(), "a running member")}
+		return &cmderr.RefusedError{Code: hostaccess.CodeStaleDirectory, Detail: refusal.Detail + "; copy the files of " + cmp.Or(refusal.Source(), "a running member")}
 	}
 	if err != nil {
 		o.f.Note("could not compare the copy with the previous cluster's members: " + survey.WhyFailed(err) + "; check that " + bundle.APIKeys + " contains no key that you have revoked")

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -20,7 +20,7 @@ import (
 // gateway or a proxy or, if the bundle is on the wrong machine, to another host.
 func (o *startOptions) localClient(l *launch) (*client.Client, error) {
 	host := o.f.AtHost(l.Dir)
-	credentials, err := host.Credentials()
+	credentials, err := host.Selection().Credentials()
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (l *launch) checkWithTidald(ctx context.Context) error {
 	check.Env = l.environ()
 	out, err := check.CombinedOutput()
 	if _, ran := errors.AsType[*exec.ExitError](err); ran {
-		return &ctl.ConfigError{Where: "tidald config check", Err: errors.New(strings.Join(strings.Fields(string(out)), " "))}
+		return &cmderr.ConfigError{Where: "tidald config check", Err: errors.New(strings.Join(strings.Fields(string(out)), " "))}
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -78,7 +79,7 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 		}
 	}
 	if unit.Masked {
-		return &ctl.RefusedError{Code: codeOtherService, Detail: serviceUnit + " is masked", Try: []string{"sudo systemctl unmask tidald"}}
+		return &cmderr.RefusedError{Code: codeOtherService, Detail: serviceUnit + " is masked", Try: []string{"sudo systemctl unmask tidald"}}
 	}
 
 	l.unit = &unit
@@ -106,7 +107,7 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 		l.unit = &unit
 	}
 	if running && !l.unit.Has(s.PID) {
-		return &ctl.RefusedError{
+		return &cmderr.RefusedError{
 			Code:   codeOtherProcess,
 			Detail: fmt.Sprintf("%s is running as process %d, which is not %s; stop that process and rerun the command", s.Name, s.PID, serviceUnit),
 		}
@@ -137,7 +138,7 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 
 	// Automation runs this command on all hosts at once, so checking the other members could not make a
 	// restart safe.
-	refusal := &ctl.RefusedError{
+	refusal := &cmderr.RefusedError{
 		Code:   codeRestartNeeded,
 		Detail: fmt.Sprintf("%s has changed since %s was started, but serving members are restarted only with --restart, one at a time", changed, s.Name),
 		Try: []string{
@@ -196,7 +197,7 @@ func (o *startOptions) drain(ctx context.Context, l *launch) error {
 }
 
 func isRefusal(err error) bool {
-	_, is := errors.AsType[*ctl.RefusedError](err)
+	_, is := errors.AsType[*cmderr.RefusedError](err)
 	return is
 }
 

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -183,7 +185,7 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	if o.NewCluster {
 		joined := l.Bundle.Joins
 		if err := l.Declare(); err != nil {
-			return nil, &ctl.ConfigError{Where: l.Dir, Err: err}
+			return nil, &cmderr.ConfigError{Where: l.Dir, Err: err}
 		}
 		l.unpack = l.unpack || len(l.Changed) > 0 || joined != l.Bundle.Joins
 	}
@@ -211,13 +213,13 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	case o.Restart && l.unit == nil:
 		return nil, kit.BadArgument("--restart is for " + serviceUnit + ", but the member would run in the foreground")
 	case o.NewCluster && l.Bundle.Joins:
-		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members that its bundle lists, so it can only join a cluster",
+		return nil, &cmderr.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members that its bundle lists, so it can only join a cluster",
 			Try: []string{
 				ctl.Elsewhere("tidalctl bundle write", "you ran init; then rerun the command on every host with its new bundle"),
 				l.commandPrefix(o.f) + "tidalctl start  # or, without TIDAL_RESTORE, to join later", l.commandPrefix(o.f) + "tidalctl join",
 			}}
 	case o.NewCluster && l.hadData:
-		return nil, &ctl.RefusedError{Code: "has_data", Detail: l.dataDir + " already contains a cluster's data; to create a new cluster, stop the member and move the directory away"}
+		return nil, &cmderr.RefusedError{Code: "has_data", Detail: l.dataDir + " already contains a cluster's data; to create a new cluster, stop the member and move the directory away"}
 	}
 
 	first := l.Bundle.MayCreate(bundle.StartedWith(l.Dir) != "", time.Now())
@@ -233,7 +235,7 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 	var removals bundle.Removals
 	if len(args) > 0 {
 		in, err := o.plan(ctx, args[0])
-		conflict, refused := errors.AsType[*ctl.RefusedError](err)
+		conflict, refused := errors.AsType[*cmderr.RefusedError](err)
 		if !refused || conflict.Code != bundle.CodeOlderBundle {
 			return &launch{Installation: in, unpack: true}, err
 		}
@@ -293,7 +295,7 @@ func (o *startOptions) adviseNext(l *launch) {
 // commandPrefix returns the prefix that a suggested command needs in order to find this member.
 func (l *launch) commandPrefix(f *kit.Factory) string {
 	switch {
-	case l.Dir != f.HostDir():
+	case l.Dir != contexts.HostDir(f.Env):
 		return "TIDAL_CONFIG=" + words.Quote(filepath.Join(l.Dir, bundle.Settings)) + " "
 	case f.UnderSudo():
 		return "sudo "

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -149,7 +150,7 @@ func (f *Factory) OfferCollections() Names {
 // OfferContexts returns the names of the contexts.
 func (f *Factory) OfferContexts() Names {
 	return func(context.Context) []Offer {
-		all, _ := f.Contexts() // If the file is unreadable, offer nothing.
-		return Offers(all.Contexts, func(c ctl.ContextInfo) (string, string) { return c.Name, "" })
+		all, _ := f.Selection().List() // If the file is unreadable, offer nothing.
+		return Offers(all.Contexts, func(c contexts.Info) (string, string) { return c.Name, "" })
 	}
 }

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -9,7 +10,7 @@ import (
 
 // BadArgument returns a usage error. try lists command lines to suggest instead.
 func BadArgument(detail string, try ...string) error {
-	return &ctl.UsageError{Code: "bad_argument", Detail: detail, Try: try}
+	return &cmderr.UsageError{Code: "bad_argument", Detail: detail, Try: try}
 }
 
 // ExitWith returns an error that only sets the exit code, for a command that has already printed its output.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/hosts/ssh"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 )
 
 // Factory extends ctl.Factory with the state shared by all commands in one command tree.
@@ -18,7 +18,7 @@ type Factory struct {
 	// Schemas holds the output schemas declared with Prints, keyed by document kind.
 	Schemas map[string]Schema
 
-	connections *ssh.Connections // see sharedConnections
+	hosts *hostaccess.Hosts // created by the first call of Hosts
 }
 
 // Schema describes a kind of document.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/daemon/model/filter"
 )
 
@@ -39,7 +39,7 @@ func (v *filterValue) Set(text string) error {
 
 	combined, err := conjunction(v.given)
 	if err != nil {
-		return &ctl.UsageError{Code: "bad_flag", Detail: err.Error()}
+		return &cmderr.UsageError{Code: "bad_flag", Detail: err.Error()}
 	}
 	*v.combined = combined
 	return nil

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // NoSuchMember returns the error for an unknown member name, which suggests the closest of names.
 func NoSuchMember(name string, names []string) error {
-	return &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl members list"}}
+	return &cmderr.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl members list"}}
 }
 
 // PendingText explains why a learner is not a voter yet, with its lag, rate and ETA if known.

@@ -40,7 +40,7 @@ func (f *Factory) drillVerdicts() (dir, cluster string, ok bool) {
 	if !ok {
 		return "", "", false
 	}
-	if name := f.Context(); name != "" {
+	if name := f.Selection().Name(); name != "" {
 		return dir, "context " + name, true
 	}
 	endpoints, _, err := f.Target()

@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
@@ -17,7 +19,7 @@ import (
 // ReadSetups asks each reachable member in s to check whether it could restart. Members that fail to report
 // are listed in the result's Errors.
 func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status) *doctor.Setups {
-	setups := &doctor.Setups{Reports: map[string]api.SetupReport{}, Errors: map[string]string{}, Own: f.ownCertificates(), Rotations: f.rotations()}
+	setups := &doctor.Setups{Reports: map[string]api.SetupReport{}, Errors: map[string]string{}, Own: ownCertificates(f.Selection()), Rotations: rotations(f.Dirs())}
 	var responding []string
 	for _, r := range s.Regions {
 		if r.Reachable && r.Role != api.RoleRemoved {
@@ -57,8 +59,8 @@ func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status
 }
 
 // rotations returns the unfinished rotations in the context's cluster directory, if there is one.
-func (f *Factory) rotations() (all []doctor.Rotation) {
-	dir, err := f.SetupDir("")
+func rotations(dirs hostaccess.Directories) (all []doctor.Rotation) {
+	dir, err := dirs.Open("")
 	if err != nil {
 		return nil
 	}
@@ -80,8 +82,8 @@ func briefly(err error) string {
 }
 
 // ownCertificates describes tidalctl's own client certificate chain.
-func (f *Factory) ownCertificates() []api.Certificate {
-	credentials, err := f.Credentials()
+func ownCertificates(selection *contexts.Selection) []api.Certificate {
+	credentials, err := selection.Credentials()
 	if err != nil || credentials.TLS == nil || len(credentials.TLS.Certificates) == 0 {
 		return nil
 	}

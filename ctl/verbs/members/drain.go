@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -173,14 +174,14 @@ func (d *drain) await(ctx context.Context) (drainLook, error) {
 			if err == nil {
 				continue
 			}
-			if _, mustWait := errors.AsType[*ctl.RefusedError](err); !mustWait {
+			if _, mustWait := errors.AsType[*cmderr.RefusedError](err); !mustWait {
 				return look, err
 			}
 		default:
-			return look, &ctl.RefusedError{Code: "leader", Detail: "leadership keeps returning to " + d.name, Try: []string{"tidalctl status"}}
+			return look, &cmderr.RefusedError{Code: "leader", Detail: "leadership keeps returning to " + d.name, Try: []string{"tidalctl status"}}
 		}
 
-		refused, isRefused := errors.AsType[*ctl.RefusedError](err)
+		refused, isRefused := errors.AsType[*cmderr.RefusedError](err)
 		isHopeless := isRefused && !refused.Retryable || !drains.IsTransient(err)
 		if err == nil || isHopeless || ctx.Err() != nil || time.Now().Add(drains.Poll).After(end) {
 			return look, err
@@ -207,7 +208,7 @@ func refusalOf(obstacle api.Check, canHelp bool) error {
 	case api.CheckLinks:
 		obstacle.Code = string(api.CodeBadLinks)
 	}
-	return &ctl.RefusedError{Code: obstacle.Code, Detail: obstacle.Detail, Try: []string{"tidalctl status"}, Retryable: canHelp}
+	return &cmderr.RefusedError{Code: obstacle.Code, Detail: obstacle.Detail, Try: []string{"tidalctl status"}, Retryable: canHelp}
 }
 
 // record records the drain in the cluster. If drains are not available, it adds a warning to look instead.
@@ -229,7 +230,7 @@ func (d *drain) record(ctx context.Context, look *drainLook) (err error) {
 	return err
 }
 
-// transfer moves leadership to the successor in look. It returns a *ctl.RefusedError if the successor has been drained
+// transfer moves leadership to the successor in look. It returns a *cmderr.RefusedError if the successor has been drained
 // since then.
 func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	ctx, cancel := context.WithTimeout(ctx, kit.ChangeTimeout)

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -58,11 +58,11 @@ func (h *shutdownHook) reasonToGiveUp(ctx context.Context, now api.Outlook) erro
 		h.outageSince = time.Now()
 	case time.Since(h.outageSince) >= outageGrace:
 		// The restart may be what ends the outage.
-		return &ctl.RefusedError{Code: api.CheckQuorum, Detail: "the cluster already accepts no writes", Try: []string{"tidalctl status"}}
+		return &cmderr.RefusedError{Code: api.CheckQuorum, Detail: "the cluster already accepts no writes", Try: []string{"tidalctl status"}}
 	}
 
 	if h.isUninstalled(ctx) {
-		return &ctl.RefusedError{Code: api.CheckQuorum, Detail: h.ifResolves + " no longer exists, so the other members are not coming back"}
+		return &cmderr.RefusedError{Code: api.CheckQuorum, Detail: h.ifResolves + " no longer exists, so the other members are not coming back"}
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -123,12 +124,12 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if o.HoldShards && !o.NonVoter {
 		return nil, s, kit.BadArgument("--hold-shards needs --non-voter: every voter holds shards", "tidalctl join --seed URL --non-voter --hold-shards")
 	}
-	o.Seeds = o.f.WithSchemes(o.Seeds)
+	o.Seeds = o.f.Selection().WithSchemes(o.Seeds)
 	if err := o.checkSeeds(); err != nil {
 		return nil, s, err
 	}
 
-	o.f.PreferHost()
+	o.f.Selection().PreferHost()
 	candidates, err := o.candidates()
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
@@ -146,7 +147,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 		return nil, s, ctl.Failed(notDone, err)
 	}
 	if o.Name != "" && s.Name != o.Name {
-		return nil, s, ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the intended member's address with --endpoint", s.Name, o.Name)})
+		return nil, s, ctl.Failed(notDone, &cmderr.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the intended member's address with --endpoint", s.Name, o.Name)})
 	}
 	if err := o.checkHost(c, s); err != nil {
 		return nil, s, ctl.Failed(notDone, err)
@@ -178,7 +179,7 @@ func (o *joinOptions) checkRole(s api.LocalStatus) error {
 		if s.Outbox.Pending > 0 {
 			detail += "; its outbox still has " + words.Plural(s.Outbox.Pending, "ack=local write") + ", so first run tidalctl reconcile with it as the only endpoint"
 		}
-		return ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: detail, Try: []string{"tidalctl explain removed"}})
+		return ctl.Failed(s.Name+" did not join", &cmderr.RefusedError{Code: "removed", Detail: detail, Try: []string{"tidalctl explain removed"}})
 	}
 	if o.NonVoter {
 		if err := cmp.Or(canBeNonVoter(s), o.canHaveShards(s)); err != nil {
@@ -270,7 +271,7 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 		return kit.BadArgument(fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
 			"tidalctl join --seed URL  # another member's URL", "tidalctl --endpoint "+words.OtherEndpoint(seed)+" join --seed "+seed+"  # to join a different member")
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
-		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
+		return &cmderr.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
 	}
 	return nil
 }

@@ -13,8 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
@@ -47,7 +49,7 @@ func (o *joinOptions) checkSeeds() error {
 
 		address := addressIn(seed)
 		secure, plain := words.Quote("https://"+address), words.Quote("http://"+address)
-		return &ctl.UsageError{
+		return &cmderr.UsageError{
 			Code:   "bad_endpoint",
 			Detail: "--seed is " + words.Quote(seed) + "; pass the flag once per member; expected a URL like " + secure,
 			Try:    []string{"tidalctl join --seed " + secure, "tidalctl join --seed " + plain + "  # if the cluster has no TLS"},
@@ -146,7 +148,7 @@ func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client,
 		}
 
 		if failed.Code != api.CheckReachable || time.Now().After(deadline) {
-			return &ctl.RefusedError{Code: failed.Code, Detail: failed.Detail}
+			return &cmderr.RefusedError{Code: failed.Code, Detail: failed.Detail}
 		}
 		p.Show(failed.Detail)
 		if err := client.Sleep(ctx, time.Second); err != nil {
@@ -179,8 +181,8 @@ func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Che
 // failsTLS reports whether seed is reachable but the TLS handshake fails with the CAs from the member's
 // bundle.
 func (o *joinOptions) failsTLS(ctx context.Context, seed string) bool {
-	c, err := o.f.AtHost(o.f.HostDir()).At(seed, client.EndpointTimeout)
-	if _, notInstalled := bundle.Installed(o.f.HostDir()); err != nil || notInstalled != nil {
+	c, err := o.f.AtHost(contexts.HostDir(o.f.Env)).At(seed, client.EndpointTimeout)
+	if _, notInstalled := bundle.Installed(contexts.HostDir(o.f.Env)); err != nil || notInstalled != nil {
 		return false
 	}
 	_, _, err = c.LocalStatus(ctx)
@@ -209,15 +211,15 @@ func (o *joinOptions) diagnose(ctx context.Context, member *client.Client, name 
 // checkHost detects a bundle that was installed on the wrong host. Its address then leads to the real member
 // on another machine, which is serving even though the local data directory is empty.
 func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error {
-	m, err := bundle.Installed(o.f.HostDir())
-	dataDir := bundle.StartedWith(o.f.HostDir())
+	m, err := bundle.Installed(contexts.HostDir(o.f.Env))
+	dataDir := bundle.StartedWith(contexts.HostDir(o.f.Env))
 	if err != nil || member.Endpoints()[0] != m.Member.URL() || s.Phase != api.PhaseServing || dataDir == "" || bundle.HasData(dataDir) {
 		return nil
 	}
 	if _, err := os.ReadDir(dataDir); err != nil { // The member may have moved its data, or may be another user's.
 		return nil
 	}
-	return &ctl.RefusedError{
+	return &cmderr.RefusedError{
 		Code:   "other_host",
 		Detail: fmt.Sprintf("%s serves at %s, but %s on this machine has no data: this bundle belongs to another host", s.Name, m.Member.URL(), dataDir),
 		Try:    []string{"sudo systemctl disable --now tidald"},
@@ -227,20 +229,20 @@ func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error 
 // checkBundle rejects a joining member that still accepts a credential revoked since it was started, or lacks
 // an API key issued since then. Members receive no new bundles until they are in the roster.
 func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error {
-	b, err := bundle.InUse(o.f.HostDir())
+	b, err := bundle.InUse(contexts.HostDir(o.f.Env))
 	if hasBundle := err == nil && b.Member.Name == s.Name; !hasBundle || !joins(s) || admitted(s) {
 		return nil
 	}
 
 	for _, seed := range o.Seeds {
-		c, err := o.f.AtHost(o.f.HostDir()).At(seed, client.ReadTimeout)
+		c, err := o.f.AtHost(contexts.HostDir(o.f.Env)).At(seed, client.ReadTimeout)
 		if err != nil {
 			continue
 		}
 		members, err := survey.InFiles(ctx, c)
 		refusal := judge.Judge(judge.Case{Purpose: judge.Join, Bundle: b.ToJudge("the bundle of " + s.Name), Members: members, SurveyErr: err})
 		if refusal != nil {
-			return &ctl.RefusedError{
+			return &cmderr.RefusedError{
 				Code: bundle.CodeOf(refusal), Detail: refusal.Detail,
 				Try: []string{
 					ctl.Elsewhere(o.addCommand(b.Member), "you ran init; it updates the member and joins it"),
@@ -262,17 +264,17 @@ func (o *joinOptions) addCommand(m bundle.Member) string {
 
 // seedsOfBundle returns the seeds from the locally installed bundle, if it belongs to the named member.
 func (o *joinOptions) seedsOfBundle(name string) []string {
-	if m, err := bundle.Installed(o.f.HostDir()); err != nil || m.Member.Name != name {
+	if m, err := bundle.Installed(contexts.HostDir(o.f.Env)); err != nil || m.Member.Name != name {
 		return nil
 	}
-	return bundle.InstalledSeeds(o.f.HostDir())
+	return bundle.InstalledSeeds(contexts.HostDir(o.f.Env))
 }
 
 // completeSeed offers the seeds from the locally installed bundle. It falls back to the system directory,
 // because completion for a sudo command runs as the operator, who has no bundle. If that is unreadable too, it
 // offers the context's endpoints.
 func (o *joinOptions) completeSeed(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	seeds := bundle.InstalledSeeds(o.f.HostDir())
+	seeds := bundle.InstalledSeeds(contexts.HostDir(o.f.Env))
 	if len(seeds) == 0 {
 		seeds = bundle.InstalledSeeds(bundle.SystemDir)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -14,7 +15,7 @@ const usageHoldShards = "let the non-voter hold shard replicas, as a voter does"
 // receives a seed.
 func canBeNonVoter(s api.LocalStatus) error {
 	if role := joinStep(s).Role; !joins(s) && role != api.RoleNonVoter {
-		return &ctl.RefusedError{Code: "other_role", Detail: s.Name + " has already joined as a " + words.Or(role), Try: []string{"tidalctl members demote " + words.Quote(s.Name)}}
+		return &cmderr.RefusedError{Code: "other_role", Detail: s.Name + " has already joined as a " + words.Or(role), Try: []string{"tidalctl members demote " + words.Quote(s.Name)}}
 	}
 	return nil
 }
@@ -80,7 +81,7 @@ func (o *joinOptions) canHaveShards(s api.LocalStatus) error {
 	default:
 		return nil
 	}
-	return &ctl.RefusedError{Code: "other_role", Detail: detail, Try: o.setShards(s.Name)}
+	return &cmderr.RefusedError{Code: "other_role", Detail: detail, Try: o.setShards(s.Name)}
 }
 
 // joinedWithOtherShards returns the error for a non-voter that joined with a setting that contradicts

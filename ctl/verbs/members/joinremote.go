@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -47,7 +47,7 @@ func (o *joinOptions) inspectRemote(ctx context.Context, m bundle.Member) (c *cl
 	}
 
 	if s.Name != m.Name {
-		return nil, s, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member at %s is %s, not %s", m.URL(), s.Name, m.Name)}
+		return nil, s, &cmderr.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member at %s is %s, not %s", m.URL(), s.Name, m.Name)}
 	}
 	if err := o.checkRole(s); err != nil {
 		return nil, s, err

@@ -16,12 +16,12 @@ const removedHostTimeout = 5 * time.Second
 // recordRemoval takes a removed member off the cluster directory's list, if the context has a directory.
 func recordRemoval(ctx context.Context, f *kit.Factory, done api.MemberChanged) {
 	var removed bundle.Member
-	if d, err := f.SetupDir(""); err == nil {
+	if d, err := f.Dirs().Open(""); err == nil {
 		removed, _ = d.Member(done.Name)
 	}
 
 	ids := kit.NamesOf(done.Removed, func(m api.RemovedMember) string { return m.ID })
-	if !f.RecordRemovals(ctx, "", append(ids, done.ID)...) {
+	if !f.Dirs().RecordRemovals(ctx, "", append(ids, done.ID)...) {
 		return
 	}
 	f.Note("the cluster directory is updated; the hosts get the new member list with the next change, or with tidalctl hosts sync")
@@ -48,7 +48,7 @@ func expectsBackups(ctx context.Context, f *kit.Factory) bool {
 // retireBackupJobs turns off the backup jobs on the host of a member that has left. That host gets no new keys or
 // certificates, so its jobs would fail at some later time, when nobody remembers why.
 func retireBackupJobs(ctx context.Context, f *kit.Factory, m bundle.Member) {
-	d, err := f.SetupDir("")
+	d, err := f.Dirs().Open("")
 	if err != nil {
 		return
 	}
@@ -57,7 +57,7 @@ func retireBackupJobs(ctx context.Context, f *kit.Factory, m bundle.Member) {
 	}
 
 	var response restoration.Response
-	hosts, err := f.Hosts(d)
+	hosts, err := f.Hosts().Runner(d)
 	if err == nil {
 		hosts.AskPassword = nil // The removal is done, and must not wait at a prompt.
 		hosts.ResponseTimeout = removedHostTimeout

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -19,7 +20,7 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 		return a, source, err
 	}
 
-	_, noDirectory := f.SetupDir("")
+	_, noDirectory := f.Dirs().Open("")
 	facts := upgradeFacts{status: a.status, version: f.Build.Version, capabilities: ident.Supported.Names(), hasDirectory: noDirectory == nil}
 	var reported *api.Upgrade
 	if len(a.Active) > 0 {
@@ -39,8 +40,8 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 
 // isHostWithBundle reports whether this host has a bundle installed for the current context's cluster.
 func isHostWithBundle(f *kit.Factory) bool {
-	installed, err := bundle.Installed(f.HostDir())
-	return err == nil && installed.Cluster == f.Context()
+	installed, err := bundle.Installed(contexts.HostDir(f.Env))
+	return err == nil && installed.Cluster == f.Selection().Name()
 }
 
 // membersWithOldBundles returns the members whose bundle has no edition. Only 0.5.0 and later report

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -145,7 +146,7 @@ func refusedFinalization(source client.Source, checks []api.Check) error {
 	case "leader":
 		return kit.Refusal(source, api.NewProblem(api.CodeNoLeader, failed.Detail))
 	case checkResponding:
-		return &ctl.RefusedError{Code: failed.Code, Detail: failed.Detail, Try: []string{"tidalctl status", "tidalctl upgrade finalize --override " + checkResponding}}
+		return &cmderr.RefusedError{Code: failed.Code, Detail: failed.Detail, Try: []string{"tidalctl status", "tidalctl upgrade finalize --override " + checkResponding}}
 	}
-	return &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: failed.Detail, Try: []string{"tidalctl upgrade status"}}
+	return &cmderr.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: failed.Detail, Try: []string{"tidalctl upgrade status"}}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -96,7 +97,7 @@ func (o *copyFlags) plan(ctx context.Context, f *kit.Factory) (job transferJob, 
 		return job, ctl.Failed("the source could not be read", err)
 	}
 	if sourceID == targetID {
-		return job, &ctl.RefusedError{Code: "same_cluster", Detail: "the source and " + o.to + " are the same cluster, " + sourceID + "; use -c to select the source context", Try: []string{"tidalctl context list"}}
+		return job, &cmderr.RefusedError{Code: "same_cluster", Detail: "the source and " + o.to + " are the same cluster, " + sourceID + "; use -c to select the source context", Try: []string{"tidalctl context list"}}
 	}
 	source := &transfer.Source{Cluster: from, Collections: o.collections, Follow: o.follow, CaughtUp: func() {
 		job.meter.Note("all data was read; following the changes until Ctrl-C")

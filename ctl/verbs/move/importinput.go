@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -30,7 +30,7 @@ const moreInput = "more input from the pipe"
 func openTableInput(ctx context.Context, f *kit.Factory, path string) (*tableInput, error) {
 	input, err := f.IO.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, &ctl.NotFoundError{Kind: "file", Name: path}
+		return nil, &cmderr.NotFoundError{Kind: "file", Name: path}
 	} else if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/importer"
@@ -154,7 +155,7 @@ func (r *importRun) checkComplete() error {
 	case c.Len() > 0:
 		return nil
 	}
-	return &ctl.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
+	return &cmderr.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
 }
 
 // confirmDeletion requires the number of items to delete as confirmation, so that a script given a truncated
@@ -163,7 +164,7 @@ func (r *importRun) confirmDeletion(ctx context.Context, summary ctl.Summary) er
 	n := len(r.comparison.Missing)
 	sentence := fmt.Sprintf("%s missing from the file will be deleted permanently, with signals and embeddings", words.Plural(n, "item"))
 	err := r.f.ConfirmName(ctx, r.confirmed, strconv.Itoa(n), func(ctx context.Context) []string { return append(summary(ctx), sentence) })
-	if usage, ok := errors.AsType[*ctl.UsageError](err); ok {
+	if usage, ok := errors.AsType[*cmderr.UsageError](err); ok {
 		if usage.Code == "confirmation_wrong" {
 			usage.Detail = fmt.Sprintf("--confirm=%s does not match", r.confirmed)
 		}

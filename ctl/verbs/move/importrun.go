@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -384,7 +385,7 @@ func (r *importRun) checkAppended(ctx context.Context) error {
 
 // sourceDiffers wraps err with advice for a file that no longer matches its earlier import.
 func sourceDiffers(err error) error {
-	return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() + "; either rows were changed, or different flags changed how they are read" +
+	return &cmderr.RefusedError{Code: "source_differs", Detail: err.Error() + "; either rows were changed, or different flags changed how they are read" +
 		"; import only the new or corrected rows, import everything into a new --collection, pass --source with a new name if all rows are new events, or pass --again to count them all again"}
 }
 
@@ -453,7 +454,7 @@ func (r *importRun) withRemedy(err error) error {
 		return err
 	}
 	halfLife := "--half-life " + importer.Duration(e.Suitable)
-	refused := &ctl.RefusedError{Code: string(api.CodeSchemaInUse), Detail: e.Detail}
+	refused := &cmderr.RefusedError{Code: string(api.CodeSchemaInUse), Detail: e.Detail}
 	if e.Weightless {
 		refused.Code = "events_weightless"
 	}

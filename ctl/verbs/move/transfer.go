@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -58,10 +59,10 @@ func transferError(err error) error {
 		return unknownCollection(e)
 	}
 	if e, ok := errors.AsType[*transfer.ConflictError](err); ok {
-		return &ctl.RefusedError{Code: e.Reason, Detail: e.Detail}
+		return &cmderr.RefusedError{Code: e.Reason, Detail: e.Detail}
 	}
 	if e, ok := errors.AsType[*transfer.FormatError](err); ok {
-		return &ctl.RefusedError{Code: "bad_export", Detail: e.Detail}
+		return &cmderr.RefusedError{Code: "bad_export", Detail: e.Detail}
 	}
 	if _, ok := errors.AsType[*load.MovedError](err); ok {
 		return fmt.Errorf("the same command is running elsewhere, or the target's collection %q was deleted: %w", api.DefaultCollection, err)
@@ -71,7 +72,7 @@ func transferError(err error) error {
 
 // unknownCollection explains e. A key that is limited to collections cannot tell whether any others exist.
 func unknownCollection(e *transfer.UnknownCollectionError) error {
-	notFound := &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, e.Known)}
+	notFound := &cmderr.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, e.Known)}
 
 	// The default collection always exists, so only such a key gets a listing without it.
 	isLimited := len(e.Known) > 0 && !slices.Contains(e.Known, api.DefaultCollection)

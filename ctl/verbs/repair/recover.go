@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
 	"github.com/tidaldb/tidal/ctl/base/output"
@@ -152,7 +153,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	}
 	p, err := recovery.Plan(append(views, found...), nonce(), time.Now())
 	if err != nil {
-		return ctl.Failed(notMade, &ctl.RefusedError{Code: "no_plan", Detail: err.Error()})
+		return ctl.Failed(notMade, &cmderr.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}
 	p = recovery.ExplainRunning(p, running)
 	if err := writePlan(f.IO.Out, file, p); err != nil {
@@ -251,9 +252,9 @@ func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
 	case err != nil || v.State == "":
 		return v.RecoverView, kit.BadArgument(name+" is not the output of tidald inspect -o json", "tidald inspect -o json DIR")
 	case v.State == "in_use":
-		return v.RecoverView, &ctl.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", name, v.Name)}
+		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", name, v.Name)}
 	case v.State != "sound", v.Pending == "amnesia", v.Pending == "former_history":
-		return v.RecoverView, &ctl.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); without this file, the plan gives up its member", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
+		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); without this file, the plan gives up its member", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
 	}
 	return v.RecoverView, nil
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -20,7 +20,7 @@ func placesOf(ctx context.Context, c *client.Client, names []string) ([]client.P
 	known := kit.NamesOf(places, func(p client.Place) string { return p.Member })
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl members list"}}
+			return nil, &cmderr.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl members list"}}
 		}
 	}
 	return slices.DeleteFunc(places, func(p client.Place) bool { return !slices.Contains(names, p.Member) }), nil

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -188,7 +189,7 @@ func (o *requestsOptions) lookUp(a answer, members []traffic.Member, logs []clie
 	traffic.OldestFirst(a.Lines)
 	if len(a.Requests)+len(a.Lines) == 0 {
 		why := append([]string{"members keep only their latest failed or slow requests"}, a.Incomplete()...)
-		return output.Document{}, fmt.Errorf("%w; %s", &ctl.NotFoundError{Kind: "request", Name: o.id, Try: []string{"tidalctl requests --failed"}}, strings.Join(why, "; "))
+		return output.Document{}, fmt.Errorf("%w; %s", &cmderr.NotFoundError{Kind: "request", Name: o.id, Try: []string{"tidalctl requests --failed"}}, strings.Join(why, "; "))
 	}
 	return a.document(a.singlesView), nil
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -44,7 +44,7 @@ func Operator(env func(string) string) string {
 	return strings.ToValidUTF8(name[:min(len(name), api.MaxDrainText)], "")
 }
 
-// Record sends one drain request. It returns an *UnrecordedError if drains are not available, and a *ctl.RefusedError if
+// Record sends one drain request. It returns an *UnrecordedError if drains are not available, and a *cmderr.RefusedError if
 // another drain is in the way.
 func Record(ctx context.Context, c *client.Client, req api.DrainRequest) (*api.Drain, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestWithin)
@@ -69,7 +69,7 @@ func Record(ctx context.Context, c *client.Client, req api.DrainRequest) (*api.D
 
 // Refusal returns the error for a stop that has to wait for someone else's.
 func Refusal(detail string) error {
-	return &ctl.RefusedError{
+	return &cmderr.RefusedError{
 		Code: api.CheckDrained, Detail: detail, Retryable: true,
 		Try: []string{"tidalctl status", "tidalctl members undrain --help  # only if that member is not going to be stopped"},
 	}
@@ -77,7 +77,7 @@ func Refusal(detail string) error {
 
 // IsTransient reports whether a drain that failed with err may succeed if it is requested again.
 func IsTransient(err error) bool {
-	_, isRefused := errors.AsType[*ctl.RefusedError](err)
+	_, isRefused := errors.AsType[*cmderr.RefusedError](err)
 	_, isLost := errors.AsType[*client.LostError](err)
 	return isRefused || isLost || errors.Is(err, context.DeadlineExceeded) || client.Retryable(err)
 }
@@ -118,7 +118,7 @@ func Await(ctx context.Context, c *client.Client, req api.DrainRequest, limit ti
 }
 
 func reasonOf(err error) string {
-	if refused, ok := errors.AsType[*ctl.RefusedError](err); ok {
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
 		return refused.Detail
 	}
 	return err.Error()

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/supervise"
@@ -266,7 +266,7 @@ func (c *Cluster) AwaitReady(ctx context.Context, name string) error {
 	return nil
 }
 
-// member returns the named member, or a *ctl.NotFoundError.
+// member returns the named member, or a *cmderr.NotFoundError.
 func (c *Cluster) member(name string) (*clusterMember, error) {
 	var names []string
 	for _, m := range c.members {
@@ -275,7 +275,7 @@ func (c *Cluster) member(name string) (*clusterMember, error) {
 	if i := slices.Index(names, name); i >= 0 {
 		return c.members[i], nil
 	}
-	return nil, &ctl.NotFoundError{Kind: "local member", Name: name, Nearest: api.Nearest(name, names)}
+	return nil, &cmderr.NotFoundError{Kind: "local member", Name: name, Nearest: api.Nearest(name, names)}
 }
 
 // Stop kills all members and removes their data.

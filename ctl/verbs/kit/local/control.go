@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 )
@@ -51,9 +51,9 @@ type Result struct {
 
 type response struct {
 	Result
-	Refused  *ctl.RefusedError  `json:"refused"`
-	NotFound *ctl.NotFoundError `json:"not_found"`
-	Error    string             `json:"error"`
+	Refused  *cmderr.RefusedError  `json:"refused"`
+	NotFound *cmderr.NotFoundError `json:"not_found"`
+	Error    string                `json:"error"`
 }
 
 // Serve listens on a Unix socket for requests from Send until Stop is called, and returns the socket's path.
@@ -102,8 +102,8 @@ func (c *Cluster) respond(conn net.Conn) {
 
 	res := response{Result: done}
 	if err != nil {
-		res.NotFound, _ = errors.AsType[*ctl.NotFoundError](err)
-		res.Refused, _ = errors.AsType[*ctl.RefusedError](err)
+		res.NotFound, _ = errors.AsType[*cmderr.NotFoundError](err)
+		res.Refused, _ = errors.AsType[*cmderr.RefusedError](err)
 		res.Error = err.Error()
 	}
 	_ = json.NewEncoder(conn).Encode(res) // The client may have disconnected.
@@ -149,7 +149,7 @@ func (c *Cluster) carryOut(req Request) (Result, error) {
 var ErrNoDrill = errors.New("no local drill is running")
 
 // Send sends req to the Cluster listening on socket and waits for the result. It returns ErrNoDrill if
-// nothing is listening, a *ctl.NotFoundError for an unknown member, and a *ctl.RefusedError if drills are
+// nothing is listening, a *cmderr.NotFoundError for an unknown member, and a *cmderr.RefusedError if drills are
 // disabled.
 func Send(ctx context.Context, socket string, req Request) (Result, error) {
 	if socket == "" {

@@ -7,10 +7,10 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 )
 
-// FindTidald looks for tidald next to the running executable and then in PATH. It returns a *ctl.RefusedError
+// FindTidald looks for tidald next to the running executable and then in PATH. It returns a *cmderr.RefusedError
 // if there is none.
 func FindTidald() (string, error) {
 	if own, err := os.Executable(); err == nil {
@@ -21,7 +21,7 @@ func FindTidald() (string, error) {
 	}
 	path, err := exec.LookPath("tidald")
 	if err != nil {
-		return "", &ctl.RefusedError{Code: "no_tidald", Detail: "the command needs tidald on this machine, but it is neither beside tidalctl nor in PATH"}
+		return "", &cmderr.RefusedError{Code: "no_tidald", Detail: "the command needs tidald on this machine, but it is neither beside tidalctl nor in PATH"}
 	}
 	return path, nil
 }

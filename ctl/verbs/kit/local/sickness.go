@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/faults"
@@ -35,7 +35,7 @@ func (s sickness) describe() api.Fault {
 }
 
 // sicken injects fault into the named members for the duration lasts, replacing any earlier fault of the same
-// kind. If it returns a *ctl.NotFoundError or *ctl.RefusedError, no member was touched.
+// kind. If it returns a *cmderr.NotFoundError or *cmderr.RefusedError, no member was touched.
 func (c *Cluster) sicken(fault faults.Fault, names []string, lasts time.Duration, dryRun bool) (begun []api.Fault, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +62,7 @@ func (c *Cluster) sicken(fault faults.Fault, names []string, lasts time.Duration
 func (c *Cluster) checkDrillsEnabled() error {
 	for _, m := range c.members {
 		if _, err := os.Stat(m.throttleFile()); err != nil {
-			return &ctl.RefusedError{
+			return &cmderr.RefusedError{
 				Code:   string(api.CodeDrillsDisabled),
 				Detail: "drills are disabled on " + m.Name + "",
 			}

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
@@ -104,7 +104,7 @@ func TestSickness_NeedsDrillsEnabled(t *testing.T) {
 	check(t, os.Remove(c.members[0].throttleFile()))
 	for _, f := range faults.Of(faults.Sickness) {
 		_, err := c.carryOut(Request{Action: Action(f.Command), Members: []string{"a"}, For: time.Hour})
-		if refused, ok := errors.AsType[*ctl.RefusedError](err); !ok || refused.Code != string(api.CodeDrillsDisabled) {
+		if refused, ok := errors.AsType[*cmderr.RefusedError](err); !ok || refused.Code != string(api.CodeDrillsDisabled) {
 			t.Errorf("%s: %v, want it refused", f.Command, err)
 		}
 	}

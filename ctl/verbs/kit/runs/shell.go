@@ -153,7 +153,7 @@ func (s Shell) command(ctx context.Context, line, dir string, out io.Writer) *ex
 	}
 	cmd := exec.CommandContext(ctx, "sh", flag, line)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
-	cmd.Env = append(cmd.Environ(), s.Factory.Connection(s.Endpoints)...)
+	cmd.Env = append(cmd.Environ(), s.Factory.Selection().Environ(s.Endpoints)...)
 	for name, value := range s.drillEnv() {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}

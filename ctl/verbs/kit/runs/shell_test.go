@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/runbooks"
 )
@@ -58,7 +59,7 @@ func TestBeside_LeavesNoProcess(t *testing.T) {
 func shellIn(dir string) Shell {
 	streams, _, _ := iostreams.Test()
 	return Shell{Dir: dir, Factory: kit.NewFactory(&ctl.Factory{IO: streams, Env: func(name string) string {
-		return map[string]string{ctl.EnvEndpoints: "http://member.invalid"}[name]
+		return map[string]string{contexts.EnvEndpoints: "http://member.invalid"}[name]
 	}}, nil)}
 }
 

@@ -28,7 +28,7 @@ func BackupNames(place string) kit.Names {
 // otherwise.
 func CompleteStore(f *kit.Factory) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		if store := f.Backups(); kit.Offerable(store) && strings.HasPrefix(store, typed) {
+		if store := f.Selection().Backups(); kit.Offerable(store) && strings.HasPrefix(store, typed) {
 			return kit.Fixed(store).Suggest(cmd, "")
 		}
 		return kit.Files(cmd, args, typed)

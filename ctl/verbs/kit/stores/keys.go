@@ -44,7 +44,7 @@ func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, erro
 	keys, files, where := k.Recipients, k.RecipientsFiles, "--recipient or --recipients-file"
 	if len(keys)+len(files) == 0 && inherit {
 		var err error
-		keys, files, err = f.BackupRecipients()
+		keys, files, err = f.Selection().BackupRecipients()
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func (k *Keys) OpenCopy(ctx context.Context, f *kit.Factory, from backup.Store, 
 	if _, err := CheckDestination(f, place, nil); err != nil {
 		return nil, err
 	}
-	r, err := k.recipients(f, sameStore(place, f.Backups()))
+	r, err := k.recipients(f, sameStore(place, f.Selection().Backups()))
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -66,7 +66,7 @@ func (d Destination) Check(former api.BackupDirectory) (warnings []string, _ err
 	case d.hasStore:
 		return append(warnings, "warning: "+problem), nil
 	}
-	return warnings, &ctl.RefusedError{
+	return warnings, &cmderr.RefusedError{
 		Code:   codeNotMounted,
 		Detail: problem + "; if you do want the store there, first run mkdir -p " + words.Quote(filepath.Join(d.Dir, "backups")),
 		Try:    []string{"findmnt --target " + words.Quote(filepath.Dir(d.Dir))},

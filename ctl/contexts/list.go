@@ -1,4 +1,4 @@
-package ctl
+package contexts
 
 import (
 	"errors"
@@ -13,19 +13,20 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/tidaldb/tidal/ctl/base/atomicfile"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Contexts describes the contexts file.
-type Contexts struct {
-	File     string        `json:"file"`
-	Current  string        `json:"current_context"` // as set in the file; may be empty
-	Contexts []ContextInfo `json:"contexts"`
+// List describes the contexts file.
+type List struct {
+	File     string `json:"file"`
+	Current  string `json:"current_context"` // as set in the file; may be empty
+	Contexts []Info `json:"contexts"`
 }
 
-// ContextInfo describes a context. It holds the paths of keys, never their contents.
-type ContextInfo struct {
+// Info describes a context. It holds the paths of keys, never their contents.
+type Info struct {
 	Name      string   `json:"name"`
 	InUse     bool     `json:"in_use"` // used by this command, after applying flags and the environment
 	Protected bool     `json:"protected"`
@@ -37,25 +38,25 @@ type ContextInfo struct {
 	Backup    string   `json:"backup,omitempty"`
 }
 
-// Contexts reads the contexts file, treating a missing file as empty. Any error is a *ConfigError.
-func (f *Factory) Contexts() (Contexts, error) {
-	path := f.contextsPath()
+// List reads the contexts file, treating a missing file as empty. Any error is a *cmderr.ConfigError.
+func (s *Selection) List() (List, error) {
+	path := contextsPath(s.env)
 	file, err := readContexts(path)
 	if err != nil {
-		return Contexts{}, err
+		return List{}, err
 	}
-	all := Contexts{File: path, Current: file.Current, Contexts: []ContextInfo{}}
+	all := List{File: path, Current: file.Current, Contexts: []Info{}}
 	for _, c := range file.Contexts {
-		all.Contexts = append(all.Contexts, ContextInfo{
-			Name: c.Name, InUse: c.Name == f.Context(), Protected: c.Protected, Endpoints: c.Endpoints,
+		all.Contexts = append(all.Contexts, Info{
+			Name: c.Name, InUse: c.Name == s.Name(), Protected: c.Protected, Endpoints: c.Endpoints,
 			TokenFile: c.TokenFile, CAFile: c.TLS.CAFile, CertFile: c.TLS.CertFile, KeyFile: c.TLS.KeyFile, Backup: c.Backup,
 		})
 	}
 	return all, nil
 }
 
-// Named returns the named context, or a *NotFoundError.
-func (c Contexts) Named(name string) (ContextInfo, error) {
+// Named returns the named context, or a *cmderr.NotFoundError.
+func (c List) Named(name string) (Info, error) {
 	var names []string
 	for _, one := range c.Contexts {
 		if one.Name == name {
@@ -63,27 +64,16 @@ func (c Contexts) Named(name string) (ContextInfo, error) {
 		}
 		names = append(names, one.Name)
 	}
-	return ContextInfo{}, noSuchContext(name, names)
+	return Info{}, noSuchContext(name, names)
 }
 
 func noSuchContext(name string, names []string) error {
-	return &NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
-}
-
-// Overriding returns the name of the environment variable that overrides current_context, or an empty string
-// if none is set.
-func (f *Factory) Overriding() string {
-	for _, name := range []string{EnvEndpoints, envContext} {
-		if f.Env(name) != "" {
-			return name
-		}
-	}
-	return ""
+	return &cmderr.NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
 }
 
 // Use stores name as current_context. It replaces the file atomically, preserving its comments, its mode and
-// any symlink to it. It fails with a *NotFoundError or a *ConfigError.
-func (c Contexts) Use(name string) error {
+// any symlink to it. It fails with a *cmderr.NotFoundError or a *cmderr.ConfigError.
+func (c List) Use(name string) error {
 	if _, err := c.Named(name); err != nil || c.Current == name {
 		return err
 	}

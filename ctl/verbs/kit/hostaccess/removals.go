@@ -1,4 +1,4 @@
-package kit
+package hostaccess
 
 import (
 	"context"
@@ -15,22 +15,22 @@ import (
 // ids of members that were removed so recently that a follower may still list them.
 //
 // It never connects to a host. A failure is at most a warning, because every job on the hosts does the same.
-func (f *Factory) RecordRemovals(ctx context.Context, path string, removed ...string) bool {
+func (dirs Directories) RecordRemovals(ctx context.Context, path string, removed ...string) bool {
 	// The bundles of 0.4.0 must be compared with the members before they are rewritten.
-	tx, err := f.SetupTx(path)
+	tx, err := dirs.Begin(path)
 	if err != nil || !tx.Recorded {
 		return false
 	}
 
-	changed, err := f.recordRemovals(ctx, tx, removed)
+	changed, err := dirs.recordRemovals(ctx, tx, removed)
 	if err != nil && len(removed) > 0 {
-		f.Note("warning: the removal was not recorded in " + tx.Path + ": " + err.Error() + "; to record it, run tidalctl hosts sync")
+		dirs.Note("warning: the removal was not recorded in " + tx.Path + ": " + err.Error() + "; to record it, run tidalctl hosts sync")
 	}
 	return changed
 }
 
-func (f *Factory) recordRemovals(ctx context.Context, tx *setup.Tx, removed []string) (changed bool, _ error) {
-	c, err := f.Client(client.ReadTimeout)
+func (dirs Directories) recordRemovals(ctx context.Context, tx *setup.Tx, removed []string) (changed bool, _ error) {
+	c, err := dirs.Client(client.ReadTimeout)
 	if err != nil {
 		return false, err
 	}
@@ -57,7 +57,7 @@ func (f *Factory) recordRemovals(ctx context.Context, tx *setup.Tx, removed []st
 		return false, err
 	}
 
-	f.FollowDir(tx.Dir, former)
+	dirs.FollowMembers(tx.Dir, former)
 	return true, nil
 }
 

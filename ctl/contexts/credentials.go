@@ -1,4 +1,4 @@
-package ctl
+package contexts
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
@@ -28,25 +29,18 @@ type credentialFiles struct {
 }
 
 // Credentials reads the files specified by the context or the environment. If one is unusable, it returns a
-// *ConfigError along with the last usable value. Errors never quote file contents.
-func (f *Factory) Credentials() (client.Credentials, error) {
-	files := &f.credentials
+// *cmderr.ConfigError along with the last usable value. Errors never quote file contents.
+func (s *Selection) Credentials() (client.Credentials, error) {
+	files := &s.credentials
 	files.mu.Lock()
 	defer files.mu.Unlock()
 
-	tokenErr := f.loadToken(files)
-	tlsErr := f.loadTLS(files)
+	tokenErr := s.loadToken(files)
+	tlsErr := s.loadTLS(files)
 	if tokenErr != nil {
 		return files.usable, tokenErr
 	}
 	return files.usable, tlsErr
-}
-
-// usableCredentials is Credentials for a client that is running. It ignores errors, as members do: a file may be half written,
-// or a certificate may have been replaced before its key.
-func (f *Factory) usableCredentials() client.Credentials {
-	usable, _ := f.Credentials()
-	return usable
 }
 
 // read returns the text of a file, or nil for an empty path.
@@ -70,24 +64,24 @@ func (c *credentialFiles) read(path string) ([]byte, error) {
 	return content, nil
 }
 
-func (f *Factory) loadToken(files *credentialFiles) error {
-	path := f.setting(envTokenFile)
+func (s *Selection) loadToken(files *credentialFiles) error {
+	path := s.setting(EnvTokenFile)
 	if path == "" {
-		files.usable.Token = f.memberKey()
+		files.usable.Token = s.memberKey()
 		return nil
 	}
 
 	content, err := files.read(path)
 	if err != nil {
-		return &ConfigError{f.where(envTokenFile), err}
+		return &cmderr.ConfigError{Where: s.Where(EnvTokenFile), Err: err}
 	}
 	if err := keyfile.CheckEncoding(string(content)); err != nil {
-		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s: %w", path, err)}
+		return &cmderr.ConfigError{Where: s.Where(EnvTokenFile), Err: fmt.Errorf("%s: %w", path, err)}
 	}
 
 	token := keyfile.ClientKey(content)
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, or one line NAME ROLES KEY", path)}
+		return &cmderr.ConfigError{Where: s.Where(EnvTokenFile), Err: fmt.Errorf("%s does not contain one printable key; expected the key alone, or one line NAME ROLES KEY", path)}
 	}
 	files.usable.Token = token
 	return nil
@@ -95,40 +89,40 @@ func (f *Factory) loadToken(files *credentialFiles) error {
 
 // memberKey returns the key that a local member reads from the same environment, as inside its container. It
 // is not used with a context or with remote endpoints, which may belong to another cluster.
-func (f *Factory) memberKey() string {
-	endpoints, _ := f.endpoints()
-	if f.Context() != "" || slices.ContainsFunc(endpoints, elsewhere) {
+func (s *Selection) memberKey() string {
+	endpoints, _ := s.Endpoints()
+	if s.Name() != "" || slices.ContainsFunc(endpoints, elsewhere) {
 		return ""
 	}
-	return strings.TrimSpace(f.Env(envMemberKey))
+	return strings.TrimSpace(s.env(EnvMemberKey))
 }
 
 // loadTLS builds a new TLS configuration only if a file has changed, because doing so drops the client's
 // connections.
-func (f *Factory) loadTLS(files *credentialFiles) error {
-	caPath := f.setting(envCAFile)
-	certPath := f.setting(envCertFile)
-	keyPath := f.setting(envKeyFile)
+func (s *Selection) loadTLS(files *credentialFiles) error {
+	caPath := s.setting(EnvCAFile)
+	certPath := s.setting(EnvCertFile)
+	keyPath := s.setting(EnvKeyFile)
 	switch {
 	case caPath == "" && certPath == "" && keyPath == "":
 		return nil
 	case certPath == "" && keyPath != "":
-		return &ConfigError{f.where(envCertFile), fmt.Errorf("is required with %s", f.where(envKeyFile))}
+		return &cmderr.ConfigError{Where: s.Where(EnvCertFile), Err: fmt.Errorf("is required with %s", s.Where(EnvKeyFile))}
 	case certPath != "" && keyPath == "":
-		return &ConfigError{f.where(envKeyFile), fmt.Errorf("is required with %s", f.where(envCertFile))}
+		return &cmderr.ConfigError{Where: s.Where(EnvKeyFile), Err: fmt.Errorf("is required with %s", s.Where(EnvCertFile))}
 	}
 
 	authorities, err := files.read(caPath)
 	if err != nil {
-		return &ConfigError{f.where(envCAFile), err}
+		return &cmderr.ConfigError{Where: s.Where(EnvCAFile), Err: err}
 	}
 	cert, err := files.read(certPath)
 	if err != nil {
-		return &ConfigError{f.where(envCertFile), err}
+		return &cmderr.ConfigError{Where: s.Where(EnvCertFile), Err: err}
 	}
 	key, err := files.read(keyPath)
 	if err != nil {
-		return &ConfigError{f.where(envKeyFile), err}
+		return &cmderr.ConfigError{Where: s.Where(EnvKeyFile), Err: err}
 	}
 
 	contents := [][]byte{authorities, cert, key}
@@ -140,13 +134,13 @@ func (f *Factory) loadTLS(files *credentialFiles) error {
 	if caPath != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(authorities) {
-			return &ConfigError{f.where(envCAFile), fmt.Errorf("%s contains no certificate in PEM format", caPath)}
+			return &cmderr.ConfigError{Where: s.Where(EnvCAFile), Err: fmt.Errorf("%s contains no certificate in PEM format", caPath)}
 		}
 	}
 	if certPath != "" {
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
-			return &ConfigError{f.where(envCertFile), err}
+			return &cmderr.ConfigError{Where: s.Where(EnvCertFile), Err: err}
 		}
 		// Present the certificate even if the member does not list its CA, so that the member's error shows
 		// the real cause.

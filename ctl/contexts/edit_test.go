@@ -1,4 +1,4 @@
-package ctl
+package contexts
 
 import (
 	"reflect"
@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var addedContext = clusterContext{Name: "new", Endpoints: []string{"http://n:1"}, Protected: true}
+var addedContext = Context{Name: "new", Endpoints: []string{"http://n:1"}, Protected: true}
 
 const addedLines = "  - name: new\n    endpoints: ['http://n:1']\n    protected: true\n"
 

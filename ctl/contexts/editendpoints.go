@@ -1,4 +1,4 @@
-package ctl
+package contexts
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 )
 
 // ChangeEndpoints replaces the named context's endpoints with the result of calling change on them. It
-// updates the file in the same way as Use, and fails with a *NotFoundError or a *ConfigError.
-func (c Contexts) ChangeEndpoints(name string, change func([]string) []string) error {
+// updates the file in the same way as Use, and fails with a *cmderr.NotFoundError or a *cmderr.ConfigError.
+func (c List) ChangeEndpoints(name string, change func([]string) []string) error {
 	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
 		index := slices.Index(now.names(), name)
 		if index < 0 {

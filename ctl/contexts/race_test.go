@@ -1,4 +1,4 @@
-package ctl_test
+package contexts_test
 
 import (
 	"errors"
@@ -9,17 +9,17 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
-	"github.com/tidaldb/tidal/ctl/base/iostreams"
+	"github.com/tidaldb/tidal/ctl/contexts"
 )
 
 // contextsReader returns a function that reads one new file of contexts, as each command does when it starts.
-func contextsReader(t *testing.T) func() ctl.Contexts {
+func contextsReader(t *testing.T) func() contexts.List {
 	env := map[string]string{"XDG_CONFIG_HOME": filepath.Join(t.TempDir(), "config")}
-	return func() ctl.Contexts {
+	return func() contexts.List {
 		t.Helper()
-		streams, _, _ := iostreams.Test()
-		all, err := (&ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }}).Contexts()
+		all, err := contexts.Select(func(name string) string { return env[name] }, &contexts.Flags{}).List()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,8 +27,8 @@ func contextsReader(t *testing.T) func() ctl.Contexts {
 	}
 }
 
-func contextAt(name string) ctl.ContextInfo {
-	return ctl.ContextInfo{Name: name, Endpoints: []string{"http://" + name}}
+func contextAt(name string) contexts.Info {
+	return contexts.Info{Name: name, Endpoints: []string{"http://" + name}}
 }
 
 func TestContexts_KeepAllThatAreAddedAtOnce(t *testing.T) {
@@ -75,7 +75,7 @@ func TestContexts_DecideByThePresentFile(t *testing.T) {
 
 	succeed(read().Remove("c"))
 	for what, err := range map[string]error{"use": stale.Use("c"), "remove": stale.Remove("c")} {
-		if _, ok := errors.AsType[*ctl.NotFoundError](err); !ok {
+		if _, ok := errors.AsType[*cmderr.NotFoundError](err); !ok {
 			t.Errorf("%s of a removed context: %v", what, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package ctl
+package contexts
 
 import (
 	"bytes"
@@ -13,21 +13,16 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
-// EndpointFlags returns the values of --endpoint.
-func (f *Factory) EndpointFlags() []string { return slices.Clone(f.flags.endpoints) }
-
-// NamesContext reports whether name was passed with -c.
-func (f *Factory) NamesContext(name string) bool { return f.flags.context == name }
-
-// Prepare validates a new context and returns it with absolute paths. It fails with a *UsageError,
-// *RefusedError or *ConfigError, which never quotes a value that may be a secret.
-func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
-	refuse := func(format string, args ...any) (ContextInfo, error) {
-		return one, &UsageError{Code: "bad_argument", Detail: fmt.Sprintf(format, args...), Try: []string{"tidalctl context add --help"}}
+// Prepare validates a new context and returns it with absolute paths. It fails with a *cmderr.UsageError,
+// *cmderr.RefusedError or *cmderr.ConfigError, which never quotes a value that may be a secret.
+func (c List) Prepare(one Info) (Info, error) {
+	refuse := func(format string, args ...any) (Info, error) {
+		return one, &cmderr.UsageError{Code: "bad_argument", Detail: fmt.Sprintf(format, args...), Try: []string{"tidalctl context add --help"}}
 	}
 	for _, address := range append([]string{one.Name, one.Backup}, one.Endpoints...) {
 		if hasCredentials(address) {
@@ -36,7 +31,7 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 	}
 	switch {
 	case c.File == "":
-		return one, &ConfigError{envConfig, errors.New("is required, because there is no home directory for the contexts file")}
+		return one, &cmderr.ConfigError{Where: EnvConfig, Err: errors.New("is required, because there is no home directory for the contexts file")}
 	case !contextName.MatchString(one.Name):
 		return refuse("the name is %q; expected at most 64 letters, digits, dots, dashes and underscores, beginning with a letter or a digit", one.Name)
 	case len(one.Endpoints) == 0:
@@ -86,14 +81,14 @@ func hasCredentials(address string) bool {
 }
 
 func contextExists(name string) error {
-	return &RefusedError{Code: "context_exists", Detail: "the context " + name + " already exists", Try: []string{"tidalctl context show " + name, "tidalctl context remove " + name}}
+	return &cmderr.RefusedError{Code: "context_exists", Detail: "the context " + name + " already exists", Try: []string{"tidalctl context show " + name, "tidalctl context remove " + name}}
 }
 
 // Add appends a context returned by Prepare, and makes it current_context if use is set. It updates the file
-// in the same way as Use, and a new file is readable only by its owner. It fails with a *RefusedError or a
-// *ConfigError.
-func (c Contexts) Add(one ContextInfo, use bool) error {
-	entry := clusterContext{Name: one.Name, Endpoints: one.Endpoints, TokenFile: one.TokenFile, Backup: one.Backup, Protected: one.Protected}
+// in the same way as Use, and a new file is readable only by its owner. It fails with a *cmderr.RefusedError or a
+// *cmderr.ConfigError.
+func (c List) Add(one Info, use bool) error {
+	entry := Context{Name: one.Name, Endpoints: one.Endpoints, TokenFile: one.TokenFile, Backup: one.Backup, Protected: one.Protected}
 	entry.TLS.CAFile, entry.TLS.CertFile, entry.TLS.KeyFile = one.CAFile, one.CertFile, one.KeyFile
 	return c.edit(func(text []byte, _ contextsFile) ([]byte, error) {
 		text, err := withContext(text, entry)
@@ -105,8 +100,8 @@ func (c Contexts) Add(one ContextInfo, use bool) error {
 }
 
 // Remove removes the named context, and unsets current_context if it refers to that context. It updates the
-// file in the same way as Use, and fails with a *NotFoundError or a *ConfigError.
-func (c Contexts) Remove(name string) error {
+// file in the same way as Use, and fails with a *cmderr.NotFoundError or a *cmderr.ConfigError.
+func (c List) Remove(name string) error {
 	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
 		if !slices.Contains(now.names(), name) {
 			return nil, noSuchContext(name, now.names())
@@ -121,7 +116,7 @@ func (c Contexts) Remove(name string) error {
 
 // edit updates the file. change receives its current text and parsed contents, which another command may have
 // changed since c was read.
-func (c Contexts) edit(change func(text []byte, now contextsFile) ([]byte, error)) error {
+func (c List) edit(change func(text []byte, now contextsFile) ([]byte, error)) error {
 	err := editFile(c.File, func(text []byte) ([]byte, error) {
 		var now contextsFile
 		if err := yaml.Unmarshal(text, &now); err != nil {
@@ -130,12 +125,12 @@ func (c Contexts) edit(change func(text []byte, now contextsFile) ([]byte, error
 		return change(text, now)
 	})
 
-	_, exists := errors.AsType[*RefusedError](err)
-	_, missing := errors.AsType[*NotFoundError](err)
+	_, exists := errors.AsType[*cmderr.RefusedError](err)
+	_, missing := errors.AsType[*cmderr.NotFoundError](err)
 	if err == nil || exists || missing {
 		return err
 	}
-	return &ConfigError{c.File, err}
+	return &cmderr.ConfigError{Where: c.File, Err: err}
 }
 
 // contextsDraft is a contexts file that is being edited. Re-encoding would lose its blank lines and
@@ -221,7 +216,7 @@ func encodeYAML(value any) ([]byte, error) {
 }
 
 // withContext returns text with entry appended to its contexts.
-func withContext(text []byte, entry clusterContext) ([]byte, error) {
+func withContext(text []byte, entry Context) ([]byte, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		text = fmt.Appendf(nil, "version: %d\n", contextsVersion)
 	}
@@ -234,7 +229,7 @@ func withContext(text []byte, entry clusterContext) ([]byte, error) {
 	}
 	d.want.Contexts = append(d.want.Contexts, entry)
 	var node yaml.Node
-	item, err := encodeYAML([]clusterContext{entry})
+	item, err := encodeYAML([]Context{entry})
 	if err := errors.Join(err, node.Encode(entry)); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package kit
+package hostaccess
 
 import "github.com/charmbracelet/x/term"
 

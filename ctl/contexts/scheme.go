@@ -1,4 +1,4 @@
-package ctl
+package contexts
 
 import (
 	"net"
@@ -21,14 +21,14 @@ func isAddress(endpoint string) bool {
 // WithSchemes turns bare addresses in endpoints into URLs, using the scheme of the cluster that the command
 // would otherwise connect to. The client rejects any that remain, so a guess can never send a key in plain
 // text.
-func (f *Factory) WithSchemes(endpoints []string) []string {
+func (s *Selection) WithSchemes(endpoints []string) []string {
 	if !slices.ContainsFunc(endpoints, isAddress) {
 		return endpoints
 	}
 
-	usual := strings.Split(f.setting(EnvEndpoints), ",")
+	usual := strings.Split(s.setting(EnvEndpoints), ",")
 	if usual[0] == "" {
-		if c, _ := f.contextNamed(f.Env(envContext)); c != nil {
+		if c, _ := s.contextNamed(s.env(EnvContext)); c != nil {
 			usual = c.Endpoints
 		}
 	}
@@ -71,12 +71,12 @@ func splitURL(url string) (scheme, address string) {
 
 // contextOfAddresses returns the default context if every --endpoint is the address of one of its endpoints,
 // and otherwise nil. This is safe because those endpoints receive the context's keys anyway.
-func (f *Factory) contextOfAddresses() *clusterContext {
-	if !slices.ContainsFunc(f.flags.endpoints, isAddress) {
+func (s *Selection) contextOfAddresses() *Context {
+	if !slices.ContainsFunc(s.flags.Endpoints, isAddress) {
 		return nil
 	}
 
-	c, _ := f.contextNamed(f.Env(envContext)) // Without one, the client refuses the address.
+	c, _ := s.contextNamed(s.env(EnvContext)) // Without one, the client refuses the address.
 	if c == nil {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (f *Factory) contextOfAddresses() *clusterContext {
 		_, address := splitURL(url)
 		known = append(known, address)
 	}
-	if slices.ContainsFunc(f.flags.endpoints, func(address string) bool { return !slices.Contains(known, address) }) {
+	if slices.ContainsFunc(s.flags.Endpoints, func(address string) bool { return !slices.Contains(known, address) }) {
 		return nil
 	}
 	return c
