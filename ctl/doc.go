@@ -4,7 +4,7 @@
 // What a verb may rely on: Run has checked the output format and every other common flag before a
 // verb runs; a verb only returns an error, and Run prints it in four parts (what did not happen, why,
 // what state that leaves, what to try), or as one line of JSON when JSON was asked for. What a script
-// may rely on: the exit codes in exit.go, and that stdout holds data and nothing else.
+// may rely on: the codes in package exitcode, and that stdout holds data and nothing else.
 //
-// Callers: ctl/verbs (it does not import them: they are handed to Run), cmd/tidalctl, completions.
+// Start with Run, which receives the commands as an argument, and Factory, which each command gets.
 package ctl

@@ -15,9 +15,6 @@ import (
 // password only if ssh's input is the terminal.
 const CopyAndInstall = `scp {bundle} {host}: && ssh -t {host} "sudo tidalctl bundle install {name}.bundle && rm {name}.bundle"`
 
-// InstallOverSSH pipes the bundle to the host instead, which works only with NOPASSWD.
-const InstallOverSSH = "ssh {host} sudo tidalctl bundle install - < {bundle}"
-
 // FillInBundle expands a command template for one member. The name and host need no quoting, because
 // they come from the cluster directory, which accepts only plain text.
 func FillInBundle(template, name, host, bundle string) string {

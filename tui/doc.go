@@ -7,6 +7,4 @@
 // Guarantees: the view starts even if no member responds, and ends only when the user quits. No single key
 // changes a cluster: a change is a command of the Tool, and runs only after its dialog was confirmed (dialog.go). When Run returns, for whatever reason (a key, the end of the context, a panic in a command, in Update or
 // in View), the terminal is as it was before, and no command is still running.
-//
-// Callers: ctl/verbs. Of the daemon, it only uses daemon/api.
 package tui

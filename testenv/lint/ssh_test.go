@@ -63,8 +63,7 @@ func TestSSHLines_LetSudoAskForAPassword(t *testing.T) {
 		for i, line := range strings.Split(text, "\n") {
 			line = strings.TrimSpace(line)
 			isComment := strings.HasPrefix(line, "//")
-			isReleased := strings.HasPrefix(line, "const InstallOverSSH =") // Its value is frozen, and no command prints it.
-			if strings.Contains(line, "sudo") && !isComment && !isReleased && sudoCannotAsk(line) {
+			if strings.Contains(line, "sudo") && !isComment && sudoCannotAsk(line) {
 				t.Errorf("%s:%d: use ssh -t without a pipe or redirection, so that sudo can ask for a password: %s", name, i+1, line)
 			}
 		}

@@ -10,6 +10,4 @@
 //
 // This package has the state of the cluster, the first tab, and what the other tabs are made of: Tab, Page, Table and Section.
 // Each of those tabs is a child package, and so is the screen of a fleet. The children do not import each other.
-//
-// Callers: its children, tui, tui/view, ctl/verbs. Of the daemon, it only uses daemon/api.
 package viewmodel
