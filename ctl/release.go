@@ -50,8 +50,15 @@ func explainRelease(f *Fault, e *client.ReleaseError) []string {
 	f.Details = map[string]any{"member": e.Member, "oldest_release": client.OldestRelease}
 	f.Try = []string{"tidalctl version", "tidalctl backup save STORE  # before the upgrade"}
 
+	if len(e.Upgraded) > 0 {
+		f.Try = []string{"tidalctl explain skipped_release", "tidalctl status"}
+		return []string{e.Error()}
+	}
+
 	return []string{
 		e.Error(),
-		"use the tidalctl of the cluster's own release, or upgrade: stop all members, install this release, and start them again",
+		"to avoid downtime, upgrade to " + client.OldestRelease + " first, with the tidalctl and the manual of that release",
+		"or stop all members, install this release, and start them again",
+		"until then, use the tidalctl of the cluster's own release",
 	}
 }

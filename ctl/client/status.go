@@ -52,15 +52,19 @@ func (c *Client) bestStatus(ctx context.Context) (api.Status, Source, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	s, source, err := get[api.Status](ctx, c, "/cluster/status", nil)
-	if err != nil || complete(s) {
+	if err != nil {
 		return s, source, err
 	}
+	if complete(s) {
+		return c.withUnfinalized(ctx, s), source, nil
+	}
+
 	asked := slices.IndexFunc(c.endpoints, func(u *url.URL) bool { return addressOf(u) == source.Endpoint })
 	best := decide(c.opinions(ctx, opinion{s, source, asked}))
 	if best.endpoint < len(c.endpoints) {
 		c.prefer(best.endpoint)
 	}
-	return best.Status, best.source, nil
+	return c.withUnfinalized(ctx, best.Status), best.source, nil
 }
 
 // complete reports whether s is complete, so that querying other members would add nothing.
@@ -242,7 +246,8 @@ func addSide(s *api.Status, other api.Status) {
 		}
 		at := slices.IndexFunc(other.Regions, func(o api.Region) bool { return o.Reachable && o.Name == r.Name && (o.ID == r.ID || o.ID == "") })
 		// A member that refuses the observer, or has been replaced, is not cut off, and its row says what is wrong.
-		if at < 0 || r.Error != nil && (r.Error.Code == api.RowUnauthenticated || r.Error.Code == string(reach.TLS) || r.Error.Code == api.RowWrongMember) {
+		refusals := []string{api.RowUnauthenticated, string(reach.TLS), api.RowWrongMember, api.RowTooOld}
+		if at < 0 || r.Error != nil && slices.Contains(refusals, r.Error.Code) {
 			continue
 		}
 		found := other.Regions[at]

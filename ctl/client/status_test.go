@@ -137,3 +137,14 @@ func TestDecide_KeepsTheOwnReasonsOfAMemberThatIsCutOff(t *testing.T) {
 		}
 	}
 }
+
+func TestDecide_DoesNotMistakeAnOldVersionForAPartition(t *testing.T) {
+	t.Parallel()
+	upgraded := seenBy("b", "b", 3, "b", "c")
+	upgraded.Regions[0].Error.Code = api.RowTooOld
+
+	got := decide([]opinion{{Status: upgraded}, {Status: seenBy("a", "", 2, "a")}})
+	if got.Regions[0].Error == nil || got.Health.Has(api.ReasonPartitioned) {
+		t.Errorf("the row of a is %+v, and the reasons are %v", got.Regions[0], got.Health.Reasons)
+	}
+}

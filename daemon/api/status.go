@@ -156,6 +156,10 @@ const (
 	ReasonBehind       = "member_behind"
 )
 
+// ReasonUnfinalized accompanies ReasonNotReady if the member cannot become ready, because the upgrade to the last release was
+// never finalized. The Go client adds it, since an observer that runs that release cannot.
+const ReasonUnfinalized = "upgrade_unfinalized"
+
 // Quorum counts voters. Up are those that can take a write now. Spare is how many more may be lost before writes stop, or a shard has no copy; see CanLose.
 type Quorum struct {
 	Voters int `json:"voters"`

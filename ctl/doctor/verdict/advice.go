@@ -65,6 +65,9 @@ type Remedy struct {
 	// IfGone then becomes the command.
 	LaterAction, LaterLead string
 
+	// Steps replace Command in "tidalctl explain", for a fix that does not fit on one line.
+	Steps []string
+
 	Runbook string
 	How     string
 	Within  time.Duration // default time limit for a Wait

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 const (
@@ -81,6 +82,17 @@ func blockers() []Remedy {
 			},
 		},
 		{
+			Code: "skipped_release", Kind: Outside, Symptom: "Some members were upgraded, but most voters run a version that is too old for them.", Example: "VERSION",
+			Action: "{members} skipped {value}. Roll back, or stop all members and upgrade", Lead: "Steps:",
+			Command: "tidalctl explain skipped_release",
+			Steps: []string{
+				"to roll back: restart each upgraded member with the version that it ran before; its data is intact",
+				"to upgrade without downtime: roll back, and upgrade all members to " + ident.LastRelease + " first",
+				"to upgrade now: run tidalctl backup save STORE, stop all members, and start them with the new version",
+			},
+			find: skippedRelease,
+		},
+		{
 			Code: "majority_down", Kind: Outside, Symptom: "Quorum is lost and writes have stopped, because voters are not responding.",
 			Action: "Start tidald on {members}", Lead: "If it is up, repair the network. Then:", Command: waitForLeader, IfGone: planRecovery,
 			LaterAction: "Start tidald on {members}, or repair the network", LaterLead: "If the data is gone:", Runbook: recoverMajority,
@@ -92,6 +104,7 @@ func blockers() []Remedy {
 			find: func(s *situation) *found {
 				// A recovery abandons every unreachable member, so repair those first.
 				all := len(s.members(refusesKey)) == 0 && len(s.members(silent)) == 0 && len(s.members(disconnected)) == 0
+				all = all && len(s.members(tooOld)) == 0
 				return when(s.outvoted(lost) && all, among(s.voters(lost)))
 			},
 		},
@@ -109,6 +122,11 @@ func blockers() []Remedy {
 // repairs returns the remedies for problems on individual members that need an operator.
 func repairs() []Remedy {
 	return []Remedy{
+		{
+			Code: "too_old", Kind: Outside, Symptom: "The upgraded members refuse a member because its version is too old.", Example: "VERSION",
+			Action: "Upgrade tidald on {members}: versions before {value} are refused", Lead: "Then:", Command: waitForHealth,
+			find: withLastRelease(tooOld),
+		},
 		{
 			Code: "tls_differs", Kind: Outside, Runbook: turnOnTLS, Example: "CAUSE",
 			Symptom: "Only some members use TLS, or a certificate is expired, untrusted or issued for another host.",
@@ -227,6 +245,11 @@ func recoveries() []Remedy {
 			Code: "restarting", Kind: Wait, Symptom: "A member went down less than a minute ago.", Within: restartTime,
 			Action: "{members} just went down and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
 			find: with(restarting), timed: true,
+		},
+		{
+			Code: api.ReasonUnfinalized, Kind: Outside, Symptom: "An upgraded member cannot become ready, because the previous upgrade is still on hold.", Example: "VERSION",
+			Action: "The upgrade to {value} was never finalized. Restart {members} with {value}", Lead: "Then:", Command: "tidalctl upgrade finalize",
+			find: withLastRelease(because(api.ReasonUnfinalized)),
 		},
 		{
 			Code: "no_sound_data", Kind: Outside, Symptom: "All members are quarantined.",

@@ -136,7 +136,7 @@ func stopped(s *situation, r api.Region) bool { return failsWith(string(reach.Re
 
 // silent reports whether nothing is known about r's process, which may have exited, hung or been partitioned.
 func silent(s *situation, r api.Region) bool {
-	return r.IsDown() && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
+	return r.IsDown() && !refusesKey(s, r) && !tooOld(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
 }
 
 // empty reports whether r is in the roster but is running with a new, empty disk.

@@ -47,7 +47,7 @@ const (
 func partOf(code string) part {
 	switch code {
 	case "majority_down", "down", "no_response", "shard_down", "restarting", "restarts_often",
-		"old_version", "no_room", "disk_hangs", "disk_failed", "slow_member":
+		"too_old", "old_version", "no_room", "disk_hangs", "disk_failed", "slow_member":
 		return process
 	case "tls_differs", "wrong_key", "learner_links", "cut_off", "slow_link", "keeps_failing":
 		return network

@@ -51,7 +51,7 @@ func Of(in doctor.Input) Verdict {
 		Level:         in.Health.Level,
 		Healthy:       in.Health.Level == api.HealthOK,
 		AcceptsWrites: s.acceptsWrites(),
-		MinorityView:  in.Quorum.Up < in.Quorum.Needed && len(s.voters(silent)) >= in.Quorum.Needed,
+		MinorityView:  in.Quorum.Up < in.Quorum.Needed && len(s.voters(silent))+len(s.voters(failsWith(api.RowTooOld))) >= in.Quorum.Needed,
 		Failed:        s.failed,
 		Steps:         s.steps(),
 	}

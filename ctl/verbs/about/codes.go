@@ -40,6 +40,9 @@ func explainAdvice(r verdict.Remedy) api.Explanation {
 		Code: r.Code, About: []string{aboutAdvice}, Title: strings.TrimSuffix(r.Symptom, "."),
 		Means: generic(r.Action) + ".", Try: []string{generic(r.Command)},
 	}
+	if len(r.Steps) > 0 {
+		x.Try = r.Steps
+	}
 	if r.IfGone != "" && r.IfGone != r.Command {
 		x.Try = append(x.Try, "if they are gone for good: "+generic(r.IfGone))
 	}
@@ -102,7 +105,7 @@ var commandCodes = []struct{ code, title, try string }{
 		"finish the restore or copy mentioned in the error, or put the newer rows in a separate file and import that",
 	},
 	{"recipients_differ", "The store is encrypted for other recipients", "specify the same recipients, or use another store"},
-	{"release_unsupported", "A member runs a release that is too old for this tidalctl", "upgrade the cluster, or use the tidalctl of its release"},
+	{"release_unsupported", "A member runs a release that is too old for this tidalctl", "upgrade the cluster to 0.8.0 with the tidalctl of that release, or stop all members and upgrade them"},
 	{"restart_needed", "The member's running settings differ from its configuration files", "tidalctl rolling restart --exec COMMAND"},
 	{"rotation_running", "Another rotation or host update is running in the cluster directory", "wait for it to finish"},
 	{"rotation_too_far", "The rotation can no longer be abandoned", "run its command again to finish it"},

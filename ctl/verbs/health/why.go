@@ -59,8 +59,11 @@ func explainMember(ctx context.Context, c *client.Client, name string, out *outp
 			}
 		})
 	}
-	status := kit.ReadHealth(ctx, c)
+	status, err := memberpage.ReadStatus(ctx, c)
 	asking.Wait()
+	if err != nil {
+		return output.Document{}, err
+	}
 
 	page.Status = status
 	return whyDocument(w, page), nil

@@ -107,10 +107,14 @@ type memberAnswer struct {
 // roster is what was asked for.
 func readCluster(ctx context.Context, c *client.Client) (membersAnswer, *api.Status, error) {
 	var status *api.Status
+	var unsupported error
 	var answering sync.WaitGroup
-	answering.Go(func() { status = kit.ReadHealth(ctx, c) })
+	answering.Go(func() { status, unsupported = memberpage.ReadStatus(ctx, c) })
 	m, source, err := c.Members(ctx)
 	answering.Wait()
+	if unsupported != nil {
+		return membersAnswer{}, nil, unsupported
+	}
 	if err != nil {
 		return membersAnswer{}, nil, err
 	}

@@ -4,12 +4,15 @@ package memberpage
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -30,6 +33,19 @@ type Page struct {
 	Status *api.Status
 
 	RowsOnly bool // a script is reading the rows, so print only the command's own table
+}
+
+// ReadStatus reads the status for a page or a list of members, which can be printed without it. It returns nil if the
+// status cannot be read, and an error only if the cluster runs an unsupported release.
+func ReadStatus(ctx context.Context, c *client.Client) (*api.Status, error) {
+	s, _, err := c.Status(ctx)
+	if outdated, ok := errors.AsType[*client.ReleaseError](err); ok {
+		return nil, outdated
+	}
+	if err != nil {
+		return nil, nil
+	}
+	return &s, nil
 }
 
 // printsTable reports whether the output format is human-readable.
