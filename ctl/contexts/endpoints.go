@@ -20,7 +20,8 @@ func (s *Selection) Endpoints() (list []string, fromEnv bool) {
 	}
 
 	for e := range strings.SplitSeq(s.setting(EnvEndpoints), ",") {
-		if e = strings.TrimSpace(e); e != "" {
+		e = strings.TrimSpace(e)
+		if e != "" {
 			list = append(list, e)
 		}
 	}
