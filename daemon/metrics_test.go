@@ -141,14 +141,18 @@ func TestMetrics_DocumentIsCurrent(t *testing.T) {
 func TestMetrics_NamesKeepTheRules(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	packages := map[string]bool{}
-	entries, err := os.ReadDir(".")
+	// The metrics of changefeed and eventhub keep the prefixes with which they were released.
+	packages := map[string]bool{"feed": true, "events": true}
+	err := filepath.WalkDir(".", func(_ string, e os.DirEntry, err error) error {
+		if err == nil && e.IsDir() {
+			packages[e.Name()] = true
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, e := range entries {
-		packages[e.Name()] = e.IsDir()
-	}
+
 	d := started(t)
 	for _, m := range exported(t, d) {
 		parts := strings.Split(m.name, "_")

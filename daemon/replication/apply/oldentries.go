@@ -100,7 +100,7 @@ func formerUpgradedAnalysis(c *entity.Collection, latest text.Version, isEmpty b
 // about 0.2 s for a million items, once in the life of a cluster. REQUIRES: the batch has no other changes.
 func (t *txn) beginIndexes() error {
 	view := t.m.store.NewView()
-	defer view.Close()
+	defer func() { _ = view.Close() }()
 	var row entity.Row
 	lower, upper := entity.RowBounds()
 	return view.Scan(lower, upper, func(key, value []byte) error {
