@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 // A merge replaces the totals of the items in the input, and leaves other items' totals alone. If the input
@@ -17,11 +18,11 @@ import (
 
 // mergeSource is the per-collection note that holds the log index at which an unfinished merge began. Sources
 // that have not advanced since then are the target's own.
-const mergeSource = "merging-since"
+const mergeSource = entity.MergeSource
 
 // mergeWarning is the warning before every merge.
 const mergeWarning = "the merge replaces the totals of items that have signals in the source, so signals that only the target had for them are lost " +
-	"and cannot be replayed: their idempotency keys stay used, and a file is refused afterwards if the target had imported more of it than the input had"
+	"until they are resent, and a file is refused afterwards if the target had imported more of it than the input had"
 
 // withoutUnhides is the warning before a merge whose input does not list unhidden items.
 const withoutUnhides = "the export comes from version 0.7.0 or earlier, so items that users have unhidden in the source stay hidden in the target"

@@ -158,7 +158,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
 	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids.",
 		"An item's signal totals and embedding are replaced if the source has some, and are otherwise kept.",
-		"Replacing totals loses the signals that only the target has, which count again only if they are resent with new idempotency keys.",
+		"Replacing totals loses the signals that only the target has, which count again if they are resent after the merge.",
 		"Users who were deleted in the source will lose the history and hidden items that they had before their deletion.")
 	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
 		return ctl.Failed(what+" was not started", err)

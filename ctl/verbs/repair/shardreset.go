@@ -105,8 +105,7 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 			v.Notes = append(v.Notes, fmt.Sprintf("shard %d accepts writes again as of index %d", r.Shard, r.Index))
 		}
 		if r.KeptAfter > 0 {
-			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
-			v.Notes = append(v.Notes, "the idempotency keys of its earlier signals still count as used; to get those signals back, delete their collection, restore or recreate it, and then send them again")
+			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items and signals must be sent again", r.KeptAfter))
 		}
 		if r.KeptAfter > 0 && r.DryRun {
 			v.Notes = append(v.Notes, restoreInstead(r.Shard))

@@ -127,6 +127,9 @@ const CapBrowsing Capabilities = 1 << 31
 // CapDated covers the deletion of a user that keeps their later activity, and copied hard negatives that keep their original time.
 const CapDated Capabilities = 1 << 32
 
+// CapResend covers signals that count again when they are resent with their idempotency keys after a shard reset or a merge has lost them.
+const CapResend Capabilities = 1 << 33
+
 // LastRelease is the only earlier release whose members can run in one cluster with this version.
 const LastRelease = "0.8.0"
 
@@ -137,13 +140,13 @@ const Required = CapBase | CapSearch | CapEvents | CapShards | CapInteractions |
 
 // Supported is what this binary understands. A release that adds capabilities must have an eager one among them, because
 // its activation is what finalizes an upgrade.
-const Supported = Required | CapDated
+const Supported = Required | CapDated | CapResend
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
 	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing |
-	CapDated
+	CapDated | CapResend
 
 // Baseline are the eager capabilities of LastRelease. A leader activates them unconditionally, and a member serves no data until
 // its state has them. Code that handles requests can therefore assume them. Code that applies log entries cannot.
@@ -185,7 +188,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
-	"secrets", "ranking", "drains", "purge", "repeats", "browsing", "dated",
+	"secrets", "ranking", "drains", "purge", "repeats", "browsing", "dated", "resend",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

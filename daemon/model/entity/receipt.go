@@ -20,6 +20,10 @@ const (
 	MaxKeys = 1_000_000
 )
 
+// MergeSource is the source with which a client announces a merge into a collection. Its mark is not empty from before the merge's
+// first totals until after its last receipts. Earlier signals that those totals replace can then be resent with their keys.
+const MergeSource = "merging-since"
+
 // PeriodOf returns the period of a stamp.
 func PeriodOf(s ident.Stamp) uint32 {
 	return uint32(min(s.Millis()/KeyPeriod.Milliseconds(), math.MaxUint32)) // periods of 48 bits of ms fit

@@ -80,6 +80,12 @@ func (p Placement) LastLoss(created uint64) (index uint64) {
 	return index
 }
 
+// Discarded reports whether a reset has discarded what the entry at index wrote to a shard.
+func (p Placement) Discarded(number int, index uint64) bool {
+	from := p.Shards[number-1].From
+	return from != ident.EntryID{} && index <= from.Index
+}
+
 // New returns the first placement: count shards of equal size, with copies on the given members. count is 1 to MaxCount,
 // copies at least 1.
 func New(count int, members []ident.MemberID, copies int) Placement {

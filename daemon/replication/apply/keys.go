@@ -25,30 +25,41 @@ type keyUse struct {
 	denied   *command.Refusal
 }
 
-// keyedWrite applies a write to the collections that have not applied it yet. If they all have, it returns
-// the original outcome.
+// keyedWrite applies a write to the collections that have not applied it yet, and reapplies its
+// signals that have been lost. If there is nothing to apply, it returns the original outcome.
 func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
 	use := keyUse{Key: key, others: records.OtherWriteKeys()}
 	use.isFence = len(use.others) > 0 && w.isFence(records)
 	w.nameAll(&use, records)
 
-	switch err := w.recall(&use); {
-	case err != nil:
+	if err := w.recall(&use); err != nil {
 		return command.Outcome{}, fmt.Errorf("its key: %w", err)
+	}
+
+	again, err := w.planResend(&use, records)
+	switch {
+	case err != nil:
+		return command.Outcome{}, err
 	case use.denied != nil:
 		w.count(records.Changes(), false)
 		return command.Outcome{Denied: use.denied}, nil
-	case use.repeated:
+	case use.repeated && len(again.losses) == 0:
 		w.count(records.Changes(), false)
-		return command.Outcome{Refused: use.earlier.Refused, Created: use.earlier.Created, First: use.earlier.ID}, nil
+		return command.Outcome{Refused: use.earlier.Refused, Created: use.earlier.Created, First: again.latest}, nil
 	}
 
 	w.replaying = use.earlier
+	w.losses = again.losses
 	out, err := w.write(records)
 	w.replaying = nil
+	w.losses = nil
 	if err != nil {
 		return command.Outcome{}, err
 	}
+	if use.repeated {
+		return out, w.markResent(again)
+	}
+
 	if out.Created { // The write may have created one of its collections.
 		w.nameAll(&use, records)
 	}
@@ -62,10 +73,12 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 // nextRecord applies record n of a write, unless its own idempotency key or the write's shows that it is a
 // duplicate.
 func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
-	if w.replaying != nil {
+	w.lost = w.losses[n]
+	defer func() { w.lost = lostNothing }()
+
+	if w.replaying != nil && w.lost == lostNothing {
 		if c := w.collectionOf(*records); c == nil || w.replaying.Covers(c) {
-			refusal := slices.IndexFunc(w.replaying.Refused, func(r entity.Refusal) bool { return r.Record == n })
-			return w.repeat(records, w.replaying, refusal), nil
+			return w.repeat(records, w.replaying, refusalOf(w.replaying, n)), nil
 		}
 	}
 
@@ -112,8 +125,17 @@ func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, e
 	case use.denied != nil:
 		w.count(records.CurrentChanges(), false)
 		return done{refused: use.denied}, nil
-	case use.repeated:
-		return w.repeat(records, use.earlier, 0), nil
+	}
+
+	if use.repeated {
+		lost, err := w.lossOfRecord(use.earlier, *records)
+		if err != nil {
+			return done{}, fmt.Errorf("its key: %w", err)
+		}
+		if lost == lostNothing {
+			return w.repeat(records, use.earlier, 0), nil
+		}
+		w.lost = lost
 	}
 
 	ofWrite := w.replaying
@@ -237,6 +259,17 @@ func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, erro
 			r = stored.Receipt
 		}
 	}
+
+	// The copied totals include the request's signals, so a merge or a reset that lost the original ones no longer matters.
+	mergeBegan, err := w.unfinishedMerge(c)
+	if err != nil {
+		return done{}, err
+	}
+	mayBeReset := c.Sharded && w.m.features.Has(ident.CapResend)
+	if mergeBegan != 0 || mayBeReset {
+		r.ID = w.id
+	}
+
 	r.Cover(entity.Scope{Collection: c.ID, Carried: true}, key.Receipt.Body)
 	w.putReceipt(id, r, stored)
 	return done{}, nil

@@ -45,7 +45,13 @@ func (w *writer) onceRecord(key command.Key, records *command.Records) (done, er
 		return done{}, fmt.Errorf("its key: %w", err)
 	}
 	if stored != nil && stored.Covers(c) {
-		return w.recordUncounted(records)
+		lost, err := w.lossOfRecord(&stored.Receipt, *records)
+		if err != nil {
+			return done{}, fmt.Errorf("its key: %w", err)
+		}
+		if lost == lostNothing {
+			return w.recordUncounted(records)
+		}
 	}
 
 	d, err := w.record(records)

@@ -3,6 +3,7 @@ package apply
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 )
@@ -31,6 +32,9 @@ func (w *writer) findUse(use *keyUse) (err error) {
 		switch same := r.Matches(other.Body, use.named); {
 		case same && found:
 			use.stored = withScopesOf(use.stored, r, use.named)
+			if w.m.features.Has(ident.CapResend) {
+				use.stored.ID = laterEntry(use.stored.ID, r.ID) // The signals of the later entry may have survived a merge or a reset.
+			}
 		case same, use.isFence && !found:
 			use.Key = other
 			use.stored = r

@@ -25,8 +25,11 @@ type writer struct {
 	latest ident.Stamp       // observation times are limited to it; 0: package data has limited them
 
 	// replaying is the receipt of the current write or record if that is applied once more, because one of its collections was
-	// restored or created since. Otherwise it is nil.
+	// restored or created since, or it has lost signals. Otherwise it is nil.
 	replaying *entity.Receipt
+	// losses has the current write's lost signals by position, and lost is what was lost of the current record.
+	losses map[int]loss
+	lost   loss
 	// uncounted reports that the current record is a signal which the totals have already. It only reaches the history of its user.
 	uncounted bool
 }
@@ -207,7 +210,8 @@ func (w *writer) signal(s command.Signal) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	if late {
+	inHistory := w.lost == lostCount && s.User != ""
+	if late || inHistory {
 		s.User = ""
 		w.voidUsers.Add(entity.VoidUser(w.changes), 1)
 	}
@@ -271,6 +275,10 @@ func (w *writer) totals(t command.Totals) (done, error) {
 	if refused != nil {
 		return done{refused: refused}, nil
 	}
+	if err := w.markMerged(c, t.Item); err != nil {
+		return done{}, err
+	}
+
 	w.use(c)
 	if c.Sharded {
 		return done{}, nil

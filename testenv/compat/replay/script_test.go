@@ -117,7 +117,46 @@ func writeScript(t *testing.T) []Step {
 	s.activate("dated", ident.CapDated)
 	s.datedDeletions()
 
+	s.resentSignals(placement)
+
 	return s.steps
+}
+
+// resentSignals repeats earlier requests after a reset of the first shard of placement, and after a merge.
+func (s *script) resentSignals(placement shard.Placement) {
+	s.expireKeys()
+
+	batch := command.Write{Key: s.key()}
+	var keyedRecords command.Write
+	for i := range 6 {
+		signal := command.Signal{Collection: "parts", Item: fmt.Sprint("resent", i), Type: "view", User: "resender", Milli: 1000}
+		batch.Records = append(batch.Records, signal)
+		keyedRecords.Records = append(keyedRecords.Records,
+			command.Keyed{Key: *s.key(), Record: signal},
+			command.Keyed{Key: command.OnceKey(command.UserPrefix(signal.User), signal), Record: signal})
+	}
+	s.writes("signals before a reset", batch, keyedRecords)
+
+	last := ident.EntryID{Term: 1, Index: uint64(len(s.steps))}
+	s.add("reset", command.EncodePlacement(placement.Reset(1, 1, last).Encode()))
+	s.writes("signals after a reset", batch, keyedRecords)
+
+	s.activate("resend", ident.CapResend)
+	s.writes("signals after a reset", batch, keyedRecords)
+	s.writes("signals after a reset, repeated", batch, keyedRecords)
+
+	note := func(lines uint64, from, to string) command.Write {
+		return command.Write{Records: []command.Record{command.Part{
+			Collection: "parts", Source: entity.MergeSource, Omitted: []entity.LineRefusal{{Line: lines + 1}},
+			From: entity.SourcePosition{Lines: lines, Mark: from}, To: entity.SourcePosition{Lines: lines + 1, Mark: to},
+		}}}
+	}
+	s.writes("the beginning of a merge", note(0, "", "1"))
+	s.write("merged totals", command.Totals{Collection: "parts", Item: "resent0"})
+	s.writes("signals during a merge", batch, keyedRecords)
+	s.writes("the end of a merge", note(1, "1", ""))
+	s.writes("signals after a merge", batch, keyedRecords)
+	s.writes("signals after a merge, repeated", batch, keyedRecords)
 }
 
 // otherSecrets repeats writes and records with a new secret, and uses their keys for different requests.
