@@ -80,7 +80,7 @@ var minorSymptoms = []Symptom{
 		Name: "unnamed_keys", Severity: Warning,
 		measure: unnamedKeys,
 		Title:   "An API key has no name",
-		Means:   "A line in the key file that contains a single word is a key with all roles, even if it was meant as a heading. Events cannot show which of these keys was used.",
+		Means:   "A line in the key file that contains only a secret is a key with all roles. Events cannot show which of these keys was used.",
 		holds:   "every API key has a name",
 		fails:   "{members} {has|have} API keys without a name",
 		Command: "tidalctl explain unnamed_keys",

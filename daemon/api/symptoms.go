@@ -197,7 +197,7 @@ func symptomExplanations() []Explanation {
 			"A member's topology file has changed since the member started. The change will take effect at the next restart, even an unplanned one.",
 			[]string{"tidalctl config show --differences", "revert the change, or apply it: tidalctl rolling restart --exec COMMAND"}},
 		{"unnamed_keys", []string{AboutWarning}, "An API key has no name",
-			"A line in the key file that contains a single word is a key with all roles, even if it was meant as a heading. Events cannot show which of these keys was used.",
+			"A line in the key file that contains only a secret is a key with all roles. Events cannot show which of these keys was used.",
 			[]string{"in every member's auth.key_file, rewrite the line as NAME ROLES KEY or comment it out with #", "with bundles, edit api.keys in the cluster directory instead, run tidalctl bundle write, and install the bundles", "tidalctl doctor"}},
 		{"cluster_id", []string{AboutWarning}, "The cluster_id setting is missing",
 			"If the declared voters lose their disks while no other member can reach them, they will bootstrap a second, empty cluster.",

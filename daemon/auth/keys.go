@@ -86,7 +86,8 @@ type apiKey struct {
 //
 // separated by blanks. ROLES is a list with commas, see ParseGrants. A line with only a key has all roles. Empty lines and
 // lines that begin with # are ignored, except for those of package former. The file is UTF-8, or UTF-16 with a byte order mark, with any line endings.
-// A line that is plainly no key, such as a heading, is wrong. Every name and every key stands in one line. The error is a *FileError that lists the wrong lines, or is about the key from
+// A line with one field is wrong unless it looks like a generated secret, and so is a placeholder.
+// Every name and every key stands in one line. The error is a *FileError that lists the wrong lines, or is about the key from
 // the environment.
 func LoadKeys(path, fromEnv string) (*Keys, error) {
 	if path == "" && fromEnv == "" {
@@ -142,7 +143,7 @@ func (k *Keys) parse(text []byte) error {
 		}
 		if err != nil {
 			wrong = append(wrong, fmt.Sprintf("line %d: %v", n, err))
-		} else if why := doubt(fields[len(fields)-1], len(fields) == 1); why != "" {
+		} else if why := doubt(fields[len(fields)-1]); why != "" {
 			k.doubts = append(k.doubts, fmt.Sprintf("line %d: %s", n, why))
 		}
 	}

@@ -22,6 +22,10 @@ func TestLoadKeys_RefusesWhatIsPlainlyNoKey(t *testing.T) {
 		"gateway,read," + secretB, `gateway,"read,write",` + secretB, "gateway;Read;" + secretB, "|gateway|read|" + secretB + "|",
 		"TIDAL_API_KEY=" + secretB, "${TIDAL_GATEWAY_KEY}", "{{gateway_api_key}}",
 		"https://wiki.example.com/keys", "platform-team@example.com", "2026-03-04T05:06:07Z",
+		"production-clients", "ProductionClients2026", "production_clients_2026", "k8s-prod-eu1-clients-v2", "KeysForTheWebAppInProd",
+		"PRODUCTIONCLIENTSINEUROPE27", "correct-horse-battery-staple", "MyVerySecretKey2026!", "aaaaaaaaaaaaaaaa", "1234567890123456",
+		"2026-03-04-2026-12-31", "gateway:read:" + secretB, "gateway:" + secretB, "gateway=" + secretB, "gateway-read-9f86d081884c7d65",
+		"'" + secretB + "'",
 		"other read <put-the-key-here>", "other read ****************",
 	} {
 		_, err := LoadKeys(write(t, 0o600, "gateway read "+secretA+"\n"+line+"\n"), "")
@@ -31,27 +35,33 @@ func TestLoadKeys_RefusesWhatIsPlainlyNoKey(t *testing.T) {
 	}
 }
 
-// Keys that people choose, and those that generators make, stay keys.
+// A generated secret is a key by itself. One that a person has chosen is a key on a line with a name.
 func TestNotAKey_AcceptsRealKeys(t *testing.T) {
 	t.Parallel()
-	keys := []string{
-		"correct-horse-battery-staple", "MyVerySecretKey2026!", "aaaaaaaaaaaaaaaa", "1234567890123456", "550e8400-e29b-41d4-a716-446655440000",
-		"sk_live_9f86d081884c7d65", "//9f86D081884c7D659a2Fe==", "--9f86D081884c7D659a2Fe--", "[9f86d081884c7d659a2f]", `"9f86d081884c7d65"`,
-		"gateway:9f86d081884c7d65", "read-write-9f86d081884c7d65", ";9f86d081884c7d659a2f",
+	generated := []string{"9f86d081884c7d65", "550e8400-e29b-41d4-a716-446655440000", "sk_live_9f86d081884c7d65", "MZXW6YTB2OI7QK4RLD5NUE3HGA"}
+	chosen := []string{
+		"correct-horse-battery-staple", "MyVerySecretKey2026!", "aaaaaaaaaaaaaaaa", "1234567890123456", "[9f86d081884c7d659a2f]",
+		`"9f86d081884c7d65"`, "gateway:9f86d081884c7d65", "read-write-9f86d081884c7d65", ";9f86d081884c7d659a2f",
 	}
 	random := rand.NewChaCha8([32]byte{})
 	for range 5000 {
-		b := make([]byte, 16)
+		b := make([]byte, 32)
 		_, _ = random.Read(b) // never fails
-		keys = append(keys, hex.EncodeToString(b), base64.StdEncoding.EncodeToString(b), base64.URLEncoding.EncodeToString(b))
+		generated = append(generated, hex.EncodeToString(b), hex.EncodeToString(b[:16]), base64.StdEncoding.EncodeToString(b), base64.RawURLEncoding.EncodeToString(b))
 		for i := range b {
 			b[i] = '!' + b[i]%('~'-'!'+1)
 		}
-		keys = append(keys, string(b))
+		chosen = append(chosen, string(b[:16]))
 	}
-	for _, key := range keys {
+
+	for _, key := range generated {
 		if what := notAKey(key, true); what != "" {
 			t.Errorf("%s is taken for %s", key, what)
+		}
+	}
+	for _, key := range chosen {
+		if what := notAKey(key, false); what != "" {
+			t.Errorf("with a name, %s is taken for %s", key, what)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -55,15 +54,9 @@ func unquoted(field string) string {
 }
 
 // doubt returns a warning if key is probably not what its author intended, and "" otherwise. Such a key stays
-// valid, because clients may be sending it as written. alone means that it is the only field on its line.
-func doubt(key string, alone bool) string {
-	isRoles := func(cell string) bool {
-		_, err := ParseGrants(strings.Split(strings.ToLower(cell), ","))
-		return err == nil
-	}
+// valid, because clients may be sending it as written.
+func doubt(key string) string {
 	switch {
-	case alone && slices.ContainsFunc(strings.Split(unquoted(key), ":"), isRoles):
-		return "colons do not separate fields, so the whole line is one key with all roles; use spaces"
 	case unquoted(key) != key:
 		return "the quotes are part of the key, so clients must send them; remove them unless that is intended"
 	case reminder.MatchString(key):

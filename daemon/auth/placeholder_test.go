@@ -33,21 +33,19 @@ func TestLoadKeys_RefusesPlaceholders(t *testing.T) {
 func TestLoadKeys_KeepsDoubtfulKeys(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"r:read:" + secretA:              "line 1: colons do not separate fields",
-		"r:read,write:" + secretA:        "line 1: colons do not separate fields",
-		`q read "` + secretA + `"`:       "line 1: the quotes are part of the key",
-		"'" + secretA + "'":              "line 1: the quotes are part of the key",
-		"q read changeme-" + secretA:     "line 1: the key looks like a placeholder",
-		"q read r:read:" + secretA:       "",
-		"gateway:" + secretA:             "",
-		"/9f86D081+84c7D659a2Fe/Q==":     "",
-		"/etc/D081k84c7D659a2FeQ==":      "",
-		"/correct/horse/battery/staple":  "",
-		"change-is-the-only-constant":    "",
-		"your-dog-ate-my-key":            "",
-		"the-secret-api-key":             "",
-		"$ecretPassphrase2026":           "",
-		"q read xxxx9f86d081884c7d65xxx": "",
+		`q read "` + secretA + `"`:             "line 1: the quotes are part of the key",
+		"q read '" + secretA + "'":             "line 1: the quotes are part of the key",
+		"q read changeme-" + secretA:           "line 1: the key looks like a placeholder",
+		"q read r:read:" + secretA:             "",
+		"q read gateway:" + secretA:            "",
+		"/9f86D081+84c7D659a2Fe/Q==":           "",
+		"q read /etc/D081k84c7D659a2FeQ==":     "",
+		"q read /correct/horse/battery/staple": "",
+		"q read change-is-the-only-constant":   "",
+		"q read your-dog-ate-my-key":           "",
+		"q read the-secret-api-key":            "",
+		"q read $ecretPassphrase2026":          "",
+		"q read xxxx9f86d081884c7d65xxx":       "",
 	} {
 		k, err := LoadKeys(write(t, 0o600, line+"\n"), "")
 		if err != nil {

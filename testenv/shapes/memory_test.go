@@ -22,7 +22,7 @@ import (
 // requireKeys makes the next process of m demand a key, and returns a client of it whose token shows only the items of a filter.
 func (m *member) requireKeys(filter string) (scoped *member) {
 	m.t.Helper()
-	m.key = strings.Repeat("k", 64)
+	m.key = strings.Repeat("9f86d081", 8)
 	signing := strings.Repeat("s", 64)
 	m.must(os.WriteFile(m.file("keys"), fmt.Appendf(nil, "%s\nshop search %s\n", m.key, signing), 0o600))
 	before, err := os.ReadFile(m.file("tidal.yaml"))

@@ -78,7 +78,9 @@ files (restart_fails), that all members can open new connections to each other (
 and that their files agree on the settings that must match (settings_differ). If your restart command
 itself fixes the problem, skip that check with --override. It also checks that the members run at
 least the previous release, and that the upgrade to that release was finalized (upgrade_path).
-Override this check if the restart does not install the new version.
+Override this check if the restart does not install the new version. With --exec, it also refuses
+if a member of the previous release has API keys without a name, which the new version may reject
+(unnamed_keys).
 
 Exit 0: all members were restarted. 1: a member failed to restart or did not come back in time (2m, or
 --timeout); the message shows which. 6: the cluster is not healthy or a check failed; nothing
@@ -127,6 +129,12 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	}
 	if !slices.Contains(o.Override, checkUpgradePath) {
 		if err := checkUpgrade(ctx, c, s); err != nil {
+			return ctl.Failed(notDone, err)
+		}
+	}
+	// Without --exec, each host checks its files with the new tidald before it stops the member.
+	if o.hosts == nil && !slices.Contains(o.Override, checkUnnamedKeys) {
+		if err := checkOldKeyFiles(s.Regions); err != nil {
 			return ctl.Failed(notDone, err)
 		}
 	}
