@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -25,6 +26,25 @@ func TestConfine_RefusesAHiddenAttributeInAGroup(t *testing.T) {
 		err = r.confine(&query.SearchRequest{Collection: "shop", Filter: f}, &data.Read{}, &data.Page{})
 		if (err == nil) != isAllowed {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestWithTokenUser_OnlyFillsInAMissingUser(t *testing.T) {
+	t.Parallel()
+	ofAnn := &data.Scope{Scope: api.Scope{User: "ann"}}
+	for name, tc := range map[string]struct {
+		scope       *data.Scope
+		given, want params
+	}{
+		"no token":               {nil, params{}, params{}},
+		"a token without a user": {&data.Scope{}, params{}, params{}},
+		"an omitted user":        {ofAnn, params{"q": "lamp"}, params{"q": "lamp", "user": "ann"}},
+		"another user":           {ofAnn, params{"user": "bob"}, params{"user": "bob"}},
+	} {
+		r := request{scope: tc.scope}
+		if got := r.withTokenUser(tc.given); !maps.Equal(got, tc.want) {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (s *reads) getItem(w http.ResponseWriter, r *request) error {
 }
 
 func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
-	p := r.params
+	p := r.withTokenUser(r.params)
 	user, badUser := p.id("user", "")
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 1, api.MaxFeedLimit)

@@ -68,7 +68,7 @@ func (r *request) searchBody() (*api.SearchRequest, error) {
 }
 
 func (s *reads) search(w http.ResponseWriter, r *request, p params, body *api.SearchRequest) error {
-	req, err := searchRequest(p, body)
+	req, err := searchRequest(r.withTokenUser(p), body)
 	if err == nil {
 		err = r.confine(&req.SearchRequest, &req.Read, &req.Page)
 	}

@@ -13,21 +13,39 @@ func (rt route) forSearches() bool {
 	return path == "/search" || path == "/feed"
 }
 
-// checkSearchScope denies the search role access to the system collections, which describe change feeds and
-// the fleet. It runs before forwarding, because the receiving member does not check the key again.
+// checkSearchScope limits the search role, whose keys may be public. It denies access to the system collections,
+// which describe change feeds and the fleet. It also denies naming a user without a token, because any result for
+// a user reveals their history, if only by the items that it omits.
+//
+// It runs before forwarding, because the receiving member does not check the key again.
 func checkSearchScope(r *request) error {
-	inBody := ""
+	body := &api.SearchRequest{}
 	if r.Method == http.MethodPost {
-		body, err := r.searchBody()
+		var err error
+		body, err = r.searchBody()
 		if err != nil {
 			return err
 		}
-		inBody = body.Collection
 	}
-	for _, name := range []string{r.params["collection"], inBody} {
+
+	for _, name := range []string{r.params["collection"], body.Collection} {
 		if strings.HasPrefix(name, api.ReservedPrefix) {
 			return notAllowed("the collection %s belongs to the cluster; reading it needs a key with the role read", quoted(name))
 		}
 	}
+
+	namesUser := r.params["user"] != "" || body.User != ""
+	if namesUser && r.scope == nil { // confine compares the user with the token's.
+		return notAllowed("naming a user needs a key with the role read, or a scoped token for that user")
+	}
 	return nil
+}
+
+// withTokenUser returns the parameters p of a search or feed, with the user of r's token if they name no user.
+func (r *request) withTokenUser(p params) params {
+	_, namesUser := p["user"]
+	if namesUser || r.scope == nil || r.scope.User == "" {
+		return p
+	}
+	return p.with("user", r.scope.User)
 }

@@ -28,8 +28,17 @@ func TestSearchRole_OnAnyMember(t *testing.T) {
 	b := start(t, options{peerKey: []byte("secret"), keys: keysByRole()}, "a", "b")[1]
 	key := []string{"Authorization", "Bearer search"}
 	for _, via := range []struct{ prefix, query string }{{"", "?"}, {"", "?region=a&"}, {"/relay/a", "?"}} {
-		if g := b.get(via.prefix+"/feed"+via.query+"user=ann", key...); g.status != http.StatusOK {
+		if g := b.get(via.prefix+"/feed"+via.query+"limit=1", key...); g.status != http.StatusOK {
 			t.Errorf("%v: GET /feed = %d %s", via, g.status, g.body)
+		}
+		for _, path := range []string{"/feed", "/search", "/sharded/feed", "/sharded/search"} {
+			wantProblem(t, b.get(via.prefix+path+via.query+"user=ann", key...), api.CodeNotAllowed)
+		}
+		for _, path := range []string{"/search", "/sharded/search"} {
+			wantProblem(t, b.do("POST", via.prefix+path+via.query, `{"user":"ann"}`, key...), api.CodeNotAllowed)
+		}
+		if g := b.get(via.prefix+"/feed"+via.query+"user=ann", "Authorization", "Bearer read"); g.status != http.StatusOK {
+			t.Errorf("%v: a user's feed with the role read = %d %s", via, g.status, g.body)
 		}
 		for _, path := range []string{"/items/i", "/collections", "/cluster/status", "/feeds/default/events"} {
 			wantProblem(t, b.get(via.prefix+path+via.query, key...), api.CodeNotAllowed)

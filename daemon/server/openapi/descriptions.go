@@ -132,7 +132,7 @@ func parameters() map[string]object {
 	return map[string]object{
 		"ack":         choice("how durable the write must be before it is acknowledged", api.AckQuorum, api.AckLeader, api.AckLocal),
 		"collection":  anyText("the collection name; default: \"default\", or \"sharded\" for routes under /sharded"),
-		"user":        anyText("the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"),
+		"user":        anyText("the user to personalize the feed for, whose hidden items are excluded; it needs the read role, or a token for that user, which also makes it the default; in a change feed, selects only this user's changes"),
 		"like":        anyText("recommend items related to these (more like this): item ids, separated by commas"),
 		"like_ids":    anyText("a JSON array of item ids; use it instead of like if an id contains a comma"),
 		"order":       choice("the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity), near (closest first) or again (the user's own items, by how often and how recently they were chosen); default: personal if the user has shown interest in an item or disliked one", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear, api.OrderAgain),
