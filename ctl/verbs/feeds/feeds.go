@@ -85,7 +85,7 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 			}
 			row := []string{f.Name, f.State, lag, after, note, behind, cmp.Or(feedTrouble(f), "-")}
 			if wide {
-				row = append(row, cmp.Or(strings.Join(f.Consumers, ","), "-"), cmp.Or(f.HeldBy, "-"))
+				row = append(row, cmp.Or(consumersOf(f), "-"), cmp.Or(f.HeldBy, "-"))
 			}
 			kit.AddRow(&t, row...)
 		}
@@ -122,21 +122,23 @@ func checkFeedName(name string) error {
 
 func newFeedsCreateCmd(f *kit.Factory) *cobra.Command {
 	var req api.FeedRequest
-	var yes bool
+	var yes, replace bool
 	cmd := &cobra.Command{
 		Use:   "create FEED",
-		Short: "Create a change feed, or replace its settings",
+		Short: "Create a change feed, or change its settings",
 		Long: `Create a change feed with its own checkpoint. The feed starts at the end of the log, or
 after the position given by --after. Use --after snapshot to send all existing data first.
-If the feed already exists, its settings are replaced. It stays paused if it was, and keeps
-its checkpoint unless you pass --after.
+If the feed already exists, only the settings that you specify change. To remove a filter,
+pass --replace with all the settings that you want to keep. Either way, the feed stays paused
+if it was, and keeps its checkpoint unless you pass --after.
 
 With --hold-on-schema, delivery stops after a schema change until the checkpoint has passed
 it, which gives the consumer time to prepare for the new schema. To split the work among four
 consumers, create four change feeds, with --part 1/4 to --part 4/4.
 
-Any key with the read role can move the checkpoint, unless you restrict that with --consumer.
-If you omit the flag, an existing feed keeps its consumers; --consumer= clears them.`,
+The first API key that saves a checkpoint claims the feed, and no other key can then move the
+checkpoint. To choose the keys yourself, list them with --consumer. If you omit the flag, an
+existing feed keeps its consumers, even with --replace; --consumer= lets the next key claim it.`,
 		Example: `  tidalctl feeds create search --collection films --kind item,delete,delete_collection --hold-on-schema
   tidalctl feeds create cache --mode low-latency --consumer cache-warmer
   tidalctl feeds create training-2 --part 2/4 --after snapshot`,
@@ -153,13 +155,13 @@ If you omit the flag, an existing feed keeps its consumers; --consumer= clears t
 				if err != nil && !client.HasCode(err, api.CodeNotFound) {
 					return now, source, err
 				}
-				req.Paused = now.Paused // Only "feeds resume" ends a pause.
 
-				replaced, source, err := c.PutFeed(ctx, args[0], req)
-				if dropped := droppedSettings(now.FeedSettings, req.FeedSettings); err == nil && dropped != "" {
-					f.Note("warning: the feed no longer has these settings; to keep them, run the command again with: " + dropped)
+				next := req
+				next.FeedSettings, err = updatedSettings(now.FeedSettings, req.FeedSettings, cmd.Flags().Changed, replace)
+				if err != nil {
+					return now, source, err
 				}
-				return replaced, source, err
+				return c.PutFeed(ctx, args[0], next)
 			})
 		},
 	}
@@ -174,16 +176,24 @@ If you omit the flag, an existing feed keeps its consumers; --consumer= clears t
 	flags.BoolVar(&req.HoldOnSchema, "hold-on-schema", false, "wait for the checkpoint after each schema change")
 	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
 	flags.StringVar(&req.After, "after", "", "start after this `position`")
+	flags.BoolVar(&replace, "replace", false, "reset the settings that you do not specify, except the consumers")
 	flags.BoolVar(&yes, "yes", false, usageSkip)
 	completeSelection(cmd)
 	f.OfferCollections().CompleteList(cmd, ",", "collection")
 	kit.FlagWords(cmd, "after", api.AfterSnapshot)
-	return f.WithPreview(cmd, previewFeed(f, &req, true, func(now api.Feed) string {
-		replaced := "the settings of the feed " + now.Name + " would be replaced"
-		if dropped := droppedSettings(now.FeedSettings, req.FeedSettings); dropped != "" {
-			replaced += " (dropping " + dropped + ")"
+
+	settings := func(now api.FeedSettings) (api.FeedSettings, error) {
+		return updatedSettings(now, req.FeedSettings, flags.Changed, replace)
+	}
+	return f.WithPreview(cmd, previewFeed(f, &req, settings, func(now api.Feed) string {
+		effect := "the feed " + now.Name + " would get the settings that you specified, and keep the others"
+		if replace {
+			effect = "the settings of the feed " + now.Name + " would be replaced"
 		}
-		return replaced + ", and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
+		if dropped := droppedSettings(now.FeedSettings, req.FeedSettings); replace && dropped != "" {
+			effect += " (dropping " + dropped + ")"
+		}
+		return effect + ", and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
 	}))
 }
 
@@ -214,7 +224,7 @@ func newFeedsPauseCmd(f *kit.Factory, use, short, effect string, paused bool) *c
 		},
 	}
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 10, Title: strings.ToUpper(use[:1]) + use[1:] + " {}", Args: "{}"})
-	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, nil, func(now api.Feed) string {
 		switch {
 		case now.Paused == paused:
 			return "the feed " + now.Name + " is " + now.State + ", so nothing would change"
@@ -251,16 +261,17 @@ func newFeedsRemoveCmd(f *kit.Factory) *cobra.Command {
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the change feed's `name` instead of typing it")
 	ownFeeds(f).Complete(cmd, "confirm")
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 90, Title: "Remove {}", Args: "{}"})
-	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, nil, func(now api.Feed) string {
 		kit.WouldAsk(cmd.Context(), now.Name)
 		return "the feed " + now.Name + " and its checkpoint, " + checkpointOf(now) + ", would be removed permanently"
 	}))
 }
 
 // previewFeed returns the dry run for a command that modifies the feed in its first argument. req holds the
-// new settings, and does describes the change to an existing feed. A missing feed is an error unless creates
-// is set.
-func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(api.Feed) string) kit.Preview {
+// command's flags, and does describes the change to an existing feed. settings returns the feed's new settings.
+// If it is nil, the command keeps them, and a missing feed is an error.
+func previewFeed(f *kit.Factory, req *api.FeedRequest, settings func(now api.FeedSettings) (api.FeedSettings, error), does func(api.Feed) string) kit.Preview {
+	creates := settings != nil
 	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
 		name := args[0]
 		if err := checkFeedName(name); err != nil {
@@ -278,8 +289,12 @@ func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(a
 			return api.Check{}, err
 		}
 		checked := *req
-		if !creates {
-			checked.FeedSettings = now.FeedSettings // They decide whether a shard reset invalidates the position.
+		checked.FeedSettings = now.FeedSettings // They decide whether a shard reset invalidates the position.
+		if creates {
+			checked.FeedSettings, err = settings(now.FeedSettings)
+			if err != nil {
+				return api.Check{}, err
+			}
 		}
 		if err := c.CheckFeed(ctx, checked); err != nil {
 			return api.Check{}, err

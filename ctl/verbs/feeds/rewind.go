@@ -45,7 +45,7 @@ replace, such as signals and user deletions. It does not ask if the feed has alr
 	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint: a line's id, or snapshot")
 	cmd.Flags().BoolVar(&yes, "yes", false, usageSkip)
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 30, Title: "Rewind {}", Args: "{} --after "})
-	return f.WithPreview(cmd, previewFeed(f, &to, false, func(now api.Feed) string {
+	return f.WithPreview(cmd, previewFeed(f, &to, nil, func(now api.Feed) string {
 		return "the checkpoint of the feed " + now.Name + " would move from " + checkpointOf(now) + " to " + to.After
 	}))
 }

@@ -84,7 +84,12 @@ func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Docume
 			"checkpoint", checkpointOf(f), "stored", stored, "note", note,
 			"oldest position", f.Oldest, "newest position", f.Newest, "collections", all(f.Collections), "kinds", all(f.Kinds),
 			"item", f.Item, "prefix", f.Prefix, "user", f.User, "part", f.Part, "mode", cmp.Or(f.Mode, api.ModeThroughput),
-			"hold on schema", kit.YesOrDash(f.HoldOnSchema), "consumers", strings.Join(f.Consumers, ","),
+			"hold on schema", kit.YesOrDash(f.HoldOnSchema), "consumers", consumersOf(f),
 		))
 	}}
+}
+
+// consumersOf returns the names of the API keys that may move f's checkpoint, or "" if any key can still claim f.
+func consumersOf(f api.Feed) string {
+	return cmp.Or(strings.Join(f.Consumers, ","), f.ClaimedBy)
 }
