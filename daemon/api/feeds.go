@@ -103,9 +103,9 @@ type FeedSettings struct {
 	// HoldOnSchema sends nothing after a schema change until the checkpoint has passed it.
 	HoldOnSchema bool `json:"hold_on_schema,omitempty"`
 	Paused       bool `json:"paused,omitempty"`
-	// Consumers are the names of the API keys that may store the checkpoint, at most MaxConsumers; none: every key with the role
-	// read. A request without the field keeps them, so that a client that does not know it cannot remove them; an empty list
-	// removes them.
+	// Consumers are the names of the API keys that may store the checkpoint, at most MaxConsumers. If there are none, the first key
+	// that stores it claims the feed; see Feed.ClaimedBy. A request without the field keeps the names and the claim. A list
+	// replaces both, even if it is empty.
 	Consumers []string `json:"consumers,omitzero"`
 }
 
@@ -125,7 +125,7 @@ type Checkpoint struct {
 	// The next checkpoint without it clears it.
 	Error string `json:"error,omitempty"`
 	// Epoch grows whenever the feed is created or rewound. A checkpoint that names an earlier one is refused with CodeRewound.
-	// 0: not known.
+	// It may be 0 until the feed has been rewound or recreated.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// At is when the checkpoint was stored. The leader sets it.
 	At *time.Time `json:"at,omitempty"`
@@ -142,6 +142,8 @@ type Feed struct {
 	Lag        *uint64     `json:"lag_entries"`       // log entries after the checkpoint, 0 if none has a change of the feed; null: no checkpoint, or expired
 	Oldest     string      `json:"oldest"`            // the position after which this member has every change
 	Newest     string      `json:"newest"`            // the position at the end of its log
+	// ClaimedBy is the name of the only API key that may store the checkpoint of a feed without Consumers: the first key that did.
+	ClaimedBy string `json:"claimed_by,omitempty"`
 	// LagMS is the age of the oldest change after the checkpoint; 0 without one. From a lag of 1,000 entries on, it is the age of
 	// the first write after the checkpoint, also one that the feed does not select. Left out: not known.
 	LagMS *int64 `json:"lag_ms,omitempty"`

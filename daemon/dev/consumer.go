@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -27,11 +28,11 @@ func (l *load) consume(ctx context.Context) {
 	var counted, member int
 	for beat.Sleep(ctx, consumeEvery) {
 		feed := l.client.members[member].HTTP + "/feeds/" + loadFeed
-		position, changes, err := l.readChanges(ctx, feed)
+		checkpoint, changes, err := l.readChanges(ctx, feed)
 		if changes > 0 {
-			note := fmt.Sprintf("counted %d changes", counted+changes)
+			checkpoint.Note = fmt.Sprintf("counted %d changes", counted+changes)
 			storeCtx, cancel := context.WithTimeout(ctx, loadTimeout)
-			err = l.client.do(storeCtx, http.MethodPost, feed+"/checkpoint", api.Checkpoint{After: position, Note: note}, nil)
+			err = l.client.do(storeCtx, http.MethodPost, feed+"/checkpoint", checkpoint, nil)
 			cancel()
 			if err == nil {
 				counted += changes
@@ -44,28 +45,31 @@ func (l *load) consume(ctx context.Context) {
 	}
 }
 
-// readChanges reads the change feed at the URL feed, starting from its checkpoint. It returns the last
-// resolved position and the number of changes before it, even on error.
-func (l *load) readChanges(ctx context.Context, feed string) (position string, changes int, err error) {
+// readChanges reads the change feed at the URL feed, starting from its checkpoint. It returns a
+// checkpoint at the last resolved position and the number of changes before it, even on error.
+func (l *load) readChanges(ctx context.Context, feed string) (checkpoint api.Checkpoint, changes int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, consumeTimeout)
 	defer cancel()
 	resp, err := l.client.send(ctx, http.MethodGet, feed+"/events?data=none", nil)
 	if err != nil {
-		return "", 0, err
+		return checkpoint, 0, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return "", 0, fmt.Errorf("read %s: %s", feed, resp.Status)
+		return checkpoint, 0, fmt.Errorf("read %s: %s", feed, resp.Status)
 	}
+
+	checkpoint.Epoch, _ = strconv.ParseUint(resp.Header.Get(api.HeaderFeedEpoch), 10, 64) // Without the header, the epoch is 0.
 	for lines, seen := json.NewDecoder(resp.Body), 0; ; {
 		var line api.Change
 		switch err := lines.Decode(&line); {
 		case errors.Is(err, io.EOF):
-			return position, changes, nil
+			return checkpoint, changes, nil
 		case err != nil:
-			return position, changes, fmt.Errorf("read %s: %w", feed, err)
+			return checkpoint, changes, fmt.Errorf("read %s: %w", feed, err)
 		case line.Kind == api.KindResolved:
-			position, changes = line.ID, seen
+			checkpoint.After = line.ID
+			changes = seen
 		case !line.IsMessage():
 			seen++
 		}

@@ -2,12 +2,9 @@ package httpd
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"hash/crc32"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -61,7 +58,7 @@ func (s *changeFeeds) checkpoint(ctx context.Context, key auth.Principal, name s
 	if err != nil {
 		return res, err
 	}
-	write, err := s.source.Checkpoint(name, c)
+	write, err := s.source.Checkpoint(name, auth.KeyName(ctx), c)
 	if err != nil || write == nil {
 		return res, err
 	}
@@ -70,27 +67,6 @@ func (s *changeFeeds) checkpoint(ctx context.Context, key auth.Principal, name s
 		return res, err
 	}
 	return res, s.source.Within(fence) // A rewind whose request timed out may have taken effect first.
-}
-
-// takeUp notifies the leader that r's client has resumed a rewound feed from its checkpoint, so that its
-// checkpoints are accepted even without an epoch. Errors are ignored, because the client's next checkpoint is
-// then rejected and it reads again.
-func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence changefeed.Fence) {
-	c := api.Checkpoint{Epoch: fence.Epoch()}
-	_ = s.router.OnLeader(ctx, false, func() error {
-		_, err := s.checkpoint(ctx, r.key, name, c)
-		return err
-	}, func(l proxy.Leader) (err error) {
-		post := s.forwarded(r)
-		post.Method = http.MethodPost
-		post.URI = withGrants("/feeds/"+url.PathEscape(name)+"/checkpoint", r.key)
-		post.Header.Del("Accept")
-		post.Body, err = json.Marshal(c)
-		if err == nil {
-			_, err = s.router.ToLeader(r.forwarding(), l, post, r.patience())
-		}
-		return err
-	})
 }
 
 // guardedReader ends a stream or a page when its feed is rewound, or when it would look current on a member that is cut off.

@@ -55,12 +55,16 @@ func TestFeeds_ARewindFencesTheConsumer(t *testing.T) {
 			n.do("POST", "/feeds/f/checkpoint", `{"error":"down"}`)
 			wantProblem(t, store(0), api.CodeRewound)
 
+			// Neither a read nor a checkpoint in the new epoch lets a checkpoint without an epoch through.
 			n.get("/feeds/f/events")
-			wantProblem(t, store(begin.Epoch), api.CodeRewound)
-			if g := store(0); g.status != http.StatusOK {
-				t.Fatalf("after a read from the checkpoint: %d %s", g.status, g.body)
-			}
 			was := decode[api.Feed](t, n.get("/feeds/f")).Checkpoint
+			n.do("POST", "/feeds/f/checkpoint", fmt.Sprintf(`{"after":%q,"note":"resumed","epoch":%d}`, begin.After, was.Epoch))
+			wantProblem(t, store(begin.Epoch), api.CodeRewound)
+			wantProblem(t, store(0), api.CodeRewound)
+
+			if g := store(was.Epoch); g.status != http.StatusOK {
+				t.Fatalf("with the new epoch: %d %s", g.status, g.body)
+			}
 			now := decode[api.Feed](t, n.do("PUT", "/feeds/f", `{"paused":true}`)).Checkpoint
 			if now.After != read || now.Epoch != was.Epoch || now.Error != "" {
 				t.Errorf("after a pause the checkpoint is %+v, want %s in epoch %d", now, read, was.Epoch)

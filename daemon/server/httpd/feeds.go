@@ -217,9 +217,6 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 	if err := guarded.begin(ctx); err != nil {
 		return err
 	}
-	if reached && fence.TakenUpBy(q.After) && r.Method != http.MethodHead {
-		s.takeUp(ctx, r, q.Feed, fence)
-	}
 	if epoch := fence.Epoch(); epoch != 0 {
 		w.Header().Set(api.HeaderFeedEpoch, strconv.FormatUint(epoch, 10))
 	}

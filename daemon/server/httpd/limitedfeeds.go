@@ -46,7 +46,7 @@ func foreignFeed(key auth.Principal, name string) error {
 }
 
 // checkConsumer returns an error if key is limited and is not among the named feed's consumers. A feed
-// without that setting may be in use by any other application.
+// without that setting may be meant for another application, so a limited key cannot claim it.
 func (s *changeFeeds) checkConsumer(key auth.Principal, name string) error {
 	if !key.Limited() || name == api.DefaultFeed { // The default feed has no checkpoint.
 		return nil

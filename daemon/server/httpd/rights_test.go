@@ -43,14 +43,14 @@ func TestFeeds_ConsumersMoveTheCheckpoint(t *testing.T) {
 		for _, n := range nodes {
 			for _, key := range []string{"indexer", "read"} {
 				g := n.do("POST", "/feeds/search/checkpoint", fmt.Sprintf(`{"after":%q,"note":%q}`, f.Newest, key), "Authorization", "Bearer "+key)
-				if key != "indexer" && tc.consumers != nil {
+				if key != "indexer" { // Without a list, the indexer has claimed the feed.
 					wantProblem(t, g, api.CodeNotAllowed)
 				} else if g.status != http.StatusOK {
 					t.Errorf("after %s: the checkpoint of %s = %d %s", tc.body, key, g.status, g.body)
 				}
 			}
 		}
-		if note := decode[api.Feed](t, nodes[0].get("/feeds/search", "Authorization", "Bearer read")).Checkpoint.Note; (note == "indexer") != (tc.consumers != nil) {
+		if note := decode[api.Feed](t, nodes[0].get("/feeds/search", "Authorization", "Bearer read")).Checkpoint.Note; note != "indexer" {
 			t.Errorf("after %s: the checkpoint is that of %s", tc.body, note)
 		}
 	}
@@ -58,6 +58,47 @@ func TestFeeds_ConsumersMoveTheCheckpoint(t *testing.T) {
 		if p := wantProblem(t, put(fmt.Sprintf(`{"consumers":[%q]}`, name)), api.CodeBadRequest); p.Field != "consumers[0]" || strings.Contains(p.Detail, "s3cr3t") {
 			t.Errorf("the consumer %q: %+v", name, p)
 		}
+	}
+}
+
+// The first key that stores a checkpoint is a feed's only consumer, until an operator names the consumers.
+func TestFeeds_FirstConsumerClaimsTheFeed(t *testing.T) {
+	t.Parallel()
+	keys := keysByRole()
+	keys["indexer"] = auth.Principal{Name: "indexer", Roles: []auth.Role{auth.Read}}
+	keys["rotated"] = keys["indexer"]
+	n := start(t, options{peerKey: []byte("secret"), keys: keys}, "a", "b")[1]
+	put := func(body string) api.Feed {
+		return decode[api.Feed](t, n.do("PUT", "/feeds/search", body, "Authorization", "Bearer operate"))
+	}
+	store := func(secret, after string) got {
+		return n.do("POST", "/feeds/search/checkpoint", fmt.Sprintf(`{"after":%q}`, after), "Authorization", "Bearer "+secret)
+	}
+	wantClaim := func(when string, f api.Feed, want string) {
+		t.Helper()
+		if f.Name != "search" || f.ClaimedBy != want {
+			t.Fatalf("%s: the feed %q is claimed by %q, want %q", when, f.Name, f.ClaimedBy, want)
+		}
+	}
+
+	begin := put(`{}`).Checkpoint.After
+	n.get("/feeds/search/events", "Authorization", "Bearer read")
+	wantProblem(t, store("read", "no position"), api.CodeBadRequest)
+	wantClaim("after an idle checkpoint", decode[api.Feed](t, store("indexer", begin)), "indexer")
+	wantClaim("with the key's next secret", decode[api.Feed](t, store("rotated", begin)), "indexer")
+
+	for _, body := range []string{`{"paused":true}`, `{}`, fmt.Sprintf(`{"after":%q}`, begin)} {
+		wantClaim("after "+body, put(body), "indexer")
+		wantProblem(t, store("read", begin), api.CodeNotAllowed)
+	}
+
+	wantClaim("after an empty list", put(`{"consumers":[]}`), "")
+	wantClaim("after the next checkpoint", decode[api.Feed](t, store("read", begin)), "the-read-key")
+	wantProblem(t, store("indexer", begin), api.CodeNotAllowed)
+
+	wantClaim("after a list", put(`{"consumers":["indexer","the-read-key"]}`), "")
+	for _, secret := range []string{"indexer", "read"} {
+		wantClaim("with a listed key", decode[api.Feed](t, store(secret, begin)), "")
 	}
 }
 

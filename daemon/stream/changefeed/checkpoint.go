@@ -28,9 +28,11 @@ const (
 // progress is the stored form of a checkpoint. An epoch's item holds the progress at the start of that epoch.
 type progress struct {
 	api.Checkpoint
-	// Fenced is set until a consumer starts reading in this epoch. Until then, a checkpoint without an epoch
-	// must be from an earlier one.
+	// Fenced is set if this epoch follows another one. A checkpoint without an epoch could then be from the
+	// earlier one, so it cannot move the position.
 	Fenced bool `json:"fenced,omitempty"`
+	// ClaimedBy is api.Feed.ClaimedBy. It is not among the feed's settings, which clients read and write back.
+	ClaimedBy string `json:"claimed_by,omitempty"`
 	// Removed marks the epoch of a feed that no longer exists.
 	Removed bool  `json:"removed,omitempty"`
 	Quiet   quiet `json:"quiet,omitzero"`
@@ -67,10 +69,12 @@ func addEpoch(b *command.Builder, name string, p progress) {
 }
 
 // beginEpoch adds the records to b that start a new epoch, and force the named feed's checkpoint to after.
-func beginEpoch(b *command.Builder, l log, name, after string, exists bool) error {
+// claimedBy is the API key that holds the feed's claim in the new epoch, if any.
+func beginEpoch(b *command.Builder, l log, name, after, claimedBy string, exists bool) error {
 	epoch, known, err := nextEpoch(l, name)
 	p := progress{Checkpoint: api.Checkpoint{After: after, Epoch: epoch, At: new(time.Now().UTC())}}
 	p.Fenced = exists || known
+	p.ClaimedBy = claimedBy
 	addEpoch(b, name, p)
 	add(b, checkpoints, name, p)
 	return err
@@ -129,6 +133,13 @@ func (e *RewoundError) Line() *change.Line {
 	return change.MakeLine(api.Change{Kind: api.KindEnd, Problem: e.Problem()}, to)
 }
 
+// missingEpoch rejects a checkpoint without an epoch for the named feed, which was rewound and is now at checkpoint.
+func missingEpoch(name, checkpoint string) error {
+	rewound := RewoundError{Name: name, To: checkpoint}
+	advice := ", and send the response's " + api.HeaderFeedEpoch + " header as the epoch field of every checkpoint"
+	return api.NewProblem(api.CodeRewound, rewound.Error()+advice)
+}
+
 // Fence captures a feed's epoch at one moment. The zero Fence belongs to the default feed, which is never
 // rewound.
 type Fence struct {
@@ -158,17 +169,6 @@ func (s *Source) Fence(name string) (Fence, error) {
 // Epoch returns the epoch number, or 0 for the default feed.
 func (f Fence) Epoch() uint64 { return f.at.Epoch }
 
-// TakenUpBy reports whether a reader that starts at position after is the first in this epoch. If so, the
-// caller must store a checkpoint with the epoch and no position, or checkpoints without an epoch will be
-// rejected.
-func (f Fence) TakenUpBy(after string) bool {
-	if after == api.AfterSnapshot {
-		p, err := change.ParsePosition(f.at.After)
-		return f.at.Fenced && err == nil && p.Row != ""
-	}
-	return f.at.Fenced && (after == "" || after == f.at.After)
-}
-
 // Within returns a *RewoundError if f's epoch has ended, and a *NotFoundError if the feed was removed.
 func (s *Source) Within(f Fence) error {
 	if f.name == "" {
@@ -184,7 +184,10 @@ func (s *Source) Within(f Fence) error {
 // Checkpoint returns the write that stores a consumer's position. It returns nil if the write can be skipped,
 // because c moves past no change and is close to the stored checkpoint. A consumer from an earlier epoch gets
 // a *RewoundError.
-func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err error) {
+//
+// keyName is the consumer's API key, which claims the feed if it has no consumer yet. The caller must have
+// checked it with MayCheckpoint.
+func (s *Source) Checkpoint(name, keyName string, c api.Checkpoint) (write []byte, err error) {
 	log, err := s.look()
 	if err != nil {
 		return nil, err
@@ -209,7 +212,10 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 		return nil, &RewoundError{name, was.After}
 	}
 	next := was
-	next.Error, next.Fenced = c.Error, was.Fenced && c.Epoch == 0
+	next.Error = c.Error
+	if claims(f, keyName, c) {
+		next.ClaimedBy = keyName
+	}
 	unchanged := next == was
 	var b command.Builder
 	if c.After == "" && (c.Error != "" || c.Epoch != 0) || c.After == was.After && c.Error != "" { // no progress, so leave At unchanged
@@ -235,8 +241,8 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 	if err != nil && !readElsewhere {
 		return nil, err
 	}
-	if next.Fenced && to != from {
-		return nil, &RewoundError{name, was.After}
+	if was.Fenced && c.Epoch == 0 && to != from {
+		return nil, missingEpoch(name, was.After)
 	}
 	if unchanged && c.Note == was.Note && log.expired(f, from) == nil {
 		pending, err := s.schemaToConfirm(log, f)

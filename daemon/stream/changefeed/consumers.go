@@ -7,6 +7,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/state"
 )
 
 // checkConsumers returns an error if there are too many names, or if any is not a valid API key name.
@@ -24,27 +26,71 @@ func checkConsumers(names []string) error {
 
 // Settings returns the named feed's settings, or a *NotFoundError if it does not exist.
 func (s *Source) Settings(name string) (api.FeedSettings, error) {
+	f, err := s.lookUp(name)
+	return f.FeedSettings, err
+}
+
+// lookUp returns the named feed as it is stored, without its state and lag.
+func (s *Source) lookUp(name string) (api.Feed, error) {
 	log, err := s.look()
 	if err != nil {
-		return api.FeedSettings{}, err
+		return api.Feed{}, err
 	}
 	defer func() { _ = log.view.Close() }()
 
-	f, err := find(log.view, name)
-	return f.FeedSettings, err
+	return find(log.view, name)
 }
 
 // MayCheckpoint returns nil if the API key keyName may save the named feed's checkpoint. keyName is empty for
 // a request without a key. Otherwise it returns a not_allowed problem, or a *NotFoundError if the feed does
 // not exist.
 func (s *Source) MayCheckpoint(name, keyName string) error {
-	f, err := s.Settings(name)
-	if err != nil || len(f.Consumers) == 0 || slices.Contains(f.Consumers, keyName) {
+	f, err := s.lookUp(name)
+	if err != nil {
 		return err
 	}
+	if len(f.Consumers) == 0 {
+		return checkClaim(f, keyName)
+	}
+	if slices.Contains(f.Consumers, keyName) {
+		return nil
+	}
+
 	has := "the request has the key " + keyName
 	if keyName == "" {
 		has = "the member that received the request has no API keys"
 	}
 	return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("only the keys %s may move the checkpoint of the feed %q; %s", strings.Join(f.Consumers, ", "), name, has))
+}
+
+// checkClaim returns an error if an API key other than keyName has claimed f. A member without API keys cannot
+// tell its clients apart, so it ignores a claim, such as one in a restored backup.
+func checkClaim(f api.Feed, keyName string) error {
+	if f.ClaimedBy == "" || keyName == "" || keyName == f.ClaimedBy {
+		return nil
+	}
+
+	const format = "the key %s has claimed the feed %q, so the key %s may not move its checkpoint; " +
+		"create another feed, or list this feed's consumers with tidalctl feeds create --consumer"
+	return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf(format, f.ClaimedBy, f.Name, keyName))
+}
+
+// claims reports whether the API key keyName becomes the only consumer of f by storing c. A checkpoint that has
+// only an epoch claims nothing, because members of the last release send one for every reader of a rewound feed.
+func claims(f api.Feed, keyName string, c api.Checkpoint) bool {
+	hasConsumer := len(f.Consumers) > 0 || f.ClaimedBy != ""
+	reportsProgress := c.After != "" || c.Error != ""
+	return keyName != "" && !hasConsumer && reportsProgress
+}
+
+// releaseClaim adds the record to b that ends the claim on the named feed, and keeps its checkpoint.
+func releaseClaim(b *command.Builder, view *state.View, name string) error {
+	p, err := progressOf(view, name)
+	if err != nil {
+		return err
+	}
+
+	p.ClaimedBy = ""
+	add(b, checkpoints, name, p)
+	return nil
 }

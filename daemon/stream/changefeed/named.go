@@ -81,6 +81,7 @@ func find(view *state.View, name string) (api.Feed, error) {
 		var p progress
 		p, err = progressOf(view, name)
 		*f.Checkpoint = p.Checkpoint
+		f.ClaimedBy = p.ClaimedBy
 	}
 	if err != nil {
 		return f, fmt.Errorf("read the change feed %q: %w", name, err)
@@ -141,8 +142,10 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 	}
 	at := slices.IndexFunc(all, func(f api.Feed) bool { return f.Name == name })
 	exists := at >= 0
+	var claimedBy string
 	if exists && settings.Consumers == nil {
 		settings.Consumers = all[at].Consumers
+		claimedBy = all[at].ClaimedBy
 	}
 	if len(settings.Consumers) == 0 {
 		settings.Consumers = nil
@@ -167,8 +170,11 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 	case !exists:
 		after = log.end.String()
 	}
-	if after != "" {
-		err = beginEpoch(&b, log, name, after, exists)
+	switch {
+	case after != "":
+		err = beginEpoch(&b, log, name, after, claimedBy, exists)
+	case claimedBy != all[at].ClaimedBy:
+		err = releaseClaim(&b, log.view, name)
 	}
 	return b.Bytes(), err
 }

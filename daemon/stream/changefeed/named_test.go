@@ -100,7 +100,7 @@ func TestNamed_FromItsCheckpointOn(t *testing.T) {
 	if from := r.neededFrom(t); from != 3 {
 		t.Errorf("the log is needed from %d, want 3", from)
 	}
-	write, err = s.Checkpoint("search", api.Checkpoint{After: position(4), Note: "n"})
+	write, err = s.Checkpoint("search", "", api.Checkpoint{After: position(4), Note: "n"})
 	r.apply(t, write, err)
 	if got := r.items(t, "search"); !slices.Equal(got, []string{"a2"}) {
 		t.Errorf("after the checkpoint: %v", got)
@@ -147,7 +147,7 @@ func TestCheckpoint_OfAnIdleFeedIsNotStored(t *testing.T) {
 		after  string
 		stored bool
 	}{{position(1), false}, {position(2), false}, {position(4), false}} {
-		if write, err = s.Checkpoint("idle", api.Checkpoint{After: tc.after}); err != nil || (write != nil) != tc.stored {
+		if write, err = s.Checkpoint("idle", "", api.Checkpoint{After: tc.after}); err != nil || (write != nil) != tc.stored {
 			t.Errorf("checkpoint %s: %v, stored %t", tc.after, err, write != nil)
 		}
 	}
@@ -155,14 +155,14 @@ func TestCheckpoint_OfAnIdleFeedIsNotStored(t *testing.T) {
 		t.Errorf("lag %d without a change", *f.Lag)
 	}
 	r.write(command.Write{Records: []command.Record{command.Delete{ID: "a"}}}) // entry 5
-	if write, err = s.Checkpoint("idle", api.Checkpoint{After: position(5)}); err != nil || write == nil {
+	if write, err = s.Checkpoint("idle", "", api.Checkpoint{After: position(5)}); err != nil || write == nil {
 		t.Errorf("a checkpoint after a change was not stored: %v", err)
 	}
 	for i := range 1000 {
 		r.put(fmt.Sprint(i))
 	}
 	r.apply(t, write, nil)
-	if write, err = s.Checkpoint("idle", api.Checkpoint{After: position(1005)}); err != nil || write == nil {
+	if write, err = s.Checkpoint("idle", "", api.Checkpoint{After: position(1005)}); err != nil || write == nil {
 		t.Errorf("a checkpoint after many entries was not stored: %v", err)
 	}
 }
@@ -201,7 +201,7 @@ func TestHold_UntilTheCheckpointHasPassedTheChange(t *testing.T) {
 	if lines, err := reader.Next(t.Context()); err != nil || len(lines) != 1 {
 		t.Errorf("after the change: %v, %v, want nothing", lines, err)
 	}
-	write, err = s.Checkpoint("search", api.Checkpoint{After: position(4) + "-0"})
+	write, err = s.Checkpoint("search", "", api.Checkpoint{After: position(4) + "-0"})
 	want("the checkpoint is not applied", api.FeedBlocked, "schema films@4", "a", "")
 	r.apply(t, write, err)
 	want("confirmed", api.FeedNormal, "", "b", "c")
@@ -262,7 +262,7 @@ func TestNamed_Refuses(t *testing.T) {
 		return err
 	}
 	checkpoint := func(name, after string) error {
-		_, err := s.Checkpoint(name, api.Checkpoint{After: after})
+		_, err := s.Checkpoint(name, "", api.Checkpoint{After: after})
 		return err
 	}
 	for _, tc := range []struct {

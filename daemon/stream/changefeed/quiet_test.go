@@ -42,7 +42,7 @@ func (r *replica) signal(entries int) {
 
 func (r *replica) confirm(t *testing.T, after string) {
 	t.Helper()
-	if write, err := r.source().Checkpoint("items", api.Checkpoint{After: after}); write != nil || err != nil {
+	if write, err := r.source().Checkpoint("items", "", api.Checkpoint{After: after}); write != nil || err != nil {
 		r.apply(t, write, err)
 	}
 }
@@ -162,7 +162,7 @@ func TestCheckpoint_MovesOnALeaderWithAShortLog(t *testing.T) {
 	if got := r.feed(t, "items").Checkpoint.After; got != position(5) || !r.isGone(t, "items", "") {
 		t.Errorf("the checkpoint is %s; want %s, which this member cannot serve", got, position(5))
 	}
-	if _, err := r.source().Checkpoint("items", api.Checkpoint{After: position(4)}); !errors.As(err, new(*changefeed.CompactedError)) {
+	if _, err := r.source().Checkpoint("items", "", api.Checkpoint{After: position(4)}); !errors.As(err, new(*changefeed.CompactedError)) {
 		t.Errorf("a move back out of the log returned %v, want a CompactedError", err)
 	}
 }
@@ -193,7 +193,7 @@ func TestQuiet_NeverHidesAChange(t *testing.T) {
 			},
 			func() {
 				after := positions[len(positions)-1-rapid.IntRange(0, len(positions)-1).Draw(rt, "back")]
-				if write, _ := r.source().Checkpoint("items", api.Checkpoint{After: after, Note: after}); write != nil {
+				if write, _ := r.source().Checkpoint("items", "", api.Checkpoint{After: after, Note: after}); write != nil {
 					r.apply(t, write, nil)
 				}
 			},

@@ -228,7 +228,7 @@ func feedFacts(f api.Feed, now time.Time) viewmodel.Section {
 		s.Add("checkpoint", text)
 		s.Add("note", c.Note)
 	}
-	s.Add("consumers", strings.Join(f.Consumers, ", "))
+	s.Add("consumers", cmp.Or(strings.Join(f.Consumers, ", "), f.ClaimedBy))
 	s.Add("log", f.Oldest+" to "+f.Newest)
 	return s
 }
