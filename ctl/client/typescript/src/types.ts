@@ -755,7 +755,7 @@ export interface SearchParams {
   sort?: string | null | undefined;
   /** Whether typos are corrected; default true. */
   typos?: boolean | null | undefined;
-  /** The user whose hidden items are excluded, and for whom order=personal personalizes the results. */
+  /** The user whose hidden items are excluded, and for whom order=personal personalizes the results. It needs the read role, or a token for that user, which also makes it the default. */
   user?: Id | null | undefined;
   /** The query vector. Items are ranked by the similarity of their embeddings to it. */
   vector?: Vector | null | undefined;
@@ -807,7 +807,7 @@ export interface FeedParams {
   seen?: "exclude" | "include" | null | undefined;
   /** sort by attributes instead of by score, such as price:asc,year:desc; with order=near, it breaks ties in distance */
   sort?: string | null | undefined;
-  /** the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes */
+  /** the user to personalize the feed for, whose hidden items are excluded; it needs the read role, or a token for that user, which also makes it the default; in a change feed, selects only this user's changes */
   user?: Id | null | undefined;
   /** a radius filter around near, such as 500m, 25km or 10mi */
   within?: string | null | undefined;
@@ -887,6 +887,6 @@ export interface FollowParams {
   prefix?: string | null | undefined;
   /** in a snapshot, also include the items that users have unhidden, which a merge into an earlier copy needs */
   unhides?: boolean | null | undefined;
-  /** the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes */
+  /** the user to personalize the feed for, whose hidden items are excluded; it needs the read role, or a token for that user, which also makes it the default; in a change feed, selects only this user's changes */
   user?: Id | null | undefined;
 }

@@ -778,7 +778,7 @@ class SearchParams(TypedDict):
     typos: NotRequired[bool | None]
     """Whether typos are corrected; default true."""
     user: NotRequired[Id | None]
-    """The user whose hidden items are excluded, and for whom order=personal personalizes the results."""
+    """The user whose hidden items are excluded, and for whom order=personal personalizes the results. It needs the read role, or a token for that user, which also makes it the default."""
     vector: NotRequired[Vector | None]
     """The query vector. Items are ranked by the similarity of their embeddings to it."""
     within: NotRequired[str | None]
@@ -831,7 +831,7 @@ class FeedParams(TypedDict):
     sort: NotRequired[str | None]
     """sort by attributes instead of by score, such as price:asc,year:desc; with order=near, it breaks ties in distance"""
     user: NotRequired[Id | None]
-    """the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"""
+    """the user to personalize the feed for, whose hidden items are excluded; it needs the read role, or a token for that user, which also makes it the default; in a change feed, selects only this user's changes"""
     within: NotRequired[str | None]
     """a radius filter around near, such as 500m, 25km or 10mi"""
 
@@ -915,4 +915,4 @@ class FollowParams(TypedDict):
     unhides: NotRequired[bool | None]
     """in a snapshot, also include the items that users have unhidden, which a merge into an earlier copy needs"""
     user: NotRequired[Id | None]
-    """the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"""
+    """the user to personalize the feed for, whose hidden items are excluded; it needs the read role, or a token for that user, which also makes it the default; in a change feed, selects only this user's changes"""
