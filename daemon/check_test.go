@@ -139,10 +139,10 @@ func TestWarnings_NameKeysWithoutAName(t *testing.T) {
 		t.Errorf("without keys: %q", got)
 	}
 	c.Auth.KeyFile = filepath.Join(t.TempDir(), "api.keys")
-	if err := os.WriteFile(c.Auth.KeyFile, []byte("gateway read 0123456789abcdef\n9f86d081884c7d65\n"), 0o600); err != nil {
+	if err := os.WriteFile(c.Auth.KeyFile, []byte("gateway read 0123456789abcdef\n5e884898da280471\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := Warnings(c); len(got) != 1 || !strings.Contains(got[0], "api.keys: line 2: a key without a name") || strings.Contains(got[0], "9f86d081") {
+	if got := Warnings(c); len(got) != 1 || !strings.Contains(got[0], "api.keys: line 2: a key without a name") || strings.Contains(got[0], "5e884898") {
 		t.Errorf("Warnings = %q, want one about line 2, without its text", got)
 	}
 }
