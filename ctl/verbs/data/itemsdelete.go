@@ -95,8 +95,8 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 	})
 }
 
-// filterWarnings names the attributes in filter that no item has. A negated condition on a misspelt attribute matches
-// every item. There are no warnings if the key may not search.
+// filterWarnings names the attributes in filter in which no item has a value of the compared type. There are no warnings
+// if the key may not search.
 func (s itemScope) filterWarnings(ctx context.Context, filter string) []string {
 	if filter == "" {
 		return nil

@@ -39,6 +39,26 @@ func (f Filter) Simple() (simple Filter) {
 	return simple
 }
 
+// NegatedPaths returns the sorted attribute paths of the conditions in f that are negated, directly or by their group.
+func (f Filter) NegatedPaths() (paths []string) {
+	for _, c := range f {
+		switch {
+		case len(c.Either) > 0:
+			paths = append(paths, c.Either.NegatedPaths()...)
+		case len(c.Element) > 0:
+			for _, inner := range c.Flat() {
+				if c.Not || inner.Not {
+					paths = append(paths, inner.Attribute)
+				}
+			}
+		case c.Not && c.Attribute != ID:
+			paths = append(paths, c.Attribute)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
 // WithoutChoices splits f into the conditions that choose values for path, and the rest. Negated conditions
 // are not choices, and an OR group is one only if all its alternatives are on path.
 func (f Filter) WithoutChoices(path string) (rest, choices Filter) {

@@ -35,12 +35,55 @@ func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *
 	switch {
 	case req.DryRun:
 		list.Limit = api.MaxCounted
-		found, ref, err := d.Items(ctx, list)
+		found, ref, err := d.itemsToDelete(ctx, list)
 		return api.Deletion{DryRun: true, Matched: len(found.Items), Next: found.Next, Index: ref.AppliedIndex}, nil, err
 	case len(list.IDs) > 0:
 		return d.deleteIDs(ctx, list, req)
 	}
 	return d.deleteMatches(ctx, list)
+}
+
+// itemsToDelete is like Items, but refuses a filter that negates an attribute that no item has. Such a condition is
+// probably misspelled, and would match the very items that it was meant to spare.
+func (d *Data) itemsToDelete(ctx context.Context, list ListRequest) (api.ItemList, Reflected, error) {
+	found, ref, err := d.Items(ctx, list)
+	if err != nil {
+		return found, ref, err
+	}
+
+	// Only the first page is checked, because it may delete the last items that have the attribute.
+	isContinued := list.Page.Next != ""
+	matchesNothing := len(found.Items) == 0 && found.Next == ""
+	if isContinued || matchesNothing {
+		return found, ref, nil
+	}
+
+	for _, path := range list.Filter.NegatedPaths() {
+		exists, err := d.hasAttribute(ctx, list.Collection, path, list.Read)
+		if err != nil {
+			return api.ItemList{}, ref, err
+		}
+		if !exists {
+			return api.ItemList{}, ref, api.BadField("filter",
+				"negates %q, but no item has a value there; correct the name, or remove the condition (id:* matches all items)", api.Shortened(path))
+		}
+	}
+	return found, ref, nil
+}
+
+// hasAttribute reports whether any item has a value at path. It lists the items rather than searching them, so that
+// the result covers those that are not indexed yet, and an unavailable shard is an error.
+func (d *Data) hasAttribute(ctx context.Context, collection, path string, read Read) (bool, error) {
+	list := ListRequest{Collection: collection, Limit: 1, Read: read}
+	list.Filter = filter.Filter{{Attribute: path, Any: true}}
+	list.Page.Fields = []string{}
+	for {
+		found, _, err := d.Items(ctx, list)
+		if err != nil || len(found.Items) > 0 || found.Next == "" {
+			return len(found.Items) > 0, err
+		}
+		list.Page.Next = found.Next
+	}
 }
 
 // deleteIDs writes a deletion for every id, because signals and embeddings can exist without their item. It
@@ -94,7 +137,7 @@ func (d *Data) deleteMatches(ctx context.Context, list ListRequest) (api.Deletio
 	defer d.watches.remove(w)
 	list.Read = Read{MinIndex: w.barrier.Index}
 	list.Limit = min(list.Limit, d.DeletionsAtOnce())
-	found, _, err := d.Items(ctx, list)
+	found, _, err := d.itemsToDelete(ctx, list)
 	if err != nil {
 		return api.Deletion{}, nil, err
 	}

@@ -1,0 +1,60 @@
+package httpd_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func TestDeletions_RefuseToNegateAnUnknownAttribute(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		n.do("POST", "/items", `[{"id":"a","tenant":"acme","owner":{"name":"ada"},"variants":[{"size":"L"},{"size":"S"}]},{"id":"b"}]`)
+
+		for conditions, path := range map[string]string{
+			"-tennant:acme":                  "tennant",
+			"-tennant:*":                     "tennant",
+			"id:*,-owner.nmae:ada":           "owner.nmae",
+			"-(tenant:bolt OR tennant:acme)": "tennant",
+			"tenant:bolt OR -tennant:acme":   "tennant",
+			"-variants{sise:L}":              "variants.sise",
+			"variants{size:L,-colour:red}":   "variants.colour",
+			"id:z OR -varaints{size:L}":      "varaints.size",
+		} {
+			for _, dryRun := range []bool{true, false} {
+				p := wantProblem(t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":%q,"dry_run":%t}`, conditions, dryRun)), api.CodeBadRequest)
+				if p.Field != "filter" || !strings.Contains(p.Detail, fmt.Sprintf("negates %q", path)) {
+					t.Errorf("%s is refused with %+v", conditions, p)
+				}
+			}
+		}
+
+		for conditions, want := range map[string]int{
+			"id:*": 2, "-id:a": 1, "-tenant:bolt": 2, "-owner.name:ada": 1, "-variants{size:L}": 1, "tennant:acme": 0, "id:z,-tennant:acme": 0,
+		} {
+			got := decode[api.Deletion](t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":%q,"dry_run":true}`, conditions)))
+			if !got.DryRun || got.Matched != want {
+				t.Errorf("%s gives %+v, want %d matches", conditions, got, want)
+			}
+		}
+	})
+}
+
+func TestDeletions_ContinueAfterTheLastItemWithTheNegatedAttribute(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		items := []string{`{"id":"a","tenant":"bolt"}`}
+		for i := range api.MaxDeleted {
+			items = append(items, fmt.Sprintf(`{"id":"b%d"}`, i))
+		}
+		n.do("POST", "/items", "["+strings.Join(items, ",")+"]")
+
+		first := decode[api.Deletion](t, n.do("POST", "/deletions", `{"filter":"-tenant:acme"}`))
+		second := decode[api.Deletion](t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":"-tenant:acme","next":%q}`, first.Next)))
+		if first.Deleted != api.MaxDeleted || second.Deleted != 1 {
+			t.Errorf("the pages are %+v and %+v", first, second)
+		}
+	})
+}
