@@ -107,7 +107,8 @@ type Schema struct {
 	// Analysis is the version of the analysis of texts, from 1 to 4. Another one than the present indexes the items again.
 	// Default: the present one, and the latest for a new collection.
 	Analysis int `json:"analysis,omitempty"`
-	// PersonalFeeds says whether the last items that each user interacted with are stored; default: true.
+	// PersonalFeeds says whether the last items that each user interacted with are stored. Default: the present
+	// setting, and true for a new collection.
 	PersonalFeeds *bool `json:"personal_feeds,omitempty"`
 	// HistoryRetention is a duration for which those items are kept at least; they go within twice that. Default: the present one,
 	// and "365d" for a new collection, or eight half-lives if that is longer.
@@ -120,6 +121,24 @@ type Schema struct {
 	LikeMinUsers int `json:"like_min_users,omitempty"`
 	// Sharded makes a collection of which only some members store each item. It is decided when the collection is made.
 	Sharded bool `json:"sharded,omitempty"`
+}
+
+// Explicit returns s with the defaults of PersonalFeeds and Search.Fields spelled out. Declaring the result replaces
+// these two settings, whereas omitting them keeps the values that the collection has.
+func (s Schema) Explicit() Schema {
+	if s.PersonalFeeds == nil {
+		s.PersonalFeeds = new(true)
+	}
+
+	var search SearchSettings
+	if s.Search != nil {
+		search = *s.Search
+	}
+	if search.Fields == nil {
+		search.Fields = map[string]int{}
+	}
+	s.Search = &search
+	return s
 }
 
 // SignalType is one kind of signal in a schema.

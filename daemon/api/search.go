@@ -178,9 +178,9 @@ type WordScore struct {
 
 // SearchSettings say how the items of a collection are searched.
 type SearchSettings struct {
-	// Fields are the searched attributes, and how often each of their words counts: 1 to 100. Default: all, and titles
-	// with 3.
-	Fields     map[string]int `json:"fields,omitempty"`
+	// Fields are the searched attributes, and how often each of their words counts: 1 to 100. An empty map means all
+	// attributes, and titles with 3. Nil keeps the present fields, and means all for a new collection.
+	Fields     map[string]int `json:"fields,omitzero"`
 	Language   string         `json:"language,omitempty"`   // of the stemmer, or none; default: english
 	Popularity *float64       `json:"popularity,omitempty"` // how much more the most popular item scores: 0 to 10; default: 1
 	// Synonyms has, for words of a search, other words that it also finds: {"nyc": ["new york"]}. An entry works in one direction.

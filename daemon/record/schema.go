@@ -24,18 +24,61 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 // reportedFields are those of an api.CollectionAnswer that are no settings.
 var reportedFields = []string{"name", "version", "half_life_ms", "in_use", "id", "reset_index", "applied_index", "lag_events", "age_ms"}
 
+// Declared is the decoded body of a PUT of a collection.
+type Declared struct {
+	Schema  entity.Schema
+	Sharded bool
+
+	// The defaults of these two settings store and reveal more than any other value, so omitting them does not reset them.
+	keepsPersonalFeeds bool
+	keepsSearchFields  bool
+}
+
 // Declaration is Schema for the body of a PUT, which may be a whole api.CollectionAnswer.
-func Declaration(body []byte) (s entity.Schema, sharded bool, err error) {
+func Declaration(body []byte) (Declared, error) {
 	fields, err := schemaFields(body)
 	if err != nil {
-		return s, false, err
+		return Declared{}, err
 	}
+	fields = slices.DeleteFunc(fields, field.null)
 
 	// Each response has the half-life. In another body, a field such as half_life_ms is a mistake that must not reset the settings.
+	isResponse := has(fields, "half_life") && has(fields, "half_life_ms")
 	if has(fields, "half_life") {
 		fields = slices.DeleteFunc(fields, func(f field) bool { return slices.Contains(reportedFields, f.name) })
 	}
-	return schemaOf(fields)
+
+	// A response says that all attributes are searched by having search settings without fields.
+	namesSearchFields := isResponse && has(fields, "search") || slices.ContainsFunc(fields, hasSearchFields)
+	d := Declared{keepsPersonalFeeds: !has(fields, "personal_feeds"), keepsSearchFields: !namesSearchFields}
+	d.Schema, d.Sharded, err = schemaOf(fields)
+	return d, err
+}
+
+func hasSearchFields(f field) bool {
+	if f.name != "search" {
+		return false
+	}
+	settings, err := within(f.name, f)
+	return err == nil && has(settings, "fields")
+}
+
+// KeepsSettings reports whether the result of Over depends on the collection's current settings.
+func (d Declared) KeepsSettings() bool { return d.keepsPersonalFeeds || d.keepsSearchFields }
+
+// Over returns the declared schema, with personal_feeds and search.fields taken from current if the body omits them.
+func (d Declared) Over(current entity.Schema) entity.Schema {
+	s := d.Schema
+	if d.keepsPersonalFeeds {
+		s.NoInteractions = current.NoInteractions
+	}
+
+	if fields := current.Searched().Fields; d.keepsSearchFields && len(fields) > 0 {
+		search := s.Searched()
+		search.Fields = slices.Clone(fields)
+		s.Search = &search
+	}
+	return s
 }
 
 func schemaFields(body []byte) ([]field, error) {

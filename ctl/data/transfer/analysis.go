@@ -95,7 +95,7 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 
 	collection := client.NewCollection[struct{}](a.target.Client, name)
 	err = a.target.retry(ctx, func() error {
-		_, err := collection.Declare(ctx, schema)
+		_, err := collection.Declare(ctx, schema.Explicit())
 		return err
 	})
 	if err != nil {

@@ -172,7 +172,7 @@ func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted fun
 		if settings != nil {
 			condition = client.IfMatch(settings.ETag())
 		}
-		_, err = collection.DeclareIf(ctx, schema, condition)
+		_, err = collection.DeclareIf(ctx, schema.Explicit(), condition)
 		if client.HasCode(err, api.CodePreconditionFailed) {
 			return errBehind
 		}

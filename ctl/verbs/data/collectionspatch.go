@@ -48,8 +48,8 @@ func settingsOf(c api.CollectionAnswer) (settings api.Schema, stored entity.Sche
 		return settings, stored, err
 	}
 
-	stored, _, err = record.Declaration(body)
-	return settings, stored, err
+	declared, err := record.Declaration(body)
+	return settings, declared.Schema, err
 }
 
 // patchReindexes reports whether patch would cause the collection to be reindexed. The patch must have passed

@@ -249,7 +249,7 @@ settings. Use "collections set" to change them.`,
 		if err != nil {
 			return api.Check{}, err
 		}
-		if _, _, err := record.Declaration(text); err != nil {
+		if _, err := record.Declaration(text); err != nil {
 			return api.Check{}, kit.Refusal(source, api.ProblemOf(err))
 		}
 		return kit.Effect("the collection %s would be created with %s", name, text), nil

@@ -24,6 +24,9 @@ type PatchRequest struct {
 	// Record is written instead if Change is nil. Collection and ID must then come from TargetOf, and the
 	// target need not exist.
 	Record command.Record
+	// Declare, if set, computes Record from the collection's current schema, which is zero if the collection does
+	// not exist. It may be called more than once.
+	Declare func(current entity.Schema) command.Record
 	// Check is an optional precondition. It receives the version that the write would replace, or 0 if there
 	// is none.
 	Check func(version uint64) error
@@ -124,11 +127,33 @@ func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wa
 		attrs, err = req.Change(attrs)
 		req.Record = command.Item{Collection: req.Collection, ID: req.ID, Attrs: attrs}
 	}
+	if err == nil && req.Declare != nil {
+		req.Record, err = d.declaration(ctx, req, read)
+	}
 	if err != nil {
 		return nil, err
 	}
 	wait, _, err = d.beginUnwritten(ctx, w, req.Key, []string{req.ID}, func(string) command.Record { return req.Record })
 	return wait, err
+}
+
+// Declare writes the record that declare computes from a collection's current schema, atomically. It must run on the
+// leader. check and the errors are those of Patch.
+func (d *Data) Declare(ctx context.Context, collection string, check func(version uint64) error, declare func(current entity.Schema) command.Record) (proxy.Written, error) {
+	return d.Patch(ctx, PatchRequest{Collection: collection, ID: settingsID, Check: check, Declare: declare})
+}
+
+// declaration calls req.Declare with the collection's current schema.
+func (d *Data) declaration(ctx context.Context, req PatchRequest, read Read) (record command.Record, err error) {
+	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
+		c, err := query.Collection(view, req.Collection)
+		if _, missing := errors.AsType[*query.NoCollectionError](err); err != nil && !missing {
+			return err
+		}
+		record = req.Declare(c.Schema)
+		return nil
+	})
+	return record, err
 }
 
 // current returns the version of req's target and, for an item, its attributes. A missing target has version

@@ -1,6 +1,7 @@
 package httpd_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
@@ -139,5 +140,62 @@ func TestCollections_ChangesAreCopied(t *testing.T) {
 		}
 		send("all")
 		wantProblem(t, read(), api.CodeUnknownCollection)
+	})
+}
+
+func TestCollections_PutKeepsPrivacySettingsUnlessItNamesThem(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		fillClips(t, leader)
+		leader.member.Activate(t, ident.CapAnalyses)
+		explicit, err := json.Marshal(api.Schema{HalfLife: "1h", Signals: map[string]api.SignalType{"view": {Weight: 1}}}.Explicit())
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, c := range []struct{ body, want string }{
+			{`{}`, "false map[title:2] english"},
+			{`{"personal_feeds":null,"search":null}`, "false map[title:2] english"},
+			{`{"search":{"language":"french"}}`, "false map[title:2] french"},
+			{`{"personal_feeds":true}`, "true map[title:2] english"},
+			{`{"search":{"fields":{"plot":1}}}`, "false map[plot:1] english"},
+			{`{"search":{"fields":{}}}`, "false map[] english"},
+			{string(explicit), "true map[] english"},
+			{string(leader.get("/collections/clips").body), "true map[] english"},
+		} {
+			for _, condition := range [][]string{nil, {"If-Match", "*"}} {
+				n.do("PUT", "/collections/private", `{"personal_feeds":false,"search":{"fields":{"title":2}}}`)
+				if g := n.do("PUT", "/collections/private", c.body, condition...); g.status != http.StatusOK {
+					t.Fatalf("PUT %s: %d %s", c.body, g.status, g.body)
+				}
+
+				now := decode[api.CollectionAnswer](t, leader.get("/collections/private?consistency=linearizable"))
+				if got := fmt.Sprint(now.PersonalFeeds, now.Search.Fields) + " " + now.Search.Language; got != c.want {
+					t.Errorf("after PUT %s %v, the settings are %s, want %s", c.body, condition, got, c.want)
+				}
+			}
+		}
+	})
+}
+
+func TestCollections_AnEmptyNameIsNotTheDefault(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		for _, r := range [][3]string{
+			{"POST", "/deletions", `{"collection":"","filter":"id:*"}`},
+			{"POST", "/search", `{"collection":""}`},
+			{"POST", "/items", `{"collection":"","id":"a"}`},
+			{"PATCH", "/items/a?collection=", `{}`},
+			{"DELETE", "/items/a?collection=", ""},
+			{"DELETE", "/users/a?collection=", ""},
+			{"GET", "/search?collection=", ""},
+			{"GET", "/feed?collection=", ""},
+			{"GET", "/sharded/search?collection=", ""},
+			{"GET", "/sharded/feed?collection=", ""},
+		} {
+			if p := wantProblem(t, n.do(r[0], r[1], r[2]), api.CodeBadRequest); p.Field != "collection" {
+				t.Errorf("%v is refused for %q", r, p.Field)
+			}
+		}
 	})
 }

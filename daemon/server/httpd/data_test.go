@@ -102,12 +102,12 @@ func TestServer_Collections(t *testing.T) {
 	n := start(t, options{}, "a")[0]
 	const films = `{"half_life":"24h","signals":{"view":{"weight":1},"like":{"weight":2.5}},"attributes":{"genre":"strings"},"dimension":2}`
 	g := n.do("PUT", "/collections/films", films)
-	if d := decode[api.Declared](t, g); g.status != 201 || d.Name != "films" || *d.Version != 2 || d.Index != 2 || d.Ack != "quorum" {
-		t.Errorf("PUT /collections/films = %d %s, want 201 of version 2", g.status, g.body)
+	if d := decode[api.Declared](t, g); g.status != 201 || d.Name != "films" || *d.Version != 3 || d.Index != 3 || d.Ack != "quorum" {
+		t.Errorf("PUT /collections/films = %d %s, want 201 of version 3", g.status, g.body)
 	}
 	g = n.do("PUT", "/collections/films", films)
-	if d := decode[api.Declared](t, g); g.status != 200 || *d.Version != 2 || d.Index != 3 {
-		t.Errorf("PUT again = %d %s, want 200 of version 2", g.status, g.body)
+	if d := decode[api.Declared](t, g); g.status != 200 || *d.Version != 3 || d.Index != 5 {
+		t.Errorf("PUT again = %d %s, want 200 of version 3", g.status, g.body)
 	}
 	for body, code := range map[string]api.Code{
 		`{"collection":"films","item":"i","signal":"like"}`: "",

@@ -136,12 +136,13 @@ func (s *writes) deleteItems(w http.ResponseWriter, r *request) error {
 func (s *writes) deletionOf(r *request) (req data.DeletionRequest, err error) {
 	var body struct {
 		api.DeletionRequest
-		IDs record.IDs `json:"ids"`
+		Collection *string    `json:"collection"` // An empty name is an error, unlike an omitted one.
+		IDs        record.IDs `json:"ids"`
 	}
 	if err := record.Object(r.body, &body); err != nil {
 		return req, err
 	}
-	req = data.DeletionRequest{Collection: cmp.Or(body.Collection, api.DefaultCollection), IDs: body.IDs, DryRun: body.DryRun}
+	req = data.DeletionRequest{Collection: *cmp.Or(body.Collection, new(api.DefaultCollection)), IDs: body.IDs, DryRun: body.DryRun}
 	key, badKey := idempotencyKey(r.Request)
 	if err := cmp.Or(badKey, api.CheckID("collection", req.Collection), api.CheckWritable("collection", req.Collection), checkNames("ids", req.IDs, api.MaxDeleted, "ids")); err != nil {
 		return req, err

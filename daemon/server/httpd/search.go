@@ -63,8 +63,23 @@ func (r *request) searchBody() (*api.SearchRequest, error) {
 	if r.search != nil {
 		return r.search, nil
 	}
-	r.search = new(api.SearchRequest)
-	return r.search, record.Object(r.body, r.search)
+
+	var body struct {
+		api.SearchRequest
+		Collection *string `json:"collection"` // An empty name is an error, unlike an omitted one.
+	}
+	if err := record.Object(r.body, &body); err != nil {
+		return nil, err
+	}
+	if body.Collection != nil {
+		if err := api.CheckID("collection", *body.Collection); err != nil {
+			return nil, err
+		}
+		body.SearchRequest.Collection = *body.Collection
+	}
+
+	r.search = &body.SearchRequest
+	return r.search, nil
 }
 
 func (s *reads) search(w http.ResponseWriter, r *request, p params, body *api.SearchRequest) error {

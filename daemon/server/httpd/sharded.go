@@ -20,9 +20,11 @@ const pathSharded = "/sharded"
 // inSharded is h for a route below pathSharded.
 func inSharded(h handler) handler {
 	return func(w http.ResponseWriter, r *request) error {
-		if r.params["collection"] == "" {
-			r.params = r.params.with("collection", api.ShardedCollection)
+		collection, err := r.params.id("collection", api.ShardedCollection)
+		if err != nil {
+			return err
 		}
+		r.params = r.params.with("collection", collection)
 		return h(w, r)
 	}
 }

@@ -324,33 +324,45 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 	if r.Header.Get("Idempotency-Key") != "" {
 		return api.BadField("Idempotency-Key", "is not supported when declaring a collection, which is already safe to retry")
 	}
-	schema, sharded, err := record.Declaration(r.body)
+	declared, err := record.Declaration(r.body)
 	if err != nil {
 		return err
 	}
-	declaration := command.Collection{Name: name, Schema: schema, Sharded: sharded}
-	if !sharded && !r.condition.given() {
-		return s.declare(w, r, declaration)
+	if !declared.Sharded && !declared.KeepsSettings() && !r.condition.given() {
+		return s.declare(w, r, name, declared)
 	}
 
-	// The leader compares the version, and makes the shards first if there are none.
-	return s.writeOnLeader(w, r, func(w http.ResponseWriter, r *request) error {
-		if sharded {
+	// The leader compares the version, reads the settings to keep, and makes the shards first if there are none.
+	return s.whole(func(w http.ResponseWriter, r *request) error {
+		if declared.Sharded {
 			if err := s.data.Shards.Make(r.Context()); err != nil {
 				return err
 			}
 		}
-		return s.declare(w, r, declaration)
-	})
+		return s.declare(w, r, name, declared)
+	})(w, r)
 }
 
-func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection) error {
-	var d record.Decoder
-	d.Out.Add(c)
-	res, err := s.writeOne(w, r, &d)
+// declare writes a declaration and responds. It must run on the leader if the declaration keeps settings.
+func (s *writes) declare(w http.ResponseWriter, r *request, name string, declared record.Declared) (err error) {
+	c := command.Collection{Name: name, Schema: declared.Schema, Sharded: declared.Sharded}
+	var res written
+	if declared.KeepsSettings() {
+		res.Written, err = s.data.Declare(r.Context(), name, r.condition.check, func(current entity.Schema) command.Record {
+			return command.Collection{Name: name, Schema: declared.Over(current), Sharded: declared.Sharded}
+		})
+		if err == nil {
+			err = s.acknowledgeAll(w.Header(), res.Written)
+		}
+	} else {
+		var d record.Decoder
+		d.Out.Add(c)
+		res, err = s.writeOne(w, r, &d)
+	}
 	if err != nil {
 		return s.pointToPatch(r.Context(), err, c)
 	}
+
 	body := api.Declared{Name: c.Name, Written: writtenBody(res.Written, 1)}
 	if res.Version != 0 {
 		body.Version = new(res.Version)

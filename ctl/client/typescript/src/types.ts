@@ -39,7 +39,7 @@ export interface Embedding {
 
 /** A collection's full-text search settings. */
 export interface SearchSettings {
-  /** The searchable attributes and their weights, from 1 to 100. By default all attributes are searched, and titles have a weight of 3. */
+  /** The searchable attributes and their weights, from 1 to 100. With an empty object, all attributes are searched, and titles have a weight of 3. By default an existing collection keeps its fields, and a new one searches all attributes. */
   fields?: Record<string, number> | undefined;
   /** The stemming language, or none; default english. */
   language?: "arabic" | "danish" | "dutch" | "english" | "finnish" | "french" | "german" | "hungarian" | "irish" | "italian" | "none" | "norwegian" | "portuguese" | "romanian" | "russian" | "spanish" | "swedish" | "tamil" | "turkish" | undefined;
@@ -79,7 +79,7 @@ export interface Schema {
   new_item_score?: number | undefined;
   /** The number of user interactions sampled for collaborative filtering in personalized feeds; default 4000000. */
   panel_entries?: number | undefined;
-  /** Whether to store each user's interaction history, which personalized feeds need; default true. */
+  /** Whether to store each user's interaction history, which personalized feeds need. By default an existing collection keeps its setting, and a new one stores them. */
   personal_feeds?: boolean | undefined;
   /** The full-text search settings. */
   search?: SearchSettings | undefined;

@@ -50,7 +50,7 @@ class SearchSettings(TypedDict):
     """A collection's full-text search settings."""
 
     fields: NotRequired[Mapping[str, int]]
-    """The searchable attributes and their weights, from 1 to 100. By default all attributes are searched, and titles have a weight of 3."""
+    """The searchable attributes and their weights, from 1 to 100. With an empty object, all attributes are searched, and titles have a weight of 3. By default an existing collection keeps its fields, and a new one searches all attributes."""
     language: NotRequired[Literal["arabic", "danish", "dutch", "english", "finnish", "french", "german", "hungarian", "irish", "italian", "none", "norwegian", "portuguese", "romanian", "russian", "spanish", "swedish", "tamil", "turkish"]]
     """The stemming language, or none; default english."""
     links: NotRequired[bool]
@@ -92,7 +92,7 @@ class Schema(TypedDict):
     panel_entries: NotRequired[int]
     """The number of user interactions sampled for collaborative filtering in personalized feeds; default 4000000."""
     personal_feeds: NotRequired[bool]
-    """Whether to store each user's interaction history, which personalized feeds need; default true."""
+    """Whether to store each user's interaction history, which personalized feeds need. By default an existing collection keeps its setting, and a new one stores them."""
     search: NotRequired[SearchSettings]
     """The full-text search settings."""
     sharded: NotRequired[bool]
