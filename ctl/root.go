@@ -51,11 +51,13 @@ this machine:
 		Annotations:   ImpactRead.Annotation(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkFlags(); err != nil {
 				return err
 			}
-			f.warnOfEmptyTargets(cmd)
+			if err := checkTargets(cmd, args); err != nil {
+				return err
+			}
 			return completions.register(cmd)
 		},
 		PersistentPostRun: completions.release,

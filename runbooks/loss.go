@@ -103,8 +103,14 @@ func (l *Loss) delete(ctx context.Context) (err error) {
 		return err
 	}
 	for _, name := range []string{lostCollection, lostShardedCollection} {
-		err := client.Retry(ctx, func(ctx context.Context) error {
-			_, _, err := l.Client.DeleteCollection(ctx, name)
+		var seen api.CollectionAnswer
+		err := client.Retry(ctx, func(ctx context.Context) (err error) {
+			if seen.Name == "" {
+				seen, _, err = l.Client.CurrentCollection(ctx, name)
+			}
+			if err == nil {
+				_, _, err = l.Client.DeleteCollectionIf(ctx, seen)
+			}
 			return err
 		})
 		if err != nil && !client.IsNotFound(err) { // It is missing if an earlier attempt has deleted it.

@@ -46,6 +46,8 @@ func (c *counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		respond(json.RawMessage(`{"results": [{"id": "other"}]}`))
 	case r.URL.Path == "/feed":
 		respond(api.FeedAnswer{})
+	case r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/collections/"):
+		respond(api.CollectionAnswer{Name: strings.TrimPrefix(r.URL.Path, "/collections/"), Version: 1})
 	case r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/collections/"):
 		c.deleted = append(c.deleted, strings.TrimPrefix(r.URL.Path, "/collections/"))
 		respond(api.CollectionAnswer{})

@@ -57,7 +57,7 @@ func change[T any](ctx context.Context, c *Client, path string, body any, operat
 
 // changeBy is change with another method.
 func changeBy[T any](ctx context.Context, c *Client, method, path string, body any, operation string) (T, Source, error) {
-	return changeUntil[T](ctx, c, method, path, body, operation, (*ProblemError).isFinal)
+	return changeUntil[T](ctx, c, method, path, body, nil, operation, (*ProblemError).isFinal)
 }
 
 // isFinal reports whether a change that was refused with e must not be sent to another member.
@@ -65,8 +65,8 @@ func (e *ProblemError) isFinal() bool {
 	return !e.otherMayAnswer() || e.Problem.Effect != api.EffectNone
 }
 
-// changeUntil is changeBy, and tries no further endpoint after a refusal for which final reports true.
-func changeUntil[T any](ctx context.Context, c *Client, method, path string, body any, operation string, final func(*ProblemError) bool) (T, Source, error) {
+// changeUntil is changeBy with additional headers, and tries no further endpoint after a refusal for which final reports true.
+func changeUntil[T any](ctx context.Context, c *Client, method, path string, body any, header http.Header, operation string, final func(*ProblemError) bool) (T, Source, error) {
 	var none T
 	raw, err := json.Marshal(body)
 	if err != nil {
@@ -86,7 +86,7 @@ func changeUntil[T any](ctx context.Context, c *Client, method, path string, bod
 				continue
 			}
 		}
-		r, err := c.roundTrip(ctx, method, endpoint.JoinPath(path), raw, nil)
+		r, err := c.roundTrip(ctx, method, endpoint.JoinPath(path), raw, header)
 		p, isProblem := errors.AsType[*ProblemError](err)
 		switch {
 		case err == nil:

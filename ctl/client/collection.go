@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"time"
 
@@ -30,9 +29,10 @@ type Collection[T any] struct {
 	maxLag       string // the staleness bound as a duration, or empty for none
 }
 
-// NewCollection returns the collection called name, or the default one if name is empty. It sends no request.
+// NewCollection returns the collection called name, such as api.DefaultCollection. It sends no request. If name is
+// empty, every call fails with an *api.Problem.
 func NewCollection[T any](c *Client, name string) *Collection[T] {
-	return &Collection[T]{client: c, name: cmp.Or(name, api.DefaultCollection)}
+	return &Collection[T]{client: c, name: name}
 }
 
 // After returns a copy of c whose reads see every write up to index, whichever member responds. Pass a

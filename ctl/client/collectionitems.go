@@ -70,6 +70,9 @@ func (c *Collection[T]) PatchItem(ctx context.Context, id string, patch any, opt
 // page at a time, so call it again with the result's Next cursor until that is empty. It ignores
 // req.Collection. If a response is lost, the counts omit the items that the lost attempt deleted.
 func (c *Collection[T]) DeleteItems(ctx context.Context, req api.DeletionRequest) (done api.Deletion, err error) {
+	if err := api.CheckID("collection", c.name); err != nil {
+		return done, err
+	}
 	for i, id := range req.IDs {
 		if err := api.CheckID(fmt.Sprintf("ids[%d]", i), id); err != nil {
 			return done, err

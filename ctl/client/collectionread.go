@@ -107,6 +107,10 @@ func (c *Collection[T]) get(ctx context.Context, path string, query url.Values, 
 }
 
 func (c *Collection[T]) read(ctx context.Context, req request, into any) error {
+	if err := api.CheckID("collection", c.name); err != nil {
+		return err
+	}
+
 	if c.minIndex != 0 {
 		req.query.Set("min_index", strconv.FormatUint(c.minIndex, 10))
 	}

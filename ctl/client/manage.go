@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,8 +45,8 @@ func (c *Client) CurrentFeed(ctx context.Context, name string) (api.Feed, Source
 	})
 }
 
-// PutCollection creates a collection or replaces all its settings. It is safe to retry. See [Client.Promote]
-// for its errors.
+// PutCollection creates a collection or replaces its settings, as [Collection.Declare] does. It is safe to retry.
+// See [Client.Promote] for its errors.
 func (c *Client) PutCollection(ctx context.Context, name string, settings api.Schema) (api.Declared, Source, error) {
 	return changeBy[api.Declared](ctx, c, http.MethodPut, "/collections/"+segment(name), settings, "")
 }
@@ -56,8 +57,40 @@ func (c *Client) PatchCollection(ctx context.Context, name string, patch json.Ra
 	return changeBy[api.CollectionAnswer](ctx, c, http.MethodPatch, "/collections/"+segment(name), patch, "")
 }
 
-// DeleteCollection deletes a collection and all its data, and returns its last settings. It requires the
-// operate role. See [Client.Promote] for its errors.
+// DeleteCollection deletes the collection that now has the given name, with all its data, and returns its last
+// settings. It requires the operate role. See [Client.Promote] for its errors. Use [Client.DeleteCollectionIf] if you
+// retry after a *LostError, because the name may belong to a new collection by then.
 func (c *Client) DeleteCollection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
-	return changeBy[api.CollectionAnswer](ctx, c, http.MethodDelete, "/collections/"+segment(name), nil, "")
+	if err := api.CheckID("name", name); err != nil {
+		return api.CollectionAnswer{}, Source{}, err
+	}
+
+	seen, source, err := c.CurrentCollection(ctx, name)
+	switch {
+	case HasCode(err, api.CodeNotAllowed): // A key without the read role cannot learn the version. The request is sent only once.
+		return changeBy[api.CollectionAnswer](ctx, c, http.MethodDelete, "/collections/"+segment(name), nil, "")
+	case err != nil:
+		return api.CollectionAnswer{}, source, err
+	}
+	return c.DeleteCollectionIf(ctx, seen)
+}
+
+// DeleteCollectionIf is like DeleteCollection, but only deletes the collection that seen describes, so it is safe to
+// retry. If a new collection has taken the name, the error has the code api.CodePreconditionFailed.
+func (c *Client) DeleteCollectionIf(ctx context.Context, seen api.CollectionAnswer) (api.CollectionAnswer, Source, error) {
+	path := "/collections/" + segment(seen.Name)
+	for {
+		condition := http.Header{"If-Match": {seen.ETag()}}
+		was, source, err := changeUntil[api.CollectionAnswer](ctx, c, http.MethodDelete, path, nil, condition, "", (*ProblemError).isFinal)
+		if !HasCode(err, api.CodePreconditionFailed) {
+			return was, source, err
+		}
+
+		// A change to the settings also changes the version, but not the id.
+		now, _, unread := c.CurrentCollection(ctx, seen.Name)
+		if unread != nil || now.ID != seen.ID || now.Version == seen.Version {
+			return was, source, cmp.Or(unread, err)
+		}
+		seen = now
+	}
 }

@@ -16,7 +16,7 @@ const pathReconcile = "/cluster/reconcile"
 func (c *Client) Reconcile(ctx context.Context, req api.ReconcileRequest) (api.Reconciled, Source, error) {
 	byNamed := func(p *ProblemError) bool { return p.Member == req.Region && p.Problem.Code == api.CodeBadRequest }
 	final := func(p *ProblemError) bool { return !byNamed(p) && (p.Member != "" || p.isFinal()) }
-	done, source, err := changeUntil[api.Reconciled](ctx, c, http.MethodPost, pathReconcile, req, req.OperationID, final)
+	done, source, err := changeUntil[api.Reconciled](ctx, c, http.MethodPost, pathReconcile, req, nil, req.OperationID, final)
 
 	p, refused := errors.AsType[*ProblemError](err)
 	if !refused || !byNamed(p) {

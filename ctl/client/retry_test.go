@@ -195,7 +195,7 @@ func TestCollection_Retries(t *testing.T) {
 func TestCollection_RetriesUntilTheContextEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		films := client.NewCollection[film](newClient(t, network{"a": refused, "b": failing(api.CodeNoLeader, "")}, "a", "b"), "")
+		films := client.NewCollection[film](newClient(t, network{"a": refused, "b": failing(api.CodeNoLeader, "")}, "a", "b"), api.DefaultCollection)
 		for name, call := range map[string]func(context.Context) error{
 			"write": func(ctx context.Context) error { _, err := view(ctx, films); return err },
 			"read":  func(ctx context.Context) error { _, err := films.Feed(ctx, client.RankQuery{}); return err },
@@ -220,7 +220,7 @@ func TestCollection_SearchFailsOver(t *testing.T) {
 			return answer(200, http.Header{api.HeaderMember: {"b"}}, `{"results":[{"id":"alien","score":2,"attrs":{"title":"Alien"}}],"next":"n"}`), nil
 		}
 		c := newClient(t, network{"a": hung, "b": inTurn(&keys, failing(api.CodeIndexTimeout, ""), found)}, "a", "b")
-		page, err := client.NewCollection[film](c, "").Search(t.Context(), api.SearchRequest{Q: "alien"})
+		page, err := client.NewCollection[film](c, api.DefaultCollection).Search(t.Context(), api.SearchRequest{Q: "alien"})
 		if err != nil || len(page.Results) != 1 || page.Results[0].Attrs.Title != "Alien" || page.Results[0].Score != 2 || page.Next != "n" {
 			t.Errorf("%+v, %v", page, err)
 		}
@@ -255,7 +255,7 @@ func TestCollection_RefusesWhatItCannotSendFaithfully(t *testing.T) {
 	for want, err := range map[string]error{
 		"[1].id":          errOf(films.PutItems(ctx, []client.Item[film]{{ID: "a"}, {ID: "\xff"}})),
 		"[0].user":        errOf(films.AddSignals(ctx, []client.Signal{{Item: "a", Type: "view", User: "\xff"}})),
-		"[0].attrs":       errOf(client.NewCollection[int](c, "").PutItems(ctx, []client.Item[int]{{ID: "a"}})),
+		"[0].attrs":       errOf(client.NewCollection[int](c, api.DefaultCollection).PutItems(ctx, []client.Item[int]{{ID: "a"}})),
 		"too_large":       errOf(films.PutItems(ctx, []client.Item[film]{{ID: "a", Attrs: film{Title: strings.Repeat("x", api.MaxBodyBytes)}}})),
 		"Idempotency-Key": errOf(view(ctx, films, client.WithKey("a\nb"))),
 		"id: is empty":    errOf(films.DeleteItem(ctx, "")),

@@ -141,7 +141,7 @@ func TestBackupLog_SelectsChanges(t *testing.T) {
 	wantChanges(t, l.dir, 0, allChanges, "--since=2000w")
 	backupSays(t, "log --limit 1 "+l.dir, 0, "3 older changes left out")
 	backupSays(t, "log "+storedBackup(t), 6, "the store has no log")
-	for _, flag := range []string{"--since=14:02", "--since=", "--since=latest", "--collection=", "--min-deleted=0", "--pause=0", "--limit=0"} {
+	for _, flag := range []string{"--since=14:02", "--since=", "--since=latest", "--min-deleted=0", "--pause=0", "--limit=0"} {
 		backupSays(t, "log "+flag+" "+l.dir, 64, "expected")
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// stuckMember is a member that serves reads with empty documents, and never responds to anything else.
+// stuckMember is a member that serves reads with a document that has only a name, and never responds to anything else.
 type stuckMember struct{}
 
 func (stuckMember) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -23,7 +23,7 @@ func (stuckMember) RoundTrip(req *http.Request) (*http.Response, error) {
 		return &http.Response{
 			StatusCode: http.StatusOK,
 			Header:     http.Header{api.HeaderMember: {"db1"}},
-			Body:       io.NopCloser(strings.NewReader("{}")),
+			Body:       io.NopCloser(strings.NewReader(`{"name":"default"}`)),
 		}, nil
 	}
 	<-req.Context().Done()

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // requestRow describes a closed-loop workload: each client waits for one write to finish before sending the
@@ -111,7 +112,7 @@ func (t *tidal) sender(ctx context.Context, c catalogue, row requestRow) (func(c
 	if err != nil {
 		return nil, fmt.Errorf("make a client: %w", err)
 	}
-	items := client.NewCollection[struct{}](shared, "")
+	items := client.NewCollection[struct{}](shared, api.DefaultCollection)
 	return func(int) error {
 		_, err := items.AddSignals(ctx, []client.Signal{{Item: itemID(skewed(c.items)), Type: "view", User: someUser()}})
 		return err

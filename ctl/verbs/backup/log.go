@@ -52,8 +52,6 @@ Exit 0: the log was read. 12: part of it is missing or unreadable; the rest is l
 		switch {
 		case cmd.Flags().Changed("since") && selection.Since.IsZero():
 			problem = fmt.Sprintf("--since is %q; expected a period such as 6h or 2d, or a timestamp with a time zone such as 2026-12-25T14:02:59Z", since)
-		case cmd.Flags().Changed("collection") && selection.Collection == "":
-			problem = "--collection is empty; expected a collection name"
 		case selection.MinDeleted < 1:
 			problem = "--min-deleted is 0; expected at least 1"
 		case selection.Pause < time.Second || selection.Pause > maxLogPause:

@@ -236,10 +236,14 @@ space in the background. The "default" collection is recreated empty, with its i
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			notDone := "the collection " + name + " was not deleted"
+			var shown *api.CollectionAnswer // The name may pass to another collection while the prompt waits.
 			summary := func(ctx context.Context) []string {
 				c, err := f.Connect()
 				was := sizedCollection{CollectionAnswer: api.CollectionAnswer{Name: name}}
 				if err == nil {
+					if settings, _, err := c.CurrentCollection(ctx, name); err == nil {
+						shown = &settings
+					}
 					was = withSize(ctx, c.Collections, was.CollectionAnswer)
 				}
 				return []string{"This deletes " + was.loss() + " permanently."}
@@ -249,7 +253,7 @@ space in the background. The "default" collection is recreated empty, with its i
 			}
 			err := kit.Read(cmd, f, notDone, func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
 				was := withSize(ctx, c.Collections, api.CollectionAnswer{Name: name})
-				settings, source, err := c.DeleteCollection(ctx, name)
+				settings, source, err := deleteCollection(ctx, c, name, shown)
 				was.CollectionAnswer = settings
 				return was, source, err
 			}, collectionDocument)
@@ -273,6 +277,14 @@ space in the background. The "default" collection is recreated empty, with its i
 		}
 		return kit.Effect("%s", text), nil
 	}))
+}
+
+// deleteCollection deletes the collection that the prompt has shown or, if shown is nil, the one that has the name now.
+func deleteCollection(ctx context.Context, c *client.Client, name string, shown *api.CollectionAnswer) (api.CollectionAnswer, client.Source, error) {
+	if shown == nil {
+		return c.DeleteCollection(ctx, name)
+	}
+	return c.DeleteCollectionIf(ctx, *shown)
 }
 
 // loss describes what the deletion of c removes.

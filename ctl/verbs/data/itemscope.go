@@ -36,8 +36,9 @@ func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 		if err != nil {
 			return s, err
 		}
-		s.Collection = client.NewCollection[json.RawMessage](s.client, *name)
-		s.settings, s.source, err = s.client.Collection(ctx, cmp.Or(*name, api.DefaultCollection))
+		collection := cmp.Or(*name, api.DefaultCollection)
+		s.Collection = client.NewCollection[json.RawMessage](s.client, collection)
+		s.settings, s.source, err = s.client.Collection(ctx, collection)
 		if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeUnknownCollection {
 			if all, _, unread := s.client.Collections(ctx); unread == nil {
 				if near := api.Nearest(*name, kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })); len(near) > 0 {

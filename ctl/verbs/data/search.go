@@ -79,6 +79,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 			})
 		},
 	}
+	ctl.TakesFreeText(cmd)
 	flags := cmd.Flags()
 	kit.FilterFlag(flags, &filter, "conditions on attributes, such as genre:Drama|Crime,rating:7..,-year:1994")
 	flags.StringVar(&user, "user", "", "omit this user's hidden items; with --order personal, also personalize the ranking")

@@ -51,6 +51,25 @@ class RetriesTest(unittest.TestCase):
         self.addCleanup(mock.patch.stopall)
         return Client("http://a,http://b/prefix/", KEY + "\n", transport=httpx.MockTransport(respond))
 
+    def test_a_retried_drop_spares_a_successor(self):
+        script = ok(id=2, version=5), httpx.ReadError("reset"), problem(412, "precondition_failed", headers={"Tidal-Member": "m"})
+        self.client(*script, ok(id=3, version=9)).collection("films").drop()
+        self.assertEqual([r.headers.get("If-Match") for r in self.requests if r.method == "DELETE"], ['"5"', '"5"'])
+
+    def test_drop_follows_a_change_to_the_settings(self):
+        changed = problem(412, "precondition_failed", headers={"Tidal-Member": "m"})
+        self.client(ok(id=2, version=5), changed, ok(id=2, version=9), ok()).collection("films").drop()
+        self.assertEqual([r.headers.get("If-Match") for r in self.requests if r.method == "DELETE"], ['"5"', '"9"'])
+
+    def test_drop_is_not_retried_without_a_version(self):
+        with self.assertRaises(LostError):
+            self.client(problem(403, "not_allowed"), httpx.ReadError("reset"), ok()).collection("films").drop()
+        self.assertEqual([r.method for r in self.requests], ["GET", "DELETE"])
+
+    def test_an_empty_name_is_not_the_default_collection(self):
+        with self.assertRaises(InvalidError):
+            self.client(ok()).collection("")
+
     def test_a_table_is_not_taken_for_the_names_of_its_columns(self):
         class DataFrame:
             columns = ("id",)

@@ -9,6 +9,9 @@ import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, List
 import { attrsToJSON, checkedFilter, toId, toJSON, toText } from "./values.js";
 import { type Fields, type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
 
+// The error codes for a collection that does not exist.
+const missing = ["not_found", "unknown_collection"];
+
 /** An item to write: its attributes plus an id. */
 export type Item<T = Attrs> = T & { id: Id };
 
@@ -89,8 +92,39 @@ export class Collection<T = Attrs> extends Ranking<T> {
 
   /** Deletes the collection and all its data, if it exists. Requires an API key with the operate role. */
   async drop(options: CallOptions = {}): Promise<void> {
-    const request = { method: "DELETE", path: this.#settingsPath(), query: [], settledBy: ["not_found", "unknown_collection"] };
-    await this.#connection.write(request, signalOf(options));
+    const signal = signalOf(options);
+    const request = { method: "DELETE", path: this.#settingsPath(), query: [] };
+    let seen: CollectionAnswer | undefined;
+    try {
+      seen = await this.#currentSettings(options);
+    } catch (error) {
+      if (!(error instanceof ProblemError && error.code === "not_allowed")) throw error;
+      // A key without the read role cannot learn the version.
+      await this.#connection.write({ ...request, settledBy: missing, repeatable: false }, signal);
+      return;
+    }
+
+    // The condition keeps a retry from deleting a new collection with the same name.
+    while (seen) {
+      const headers = { "If-Match": `"${seen.version}"` };
+      const { body } = await this.#connection.write({ ...request, headers, settledBy: [...missing, "precondition_failed"] }, signal);
+      if (body.code !== "precondition_failed") return;
+
+      // A change to the settings also changes the version, but not the id.
+      const now = await this.#currentSettings(options);
+      if (now?.id !== seen.id) return;
+      seen = now;
+    }
+  }
+
+  /** Returns the latest settings, or undefined if the collection does not exist. */
+  async #currentSettings(options: CallOptions): Promise<CollectionAnswer | undefined> {
+    try {
+      return await this.settings({ consistency: "linearizable", min_index: 0 }, options);
+    } catch (error) {
+      if (error instanceof ProblemError && missing.includes(error.code)) return undefined;
+      throw error;
+    }
   }
 
   /** Creates items or replaces their attributes (upsert), batching automatically. */

@@ -3,7 +3,7 @@
 import { InvalidError } from "./errors.js";
 import { Pacer } from "./pacer.js";
 import { Preference } from "./preference.js";
-import { Retries, leastRetryMs } from "./retry.js";
+import { Retries, errorOf, leastRetryMs } from "./retry.js";
 import { allowsNoStore, cacheOptions, isRenderingSignal } from "./runtime.js";
 import { asInteger, asNumber } from "./strings.js";
 import * as tables from "./tables.js";
@@ -139,6 +139,7 @@ export class Connection {
         retries.record(outcome);
         if (signal?.aborted) this.preference.abandoned(position, began);
         signal?.throwIfAborted();
+        if (outcome.uncertain && request.repeatable === false) throw errorOf(new Map([[endpoint, outcome]]));
 
         if (outcome.problem?.status === 401 && !renewed && this.#credentials.expire?.(secret)) {
           renewed = true;

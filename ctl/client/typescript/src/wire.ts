@@ -18,6 +18,8 @@ export interface Request {
   writes?: boolean;
   /** Error codes that mean the work is already done, perhaps by an attempt whose response was lost. */
   settledBy?: string[];
+  /** False if a write must not be retried once it may have been applied. */
+  repeatable?: boolean;
 }
 
 /** A successful response from a member. */

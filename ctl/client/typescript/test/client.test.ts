@@ -294,3 +294,27 @@ test("numbers and booleans in settings can be strings", async () => {
 
   for (const { body } of requests) assert.deepEqual(JSON.parse(body), { ...want, ...unchanged });
 });
+
+test("drop deletes only the collection that it saw", async () => {
+  const settings = (id: number, version: number) => ok(1, JSON.stringify({ id, version }));
+  const changed = problem(412, "precondition_failed", "none", { "Tidal-Member": "m" });
+  const lost = failing({ code: "ECONNRESET" });
+  const cases: [Step[], string[]][] = [
+    [[settings(2, 5), lost, changed, settings(3, 9)], ['"5"', '"5"']],
+    [[settings(2, 5), changed, settings(2, 9), ok()], ['"5"', '"9"']],
+  ];
+  for (const [script, want] of cases) {
+    const { shop, requests } = scripted(...script);
+    await shop.drop();
+    assert.deepEqual(requests.flatMap(({ headers }) => headers.get("If-Match") ?? []), want);
+    assert.equal(requests.length, script.length);
+  }
+
+  const { shop, requests } = scripted(problem(403, "not_allowed"), lost, ok());
+  await assert.rejects(shop.drop(), LostError);
+  assert.equal(requests.length, 2);
+});
+
+test("an empty name is not the default collection", () => {
+  assert.throws(() => scripted(ok()).client.collection(""), InvalidError);
+});

@@ -24,6 +24,9 @@ MAX_BODY_BYTES = 1 << 20
 # A member applies these defaults only if both are missing, and refuses either setting without the other.
 _DEFAULT_SETTINGS = {"half_life": "168h", "signals": {"view": {"weight": 1}}}
 
+# The error codes for a collection that does not exist.
+_MISSING = ("not_found", "unknown_collection")
+
 # Members accept 256 bytes. The remainder is reserved for the batch number.
 _MAX_KEY_BYTES = 240
 
@@ -107,8 +110,38 @@ class Calls:
         headers = {"If-None-Match": "*"}
         return self.write(Request("PUT", self._settings_path, query, body, headers, writes=True, settled_by=("precondition_failed",)))
 
-    def drop(self) -> Call[Response]:
-        return self.write(Request("DELETE", self._settings_path, writes=True, settled_by=("not_found", "unknown_collection")))
+    def drop(self) -> Call[None]:
+        """Deletes the collection on the condition that its version is unchanged, so that a retry cannot delete a successor."""
+        try:
+            seen = yield from self._current_settings()
+        except ProblemError as error:
+            if error.code != "not_allowed":
+                raise
+            # A key without the read role cannot learn the version.
+            yield from self.write(Request("DELETE", self._settings_path, writes=True, settled_by=_MISSING, repeatable=False))
+            return
+
+        while seen is not None:
+            headers = {"If-Match": f'"{seen["version"]}"'}
+            request = Request("DELETE", self._settings_path, headers=headers, writes=True, settled_by=(*_MISSING, "precondition_failed"))
+            response = yield from self.write(request)
+            if response.body.get("code") != "precondition_failed":
+                return
+
+            # A change to the settings also changes the version, but not the id.
+            now = yield from self._current_settings()
+            if now is not None and now.get("id") != seen.get("id"):
+                return
+            seen = now
+
+    def _current_settings(self) -> Call[Any]:
+        """Returns the latest settings, or None if the collection does not exist."""
+        try:
+            return (yield from self.settings({"consistency": "linearizable", "min_index": 0}))
+        except ProblemError as error:
+            if error.code not in _MISSING:
+                raise
+            return None
 
     def settings(self, parameters: Mapping[str, Any]) -> Call[Any]:
         return self._read("GET", self._settings_path, _tables.READ, parameters)

@@ -149,6 +149,8 @@ def send(cluster: Cluster, request: Request, timeout: float, fallback: Request |
             cluster.prefer(position)
             return request, outcome
 
+        if outcome.uncertain and not request.repeatable:
+            raise LostError(f"the write may have been applied: {error_of({endpoint: outcome})}")
         if fallback is not None and outcome.reason == "index_timeout":
             request = fallback
         if retries.moves_on(outcome):

@@ -29,6 +29,7 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     writes: bool = False
     settled_by: tuple[str, ...] = ()  # error codes that mean the work is already done, perhaps by an attempt whose response was lost
+    repeatable: bool = True  # False if a write must not be retried once it may have been applied
 
     def to_httpx(self, http: httpx.Client | httpx.AsyncClient, endpoint: str, timeout: float) -> httpx.Request:
         query = "&".join(f"{_escape(name, name)}={_escape(value, name)}" for name, value in self.query)
