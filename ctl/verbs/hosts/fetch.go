@@ -122,7 +122,11 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 	streams.InTTY = false
 	streams.Out = io.Discard
 	root := ctl.NewRoot(o.f.Fork(&streams), o.f.Tree)
-	root.SetArgs(append([]string{"init", name, "--from=-", "--dir=" + o.Path, "--ca-file=" + o.CAFile, "--ca-key-file=" + o.CAKeyFile}, flags...))
+	args := []string{"init", name, "--from=-", "--ca-file=" + o.CAFile, "--ca-key-file=" + o.CAKeyFile}
+	if o.Path != "" {
+		args = append(args, "--dir="+o.Path)
+	}
+	root.SetArgs(append(args, flags...))
 	return runner, members, root.ExecuteContext(ctx)
 }
 
