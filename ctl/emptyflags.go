@@ -12,7 +12,7 @@ import (
 
 // targetFlags name the cluster, collection, member or directory that a command acts on.
 var targetFlags = []string{
-	"context", "endpoint", "to", "collection", "collections", "as", "member", "dir", "data-dir", "host-dir", "store",
+	"context", "endpoint", "to", "collection", "as", "member", "dir", "data-dir", "host-dir", "store",
 }
 
 const freeTextKey = "free-text"
