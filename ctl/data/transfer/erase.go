@@ -81,7 +81,7 @@ func (a *applier) findDeletedUsers(ctx context.Context, collection string, delet
 	only := selecting(collection)
 	only.Set("kind", api.KindHardNeg)
 	only.Set("include", api.IncludeInteractions)
-	only.Set("applied", "true") // adds the times of hard negatives
+	only.Set("applied", "true") // Without this, 0.8.0 omits the times of hard negatives.
 	only.Set("unhides", "true")
 
 	f := &userFinder{collection: collection, deleted: deleted, byID: map[string]*deletedUser{}, byHash: map[string]*deletedUser{}}

@@ -28,7 +28,7 @@ type Filter struct {
 	Interactions bool
 	// Exact leaves the mantissas in totals. A reader has to ask for them.
 	Exact bool
-	// Applied allows the lines of that kind, and adds receipts to changes and times to the rows of hard negatives.
+	// Applied allows the lines of that kind, and adds receipts to changes.
 	Applied bool
 	// Unhides adds a snapshot row for each item that a user has unhidden.
 	Unhides bool

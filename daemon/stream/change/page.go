@@ -98,9 +98,6 @@ func (p Pair) AppendRows(rows []*Line, at Position, collections map[entity.Colle
 		if !slices.ContainsFunc(filters, func(f Filter) bool { return f.Exact }) {
 			row, _ = rounded(row)
 		}
-		if !asksFor(api.KindApplied, filters) {
-			row.At = nil
-		}
 		row.AsOf = p.AsOf
 		rows = append(rows, MakeLine(row, at))
 	}
