@@ -207,6 +207,9 @@ func TestScope_ShowsNothingOfWhatItHides(t *testing.T) {
 			var answers [2]map[string]any
 			for side, key := range []string{token, operatorKey} {
 				q.Set("collection", []string{whole, part}[side])
+				if key == operatorKey && !q.Has("user") {
+					q.Set("user", "mine-4") // A token's user is its default.
+				}
 				status, answer := c.ask(key, "GET", path+"?"+q.Encode(), "")
 				answer["status"], answer["next"] = float64(status), answer["next"] != nil
 				for _, varying := range []string{"applied_index", "lag_events", "age_ms", "request_id"} {
