@@ -121,7 +121,7 @@ func (c *Cluster) writeTopology(binary string) {
 		text += fmt.Sprintf("  - {name: home-%d, grpc_addr: \"%s:%d\", http_addr: \"%[2]s:%[4]d\"}\n", i, homeIP, 9601+i, 9501+i)
 	}
 	text += "election: {tick: 20ms, heartbeat_ticks: 1, election_ticks: 15}\nauth: {peer_key_file: peer.key, key_file: api.keys}\n"
-	for name, content := range map[string]string{"tidal.yaml": text, "peer.key": strings.Repeat("k", 32), "api.keys": apiKey + "\n"} {
+	for name, content := range map[string]string{"tidal.yaml": text, "peer.key": strings.Repeat("k", 32), "api.keys": "operator read,write,operate " + apiKey + "\n"} {
 		if err := os.WriteFile(filepath.Join(c.Dir, name), []byte(content), 0o600); err != nil {
 			c.t.Fatal(err)
 		}
