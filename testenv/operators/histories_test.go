@@ -73,12 +73,12 @@ func TestOperators_ARefreshNamesWhatItUndoes(t *testing.T) {
 				kept, _, _ := strings.Cut(keys, "contractor")
 				w.write(keysOf(alice), kept)
 				w.writeBundles(alice)
-				warning = "the API key contractor is back"
+				warning = "still revoke the API key contractor"
 			case "role":
 				kept, rest, _ := strings.Cut(keys, "contractor")
 				w.write(keysOf(alice), kept+"contractor search "+strings.Fields(rest)[1]+"\n")
 				w.writeBundles(alice)
-				warning = "of the API key contractor is back"
+				warning = "of the API key contractor; install them"
 			case "rotation":
 				w.run(alice, "rotate api-key gateway --now --yes")
 			}

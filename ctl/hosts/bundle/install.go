@@ -228,7 +228,7 @@ func (in *Installation) weigh(h host, overwrite bool) {
 	in.hearing = judge.Case{Purpose: judge.Update, Overwrite: overwrite, Bundle: in.Bundle.ToJudge("this bundle")}
 	if in.Fresh {
 		in.hearing.Purpose = judge.NewHost
-		in.Revived = slices.DeleteFunc(after.CredentialsBeyond(before), func(g credential.Grant) bool { return !slices.Contains(h.Revoked, g.ID) })
+		in.Revived = credential.Among(after.AccessBeyond(before), h.Revoked)
 		return
 	}
 

@@ -18,7 +18,7 @@ func (in *Installation) noteRevocations(h host, before, after credential.Set) {
 }
 
 // Revoke returns the deduplicated revocation list after the credentials change from before to after. A grant
-// that is granted again is removed from the list.
+// that is granted again is removed from the list, and widening a role to all collections revokes nothing.
 func Revoke(revoked []string, before, after credential.Set) (all []string) {
 	skip := map[string]bool{}
 	for _, granted := range after.Beyond(credential.Set{}) {
@@ -26,7 +26,7 @@ func Revoke(revoked []string, before, after credential.Set) (all []string) {
 	}
 
 	revoked = slices.Clone(revoked)
-	for _, lost := range before.Beyond(after) {
+	for _, lost := range after.Uncovered(before.Beyond(after)) {
 		revoked = append(revoked, lost.ID)
 	}
 	for _, id := range revoked {

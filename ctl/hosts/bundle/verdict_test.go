@@ -101,7 +101,7 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 	}
 }
 
-// A new cluster on the same hosts may be meant to have the key, so it is not refused.
+// A new cluster on the same hosts may be meant to have the key, so Plan leaves the decision to its caller.
 func TestPlan_NamesARevokedKeyInTheBundleOfAnotherCluster(t *testing.T) {
 	dir := t.TempDir()
 	added := edition.Lineage{}.Next()

@@ -52,7 +52,8 @@ type Grant struct {
 	ID   string // a hash, from which the secret cannot be recovered
 	What string // as in "the API key shop"
 
-	key string // for a role, the ID of its API key
+	key      string // for a role, the ID of its API key
+	unscoped string // for a role, the ID of the same role on all collections
 }
 
 // Describe returns a comma-separated description of grants.
@@ -81,6 +82,31 @@ func (s Set) CredentialsBeyond(other Set) []Grant {
 	})
 }
 
+// AccessBeyond is like CredentialsBeyond, but omits a role on one collection if other grants that role on all
+// collections. Narrowing a key therefore adds nothing to the result.
+func (s Set) AccessBeyond(other Set) []Grant {
+	return other.Uncovered(s.CredentialsBeyond(other))
+}
+
+// Uncovered returns grants without the roles that s grants on all collections.
+func (s Set) Uncovered(grants []Grant) []Grant {
+	held := IDs(s.grants())
+	return slices.DeleteFunc(slices.Clone(grants), func(g Grant) bool { return slices.Contains(held, g.unscoped) })
+}
+
+// IDs returns the IDs of grants.
+func IDs(grants []Grant) (ids []string) {
+	for _, g := range grants {
+		ids = append(ids, g.ID)
+	}
+	return ids
+}
+
+// Among returns the grants whose IDs are in ids.
+func Among(grants []Grant, ids []string) []Grant {
+	return slices.DeleteFunc(slices.Clone(grants), func(g Grant) bool { return !slices.Contains(ids, g.ID) })
+}
+
 func grantID(parts ...string) string {
 	digest := sha256.Sum256([]byte("tidal grant 1 " + strings.Join(parts, " ")))
 	return hex.EncodeToString(digest[:8])
@@ -97,7 +123,11 @@ func (s Set) grants() (all []Grant) {
 		id := grantID(APIKey, key.secret)
 		all = append(all, Grant{ID: id, What: describeAPIKey(key.name)})
 		for role := range strings.SplitSeq(key.roles, ",") {
-			all = append(all, Grant{ID: grantID(APIKey, key.secret, role), What: describeRole(role, key.name), key: id})
+			unscoped, _, _ := strings.Cut(role, ":")
+			all = append(all, Grant{
+				ID: grantID(APIKey, key.secret, role), What: describeRole(role, key.name),
+				key: id, unscoped: grantID(APIKey, key.secret, unscoped),
+			})
 		}
 	}
 	return all

@@ -39,6 +39,21 @@ func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
 	return KeyFile(out.String()).NarrowedTo(f).WithFormersOf(draft)
 }
 
+// HalfDeleted returns the names of the keys whose main line was deleted from previous, while f still has the
+// line with their other secret from a rotation.
+func (f KeyFile) HalfDeleted(previous KeyFile) (names []string) {
+	for _, name := range f.Names() {
+		main := previous.Secrets(name)[""]
+		left := f.Secrets(name)
+		isDeleted := main != "" && left[""] == "" && !f.Has(main)
+		hasOther := previous.Has(left[auth.NextSuffix]) || previous.Has(left[auth.OldSuffix])
+		if isDeleted && hasOther {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // takesFrom reports whether f removes before's secret or one of its roles. A line that merely has a typo does
 // not count as a removal.
 func (f KeyFile) takesFrom(before keyLine) bool {

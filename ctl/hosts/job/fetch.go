@@ -52,6 +52,6 @@ func Latest(ctx context.Context, runner *ssh.Runner, archive []byte) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	mergeKeys(truth, sources, bundle.Manifest{})
+	mergeKeys(truth, sources)
 	return truth.Encode()
 }

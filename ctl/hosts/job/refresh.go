@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 )
@@ -67,12 +69,17 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	mergeKeys(truth, sources, j.Dir.Shared().Manifest)
+	mergeKeys(truth, sources)
+	if reinstated := truth.Reinstated(); len(reinstated) > 0 {
+		return &RefusedError{bundle.CodeEditedFile, "an edit on a host brings back " + credential.Describe(reinstated) + ", which was revoked; undo that edit"}
+	}
 
 	r, err := setup.PlanRefresh(setup.Options{Path: j.Dir.Path, Name: j.Dir.Name}, truth)
 	if err != nil {
 		return err
 	}
+	r.KeepRevocations()
+
 	var notes []string
 	if j.RosterErr == nil {
 		notes, err = r.FollowRoster(j.Roster, now)

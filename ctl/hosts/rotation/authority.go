@@ -52,9 +52,7 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 	if err == nil && bytes.Equal(r.state.New, r.state.Old) {
 		return errors.New(r.state.CAFile + " contains the CA that is already in use; to renew only the certificates, run tidalctl rotate certificates")
 	}
-	for _, grant := range r.tx.Returning(credential.Parse(r.state.New, nil, nil)) {
-		r.warn("this brings back " + grant.What + ", which the cluster once trusted and then retired; do not continue if its key may have leaked")
-	}
+	r.reinstated = r.tx.Returning(credential.Parse(r.state.New, nil, nil))
 	return err
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -89,10 +90,11 @@ type Rotation struct {
 	void bool
 
 	// generated holds the new CA until begin has stored it.
-	generated *setup.Authority
-	members   survey.Members // see CheckStart
-	others    others
-	warnings  []string
+	generated  *setup.Authority
+	members    survey.Members // see CheckStart
+	others     others
+	warnings   []string
+	reinstated []credential.Grant // see Reinstated
 }
 
 // RefusedError reports why a rotation cannot begin or continue. Nothing was changed.
@@ -186,6 +188,10 @@ func (r *Rotation) CheckContinue() error {
 
 // Begun reports whether the rotation continues an earlier command.
 func (r *Rotation) Begun() bool { return r.begun }
+
+// Reinstated returns the retired CAs that a new rotation would trust again. It is empty for a rotation that
+// continues an earlier command.
+func (r *Rotation) Reinstated() []credential.Grant { return r.reinstated }
 
 // Began returns when the new credential was generated.
 func (r *Rotation) Began() time.Time { return r.state.Began }

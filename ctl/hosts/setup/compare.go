@@ -93,5 +93,5 @@ func (tx *Tx) Difference() (granted, revoked []credential.Grant) {
 
 // Returning returns the grants in set that are absent from the last bundles because they were revoked.
 func (tx *Tx) Returning(set credential.Set) []credential.Grant {
-	return slices.DeleteFunc(set.CredentialsBeyond(tx.before), func(g credential.Grant) bool { return !slices.Contains(tx.record.Revoked, g.ID) })
+	return credential.Among(set.AccessBeyond(tx.before), tx.record.Revoked)
 }

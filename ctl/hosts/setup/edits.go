@@ -89,6 +89,8 @@ func (tx *Tx) Edits() (names []string) {
 
 // TakeEdits puts the files that the operator has changed into the next bundles.
 func (tx *Tx) TakeEdits() error {
+	tx.completeDeletions("")
+
 	for _, name := range bundle.SharedFiles() {
 		content, err := tx.Draft(name)
 		if err != nil {

@@ -29,6 +29,7 @@ type Truth struct {
 	// Notes holds messages about the result for the operator.
 	Notes []string
 
+	revokedNow   []string   // the ids of the grants that the latest editions list as revoked
 	certificates [][]byte   // the hosts' certificates
 	generated    *Authority // for a cluster that was set up without TLS
 }
@@ -50,6 +51,11 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 	t.Revoked = nil
 	for _, s := range sources {
 		t.Revoked = append(t.Revoked, s.Revoked...)
+	}
+
+	// A key that was revoked and then deliberately reinstated is still on the lists of earlier editions.
+	for _, s := range Heads(sources) {
+		t.revokedNow = append(t.revokedNow, s.Revoked...)
 	}
 	if t.Origin == "" {
 		return t, t.adopt(name, now)
@@ -82,6 +88,29 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 	t.Notes = append(t.Notes, "the hosts have changes that were made independently of each other; the directory has the settings of "+first.Path+
 		", and only the credentials that all of them accept; install its bundles on all hosts")
 	return t, t.intersect(latest[1:])
+}
+
+// Heads returns the sources whose edition no other source replaces.
+func Heads(sources []Source) []Source {
+	return slices.DeleteFunc(slices.Clone(sources), func(s Source) bool {
+		return slices.ContainsFunc(sources, func(other Source) bool { return slices.Contains(other.Replaces, s.Edition) })
+	})
+}
+
+// DropRevoked removes the API keys and roles that the hosts have recorded as revoked, such as a key that was
+// restored on a host by hand.
+func (t *Truth) DropRevoked() {
+	keys := credential.KeyFileOf(t.Files[bundle.APIKeys])
+	if valid := keys.Without(t.revokedNow); valid != keys {
+		t.Files[bundle.APIKeys] = []byte(valid)
+		t.Lineage = t.Next()
+	}
+}
+
+// Reinstated returns the credentials in the files that the hosts have recorded as revoked. After DropRevoked,
+// these are peer keys and CAs, which members may depend on and which therefore cannot simply be removed.
+func (t *Truth) Reinstated() []credential.Grant {
+	return credential.Among(t.Credentials().CredentialsBeyond(credential.Set{}), t.revokedNow)
 }
 
 // latestOf returns one source for each edition that no other source replaces, plus any sources with local

@@ -204,14 +204,41 @@ func (r *Refresh) DropsBundles() bool {
 	return slices.ContainsFunc(bundle.SharedFiles(), func(name string) bool { return !bytes.Equal(r.Written(name), r.Former.Written(name)) })
 }
 
-// Unrevoked returns the credentials and roles that the dropped bundles revoked, and that the refresh
-// therefore brings back.
+// KeepRevocations removes the API keys and roles that the existing directory has revoked in bundles that the
+// hosts lack, and returns them. Call it before Complete.
+func (r *Refresh) KeepRevocations() []credential.Grant {
+	if r.Former == nil {
+		return nil
+	}
+	r.record.Revoked = slices.Concat(r.Former.record.Revoked, r.record.Revoked)
+
+	keys := credential.KeyFileOf(r.Written(bundle.APIKeys))
+	revoked := r.Unrevoked()
+
+	// If the operator's own key is being rotated, leave its revocation to the rotation, because the hosts
+	// send that key too.
+	revoked = slices.DeleteFunc(revoked, func(g credential.Grant) bool { return !keys.Without([]string{g.ID}).Has(r.OperatorKey()) })
+
+	valid := keys.Without(credential.IDs(revoked))
+	if valid == keys {
+		return nil
+	}
+
+	before := r.inFiles()
+	r.Put(bundle.APIKeys, []byte(valid))
+	r.record.Lineage = r.record.Next()
+	r.record.Revoked = bundle.Revoke(r.record.Revoked, before, r.inFiles())
+	return before.CredentialsBeyond(r.inFiles())
+}
+
+// Unrevoked returns the credentials and roles that the dropped bundles revoked, and that the hosts still
+// have. After KeepRevocations, only those remain that need a rotation: peer keys, CAs and the operator's key.
 func (r *Refresh) Unrevoked() []credential.Grant {
 	switch {
 	case !r.DropsBundles():
 		return nil
 	case r.IsBehindFormer():
-		return r.inFiles().CredentialsBeyond(r.Former.before)
+		return r.inFiles().AccessBeyond(r.Former.before)
 	}
 	return r.Former.Returning(r.inFiles()) // The hosts may have further keys from another operator.
 }
@@ -225,7 +252,7 @@ func (r *Refresh) Unexplained() []credential.Grant {
 	}
 
 	unrevoked := r.Unrevoked()
-	return slices.DeleteFunc(r.inFiles().CredentialsBeyond(r.Former.before), func(gained credential.Grant) bool {
+	return slices.DeleteFunc(r.inFiles().AccessBeyond(r.Former.before), func(gained credential.Grant) bool {
 		return slices.ContainsFunc(unrevoked, func(g credential.Grant) bool { return g.ID == gained.ID })
 	})
 }

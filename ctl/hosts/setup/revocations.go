@@ -16,6 +16,8 @@ import (
 //
 // After an error, the bundles are unchanged and still contain the deleted keys.
 func (tx *Tx) TakeRevocations(except string) ([]credential.Grant, error) {
+	tx.completeDeletions(except)
+
 	text, err := tx.Draft(bundle.APIKeys)
 	if err != nil { // An unreadable file revokes nothing.
 		return nil, nil
@@ -40,6 +42,26 @@ func (tx *Tx) TakeRevocations(except string) ([]credential.Grant, error) {
 	}
 	tx.setWritten(bundle.APIKeys, text)
 	return revoked, nil
+}
+
+// completeDeletions removes a key's other secret from the operator's key file if they have deleted its main
+// line during a rotation, because the key would otherwise keep working. It skips the key named except, and
+// the key that tidalctl itself sends.
+func (tx *Tx) completeDeletions(except string) {
+	text, err := tx.Draft(bundle.APIKeys)
+	if err != nil { // An unreadable file revokes nothing.
+		return
+	}
+
+	draft := credential.KeyFileOf(text)
+	for _, name := range draft.HalfDeleted(credential.KeyFileOf(tx.Written(bundle.APIKeys))) {
+		rest := draft.With(name, nil)
+		locksOut := draft.Has(tx.OperatorKey()) && !rest.Has(tx.OperatorKey())
+		if name != except && !locksOut {
+			draft = rest
+			tx.stage(bundle.APIKeys, []byte(draft))
+		}
+	}
 }
 
 // NoteRevoked marks grants that were never in a bundle as revoked, such as a key that was added on one host.

@@ -107,6 +107,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"recipients_differ", "The store is encrypted for other recipients", "specify the same recipients, or use another store"},
 	{"release_unsupported", "A member runs a release that is too old for this tidalctl", "upgrade the cluster to 0.8.0 with the tidalctl of that release, or stop all members and upgrade them"},
 	{"restart_needed", "The member's running settings differ from its configuration files", "tidalctl rolling restart --exec COMMAND"},
+	{"revoked_credential", "The command would reinstate an API key, role, peer key or CA that was revoked", "use a new credential; if the old one has not leaked, bundle write, bundle install, start and rotate authority accept --override=revoked_credential"},
 	{"rotation_running", "Another rotation or host update is running in the cluster directory", "wait for it to finish"},
 	{"rotation_too_far", "The rotation can no longer be abandoned", "run its command again to finish it"},
 	{"rotation_unfinished", "An earlier rotation is unfinished", "run its command again to finish it, or add --abandon"},

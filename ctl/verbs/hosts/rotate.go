@@ -88,6 +88,7 @@ type rotateOptions struct {
 	AltNames, DroppedNames []string
 	DryRun                 bool
 	Yes                    bool
+	Override               []string
 
 	hosts *ssh.Runner // nil without Install
 
@@ -136,6 +137,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotationplan.Kind, cmd *cobra.Command
 		flags.StringVar(&o.CAFile, "ca-file", "", "your own CA's certificate `file`; needs --ca-key-file or --certs")
 		flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "your own CA's private key `file`, which is not copied")
 		kit.FlagFiles(cmd, "ca-file", "ca-key-file")
+		kit.OverrideFlag(cmd, &o.Override, hostaccess.CodeRevoked)
 	}
 	if kind == rotationplan.APIKey {
 		cmd.Use += " NAME"

@@ -132,7 +132,7 @@ func (o *rotateOptions) open(ctx context.Context, c *client.Client, tx *setup.Tx
 			Detail: "--clients-ready resumes a rotation, but none is in progress; start one without that flag, or with --now if it should not wait for the clients",
 		}
 	default:
-		err = r.CheckContinue()
+		err = cmp.Or(r.CheckContinue(), hostaccess.CheckRevoked(r.Reinstated(), o.Override, "--ca-file", "choose another CA"))
 	}
 	if err != nil {
 		return nil, notBegun(tx.Dir, err)

@@ -20,8 +20,9 @@ import (
 type writeOptions struct {
 	f *kit.Factory
 
-	Path string
-	Yes  bool
+	Path     string
+	Yes      bool
+	Override []string
 }
 
 func newBundleWriteCmd(f *kit.Factory) *cobra.Command {
@@ -35,10 +36,13 @@ these files, except for edits that revoke an API key or a role.
 
 The command first compares the directory with the members, and shows what the bundles add and remove.
 If no member responds, it reports that and continues. On a terminal, it asks before removing
-access from a key that was used in the last five minutes, or restoring a revoked key.
+access from a key that was used in the last five minutes.
 
 Exit 6: the members have a change that is missing from the directory, so its bundles would
-undo that change. Refresh the directory with "tidalctl init NAME --from".`,
+undo that change. Refresh the directory with "tidalctl init NAME --from". The command also
+refuses an edit that reinstates a revoked credential or role, unless you pass
+--override=revoked_credential. If that edit revokes another API key too, the command writes
+only the revocation, and exits with 0.`,
 		Example:     "  tidalctl bundle write\n  tidalctl bundle write --dry-run",
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -50,6 +54,7 @@ undo that change. Refresh the directory with "tidalctl init NAME --from".`,
 	}
 	dirFlag(cmd, &o.Path)
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
+	kit.OverrideFlag(cmd, &o.Override, hostaccess.CodeRevoked)
 	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
 		tx, compared, err := o.plan(ctx)
 		if err != nil {
@@ -80,10 +85,36 @@ func (o *writeOptions) plan(ctx context.Context) (*setup.Tx, *comparison, error)
 	if err := compared.check(ctx, tx, judge.Write); err != nil {
 		return nil, nil, err
 	}
+
+	reinstated := tx.Returning(tx.Shared().Credentials())
+	if refusal := hostaccess.CheckRevoked(reinstated, o.Override, "your edit", "remove it"); refusal != nil {
+		return o.planRevocations(ctx, compared, refusal)
+	}
+
 	if err := tx.Check(time.Now()); err != nil {
 		return nil, nil, unusable(tx.Dir, err)
 	}
 	return tx, compared, unusable(tx.Dir, tx.CheckKeyFiles())
+}
+
+// planRevocations is like plan, but takes only the edits that revoke an API key or a role, because a
+// revocation must not fail over the rest of the edit. It returns refusal if there are no such edits.
+func (o *writeOptions) planRevocations(ctx context.Context, compared *comparison, refusal error) (*setup.Tx, *comparison, error) {
+	tx, err := o.f.Dirs().Begin(o.Path)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	revoked, err := tx.TakeRevocations("")
+	if err != nil || len(revoked) == 0 {
+		return nil, nil, refusal
+	}
+	if err := compared.check(ctx, tx, judge.Write); err != nil {
+		return nil, nil, err
+	}
+
+	compared.warnings = append(compared.warnings, "the bundles only revoke "+credential.Describe(revoked)+", because the rest of "+refusal.Error())
+	return tx, compared, unusable(tx.Dir, tx.Check(time.Now()))
 }
 
 func (o *writeOptions) run(ctx context.Context) error {
@@ -95,14 +126,8 @@ func (o *writeOptions) run(ctx context.Context) error {
 	lines := append(compared.lines(tx), remarksOnEdits(tx, compared)...)
 
 	// A script that revokes a stolen key must not block on a prompt, so ask only in interactive sessions.
-	question := ""
-	if len(compared.changes.InUse()) > 0 {
-		question = "Clients that still use that key will fail. Write the bundles?"
-	} else if len(tx.Returning(tx.Shared().Credentials())) > 0 {
-		question = "Write the bundles?"
-	}
-	if question != "" && !o.Yes && o.f.CanAsk() {
-		if err := o.f.Ask(ctx, question, ctl.Lines(lines...)); err != nil {
+	if len(compared.changes.InUse()) > 0 && !o.Yes && o.f.CanAsk() {
+		if err := o.f.Ask(ctx, "Clients that still use that key will fail. Write the bundles?", ctl.Lines(lines...)); err != nil {
 			return err
 		}
 		lines = nil
@@ -141,18 +166,6 @@ func remarksOnEdits(tx *setup.Tx, compared *comparison) (lines []string) {
 		}
 		for _, grant := range revoked {
 			lines = append(lines, "compared with the last ones, the bundles remove "+grant.What)
-		}
-	}
-
-	for _, grant := range tx.Returning(tx.Shared().Credentials()) {
-		lines = append(lines, "warning: your edit brings back "+grant.What+", which was revoked")
-	}
-	keys := credential.KeyFileOf(tx.Written(bundle.APIKeys))
-	for _, name := range keys.Names() {
-		for _, suffix := range []string{auth.NextSuffix, auth.OldSuffix} {
-			if secrets := keys.Secrets(name); secrets[""] == "" && secrets[suffix] != "" {
-				lines = append(lines, "warning: the key "+name+" still works with its other secret; to revoke the key, also delete the line "+name+suffix)
-			}
 		}
 	}
 

@@ -28,12 +28,14 @@ type hostOptions struct {
 
 	Dir       string
 	Overwrite bool
+	Override  []string
 	DataDir   string // only start has this flag
 }
 
 func (o *hostOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.Dir, "dir", "", "the member's configuration `directory`; default: the one containing TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
-	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here or belong to another bundle or member; credentials that this cluster revoked stay revoked")
+	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here or belong to another bundle or member; revoked credentials stay revoked")
+	kit.OverrideFlag(cmd, &o.Override, hostaccess.CodeRevoked)
 	kit.FlagFiles(cmd, "dir")
 }
 
@@ -79,6 +81,9 @@ func (o *hostOptions) plan(ctx context.Context, path string) (*bundle.Installati
 	in, err := bundle.Plan(dir, b, o.Overwrite)
 	if err != nil {
 		return nil, refusal(err, b)
+	}
+	if err := hostaccess.CheckRevoked(in.Revived, o.Override, "this bundle from another cluster", "remove it from that cluster's directory"); err != nil {
+		return nil, err
 	}
 	return in, o.checkWithOthers(ctx, in)
 }
@@ -176,9 +181,6 @@ func warningsOf(in *bundle.Installation) (warnings []string) {
 	name := in.Bundle.Member.Name
 	for _, grant := range in.Regained {
 		warnings = append(warnings, "with the edit on this host discarded, the member accepts "+grant.What)
-	}
-	for _, grant := range in.Revived {
-		warnings = append(warnings, "this bundle from another cluster brings back "+grant.What+", which was revoked on this host")
 	}
 
 	own := in.OwnExpiry.UTC().Format(time.RFC3339)

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/rotationplan"
 	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/credential"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
@@ -57,6 +58,8 @@ func (o *initOptions) readSources(now time.Time) (*setup.Truth, error) {
 	if err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
+
+	truth.DropRevoked()
 	return truth, nil
 }
 
@@ -78,6 +81,10 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	if err != nil {
 		return nil, err
 	}
+	if reinstated := truth.Reinstated(); len(reinstated) > 0 {
+		detail := theCopy + " has an edit that brings back " + credential.Describe(reinstated) + ", which was revoked; undo that edit, or copy another host's files"
+		return nil, &cmderr.RefusedError{Code: hostaccess.CodeRevoked, Detail: detail}
+	}
 	o.Path = cmp.Or(o.Path, o.dirOfContext(), o.Name)
 
 	planned, err := setup.PlanRefresh(o.Options, truth)
@@ -97,6 +104,10 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 		return nil, err
 	}
 
+	if kept := r.KeepRevocations(); len(kept) > 0 {
+		r.notes = append(r.notes, "the new bundles still revoke "+credential.Describe(kept)+"; install them on all hosts")
+	}
+
 	if r.compared.err == nil {
 		notes, err := r.FollowRoster(members, now)
 		if err != nil {
@@ -112,10 +123,10 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	r.compared.changes = r.Compare(members)
 	if r.DropsBundles() {
 		r.notes = append(r.notes, "warning: the host in --from does not have the latest bundles from "+r.Path+"; if they were not installed, "+
-			"their change is dropped, even if it is a rotation step, and you have to repeat it")
+			"their API key revocations are kept, but you have to repeat any other change, even a rotation step")
 	}
 	for _, grant := range r.Unrevoked() {
-		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again or continue its rotation, and install the bundles")
+		r.notes = append(r.notes, "warning: the host still has "+grant.What+"; continue its rotation")
 	}
 	for _, grant := range r.Unexplained() {
 		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; check that a colleague added it, and that it was not revoked earlier")
