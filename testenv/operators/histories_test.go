@@ -68,17 +68,22 @@ func TestOperators_ARefreshNamesWhatItUndoes(t *testing.T) {
 			alice, a := w.homes[0], w.cluster["a"]
 			warning := "were not installed"
 			keys := w.read(keysOf(alice))
-			switch rapid.SampledFrom([]string{"key", "role", "rotation"}).Draw(t, "change") {
+			switch rapid.SampledFrom([]string{"key", "fewer roles", "other role", "rotation"}).Draw(t, "change") {
 			case "key":
 				kept, _, _ := strings.Cut(keys, "contractor")
 				w.write(keysOf(alice), kept)
 				w.writeBundles(alice)
 				warning = "still revoke the API key contractor"
-			case "role":
+			case "fewer roles":
+				kept, rest, _ := strings.Cut(keys, "contractor")
+				w.write(keysOf(alice), kept+"contractor read,write "+strings.Fields(rest)[1]+"\n")
+				w.writeBundles(alice)
+				warning = "still revoke the role operate of the API key contractor"
+			case "other role": // The new role is dropped with the bundles, which leaves the key with none.
 				kept, rest, _ := strings.Cut(keys, "contractor")
 				w.write(keysOf(alice), kept+"contractor search "+strings.Fields(rest)[1]+"\n")
 				w.writeBundles(alice)
-				warning = "of the API key contractor; install them"
+				warning = "still revoke the API key contractor"
 			case "rotation":
 				w.run(alice, "rotate api-key gateway --now --yes")
 			}
