@@ -15,6 +15,9 @@ const CapabilityPurge = "purge"
 // CapabilityDated is active in clusters that accept Change.KeepLater.
 const CapabilityDated = "dated"
 
+// CapabilityResend is active in clusters that track which totals a merge has replaced.
+const CapabilityResend = "resend"
+
 // Applied is one piece of a collection's deduplication state. A copy of the collection needs this state so
 // that retrying an already applied write against the copy has no effect. Exactly one field is set.
 type Applied struct {

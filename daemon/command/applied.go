@@ -128,3 +128,16 @@ func CopiedKey(hash [16]byte) Key { return Key{Hash: hash, Body: [16]byte([]byte
 
 // KeyLastCopied attaches CopiedKey(hash) to the most recently added record.
 func (w *Builder) KeyLastCopied(hash [16]byte) { w.keyLast(CopiedKey(hash)) }
+
+// FillingKey is CopiedKey for a signal that a transfer forwards while it is still sending totals, which may have replaced
+// the target's own copy of that signal. It requires the "resend" capability.
+func FillingKey(hash [16]byte) Key {
+	return Key{Hash: hash, Body: [16]byte([]byte("a filling signal"))}
+}
+
+// KeyLastFilling attaches FillingKey(hash) to the most recently added record.
+func (w *Builder) KeyLastFilling(hash [16]byte) { w.keyLast(FillingKey(hash)) }
+
+// TransferHash returns the hash that change feeds show for a FillingKey, so that a transfer can distinguish its own signals
+// from those of clients. No real key has this hash.
+func TransferHash() [16]byte { return [16]byte{15: 1} }

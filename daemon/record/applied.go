@@ -135,8 +135,8 @@ func optionalHash(field, text string) ([16]byte, error) {
 	return parseHash(field, text)
 }
 
-// keyedSignal decodes a signal line with a key_hash field and adds its record.
-func (d *Decoder) keyedSignal(kind string, key field) error {
+// keyedSignal decodes a signal line with the hash of a key, adds its record, and passes the hash to attach.
+func (d *Decoder) keyedSignal(kind string, key field, attach func(hash [16]byte)) error {
 	if kind != api.KindSignal || has(d.found, "key") {
 		return api.BadField(key.name, "only a signal without a key can have it")
 	}
@@ -147,6 +147,6 @@ func (d *Decoder) keyedSignal(kind string, key field) error {
 	if err := d.change(kind, d.found, 0, false); err != nil {
 		return err
 	}
-	d.Out.KeyLastCopied(hash)
+	attach(hash)
 	return nil
 }

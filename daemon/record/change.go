@@ -72,11 +72,13 @@ func (d *Decoder) Change(line []byte) (err error) {
 		return d.interaction(d.found)
 	}
 
-	key, keyed := d.remove("key_hash")
-	if !keyed {
-		return d.change(kind, d.found, len(line), asOf > 0)
+	if key, ok := d.remove("key_hash"); ok {
+		return d.keyedSignal(kind, key, d.Out.KeyLastCopied)
 	}
-	return d.keyedSignal(kind, key)
+	if key, ok := d.remove("filling_key_hash"); ok {
+		return d.keyedSignal(kind, key, d.Out.KeyLastFilling)
+	}
+	return d.change(kind, d.found, len(line), asOf > 0)
 }
 
 // index removes the id of the line, and returns the log index in it: see change.Position.

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
@@ -27,7 +28,7 @@ const (
 	secondSchema = `^PUT /collections/whole`
 )
 
-// pauseAt is a network that calls before ahead of the first request whose method, path and body match, and after when that has ended.
+// pauseAt is a network that calls before ahead of the first request whose method, URI and body match, and after when that has ended.
 type pauseAt struct {
 	http.Transport
 	pattern       *regexp.Regexp
@@ -41,7 +42,7 @@ func (p *pauseAt) RoundTrip(r *http.Request) (*http.Response, error) {
 		body, _ = io.ReadAll(r.Body) // It is in memory.
 		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
-	if p.pattern.MatchString(fmt.Sprintf("%s %s %s", r.Method, r.URL.Path, body)) {
+	if p.pattern.MatchString(fmt.Sprintf("%s %s %s", r.Method, r.URL.RequestURI(), body)) {
 		p.once.Do(p.before)
 		defer p.after()
 	}
@@ -196,4 +197,65 @@ func TestCatchUp_WhenTheSourceImportsDuringAMerge(t *testing.T) {
 	s.exits(0, merging, "is complete")
 	s.exits(0, "-c new"+importing, "")
 	s.hasViews("new", "parts", "fresh", 1)
+}
+
+// viewOnce sends a view of item in "parts" with an idempotency key.
+func (s eventSender) viewOnce(side, item, key string) {
+	s.t.Helper()
+	c, err := client.New(client.Options{Endpoints: []string{s.cluster(side).Members[0].HTTP}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	signals := []client.Signal{{Item: item, Type: "view", Time: s.began}}
+	if _, err := client.NewCollection[struct{}](c, "parts").AddSignals(s.t.Context(), signals, client.WithKey(key)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func TestCatchUp_WhenTheSourceReceivesTheTargetsSignalsDuringAMerge(t *testing.T) {
+	t.Parallel()
+	s := startEventSender(t)
+	s.must(s.old, "POST", "/items", `{"collection":"parts","id":"fresh"}`)
+	s.exits(0, "-c old copy --to new", "")
+
+	// The merge replaces the totals of "record", but the source has none for "fresh".
+	dualWrite := func(side string) {
+		s.viewOnce(side, "fresh", "first")
+		s.viewOnce(side, "record", "eleventh")
+	}
+	dualWrite("new")
+	exit, printed := s.pause("-c old copy --to new --again --merge --yes", secondSchema, false, func() {
+		dualWrite("old")
+		s.viewOnce("old", "fresh", "only in the source")
+	})
+	if exit != 0 {
+		t.Errorf("the merge exits with %d:\n%s", exit, printed)
+	}
+
+	for range 2 {
+		s.hasViews("new", "parts", "fresh", 2)
+		s.hasViews("new", "parts", "record", 11)
+		dualWrite("new")
+	}
+}
+
+// The command has already checked the target when the signal arrives, but has not announced the merge yet.
+func TestCatchUp_AfterASignalJustBeforeAMerge(t *testing.T) {
+	t.Parallel()
+	s := startEventSender(t)
+	s.exits(0, "-c old copy --to new --collection parts", "")
+
+	const merging = "-c old copy --to new --collection parts --again --merge --yes"
+	sent := false
+	exit, printed := s.pause(merging, `^POST .*merging-since`, false, func() {
+		s.viewOnce("new", "record", "eleventh")
+		sent = true
+	})
+	if exit != 0 || !sent {
+		t.Fatalf("the merge exits with %d, and the signal was sent: %t\n%s", exit, sent, printed)
+	}
+
+	s.viewOnce("new", "record", "eleventh")
+	s.hasViews("new", "parts", "record", 11)
 }

@@ -70,6 +70,10 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	a.resends, err = p.target.uses(ctx, api.CapabilityResend)
+	if err != nil {
+		return Result{}, err
+	}
 
 	if err := a.openWatch(ctx); err != nil {
 		return Result{}, err
@@ -145,13 +149,14 @@ func (p *Plan) forget(ctx context.Context, source api.Source) error {
 type applier struct {
 	*Plan
 	Observer
-	at     load.Position // the position stored in the target
-	first  string        // the cursor at which this run has begun
-	result Result
-	owned  map[string]bool // what this run has passed to setOwned
-	dated  bool            // the target accepts dated deletions
-	whole  bool            // the input has sent kindWhole
-	watch  *watch          // nil once the collections are complete
+	at      load.Position // the position stored in the target
+	first   string        // the cursor at which this run has begun
+	result  Result
+	owned   map[string]bool // what this run has passed to setOwned
+	dated   bool            // the target accepts dated deletions
+	resends bool            // the target tracks which totals a merge has replaced
+	whole   bool            // the input has sent kindWhole
+	watch   *watch          // nil once the collections are complete
 
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
@@ -220,11 +225,15 @@ func (a *applier) prepare(ctx context.Context, l *Line) error {
 	}
 
 	// The target deduplicates a signal by its key hash, in case a client has also sent it there.
+	keyed := a.in.facts && l.keyHash != ""
+	watched := a.watch != nil && l.Kind == api.KindSignal
 	switch {
-	case a.watch != nil && l.Kind == api.KindSignal:
-		l.setKeyHash(ownKeyHash)
-	case a.in.facts && l.keyHash != "":
-		l.setKeyHash(l.keyHash)
+	case watched && keyed && a.resends:
+		l.addField("filling_key_hash", l.keyHash)
+	case watched:
+		l.addField("key_hash", ownKeyHash)
+	case keyed && l.complete:
+		l.addField("key_hash", l.keyHash)
 	}
 
 	if !a.in.facts {

@@ -48,7 +48,7 @@ func (a *applier) openWatch(ctx context.Context) error {
 
 	a.watch = &watch{
 		cluster: a.target, collections: a.in.Collections(), from: from, save: a.saveWatch, again: a.againSource(),
-		carries: a.in.facts,
+		carries: a.in.facts, resends: a.resends,
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,13 +65,14 @@ type inCollection struct{ collection, id string }
 // ledger replays the log to determine what happened to the clients' signals. Its memory use depends only on
 // how many there are.
 type ledger struct {
+	resends bool // see watch.resends
 	count   uint64
 	byItem  map[inCollection][]clientSignal
 	inInput map[inCollection]bool // by key hash; true if the input contains the receipt, and therefore the signal
 }
 
-func newLedger() *ledger {
-	return &ledger{byItem: map[inCollection][]clientSignal{}, inInput: map[inCollection]bool{}}
+func newLedger(resends bool) *ledger {
+	return &ledger{resends: resends, byItem: map[inCollection][]clientSignal{}, inInput: map[inCollection]bool{}}
 }
 
 // ledgerKinds are the kinds of changes that ledger.add needs.
@@ -92,12 +94,13 @@ func (l *ledger) add(c api.Change) {
 	case api.KindDelete: // The signals of an item are deleted with it.
 		delete(l.byItem, item)
 	case api.KindDeleteCollection:
-		for other := range l.byItem {
-			if other.collection == c.Collection {
-				delete(l.byItem, other)
-			}
-		}
+		l.forget(c.Collection)
 	case api.KindApplied:
+		// The watch starts before a merge does. A signal in between would count twice if it were both reapplied and resent.
+		if l.resends && beginsMerge(c) {
+			l.forget(c.Collection)
+		}
+
 		// A signal that arrives after its receipt is skipped, so earlier receipts do not matter.
 		if !isReceipt(c) {
 			return
@@ -107,6 +110,17 @@ func (l *ledger) add(c api.Change) {
 			l.inInput[key] = true
 		}
 	}
+}
+
+// forget drops the signals that a collection has received so far.
+func (l *ledger) forget(collection string) {
+	maps.DeleteFunc(l.byItem, func(item inCollection, _ []clientSignal) bool { return item.collection == collection })
+}
+
+// beginsMerge reports whether c, a change of api.KindApplied, announces a merge.
+func beginsMerge(c api.Change) bool {
+	source := c.Applied[0].Source
+	return source != nil && source.Name == mergeSource && source.Mark != ""
 }
 
 // balance returns the signals that were lost, in log order, and the number that count twice.
@@ -134,7 +148,7 @@ func (w *watch) settle(ctx context.Context) (Meanwhile, error) {
 	found := false
 	_, err := w.scan(ctx, api.KindSignal, func(api.Change) { found = true })
 
-	l := newLedger()
+	l := newLedger(w.resends)
 	if err == nil && found {
 		_, err = w.scan(ctx, ledgerKinds, l.add)
 	}

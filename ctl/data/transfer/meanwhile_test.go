@@ -17,6 +17,9 @@ func TestLedger_FindsLostAndDoubleSignals(t *testing.T) {
 	}
 	totals := api.Change{Kind: api.KindTotals, Collection: "films", Item: "a"}
 	deletion := api.Change{Kind: api.KindDelete, Collection: "films", Item: "a"}
+	mergeNote := func(mark string) api.Change {
+		return factLine("films", api.Applied{Source: &api.AppliedSource{Name: mergeSource, SourcePosition: api.SourcePosition{Mark: mark}}})
+	}
 
 	for name, c := range map[string]struct {
 		log   []api.Change
@@ -28,10 +31,11 @@ func TestLedger_FindsLostAndDoubleSignals(t *testing.T) {
 		"between totals and receipt":   {log: []api.Change{totals, signal("k"), receipt("films", "k")}, twice: 1},
 		"another collection's receipt": {log: []api.Change{signal("k"), totals, receipt("books", "k")}, lost: []uint64{1}},
 		"another collection's totals":  {log: []api.Change{signal("k"), {Kind: api.KindTotals, Collection: "books", Item: "a"}}},
+		"before and during a merge":    {log: []api.Change{signal("k"), mergeNote("7"), signal("l"), totals, mergeNote("")}, lost: []uint64{2}},
 		"the item was deleted":         {log: []api.Change{signal("k"), deletion, signal("l"), totals}, lost: []uint64{2}},
 		"the collection was deleted":   {log: []api.Change{signal("k"), {Kind: api.KindDeleteCollection, Collection: "films"}, totals}},
 	} {
-		l := newLedger()
+		l := newLedger(true)
 		for _, change := range c.log {
 			l.add(change)
 		}

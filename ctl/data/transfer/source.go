@@ -26,14 +26,15 @@ type Line struct {
 
 	added bool // the line declares an added collection; see added.go
 
-	// keyHash is the api.Change.KeyHash that was omitted from Text. It is set only after a copy's snapshot
-	// phase.
+	// keyHash is the api.Change.KeyHash that was omitted from Text. Exports do not have it.
 	keyHash string
+	// complete is set if all rows and facts of Collection precede the line.
+	complete bool
 }
 
-// setKeyHash adds the field key_hash to Text.
-func (l *Line) setKeyHash(hash string) {
-	l.Text = fmt.Appendf(nil, `{"key_hash":%q,%s`, hash, l.Text[1:])
+// addField adds a string field to Text.
+func (l *Line) addField(name, value string) {
+	l.Text = fmt.Appendf(nil, `{%q:%q,%s`, name, value, l.Text[1:])
 }
 
 // kindWhole is the Kind of the empty marker line that follows an input's last row and fact in every run.

@@ -422,9 +422,8 @@ func (s *stream) send(c api.Change) error {
 	case api.KindDeleteCollection:
 		s.sent[c.Collection] = c.Collection == api.DefaultCollection // That one is recreated empty.
 	}
-	if s.at.complete(c.Collection) {
-		line.keyHash = c.KeyHash
-	}
+	line.complete = s.at.complete(c.Collection)
+	line.keyHash = c.KeyHash
 	c.KeyHash = ""
 
 	s.text.Reset()

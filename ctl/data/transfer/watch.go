@@ -17,7 +17,7 @@ import (
 const watchEvery = 10 * time.Second
 
 // ownKeyHash tags the signals that a transfer sends during a watch, to distinguish them from clients' signals
-// in the log. No real key has this hash, so the target never deduplicates them.
+// in the log. It is command.TransferHash, which no real key has.
 const ownKeyHash = "00000000000000000000000000000001"
 
 // watch scans a cluster's log for signals that clients send while a transfer fills its collections.
@@ -32,6 +32,7 @@ type watch struct {
 	again load.Job
 
 	carries bool // the transfer sends the receipts of its input
+	resends bool // clients can resend the signals that precede a merge
 
 	due     time.Time // when the next tick is due
 	stopped bool      // from cannot advance

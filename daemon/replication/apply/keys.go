@@ -67,7 +67,7 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 	if use.isFence {
 		return out, w.useUpKeys(append(use.others, key), out.Refused)
 	}
-	return out, nil
+	return out, w.linkOtherKeys(&use)
 }
 
 // nextRecord applies record n of a write, unless its own idempotency key or the write's shows that it is a
@@ -87,6 +87,8 @@ func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 		return w.record(records)
 	case key == command.CopiedKey(key.Hash):
 		return w.copiedRecord(key.Hash, records)
+	case key == command.FillingKey(key.Hash) && w.m.features.Has(ident.CapResend):
+		return w.fillingRecord(key.Hash, records)
 	case w.m.countsOnce(key.Body) && records.Kind() == command.RecordSignal:
 		return w.onceRecord(key, records)
 	default:
@@ -110,6 +112,19 @@ func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, er
 			w.count(1, false)
 			return done{}, nil
 		}
+	}
+	return w.record(records)
+}
+
+// fillingRecord applies a signal that a transfer forwards while it is still sending totals. The signal is only a
+// duplicate if a merge has kept totals that include it.
+func (w *writer) fillingRecord(hash [16]byte, records *command.Records) (done, error) {
+	kept, err := w.keptByMerge(hash, *records)
+	if err != nil {
+		return done{}, fmt.Errorf("its key: %w", err)
+	}
+	if kept {
+		return w.copiedRecord(hash, records)
 	}
 	return w.record(records)
 }
@@ -151,7 +166,7 @@ func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, e
 		refused = append(refused, *d.refused)
 	}
 	w.remember(&use, d.created, refused)
-	return d, nil
+	return d, w.linkOtherKeys(&use)
 }
 
 // repeat skips the current record as a duplicate, and returns the result stored in earlier. The result
@@ -261,12 +276,12 @@ func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, erro
 	}
 
 	// The copied totals include the request's signals, so a merge or a reset that lost the original ones no longer matters.
-	mergeBegan, err := w.unfinishedMerge(c)
+	merge, err := w.unfinishedMerge(c)
 	if err != nil {
 		return done{}, err
 	}
 	mayBeReset := c.Sharded && w.m.features.Has(ident.CapResend)
-	if mergeBegan != 0 || mayBeReset {
+	if merge != nil || mayBeReset {
 		r.ID = w.id
 	}
 

@@ -14,6 +14,10 @@ import (
 // been sent with that secret. Such a receipt only applies to an identical request, because earlier releases
 // allow a key to be reused for a different request under a different secret.
 func (w *writer) findUse(use *keyUse) (err error) {
+	if err := w.addKeyOfRetry(use); err != nil {
+		return err
+	}
+
 	use.stored, err = w.find(use.Hash)
 	if err != nil || len(use.others) == 0 {
 		return err
@@ -42,6 +46,48 @@ func (w *writer) findUse(use *keyUse) (err error) {
 		}
 	}
 	return nil
+}
+
+// An outbox can hold a request from before a rotation, whose other keys lack the new secret. They cannot be added at
+// delivery, because the outbox has only hashes. A request with other keys therefore leaves a link under each of them: a
+// marker whose Body is the hash of the request's receipt.
+
+// linkOtherKeys stores the links to the receipt of a request that was applied for the first time.
+func (w *writer) linkOtherKeys(use *keyUse) error {
+	if use.earlier != nil || !w.m.features.Has(ident.CapResend) {
+		return nil
+	}
+
+	for _, other := range use.others {
+		if err := w.putMarker(linkHash(other), entity.Receipt{Body: use.Hash, ID: w.id}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addKeyOfRetry adds to use.others the key under which a retry has overtaken the current outbox operation, if any.
+func (w *writer) addKeyOfRetry(use *keyUse) error {
+	if w.origin.IsZero() || !w.m.features.Has(ident.CapResend) {
+		return nil
+	}
+
+	link, err := w.find(linkHash(use.Key))
+	if err != nil || link == nil {
+		return err
+	}
+	retry, err := w.find(link.Body)
+	if err != nil || retry == nil {
+		return err
+	}
+
+	use.others = append(use.others, command.Key{Hash: link.Body, Body: retry.Body})
+	return nil
+}
+
+// linkHash includes the key's Body, so that a link only applies to an identical request.
+func linkHash(key command.Key) [16]byte {
+	return command.HashKey("other secret", string(key.Hash[:])+string(key.Body[:]))
 }
 
 // withScopesOf returns a copy of r extended to each of collections that other covers. A request can have two

@@ -3,6 +3,7 @@ package apply
 import (
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 )
 
@@ -133,5 +134,48 @@ func TestOtherKeys_LetAClientCorrectTheNameOfACollection(t *testing.T) {
 	g.send(stamp, keyedViews("a", "flims"))
 	if out := g.send(stamp, withNewSecret(keyedViews("a", "films"))); out.Denied != nil || g.viewsOf("films", "a") != 1 {
 		t.Errorf("the corrected request gives %+v", out)
+	}
+}
+
+// A member that accepts an event before a rotation has only the old secret, so its outbox has no other keys.
+func TestOtherKeys_ShowThatAnOutboxRepeatsARetry(t *testing.T) {
+	t.Parallel()
+	ofWrite := keyedViews("a", "default")
+	different := keyedViews("b", "default")
+	different.Key.Hash = ofWrite.Key.Hash
+
+	ofRecord := func(secret byte) command.Write {
+		key := command.Key{Hash: [16]byte{secret}, Body: [16]byte{9}}
+		return command.Write{Records: []command.Record{command.Keyed{Key: key, Record: view("a")}}}
+	}
+	retriedRecord := ofRecord(2)
+	retriedRecord.OtherKeys.OfRecords = []command.OtherHash{{Own: [16]byte{2}, Other: [16]byte{1}}}
+
+	for _, tc := range []struct {
+		name          string
+		features      ident.Capabilities
+		queued, retry command.Write
+		wantA, wantB  uint64
+	}{
+		{"the key of a write", ident.Supported, ofWrite, withNewSecret(ofWrite), 1, 0},
+		{"the key of a record", ident.Supported, ofRecord(1), retriedRecord, 1, 0},
+		{"a different request with the key", ident.Supported, different, withNewSecret(ofWrite), 1, 1},
+		{"not while an older member may apply the log", ident.Required, ofWrite, withNewSecret(ofWrite), 2, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			g := newGroup(t)
+			defer g.close()
+			g.activate(t, tc.features)
+
+			g.send(stamp, tc.retry)
+			outbox := views(1, "", 0)
+			outbox.ops = []command.Op{{Stamp: stamp - 100, Write: command.EncodeWrite(tc.queued)}}
+			g.write(outbox.run(1, 1))
+
+			if a, b := g.signals("a"), g.signals("b"); a != tc.wantA || b != tc.wantB {
+				t.Errorf("the items have %d and %d views, want %d and %d", a, b, tc.wantA, tc.wantB)
+			}
+		})
 	}
 }

@@ -66,8 +66,8 @@ func (t *txn) lossSince(applied ident.EntryID, c *entity.Collection, item string
 	}
 
 	// The receipts of a merge's input arrive after its totals. Until then, the totals may include any signal.
-	began, err := t.unfinishedMerge(c)
-	if err != nil || began != 0 {
+	merge, err := t.unfinishedMerge(c)
+	if err != nil || merge != nil {
 		return lostNothing, err
 	}
 	return lostCount, nil
@@ -132,7 +132,7 @@ func (t *txn) lossInWrite(use *keyUse, c *entity.Collection, item string) (lost 
 // markResent stores the resend markers of plan.
 func (w *writer) markResent(plan resend) error {
 	for _, hash := range plan.markers {
-		if err := w.putMarker(hash, w.id); err != nil {
+		if err := w.putMarker(hash, entity.Receipt{ID: w.id}); err != nil {
 			return err
 		}
 	}
@@ -141,25 +141,47 @@ func (w *writer) markResent(plan resend) error {
 
 // markMerged stores a merge marker for item if a merge into c is under way.
 func (w *writer) markMerged(c *entity.Collection, item string) error {
-	began, err := w.unfinishedMerge(c)
-	if err != nil || began == 0 {
+	merge, err := w.unfinishedMerge(c)
+	if err != nil || merge == nil {
 		return err
 	}
-	return w.putMarker(mergeMarkerHash(c, item), ident.EntryID{Index: began})
+	return w.putMarker(mergeMarkerHash(c, item), entity.Receipt{ID: ident.EntryID{Index: merge.Index}})
 }
 
-// unfinishedMerge returns the index at which a merge into c began. It returns 0 if no merge is under way, or if lost signals
-// cannot be resent yet.
-func (t *txn) unfinishedMerge(c *entity.Collection) (uint64, error) {
+// keptByMerge reports whether the key with this hash was used before an unfinished merge, and that merge has not replaced
+// the totals of the current record's item. The transfer itself accounts for the keys that are used later.
+func (t *txn) keptByMerge(hash [16]byte, records command.Records) (bool, error) {
+	stored, err := t.find(hash)
+	if err != nil || stored == nil {
+		return false, err
+	}
+	c, item := t.coveredSignal(&stored.Receipt, records)
+	if c == nil {
+		return false, nil
+	}
+
+	// The receipt's entry cannot be compared, because the input's receipt has just updated it.
+	merge, err := t.unfinishedMerge(c)
+	if err != nil || merge == nil || stored.FirstUsed > merge.At {
+		return false, err
+	}
+
+	replaced, err := t.marker(mergeMarkerHash(c, item))
+	return replaced.Index != merge.Index, err
+}
+
+// unfinishedMerge returns the source that announced a merge into c. It returns nil if no merge is under way, or if lost
+// signals cannot be resent yet.
+func (t *txn) unfinishedMerge(c *entity.Collection) (*entity.Source, error) {
 	if !t.m.features.Has(ident.CapResend) {
-		return 0, nil
+		return nil, nil
 	}
 
 	source, _, err := t.source(string(entity.SourceKey(c.ID, entity.MergeSource)))
 	if err != nil || source.Mark == "" {
-		return 0, err
+		return nil, err
 	}
-	return source.Index, nil
+	return &source, nil
 }
 
 // marker returns the entry in the marker with this hash, or zero if there is none.
@@ -171,13 +193,14 @@ func (t *txn) marker(hash [16]byte) (ident.EntryID, error) {
 	return r.ID, nil
 }
 
-func (w *writer) putMarker(hash [16]byte, id ident.EntryID) error {
+// putMarker stores marker, a receipt without scopes, in the current period.
+func (w *writer) putMarker(hash [16]byte, marker entity.Receipt) error {
 	stored, err := w.find(hash)
 	if err != nil {
 		return fmt.Errorf("read a marker: %w", err)
 	}
 
-	marker := entity.Receipt{ID: id, FirstUsed: max(w.stamp.Millis(), 1)}
+	marker.FirstUsed = max(w.stamp.Millis(), 1)
 	w.putReceipt(receiptID{w.m.receipts.Period, hash}, marker, stored)
 	return nil
 }

@@ -334,3 +334,24 @@ func TestResend_AfterAMergeLeavesTheHistoryAlone(t *testing.T) {
 		t.Errorf("the item has %d views, and the history has changed: %t; want 1 view and no change", views, histories() != before)
 	}
 }
+
+func TestResend_AfterAMergeFindsTheReceiptOfAPreviousSecret(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+	g.write(declaration("posts"))
+
+	inSource := keyedViews("a", "posts")
+	inTarget := withNewSecret(inSource)
+	g.send(stamp, inTarget)
+
+	g.setMergeMark("1")
+	g.write(command.Totals{Collection: "posts", Item: "a", Types: []command.SignalTotal{{Type: "view", Count: 1, Milli: 1000, At: stamp.Millis()}}})
+	g.write(usedKey("posts", inSource, stamp))
+	g.setMergeMark("")
+
+	g.send(stamp, inTarget)
+	if views := g.viewsOf("posts", "a"); views != 1 {
+		t.Errorf("the item has %d views, want 1", views)
+	}
+}

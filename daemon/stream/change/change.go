@@ -109,6 +109,9 @@ func keysOf(records *command.Records) (hashes [][16]byte) {
 		add(records.OtherWriteKeys(), key)
 	}
 	if key, ok := records.Key(); ok {
+		if key == command.FillingKey(key.Hash) {
+			key.Hash = command.TransferHash()
+		}
 		add(records.OtherKeys(), key)
 	}
 	return hashes

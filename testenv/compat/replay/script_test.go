@@ -118,6 +118,7 @@ func writeScript(t *testing.T) []Step {
 	s.datedDeletions()
 
 	s.resentSignals(placement)
+	s.lateDuplicates()
 
 	return s.steps
 }
@@ -157,6 +158,27 @@ func (s *script) resentSignals(placement shard.Placement) {
 	s.writes("the end of a merge", note(1, "1", ""))
 	s.writes("signals after a merge", batch, keyedRecords)
 	s.writes("signals after a merge, repeated", batch, keyedRecords)
+}
+
+// lateDuplicates repeats a signal from an outbox that predates a key rotation, and then from the source of a merge.
+func (s *script) lateDuplicates() {
+	signal := command.Signal{Collection: "plain", Item: "late", Type: "view", Milli: 1000}
+	queued := command.Write{Key: s.key(), Records: []command.Record{signal}}
+	retry := command.Write{Key: s.key(), Records: queued.Records}
+	retry.OtherKeys.OfWrite = []command.Key{*queued.Key}
+	s.writes("a retry with a new secret", retry)
+
+	s.chains++
+	op := command.Op{Stamp: s.stamp(), Write: command.EncodeWrite(queued)}
+	s.write("its original from an outbox", command.Outbox{Origin: ident.Incarnation{0xa0, s.chains}, Owner: ident.Incarnation{2}, First: 1, Ops: []command.Op{op}})
+
+	forwarded := command.Keyed{Key: command.FillingKey(retry.Key.Hash), Record: signal}
+	s.write("the beginning of another merge", command.Part{
+		Collection: "plain", Source: entity.MergeSource, Omitted: []entity.LineRefusal{{Line: 1}}, To: entity.SourcePosition{Lines: 1, Mark: "1"},
+	})
+	s.write("a forwarded signal that the merge has kept", forwarded)
+	s.write("totals that replace it", command.Totals{Collection: "plain", Item: "late"})
+	s.write("a forwarded signal that the merge has replaced", forwarded)
 }
 
 // otherSecrets repeats writes and records with a new secret, and uses their keys for different requests.
