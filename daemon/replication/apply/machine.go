@@ -437,6 +437,8 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 		return nil, t.place(run, entry.Placement, ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()})
 	case command.KindSalvage:
 		return nil, t.salvage(entry.Salvaged, e.GetIndex())
+	case command.KindErase:
+		return nil, t.eraseUsers(*entry.Erase, ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()})
 	case command.KindCheck:
 		t.check = &Check{ID: ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()}, Trusted: entry.Trusted, Conf: t.pos.Conf}
 		run.Checks = append(run.Checks, t.check)

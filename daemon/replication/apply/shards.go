@@ -54,6 +54,8 @@ type Effect struct {
 
 	anonymous bool // the record is a signal that counts without its user
 	uncounted bool // the record is a signal that only reaches the history of its user
+
+	erase *command.Erase // set instead of record for an erase entry, which concerns all collections
 }
 
 // place returns the position of the record in the log.
@@ -73,10 +75,13 @@ func Effects(e *pb.Entry, void entity.Void, schemas Schemas, each func(slot int,
 		return nil
 	}
 	entry, err := command.Decode(e.GetData())
-	if err != nil || entry.Kind != command.KindWrites {
+	if err != nil {
 		return err
 	}
-	x := Effect{id: ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()}, stamp: entry.Stamp}
+	x := Effect{id: ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()}, stamp: entry.Stamp, erase: entry.Erase}
+	if x.erase != nil {
+		each(AllSlots, x)
+	}
 	for {
 		records, ok := entry.Writes.Next()
 		if !ok {
@@ -118,7 +123,7 @@ func NewCopy(store *state.Store) (*Copy, error) {
 	m.isCopy = true
 	c := &Copy{m}
 	if !m.features.Has(ident.CapSearch) { // it is empty, or from a binary that did not index copies
-		err = c.commit(m.pos.Applied, func(t *txn) error { return t.feature(ident.CapSearch) })
+		err = c.m.commit(m.pos.Applied, func(t *txn) error { return t.feature(ident.CapSearch) })
 	}
 	return c, err
 }
@@ -138,13 +143,19 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 	if err := c.dropInteractions(schemas); err != nil {
 		return err
 	}
-	return c.commit(at, func(t *txn) error {
+	return c.m.commit(at, func(t *txn) error {
 		if err := t.dropOrphans(schemas); err != nil {
 			return err
 		}
 		t.follow(schemas)
 		for i := range effects {
 			x := &effects[i]
+			if x.erase != nil {
+				if err := t.eraseRows(*x.erase, schemas); err != nil {
+					return err
+				}
+				continue
+			}
 			if x.record.Kind() == command.RecordDeleteCollection {
 				if err := t.followDeletion(schemas, x); err != nil {
 					return err
@@ -174,7 +185,7 @@ func (c *Copy) dropInteractions(schemas Schemas) error {
 		return nil
 	}
 	slices.Sort(dropped)
-	return c.commit(c.m.pos.Applied, func(t *txn) error { // a batch of its own, because effects read the store
+	return c.m.commit(c.m.pos.Applied, func(t *txn) error { // a batch of its own, because effects read the store
 		for _, id := range dropped {
 			g := all[id]
 			t.digest.drop(entity.SumInteractions, g.Now)
@@ -191,12 +202,12 @@ func (c *Copy) dropInteractions(schemas Schemas) error {
 // changed, and merges postings. Before that, it does what sweep records do. It reports whether there was anything to do.
 func (c *Copy) Index(schemas Schemas) (some bool, err error) {
 	if c.Sweeping() {
-		return true, c.commit(c.m.pos.Applied, func(t *txn) error { return t.sweep(maxSweepKeys) })
+		return true, c.m.commit(c.m.pos.Applied, func(t *txn) error { return t.sweep(maxSweepKeys) })
 	}
 	if !c.Behind() {
 		return false, nil
 	}
-	return true, c.commit(c.m.pos.Applied, func(t *txn) error {
+	return true, c.m.commit(c.m.pos.Applied, func(t *txn) error {
 		if t.m.knows(schemas) {
 			t.follow(schemas)
 		}
@@ -218,9 +229,8 @@ func (c *Copy) Behind() bool {
 // compared meanwhile.
 func (c *Copy) Sweeping() bool { return c.m.sweeps > 0 }
 
-// commit commits what change does in one batch, after which the copy is at the entry at.
-func (c *Copy) commit(at ident.EntryID, change func(*txn) error) (err error) {
-	m := c.m
+// commit commits what change does in one batch, after which the store is at the entry at.
+func (m *Machine) commit(at ident.EntryID, change func(*txn) error) (err error) {
 	m.committing.Lock()
 	defer m.committing.Unlock()
 	if m.failed != nil {
