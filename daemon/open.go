@@ -42,6 +42,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/server/status"
 	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
 	"github.com/tidaldb/tidal/daemon/server/throttle"
+	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
@@ -209,6 +210,10 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 	if err != nil {
 		return nil, &RestoreError{Place: place, Err: err}
 	}
+	scratch := state.Options{FS: d.opts.FS, Dir: d.opts.FS.PathJoin(d.opts.Config.DataDir, "restore.tmp"), Logger: d.log}
+	if err := b.ReadErasures(context.Background(), scratch); err != nil {
+		return nil, &RestoreError{Place: place, Err: err}
+	}
 	if len(b.MissingShards) > 0 {
 		d.log.Warn("the backup is PARTIAL: the shards that it lacks begin EMPTY, and their items must be written again", "backup", place, "missing_shards", b.MissingShards)
 	}
@@ -224,10 +229,6 @@ func (d *Daemon) makeMember() error {
 	if err != nil {
 		return err
 	}
-	topology := c.Topology
-	if from != nil {
-		topology = from.Topology(topology)
-	}
 	d.journal = journal.New(journal.Options{Boot: d.dir.Member().BootEpoch, Now: d.opts.Now, Logger: d.log, Metrics: d.registry})
 	d.history = history.New(history.Options{
 		FS: d.opts.FS, Dir: c.DataDir, Member: c.Name, Journal: d.journal, Beat: d.beat, Logger: d.log,
@@ -239,7 +240,7 @@ func (d *Daemon) makeMember() error {
 	d.member = member.New(member.Options{
 		Reads: d.reads, Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
-		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
+		Declared: declared(c), Topology: c.Topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		ManualBootstrap: c.Membership.Bootstrap == "manual",
 		Join: member.JoinOptions{
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),

@@ -40,13 +40,13 @@ func expendable(all []Backup, keep int, has map[string]Entry, spared []string) (
 	return old, unused
 }
 
-var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks|log/[0-9a-f]{8,64})/\.new-[0-9]+$`)
+var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks|(log|erasures)/[0-9a-f]{8,64})/\.new-[0-9]+$`)
 
 // unfinished returns the temporary files of Put, which List hides and a killed command leaves behind.
 func (d Dir) unfinished() ([]Entry, error) {
 	root := os.DirFS(d.Path)
 	var all []Entry
-	for _, dir := range []string{objects + "/??", backups, locks, "log/*"} {
+	for _, dir := range []string{objects + "/??", backups, locks, "log/*", "erasures/*"} {
 		names, err := fs.Glob(root, dir+"/.new-*")
 		if err != nil {
 			return nil, err

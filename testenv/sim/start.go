@@ -66,11 +66,8 @@ func (m *member) start() error {
 		SegmentBytes: p.segment, FirstSegmentBytes: p.firstSegment,
 		Foreground: true, Limits: p.limits, Retention: p.retention, Now: m.wall, Clocks: m.clocks, MaxDrift: maxDrift, Rand: m.random(),
 	}
-	if b := c.opts.Restore; b != nil {
-		opts.Topology = b.Topology(opts.Topology)
-		if len(m.file) > 0 {
-			opts.Restore = b
-		}
+	if len(m.file) > 0 {
+		opts.Restore = c.opts.Restore
 		m.cutRestore()
 	}
 	m.invite(&opts)

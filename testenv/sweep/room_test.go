@@ -79,14 +79,13 @@ func (r *room) boot(name string, fs *simfs.FS) (*node, error) {
 		return nil, err
 	}
 	n := &node{room: r, name: name, fs: fs, dir: dir}
-	var topology [32]byte
 	var from *restore.Backup
 	if r.restore != nil && len(dir.Member().Groups) == 0 { // a member that has data needs no backup
-		topology, from = r.restore.Topology(topology), r.restore
+		from = r.restore
 	}
 	n.Member = member.New(member.Options{
-		Topology: topology, Restore: from,
-		Dir: dir, DataDir: dataDir, FS: fs, Connect: func(*member.Member) member.Network { return n }, Name: name, GRPCAddr: name + ":7001", HTTPAddr: name + ":7000",
+		Restore: from,
+		Dir:     dir, DataDir: dataDir, FS: fs, Connect: func(*member.Member) member.Network { return n }, Name: name, GRPCAddr: name + ":7001", HTTPAddr: name + ":7000",
 		Declared: r.declared, Tick: r.tick, HeartbeatTicks: 1, ElectionTicks: 10, Now: time.Now,
 		SegmentBytes: segmentBytes, FirstSegmentBytes: segmentBytes,
 	})

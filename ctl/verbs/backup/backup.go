@@ -66,7 +66,7 @@ If the store also contains the log, you can restore to any time between backups
 	}
 	cmd.AddCommand(newBackupEnableCmd(f), newBackupDisableCmd(f))
 	cmd.AddCommand(newBackupSaveCmd(f), newBackupFollowCmd(f), newBackupListCmd(f), newBackupLogCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
-	cmd.AddCommand(newBackupRedeleteCmd(f), newRestoreStepCmd(f))
+	cmd.AddCommand(newRestoreStepCmd(f))
 	for _, sub := range cmd.Commands() {
 		defaultToContextStore(f, sub)
 	}

@@ -35,12 +35,11 @@ type collectionRestore struct {
 	noPersonalFeeds bool
 
 	// The remaining fields are set by prepare.
-	cluster   *transfer.Cluster
-	clusterID string
-	to        *transfer.Destination
-	from      transfer.Origin
-	data      local.Backup
-	meter     *kit.Meter
+	cluster *transfer.Cluster
+	to      *transfer.Destination
+	from    transfer.Origin
+	data    local.Backup
+	meter   *kit.Meter
 }
 
 // addTo adds the single-collection flags to cmd. With --collection, the command runs r instead of printing
@@ -113,11 +112,9 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err != nil {
 		return err
 	}
-	members, _, err := c.Members(ctx)
-	if err != nil { // A wrong endpoint is reported at once; later failures are retried.
+	if _, _, err := c.Members(ctx); err != nil { // A wrong endpoint is reported at once; later failures are retried.
 		return err
 	}
-	r.clusterID = members.ClusterID
 	r.cluster = &transfer.Cluster{Client: c, Patience: r.f.Timeout(0), Lost: func(err error) {
 		r.meter.Note("a request to the cluster failed, trying again: " + err.Error())
 	}}
@@ -297,7 +294,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	if err := r.prepare(ctx, argument); err != nil {
 		return r.unchanged(err)
 	}
-	summary := ctl.Lines(fmt.Sprintf("%q will be restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), r.deletedUsersNote())
+	summary := ctl.Lines(fmt.Sprintf("%q will be restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), deletedUsersNote)
 	if err := r.f.Confirm(ctx, r.Yes, "Restore?", summary); err != nil {
 		return r.unchanged(err)
 	}

@@ -12,12 +12,7 @@ import (
 )
 
 // deletedUsersNote explains what happens to users who were deleted after the restore target.
-func (r *collectionRestore) deletedUsersNote() string {
-	if r.from.Cluster != r.clusterID {
-		return "users who were deleted after the target may come back with the collection, and must be deleted again"
-	}
-	return "deleted users stay deleted, except those deleted before an upgrade from 0.3.0 or earlier was finalized"
-}
+const deletedUsersNote = "users stay deleted if this cluster or the store knows of their deletion"
 
 // restoredCollection is the output of "backup restore --collection".
 type restoredCollection struct {
@@ -39,7 +34,7 @@ type restoredCollection struct {
 // the backup.
 func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result) restoredCollection {
 	out := restoredCollection{Collection: r.collection, As: r.name(), Target: r.from.Target, Backup: r.data.Plan.Backup.ID, Sharded: job.Schema.Sharded,
-		Items: job.Items, Rows: job.Rows, Refused: result.Refused, Resumed: job.Resumes, Warnings: []string{r.deletedUsersNote()}}
+		Items: job.Items, Rows: job.Rows, Refused: result.Refused, Resumed: job.Resumes, Warnings: []string{deletedUsersNote}}
 	if expired := time.Now().Add(-entity.KeyPeriod); r.data.Plan.Backup.TakenAt.Before(expired) {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("idempotency keys from before %s may have expired; "+
 			"to catch up, send only the events that came after the target", expired.UTC().Format(time.RFC3339)))

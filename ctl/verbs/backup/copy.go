@@ -28,7 +28,8 @@ func newBackupCopyCmd(f *kit.Factory) *cobra.Command {
 		Long: `Copy a backup from one directory or bucket to another. The default is the newest backup.
 
 If the @ is followed by a timestamp with a time zone, index=N or latest, the command copies
-the full backup and the part of the log needed to restore to that point.
+the full backup and the part of the log needed to restore to that point. It always copies the
+store's list of deleted users, so that a restore from the copy erases them too.
 
 Members can only restore from a directory, so copy the backup out of its bucket first.
 
@@ -92,6 +93,11 @@ func (o *backupOptions) copyAroundDamage(ctx context.Context, to, from backup.St
 
 // copyPlan copies the backup and the log of p. start is when the command began.
 func (o *backupOptions) copyPlan(ctx context.Context, to, from backup.Store, p archive.Plan, t archive.Target, start time.Time) (output.Document, error) {
+	// The deletions go first, so that an interrupted copy never has a backup without them.
+	if err := o.copyErasures(ctx, to, from, p, t); err != nil {
+		return output.Document{}, ctl.Failed(notCopied, err)
+	}
+
 	var done int64
 	saver := o.saver(to, &done)
 	saver.Supersedes = o.supersedes

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 type backupFollowOptions struct {
@@ -223,6 +224,10 @@ func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64)
 	return s, file, c.translate(err)
 }
 
+func (c *followedCluster) Erasures(ctx context.Context, since ident.Stamp) (api.Erasures, error) {
+	return c.log.Client().Erasures(ctx, time.UnixMilli(since.Millis()))
+}
+
 // Save saves a full backup. It never marks an error as fatal, and leaves that to the log requests, which try
 // every member.
 func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
@@ -238,6 +243,7 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 	}
 	saved, err := c.saver.Save(ctx, s.Snapshot, s, time.Now())
 	if err == nil {
+		c.o.saveErasures(ctx, c.log.Client(), c.store, saved.Backup)
 		c.o.report(ctx, c.log.Client(), c.saved)
 	}
 	return saved.Backup, err

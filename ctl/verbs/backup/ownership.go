@@ -13,7 +13,9 @@ import (
 )
 
 // storeDirs returns the names of the directories that a store can have.
-func storeDirs() []string { return []string{"backups", "encrypted", "locks", "log", "objects"} }
+func storeDirs() []string {
+	return []string{"backups", "encrypted", "erasures", "locks", "log", "objects"}
+}
 
 // foreignEntry returns the name of an entry in dir that is not part of a backup store. It returns "" if there
 // is none or dir is unreadable.

@@ -96,10 +96,6 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	if err != nil {
 		return output.Document{}, err
 	}
-	if losesLogOfReplacedCluster(c, p) {
-		o.f.Caution("redelete_first", `this removes the log of a replaced cluster, which "tidalctl backup redelete" needs; `+
-			"if you restored that cluster and have not yet deleted its erased users again, do that first")
-	}
 	if len(p.Backups) > 0 && !o.DryRun {
 		question := fmt.Sprintf("Remove %s of %d?", words.Plural(len(p.Backups), "backup"), all)
 		summary := append([]string{"They cannot be restored after that."}, rangeLines("Nor can the time range from ", p.Lost, ".")...)
@@ -124,12 +120,6 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	out.Checks = kit.WithEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", words.Plural(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
 		strings.Join(rangeLines("; the time range from ", p.Lost, " would be lost"), ""))
 	return prunedDocument(out), nil
-}
-
-// losesLogOfReplacedCluster reports whether p removes archived log entries of a cluster that no longer owns the store.
-func losesLogOfReplacedCluster(c backup.Catalog, p archive.Pruned) bool {
-	owner, _ := c.Owner()
-	return slices.ContainsFunc(p.Lost, func(r archive.Range) bool { return r.ClusterID != owner.ClusterID && r.LastIndex > r.FirstIndex })
 }
 
 // pruneAll prunes store. If the store forbids overwrites, the prune lock cannot be renewed, so pruneAll

@@ -77,6 +77,9 @@ type restorePlan struct {
 	Bytes     int64  `json:"bytes"` // total size of the backup and the log segments
 	Read      bool   `json:"read"`  // the files' checksums were verified
 
+	// Erases describes the users who were deleted after the target, and whom the restore erases again.
+	Erases plannedErasures `json:"erases"`
+
 	Members  []string      `json:"members"` // the current cluster's members; empty if it is unreachable
 	Warnings []string      `json:"warnings"`
 	Damaged  []damagedFile `json:"damaged"`
@@ -139,7 +142,15 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	if o.ambiguity != "" {
 		out.Warnings = append(out.Warnings, o.ambiguity)
 	}
-	out.Warnings = append(out.Warnings, o.erasureWarningFor(ctx, store, place, p, t, read))
+	if read && stores.CanRead(ctx, store) {
+		resolved, err := archive.Resolve(ctx, store, t)
+		if err == nil {
+			out.Erases, err = planErasures(ctx, store, resolved)
+		}
+		if err != nil {
+			return output.Document{}, err
+		}
+	}
 	if m, err := o.roster(ctx); err != nil {
 		o.f.Note("the steps omit the member names, because the cluster did not list them: " + err.Error())
 	} else if m.ClusterID != out.ClusterID {
@@ -248,7 +259,7 @@ func restoreDocument(r restorePlan) output.Document {
 		}
 		v := output.View{
 			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, words.Plural(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
-			Notes:    append([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Warnings...),
+			Notes:    slices.Concat([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Erases.lines(), r.Warnings),
 		}
 		v.Notes = append(v.Notes, "for a cluster created by init, one command does all of this: tidalctl hosts restore "+words.Quote(r.Store+"@"+r.Target))
 		for _, s := range r.Steps {

@@ -115,8 +115,11 @@ func (hostBackups) Locate(ctx context.Context, source string, identity []string)
 	if ambiguity := r.Ambiguity(); ambiguity != "" {
 		warnings = append(warnings, ambiguity)
 	}
-	place, _ := backup.Split(source)
-	warnings = append(warnings, erasureWarning(ctx, store, place, r.Backup, r.Upto, true))
+	erases, err := planErasures(ctx, store, r)
+	if err != nil {
+		return p, nil, err
+	}
+	warnings = append(warnings, erases.lines()...)
 
 	later, err := laterLog(ctx, store, r.Plan, r.Target)
 	if later.LastIndex > p.Index {

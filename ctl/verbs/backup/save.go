@@ -108,6 +108,8 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
 		copied = done
 	}
+	o.saveErasures(ctx, c, store, b.Backup)
+
 	d := backupDocument(b, time.Since(start))
 	if destination.IsNew() && destination.Mount().MountPoint == "" {
 		o.f.Note("created a new store in " + destination.Dir + ", a directory on this machine")

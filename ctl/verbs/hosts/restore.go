@@ -112,7 +112,7 @@ func (o *restoreOptions) run(ctx context.Context) error {
 		return err
 	}
 	if r.HasEnded {
-		return o.ended(r.Plan, r.Run(ctx, files))
+		return o.ended(r.Run(ctx, files))
 	}
 	if err := o.confirm(ctx, r, files); err != nil {
 		return err

@@ -67,17 +67,10 @@ func (o *restoreOptions) explained(err error) error {
 	return e
 }
 
-// ended returns the error for a run that found the restore p already ended. No run has printed p's summary, so the
-// advice includes the step that must not be forgotten.
-func (o *restoreOptions) ended(p restoration.Plan, err error) error {
-	err = o.explained(err)
-	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
-		const purpose = "  # on a host that can read the store, if users were deleted after the target"
-		refused.Try = append(refused.Try, redeleteCommand(p)+purpose)
-	}
-
+// ended returns the error for a run that found its restore already ended.
+func (o *restoreOptions) ended(err error) error {
 	return &ctl.ActionError{
-		What: "the cluster was not restored again", Err: err, Effect: api.EffectNone,
+		What: "the cluster was not restored again", Err: o.explained(err), Effect: api.EffectNone,
 		State: "no data was discarded or moved; this run only completed any steps that the earlier one had left",
 	}
 }

@@ -40,19 +40,6 @@ func TestRestoreAdvice_DoesNotInviteAnOvertakenOperatorToRerun(t *testing.T) {
 	}
 }
 
-func TestRestoreAdvice_RemindsOfDeletedUsersIfTheSummaryWasMissed(t *testing.T) {
-	t.Parallel()
-	o := &restoreOptions{Source: "/backups/orders@latest"}
-	plan := restoration.Plan{ID: "r1", Store: "/backups/orders", Point: restoration.Point{Target: "index=42"}}
-	err := o.ended(plan, &restoration.RefusedError{Code: restoration.CodeAlreadyRestored, Again: plan.ID})
-
-	fault := ctl.Explain(err, ctl.ImpactDestroy)
-	advice := strings.Join(fault.Try, "\n")
-	if fault.Exit != exitcode.Refused || !strings.Contains(advice, "backup redelete /backups/orders@index=42 ") {
-		t.Errorf("got exit %d, and the advice:\n%s", fault.Exit, advice)
-	}
-}
-
 func TestRestoreAdvice_DoesNotPromiseBackupsFromAHostThatHasRebooted(t *testing.T) {
 	t.Parallel()
 	o := &restoreOptions{Source: "/backups/orders"}

@@ -17,7 +17,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
 // restoreChecks describes what r would do, for the dry run and the confirmation.
@@ -181,19 +180,6 @@ func restoredDocument(r *restoration.Restore) output.Document {
 	}}
 }
 
-// redeleteSource returns p's STORE@TARGET in a form that keeps its meaning after later restores have reused the index.
-func redeleteSource(p restoration.Plan) string {
-	if !p.Point.UsesLog || p.Point.History == "" {
-		return p.Pinned()
-	}
-	return p.Store + "@" + archive.InHistory(p.Point.Index, p.Point.History).String()
-}
-
-// redeleteCommand returns the command that deletes the users again whom p has brought back.
-func redeleteCommand(p restoration.Plan) string {
-	return "sudo tidalctl backup redelete " + words.Quote(redeleteSource(p))
-}
-
 // restoredNotes returns what is left for the operator to do.
 func restoredNotes(r *restoration.Restore) []string {
 	notes := []string{"backups have resumed"}
@@ -213,9 +199,6 @@ func restoredNotes(r *restoration.Restore) []string {
 	if r.Plan.PinsCluster || pinnedOnHost {
 		notes = append(notes, "cluster_id is set to the new id, which takes effect at the next restart: tidalctl rolling restart")
 	}
-
-	notes = append(notes, "if users were deleted after the target, delete them again before you prune the store; on a host that can read it, run:",
-		"  "+redeleteCommand(r.Plan))
 
 	// The plan has warned of this too, but perhaps in an earlier run, or to another operator.
 	for _, name := range r.Without {

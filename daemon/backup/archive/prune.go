@@ -29,12 +29,12 @@ type Pruned struct {
 
 // Prune removes the backups that policy does not keep, and the segments that follow no remaining backup. If a
 // backup description is corrupt, it removes no segments, because any of them might follow that backup. If dry
-// is set, it only reports what it would do. progress may be nil.
+// is set, it only reports what it would do. It never removes a user's tombstone. progress may be nil.
 //
 // A follower needs no lock against Prune, as long as it stores a full backup before the segments that follow
 // it.
 func Prune(ctx context.Context, s backup.Store, policy Policy, now time.Time, dry bool, progress func(backup.Progress)) (Pruned, error) {
-	r := &retention{store: s}
+	r := &retention{store: s, now: now}
 	if policy.Within > 0 {
 		r.since = now.Add(-policy.Within)
 	}
@@ -46,13 +46,20 @@ func Prune(ctx context.Context, s backup.Store, policy Policy, now time.Time, dr
 // retention implements backup.Retention for the log.
 type retention struct {
 	store    backup.Store
+	now      time.Time
 	since    time.Time // zero if Policy.Within is not set
 	segments []Segment
+	replaced []backup.Entry // erasure files
 	out      Pruned
 }
 
 func (r *retention) List(ctx context.Context) (err error) {
 	r.segments, err = List(ctx, r.store)
+	if err != nil {
+		return err
+	}
+
+	r.replaced, err = replacedErasures(ctx, r.store, r.now.Add(-24*time.Hour))
 	return err
 }
 
@@ -71,7 +78,7 @@ func (r *retention) Decide(c backup.Catalog, old []backup.Backup, complete func(
 	}
 	r.out.Segments, r.out.Ranges = len(files), Ranges(kept, r.segments)
 	r.out.Lost = subtract(Ranges(c.Backups, r.segments), r.out.Ranges)
-	return old, files
+	return old, append(files, r.replaced...)
 }
 
 // neededSince returns the backups taken at or after since, plus any older ones needed to restore to a point

@@ -15,6 +15,8 @@ type Resolved struct {
 	Location
 	// Upto is the last entry that a restore applies.
 	Upto uint64
+	// LastWrite is the timestamp of the last write up to there, or the target time.
+	LastWrite time.Time
 	// Unread holds the errors for corrupt segments whose entries were available from other segments.
 	Unread []error
 }
@@ -24,7 +26,7 @@ type Resolved struct {
 // LogReader.Read, it may return a *DoubtError.
 func Resolve(ctx context.Context, from backup.Store, t Target) (Resolved, error) {
 	l, err := Locate(ctx, from, t)
-	r := Resolved{Location: l, Upto: l.Backup.Index}
+	r := Resolved{Location: l, Upto: l.Backup.Index, LastWrite: l.Backup.Stamp}
 	if err != nil || !l.Target.NeedsLog() {
 		return r, err
 	}
@@ -34,8 +36,16 @@ func Resolve(ctx context.Context, from backup.Store, t Target) (Resolved, error)
 		if l.Target.Index > 0 {
 			r.Upto = l.Target.Index
 		}
-		err = log.Read(ctx, l.Backup.Index, r.Upto, func([]Entry) error { return nil })
+		err = log.Read(ctx, l.Backup.Index, r.Upto, func(entries []Entry) error {
+			for _, e := range entries {
+				if stamp, _, ok := e.Stamp(); ok {
+					r.LastWrite = stamp
+				}
+			}
+			return nil
+		})
 	} else {
+		r.LastWrite = l.Target.Moment
 		r.Upto, err = log.indexAt(ctx, l.Target.Moment, l.Range.LastIndex)
 	}
 	r.Log = log.Segments

@@ -36,18 +36,24 @@ type Segment struct {
 	Until time.Time
 	Sum   string // BLAKE3, in 64 hex digits
 	Bytes int64
+
+	ofErasures bool // the file has the tombstones that those entries left; see PutErasures
 }
 
 // Name returns the name of the segment in a store. The numbers are padded, so that names sort like indexes.
 func (s Segment) Name() string {
-	return fmt.Sprintf("%s/%s/%020d-%020d-%013d-%s", directory, s.History, s.After, s.Last, s.Until.UnixMilli(), s.Sum)
+	dir := directory
+	if s.ofErasures {
+		dir = erasuresDirectory
+	}
+	return fmt.Sprintf("%s/%s/%020d-%020d-%013d-%s", dir, s.History, s.After, s.Last, s.Until.UnixMilli(), s.Sum)
 }
 
 func (s Segment) file() api.SnapshotFile {
 	return api.SnapshotFile{Name: s.Name(), Bytes: s.Bytes, Sum: s.Sum}
 }
 
-var segmentName = regexp.MustCompile(`^log/([0-9a-f]{8,64})/([0-9]{20})-([0-9]{20})-([0-9]{13})-([0-9a-f]{64})$`)
+var segmentName = regexp.MustCompile(`^(?:log|erasures)/([0-9a-f]{8,64})/([0-9]{20})-([0-9]{20})-([0-9]{13})-([0-9a-f]{64})$`)
 
 // parseName parses a segment name, leaving the size unset. It returns false for other programs' files.
 func parseName(name string) (Segment, bool) {
@@ -59,6 +65,7 @@ func parseName(name string) (Segment, bool) {
 	last, errLast := strconv.ParseUint(m[3], 10, 64)
 	until, errUntil := strconv.ParseInt(m[4], 10, 64)
 	s := Segment{History: m[1], After: after, Last: last, Until: time.UnixMilli(until).UTC(), Sum: m[5]}
+	s.ofErasures = strings.HasPrefix(name, erasuresDirectory)
 	return s, errors.Join(errAfter, errLast, errUntil) == nil && after <= last
 }
 
@@ -68,7 +75,7 @@ func List(ctx context.Context, from backup.Store) ([]Segment, error) {
 	// the next listing has it too.
 	var before []gap
 	for attempt := 1; ; attempt++ {
-		all, err := list(ctx, from)
+		all, err := list(ctx, from, directory)
 		now := gaps(all)
 		if err != nil || attempt == mergeAttempts || !slices.ContainsFunc(now, func(g gap) bool { return !slices.Contains(before, g) }) {
 			return all, err
@@ -91,10 +98,10 @@ func gaps(segments []Segment) (all []gap) {
 	return all
 }
 
-func list(ctx context.Context, from backup.Store) ([]Segment, error) {
-	files, err := from.List(ctx, directory+"/")
+func list(ctx context.Context, from backup.Store, dir string) ([]Segment, error) {
+	files, err := from.List(ctx, dir+"/")
 	if err != nil {
-		return nil, fmt.Errorf("list the log in the backup store: %w", err)
+		return nil, fmt.Errorf("list the %s in the backup store: %w", dir, err)
 	}
 	var all []Segment
 	for _, e := range files {

@@ -157,6 +157,12 @@ func (s *Store) Recipients(ctx context.Context) (*Recipients, error) {
 	return m.recipients, nil
 }
 
+// CanRead reports whether the store is unencrypted, or was opened with an identity.
+func (s *Store) CanRead(ctx context.Context) bool {
+	m, err := s.resolve(ctx)
+	return err == nil && (m.recipients == nil || s.keys.Identities != nil)
+}
+
 // encrypts reports whether the file name is kept encrypted.
 func (m *mode) encrypts(name string) bool {
 	return m.recipients != nil && !strings.HasPrefix(name, "backups/") && !strings.HasPrefix(name, "locks/")

@@ -105,7 +105,7 @@ func writeMarker(ctx context.Context, s backup.Store, name string, r *Recipients
 // plainFile returns the name of any file that was written without encryption, or "" if there is none.
 func plainFile(ctx context.Context, s backup.Store) (string, error) {
 	// Check locks first: a writer holds its lock from before it writes other files until they exist.
-	for _, dir := range []string{"locks/", "objects/", "log/"} {
+	for _, dir := range []string{"locks/", "objects/", "log/", "erasures/"} {
 		all, err := s.List(ctx, dir)
 		if err != nil {
 			return "", err

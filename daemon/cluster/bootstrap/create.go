@@ -42,6 +42,7 @@ func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
 	var (
 		mu      sync.Mutex
 		answers = map[string]membership.Answer{}
+		replies []peer.ProbeReply
 		wg      sync.WaitGroup
 	)
 	for _, d := range s.opts.Declared {
@@ -49,7 +50,8 @@ func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
 			continue
 		}
 		wg.Go(func() {
-			answer := answerOf(s.opts.Probe(ctx, d.GRPCAddr))
+			reply, err := s.opts.Probe(ctx, d.GRPCAddr)
+			answer := answerOf(reply, err)
 			if answer.Kind == membership.AnswerInitialised {
 				hurry()
 			}
@@ -57,9 +59,12 @@ func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
 			mu.Lock()
 			defer mu.Unlock()
 			answers[d.Name] = answer
+			replies = append(replies, reply)
 		})
 	}
 	wg.Wait()
+
+	s.learnErasures(replies)
 	return answers
 }
 
@@ -155,7 +160,7 @@ func (s *Seeker) Resume(ctx context.Context, id datadir.Member) error {
 			s.opts.Go(func() { s.run(ctx) })
 		}
 		return nil
-	case len(id.Groups) == 0 && genesis.Topology != s.opts.Topology:
+	case len(id.Groups) == 0 && genesis.Topology != s.Topology():
 		return &OtherBootstrapError{DataDir: s.opts.DataDir}
 	case !hasData:
 		if id, err = s.finishBootstrap(ctx, genesis); err != nil {

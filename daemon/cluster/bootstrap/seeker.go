@@ -54,7 +54,7 @@ type Options struct {
 
 	// Declared are the members of the topology file, in its order; empty: no file declares this one.
 	Declared []membership.Declared
-	Topology [32]byte
+	Topology [32]byte        // digest of that file
 	Restore  *restore.Backup // that a new cluster begins with; nil: with no data
 
 	// Cluster is the setting cluster_id; zero: it is not set.
@@ -226,9 +226,10 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 
 // decide asks the declared members, and the seeds if that is not enough.
 func (s *Seeker) decide(ctx context.Context) (membership.Bootstrap, membership.BootstrapDecision) {
+	answers := s.askAll(ctx) // This can change the topology digest.
 	b := membership.Bootstrap{
 		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation,
-		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: s.askAll(ctx), Capabilities: s.opts.Capabilities,
+		Declared: s.opts.Declared, Topology: s.Topology(), Answers: answers, Capabilities: s.opts.Capabilities,
 	}
 	d := membership.DecideBootstrap(b)
 	undecided := d.Act == membership.BootstrapWait || d.Act == membership.BootstrapMake

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
@@ -22,10 +23,12 @@ type prober struct {
 	// distance is Options.Distance.
 	distance func(addr string) peer.Distance
 
-	dir      *datadir.Dir
-	topology [32]byte
-	book     *AddressBook
-	net      Network // set by New, before any question
+	dir  *datadir.Dir
+	book *AddressBook
+
+	// New sets these before any question.
+	net    Network
+	seeker *bootstrap.Seeker
 }
 
 // probeFunc asks the member at addr what it is.
@@ -34,7 +37,9 @@ type probeFunc func(ctx context.Context, addr string) (peer.ProbeReply, error)
 // probePatiently is a probeFunc with all the patience of the dialer.
 func (p *prober) probePatiently(ctx context.Context, addr string) (peer.ProbeReply, error) {
 	self := p.dir.Member()
-	return p.net.Probe(ctx, addr, peer.ProbeRequest{Name: self.Name, Incarnation: self.Incarnation, TopologyDigest: p.topology})
+	return p.net.Probe(ctx, addr, peer.ProbeRequest{
+		Name: self.Name, Incarnation: self.Incarnation, TopologyDigest: p.seeker.Topology(), Restoring: p.seeker.Restoring(),
+	})
 }
 
 // Probe is a probeFunc that waits for probeTimeout, or as long as the distance of the member needs.

@@ -17,9 +17,8 @@ import (
 
 // handshakes says what this member is, and decides which members may connect to it.
 type handshakes struct {
-	version  string
-	topology [32]byte
-	process  uint64 // drawn at every start, never 0: it distinguishes two processes with one identity
+	version string
+	process uint64 // drawn at every start, never 0: it distinguishes two processes with one identity
 
 	dir      *datadir.Dir
 	book     *AddressBook
@@ -36,12 +35,13 @@ type handshakes struct {
 
 // Probe returns the identity of this member, also before the cluster is initialized. The response of a fresh member
 // is only valid for this process and this incarnation.
-func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
+func (s *handshakes) Probe(caller peer.ProbeRequest) peer.ProbeReply {
 	id := s.dir.Member()
 	reply := peer.ProbeReply{
 		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0 && !s.seeker.JoinsOnly(),
-		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
+		TopologyDigest: s.seeker.Topology(), Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
 		DiskFull: s.space.Now().Full, TakesDeletions: !s.space.Now().Exhausted, Capabilities: s.book.capabilities,
+		Erasures: s.seeker.OfferErasures(caller),
 	}
 	if awaited := s.seeker.Awaited(); !awaited.IsZero() {
 		reply.Cluster, reply.Fresh = awaited, false // No version creates a cluster with a member that is not fresh.

@@ -162,13 +162,6 @@ func (l *lab) bear(names ...string) {
 	})
 }
 
-func (l *lab) topology() [32]byte {
-	if l.restore != nil {
-		return l.restore.Topology([32]byte{1})
-	}
-	return [32]byte{1}
-}
-
 func (l *lab) machine(name string) *node {
 	return &node{lab: l, name: name, addr: name + ":1", fs: simfs.New()}
 }
@@ -224,7 +217,7 @@ func (n *node) make() {
 		fs = crowded{fs, n.usage}
 	}
 	n.m = New(Options{
-		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: n.lab.topology(), Restore: n.lab.restore,
+		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: [32]byte{1}, Restore: n.lab.restore,
 		Tick: labTick, HeartbeatTicks: 1, ElectionTicks: 10, SegmentBytes: 64 << 10, FirstSegmentBytes: 16 << 10, Foreground: true,
 		Now: func() time.Time { return n.lab.now }, Journal: journal.New(journal.Options{}), Policy: n.lab.policy, Retention: n.lab.retention, ManualReseed: n.manual, Metrics: n.metrics,
 		Join: JoinOptions{Remote: labRemote{n}, Seeds: n.seeds, NonVoter: n.nonVoter},

@@ -85,7 +85,7 @@ type Options struct {
 	// holds this member too; empty: no file declares it, and it only ever joins.
 	Declared []membership.Declared
 	Topology [32]byte // digest of that list
-	// Restore is the backup that the cluster begins with, which is part of Topology; nil: with no data.
+	// Restore is the backup that the cluster begins with; nil: with no data.
 	Restore *restore.Backup
 	// Cluster and AwaitCalls are those of bootstrap.Options. Both may be zero.
 	Cluster    ident.ClusterID
@@ -250,7 +250,7 @@ func New(o Options) *Member {
 	m.clocks = &clocks{read: o.Clocks, maxDrift: o.MaxDrift, book: m.AddressBook, self: self, journal: o.Journal}
 	m.clocks.mu.peers = map[ident.MemberID]clockNote{}
 	m.removal = &removal{dir: o.Dir, now: o.Now, journal: o.Journal, poke: func() { m.changes.Poke() }}
-	m.prober = &prober{dir: o.Dir, topology: o.Topology, book: m.AddressBook, distance: o.Distance}
+	m.prober = &prober{dir: o.Dir, book: m.AddressBook, distance: o.Distance}
 	m.prober.unaskable = func(id ident.MemberID) bool { return m.monitor.Judged().Unaskable(id) }
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
@@ -279,7 +279,7 @@ func New(o Options) *Member {
 	m.changes = m.newCoordinator()
 	m.handler = &Handler{
 		handshakes: handshakes{
-			version: o.Version, topology: o.Topology, process: drawProcess(),
+			version: o.Version, process: drawProcess(),
 			dir: o.Dir, book: m.AddressBook, local: m.Local, removal: m.removal, changes: m.changes,
 			rollback: rollback.New(rollback.Options{File: o.Dir, EntryTerm: m.entryTerm, Logger: m.log}), space: m.space, journal: o.Journal,
 		},
@@ -289,6 +289,7 @@ func New(o Options) *Member {
 	m.prober.net = m.net
 	m.seeker = m.newSeeker()
 	m.handler.seeker = m.seeker
+	m.prober.seeker = m.seeker
 	return m
 }
 

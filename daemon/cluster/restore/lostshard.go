@@ -106,13 +106,10 @@ func (l *LostShard) Create(ctx context.Context, o state.Options, scratch string,
 
 func (l *LostShard) create(ctx context.Context, o state.Options, scratch string, progress func(uint64)) (err error) {
 	b := attempt{Backup: l.Plan.Backup, of: &Backup{from: l.from}}
-	files, beside := b.Part(backup.PartState), o
+	beside := o
 	beside.Dir = scratch
-	if len(files) == 0 {
-		files = b.Files
-	}
 	r := lostReplay{loss: l.loss, copy: feeder.Copy{Shard: l.loss.Number}}
-	r.replicated, err = b.open(ctx, beside, files)
+	r.replicated, err = b.open(ctx, beside, b.stateFiles())
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/blake3"
@@ -49,11 +50,23 @@ type Backup struct {
 	segments []archive.Segment // of the store; none if the target is a full backup
 	others   []backup.Backup   // from which the log leads to Upto too, the newest first
 	warnings []string
+
+	erasures    erasures
+	erasedUntil time.Time // the store knows of deletions up to this time
 }
 
 // Topology returns the digest of a topology file and of this backup. It is in the record by which a cluster is made, so
 // members that begin with different data, or would place its shards differently, do not make one.
 func (b *Backup) Topology(file [32]byte) [32]byte {
+	digest := b.digest(file)
+	if users := b.erasures.get(); len(users) > 0 {
+		return blake3.Sum256(append(digest[:], users.Encode()...))
+	}
+	return digest
+}
+
+// digest is Topology without the user deletions.
+func (b *Backup) digest(file [32]byte) [32]byte {
 	if b.target.NeedsLog() && b.History != "" { // These determine the data, whichever full backup a member begins with.
 		return blake3.Sum256(fmt.Appendf(file[:], "%s@%d/%d", b.History, b.Upto, b.ShardCopies))
 	}
@@ -108,17 +121,25 @@ type attempt struct {
 	log     *archive.LogReader
 }
 
-func (b attempt) create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
-	files := b.Part(backup.PartState)
-	if len(files) == 0 {
-		files = b.Files
+// stateFiles returns the files of the replicated state.
+func (b attempt) stateFiles() []api.SnapshotFile {
+	if files := b.Part(backup.PartState); len(files) > 0 {
+		return files
 	}
-	store, err := b.open(ctx, o, files)
+	return b.Files
+}
+
+func (b attempt) create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
+	store, err := b.open(ctx, o, b.stateFiles())
 	if err != nil {
 		return at, err
 	}
 	defer closing.Into(&err, store)
 	saved, err := b.advance(ctx, store, o.Logger)
+	if err != nil {
+		return at, err
+	}
+	erase, err := b.of.erase(store, o.Logger)
 	if err != nil {
 		return at, err
 	}
@@ -130,7 +151,7 @@ func (b attempt) create(ctx context.Context, o state.Options, g membership.Genes
 	if err != nil {
 		return at, err
 	}
-	if err := (shards{from: b, replicated: view, saved: saved, placement: p, at: at}).create(ctx, o, c); err != nil {
+	if err := (shards{from: b, replicated: view, saved: saved, placement: p, erase: erase, at: at}).create(ctx, o, c); err != nil {
 		return at, err
 	}
 	batch := store.NewBatch()

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -73,6 +74,7 @@ type shards struct {
 	replicated *state.View     // at the target
 	saved      shard.Placement // in the replicated state of the full backup
 	placement  shard.Placement
+	erase      command.Erase  // the user deletions that the replicated state has repeated
 	at         state.Position // at which the new cluster begins
 }
 
@@ -174,7 +176,7 @@ func (s shards) open(ctx context.Context, o state.Options, number int, empty boo
 	return state.Open(o)
 }
 
-// advance brings the copies to the target.
+// advance brings the copies to the target, and erases the users who were deleted after it.
 func (s shards) advance(ctx context.Context, o state.Options, copies []*feeder.Copy) error {
 	schemas, err := apply.LoadShardSchemas(s.replicated)
 	if err != nil {
@@ -195,9 +197,19 @@ func (s shards) advance(ctx context.Context, o state.Options, copies []*feeder.C
 	for _, x := range copies {
 		after = min(after, x.Applied())
 	}
-	return s.from.log.Read(ctx, after, upto, withProgress(o.Logger, "shards", upto, func(entries []*pb.Entry) error {
+	err = s.from.log.Read(ctx, after, upto, withProgress(o.Logger, "shards", upto, func(entries []*pb.Entry) error {
 		f.SkipIdle = entries[len(entries)-1].GetIndex() < upto // The last batch stores the schemas in any case.
 		_, err := f.FeedFrom(s.replicated, entries)
 		return err
 	}))
+	if err != nil || len(s.erase.Users) == 0 {
+		return err
+	}
+
+	for _, x := range copies {
+		if err := x.Erase(s.erase, schemas); err != nil {
+			return fmt.Errorf("shard %d: %w", x.Shard, err)
+		}
+	}
+	return nil
 }

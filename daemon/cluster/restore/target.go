@@ -79,6 +79,9 @@ func (b *Backup) Announce(log *slog.Logger) {
 	if b.target.NeedsLog() {
 		attrs = append(attrs, "target", b.target.String())
 	}
+	if !b.erasedUntil.IsZero() {
+		attrs = append(attrs, "deletions_known_until", b.erasedUntil.UTC().Format(time.RFC3339))
+	}
 	log.Info("found the data to restore", attrs...)
 	for _, w := range b.warnings {
 		log.Warn(w)

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 )
 
@@ -18,6 +19,7 @@ const (
 	snapshotWithin = 30 * time.Minute // how long a snapshot may take to be made: its member reads every file once
 	fileWithin     = time.Hour        // how long one of its files may take
 	maxLogBytes    = 1 << 30          // the largest max_bytes
+	maxSinceMillis = 1<<47 - 1        // the latest time that a stamp can hold
 )
 
 // getSnapshot has this member make a snapshot of its state, and lists its files.
@@ -35,6 +37,20 @@ func (s *reads) getSnapshot(w http.ResponseWriter, r *request) error {
 	}
 	s.auditBackup(r, out.ID, out.Files[0].Name)
 	recordServed(s.backups, r, out)
+	return writeJSON(w, http.StatusOK, out)
+}
+
+// getErasures returns the tombstones of deleted users, which a backup store keeps apart from its backups.
+func (s *reads) getErasures(w http.ResponseWriter, r *request) error {
+	since, err := r.params.uint("since_ms", 0, 0, maxSinceMillis)
+	if err != nil {
+		return err
+	}
+
+	out, err := s.data.Erasures(r.Context(), ident.MakeStamp(int64(since)))
+	if err != nil {
+		return err
+	}
 	return writeJSON(w, http.StatusOK, out)
 }
 

@@ -64,13 +64,13 @@ func (rt route) forCandidates() bool {
 	return rt.path == "/cluster/join" || rt.path == "/cluster/status/local"
 }
 
-// forBackups reports whether the role backup permits a route, too. A backup reads snapshots and the log, and needs the status
+// forBackups reports whether the role backup permits a route, too. A backup reads snapshots, the log and tombstones, and needs the status
 // and the roster to choose the members that they come from. It reports its result.
 func (rt route) forBackups() bool {
 	if rt.path == pathBackups {
 		return true
 	}
-	return rt.method == "GET" && (rt.path == "/cluster/status" || rt.path == "/cluster/members" || strings.HasPrefix(rt.path, "/cluster/snapshot"))
+	return rt.method == "GET" && (rt.path == "/cluster/status" || rt.path == "/cluster/members" || rt.path == "/cluster/erasures" || strings.HasPrefix(rt.path, "/cluster/snapshot"))
 }
 
 // narrowRole returns the role that permits a route besides its own; empty: none does.
@@ -209,6 +209,7 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/recover", here, nil, api.MaxRecoverPlanBytes, auth.Operate, "200", s.commands.postRecover},
 		{"GET", "/cluster/snapshot", here, []string{"of", "max_bytes"}, 0, auth.Operate, "200, the files of a new snapshot", s.reads.getSnapshot},
 		{"GET", "/cluster/snapshot/{id}/{file}", here, nil, 0, auth.Operate, "200, one snapshot file", s.reads.getSnapshotFile},
+		{"GET", "/cluster/erasures", here, []string{"since_ms"}, 0, auth.Operate, "200, the tombstones of deleted users", s.reads.getErasures},
 		{"POST", pathBackups, here, nil, api.MaxVerbBytes, auth.Operate, "200, the member's backup record", s.postBackups},
 		{"GET", "/cluster/events", here, []string{"after", "limit", "follow", "since", "until"}, 0, auth.Read, "200, one event per line", s.reports.events},
 		{"GET", "/feeds", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeeds},

@@ -64,6 +64,7 @@ type ProbeRequest struct {
 	Name           string
 	Incarnation    ident.Incarnation
 	TopologyDigest [32]byte
+	Restoring      bool // it is about to restore a backup, and wants ProbeReply.Erasures
 }
 
 // ProbeReply has the identity of the member that answers, also before the cluster is initialized.
@@ -84,6 +85,9 @@ type ProbeReply struct {
 	TakesDeletions bool   // there is room for deletions
 	Quarantined    bool   // its replica of group 0 is in quarantine
 	Reseeds        bool   // its replica of group 0 waits to be installed again
+
+	// Erasures has the user deletions that the member's restore repeats, if the caller's topology digest differs.
+	Erasures []byte
 
 	// ShardHolders are the members that hold any shard. Only a leader sends them.
 	ShardHolders []ident.MemberID
@@ -191,11 +195,11 @@ func decodeHello(p *peerpb.Hello) (Hello, error) {
 }
 
 func encodeProbeRequest(r ProbeRequest) *peerpb.ProbeRequest {
-	return &peerpb.ProbeRequest{Name: r.Name, Incarnation: r.Incarnation[:], TopologyDigest: r.TopologyDigest[:]}
+	return &peerpb.ProbeRequest{Name: r.Name, Incarnation: r.Incarnation[:], TopologyDigest: r.TopologyDigest[:], Restoring: r.Restoring}
 }
 
 func decodeProbeRequest(p *peerpb.ProbeRequest) (ProbeRequest, error) {
-	r := ProbeRequest{Name: p.GetName()}
+	r := ProbeRequest{Name: p.GetName(), Restoring: p.GetRestoring()}
 	return r, errors.Join(
 		fill(r.Incarnation[:], "probe: incarnation", p.GetIncarnation()),
 		fill(r.TopologyDigest[:], "probe: topology digest", p.GetTopologyDigest()))
@@ -206,7 +210,7 @@ func encodeProbeReply(r ProbeReply) *peerpb.ProbeReply {
 		Cluster: r.Cluster[:], Member: uint64(r.ID), Name: r.Name, Incarnation: r.Incarnation[:], Fresh: r.Fresh,
 		TopologyDigest: r.TopologyDigest[:], Genesis: r.Genesis, RosterVersion: r.RosterVersion, Version: r.Version,
 		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull, TakesDeletions: r.TakesDeletions, StateBytes: r.StateBytes,
-		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities),
+		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities), Erasures: r.Erasures,
 	}
 	for _, id := range r.ShardHolders {
 		p.ShardHolders = append(p.ShardHolders, uint64(id))
@@ -220,6 +224,7 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 		RosterVersion: p.GetRosterVersion(), Version: p.GetVersion(), Leader: ident.MemberID(p.GetLeader()), Term: p.GetTerm(),
 		DiskFull: p.GetDiskFull(), TakesDeletions: p.GetTakesDeletions(), StateBytes: p.GetStateBytes(),
 		Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
+		Erasures: p.GetErasures(),
 	}
 	for _, id := range p.GetShardHolders() {
 		r.ShardHolders = append(r.ShardHolders, ident.MemberID(id))

@@ -26,11 +26,13 @@ type Backup struct {
 	// Downloading, if not nil, receives download progress for the full backup and then for the log. It is not
 	// called if the member can read the store directly.
 	Downloading func(backup.Progress)
+
+	isReplay bool // the member only serves Replay, so a copy needs no later deletions
 }
 
 // plainDir returns an unencrypted directory that a member can restore from. If the store is not one already,
 // plainDir creates spare and copies the data there.
-func (b Backup) plainDir(ctx context.Context, spare string) (backup.Dir, error) {
+func (b Backup) plainDir(ctx context.Context, spare string, env func(string) string) (backup.Dir, error) {
 	if dir, ok := stores.PlainDir(ctx, b.Store); ok {
 		return dir, nil
 	}
@@ -46,5 +48,11 @@ func (b Backup) plainDir(ctx context.Context, spare string) (backup.Dir, error) 
 		return dir, err
 	}
 	_, err := archive.CopyLog(ctx, dir, b.Store, b.Plan, b.Target, func(string) {}, progress)
+	if err != nil || b.isReplay {
+		return dir, err
+	}
+
+	// If the store is partly corrupt, the caller's plan has said so.
+	_, err = archive.CopyErasures(ctx, dir, b.Store, b.Plan.Backup.History, b.Plan.Includes(b.Target), Replay(env, b.Store))
 	return dir, err
 }

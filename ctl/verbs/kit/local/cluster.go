@@ -114,7 +114,7 @@ func (c *Cluster) begin(ctx context.Context, spec Spec) (err error) {
 	var restore []string
 	within := StartWithin
 	if b := spec.Backup; b != nil {
-		dir, err := b.plainDir(ctx, filepath.Join(c.scratch.dir, "store"))
+		dir, err := b.plainDir(ctx, filepath.Join(c.scratch.dir, "store"), spec.Env)
 		if err != nil {
 			return err
 		}

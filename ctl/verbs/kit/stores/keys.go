@@ -172,6 +172,12 @@ func RecipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, e
 	return nil, nil
 }
 
+// CanRead reports whether the contents of store can be read. An encrypted store needs an identity for that.
+func CanRead(ctx context.Context, store backup.Store) bool {
+	s, mayBeEncrypted := store.(*crypt.Store)
+	return !mayBeEncrypted || s.CanRead(ctx)
+}
+
 // PlainDir returns store as a backup.Dir if it is an unencrypted directory, which is what members restore
 // from.
 func PlainDir(ctx context.Context, store backup.Store) (backup.Dir, bool) {

@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 const (
@@ -56,6 +57,9 @@ type Cluster interface {
 	// Log returns the description and contents of the log after the given index, stopping at the entry that
 	// reaches maxBytes. It returns ErrGap if those entries are no longer available.
 	Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error)
+	// Erasures returns the tombstones of the users who were deleted at or after since. It returns errors.ErrUnsupported
+	// during an upgrade from a release that cannot list them.
+	Erasures(ctx context.Context, since ident.Stamp) (api.Erasures, error)
 	// Save saves a full backup in the store.
 	Save(ctx context.Context) (backup.Backup, error)
 }
@@ -225,6 +229,7 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 	if now := time.Now(); segment.Until.Sub(now) > maxAhead { // A wrong clock must not make the store look current for long.
 		segment.Until = now.Truncate(time.Millisecond).UTC()
 	}
+	erasuresErr := f.keepErasures(ctx, segment, file) // A failure must not hold up the log.
 	if err := archive.Put(ctx, f.Store, segment, bytes.NewReader(file)); err != nil {
 		return 0, err
 	}
@@ -238,6 +243,8 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 		f.Watch.Stored(ctx, segment, chain.Range)
 	}
 	switch {
+	case erasuresErr != nil:
+		return 0, erasuresErr
 	case s.Bytes >= segmentBytes:
 		f.view.sealed = max(f.view.sealed, s.Index)
 		return 0, nil
@@ -273,6 +280,10 @@ func (f *follower) relist(ctx context.Context) error {
 	v.shardsBegan = end.ShardsBegan
 	v.segments = slices.DeleteFunc(segments, func(s archive.Segment) bool { return s.History != end.History })
 	v.base, err = usable(ctx, f.Store, c.Backups, end.History)
+	if err != nil {
+		return err
+	}
+	v.erasures, err = v.erasures.reload(ctx, f.Store, end.History)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ type view struct {
 	base     backup.Backup     // newest usable backup, or zero
 	backups  []uint64          // the indexes of all backups, in ascending order
 	segments []archive.Segment // in the order of archive.List
+	erasures erasureCursor
 
 	start       uint64 // index to archive from while there is no base backup
 	lost        uint64 // an entry that the members no longer have, or 0

@@ -10,12 +10,13 @@
 package peerpb
 
 import (
-	raftpb "go.etcd.io/raft/v3/raftpb"
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	raftpb "go.etcd.io/raft/v3/raftpb"
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -896,6 +897,7 @@ type ProbeRequest struct {
 	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Incarnation    []byte                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                             // 16 bytes
 	TopologyDigest []byte                 `protobuf:"bytes,3,opt,name=topology_digest,json=topologyDigest,proto3" json:"topology_digest,omitempty"` // 32 bytes
+	Restoring      bool                   `protobuf:"varint,4,opt,name=restoring,proto3" json:"restoring,omitempty"`                                // the caller is about to restore a backup
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -951,6 +953,13 @@ func (x *ProbeRequest) GetTopologyDigest() []byte {
 	return nil
 }
 
+func (x *ProbeRequest) GetRestoring() bool {
+	if x != nil {
+		return x.Restoring
+	}
+	return false
+}
+
 type ProbeReply struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Cluster        []byte                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // 16 bytes; zero: fresh
@@ -971,6 +980,7 @@ type ProbeReply struct {
 	StateBytes     uint64                 `protobuf:"varint,25,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`              // the size of a snapshot; 0: unknown, or an older binary, which does not know give_up
 	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                            // 0: an older binary
 	ShardHolders   []uint64               `protobuf:"varint,31,rep,packed,name=shard_holders,json=shardHolders,proto3" json:"shard_holders,omitempty"` // the members that hold any shard; only from a leader, and not from an older binary
+	Erasures       []byte                 `protobuf:"bytes,32,opt,name=erasures,proto3" json:"erasures,omitempty"`                                     // the user deletions that the member's restore repeats; only for a caller that is restoring
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1127,6 +1137,13 @@ func (x *ProbeReply) GetCapabilities() uint64 {
 func (x *ProbeReply) GetShardHolders() []uint64 {
 	if x != nil {
 		return x.ShardHolders
+	}
+	return nil
+}
+
+func (x *ProbeReply) GetErasures() []byte {
+	if x != nil {
+		return x.Erasures
 	}
 	return nil
 }
@@ -2196,11 +2213,12 @@ const file_peer_proto_rawDesc = "" +
 	"\fCheckRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"\f\n" +
 	"\n" +
-	"CheckReply\"m\n" +
+	"CheckReply\"\x8b\x01\n" +
 	"\fProbeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12'\n" +
-	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\xa6\x04\n" +
+	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\x12\x1c\n" +
+	"\trestoring\x18\x04 \x01(\bR\trestoring\"\xc2\x04\n" +
 	"\n" +
 	"ProbeReply\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x16\n" +
@@ -2222,7 +2240,8 @@ const file_peer_proto_rawDesc = "" +
 	"\vstate_bytes\x18\x19 \x01(\x04R\n" +
 	"stateBytes\x12\"\n" +
 	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\x12#\n" +
-	"\rshard_holders\x18\x1f \x03(\x04R\fshardHolders\"\x8a\x02\n" +
+	"\rshard_holders\x18\x1f \x03(\x04R\fshardHolders\x12\x1a\n" +
+	"\berasures\x18  \x01(\fR\berasures\"\x8a\x02\n" +
 	"\x0fSnapshotRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x1d\n" +

@@ -1,0 +1,79 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+)
+
+// saveErasures adds the cluster's user tombstones to a store that has just received the backup b. The backup has them
+// too, so a failure only makes a later restore slower, and is no reason to fail the save.
+func (o *backupOptions) saveErasures(ctx context.Context, c *client.Client, store backup.Store, b backup.Backup) {
+	found, err := c.Erasures(ctx, time.Time{})
+	if err == nil && found.History == b.History {
+		err = follow.SaveErasures(ctx, store, found)
+	}
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		o.note("the list of deleted users was not saved, so a restore of earlier data will read it from this backup: " + err.Error())
+	}
+}
+
+// copyErasures gives a copy of the target t the deletions that a restore from the original store would repeat.
+func (o *backupOptions) copyErasures(ctx context.Context, to, from backup.Store, p archive.Plan, t archive.Target) error {
+	var replay archive.Replay
+	if stores.CanRead(ctx, from) {
+		replay = local.Replay(o.f.Env, from)
+	}
+
+	unread, err := archive.CopyErasures(ctx, to, from, p.Backup.History, p.Includes(t), replay)
+	for _, err := range unread {
+		o.f.Caution("erasures_unread", archive.ComeBack(err))
+	}
+	return err
+}
+
+// plannedErasures describes the user deletions that a restore repeats.
+type plannedErasures struct {
+	// Users is the number of users who were deleted after the target, as far as the store's erasure files tell.
+	Users int `json:"users"`
+	// KnownUntil is the time up to which the store knows of deletions.
+	KnownUntil time.Time `json:"known_until,omitzero"`
+	// Counted is false if the restore may erase more users than that, because the store was not read in full.
+	Counted bool `json:"counted"`
+
+	unread []error
+}
+
+// planErasures counts the deletions that follow the restore r.
+func planErasures(ctx context.Context, store backup.Store, r archive.Resolved) (plannedErasures, error) {
+	stored, err := archive.ReadErasures(ctx, store, r.Backup.History, r.Upto, nil)
+	later := stored.Users.Since(ident.MakeStamp(r.LastWrite.UnixMilli() + 1))
+	return plannedErasures{Users: later.Users(), KnownUntil: stored.Until, Counted: !stored.Unreplayed, unread: stored.Unread}, err
+}
+
+// lines returns what the operator should know before the restore.
+func (e plannedErasures) lines() []string {
+	line := "users who were deleted after this point are erased again, as far as the store knows of them"
+	if e.Counted {
+		line = fmt.Sprintf("the restore erases %s deleted after this point", words.Plural(e.Users, "user"))
+	}
+	if e.Counted && !e.KnownUntil.IsZero() {
+		line += "; the store knows of deletions up to " + e.KnownUntil.UTC().Format(time.RFC3339)
+	}
+
+	lines := []string{line}
+	for _, err := range e.unread {
+		lines = append(lines, archive.ComeBack(err))
+	}
+	return lines
+}

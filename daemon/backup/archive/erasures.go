@@ -1,0 +1,214 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+)
+
+// A store keeps the user tombstones of all its histories apart from its backups, so that a restore can repeat the
+// deletions that came after its target.
+//
+//	erasures/HISTORY/AFTER-LAST-UNTIL-BLAKE3   an entity.Erasures with the tombstones that entries (AFTER, LAST] left
+//
+// A full backup comes with a complete set, whose AFTER is 0, and the follower adds the tombstones that are new. The
+// files are named, checksummed and copied like log segments, so a Segment describes them too.
+const erasuresDirectory = "erasures"
+
+// PutErasures durably stores set, which has at least the tombstones that the entries in covers have left.
+func PutErasures(ctx context.Context, to backup.Store, covers Segment, set entity.Erasures) error {
+	file := set.Encode()
+	sum := blake3.Sum256(file)
+
+	covers.ofErasures = true
+	covers.Sum = hex.EncodeToString(sum[:])
+	covers.Bytes = int64(len(file))
+	return Put(ctx, to, covers, bytes.NewReader(file))
+}
+
+// ListErasures returns a store's erasure files, in the same order as List.
+func ListErasures(ctx context.Context, from backup.Store) ([]Segment, error) {
+	return list(ctx, from, erasuresDirectory)
+}
+
+// Covered returns the index up to which erasure files have all the tombstones of a history, and the time up to which
+// that holds. The tombstones up to index known need no file. files must be ordered as by ListErasures.
+func Covered(files []Segment, history string, known uint64) (index uint64, until time.Time) {
+	index = known
+	for _, f := range files {
+		if f.History == history && f.After <= index {
+			index = max(index, f.Last)
+			until = later(until, f.Until)
+		}
+	}
+	return index, until
+}
+
+// newestFirst returns files in the order in which they should be used: a complete set before the files that it replaces.
+func newestFirst(files []Segment) []Segment {
+	return slices.SortedFunc(slices.Values(files), func(a, b Segment) int {
+		return cmp.Or(cmp.Compare(b.Last, a.Last), b.Until.Compare(a.Until), cmp.Compare(a.After, b.After))
+	})
+}
+
+// useErasures calls use for each of the files that no intact complete set replaces. It returns the files that were
+// used, in the order of ListErasures, and the errors for the corrupt ones that nothing replaces.
+func useErasures(files []Segment, use func(Segment) error) (used []Segment, damage []error, _ error) {
+	complete := map[string]bool{}
+	for _, f := range newestFirst(files) {
+		if complete[f.History] {
+			continue
+		}
+
+		err := use(f)
+		if _, damaged := errors.AsType[*backup.DamagedError](err); damaged {
+			damage = append(damage, err)
+			continue
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+
+		used = append(used, f)
+		complete[f.History] = f.After == 0
+	}
+
+	slices.SortFunc(used, compare)
+	return used, damage, nil
+}
+
+// StoredErasures is what a store knows about deleted users.
+type StoredErasures struct {
+	Users entity.Erasures
+	// Until is the time up to which the store knows of deletions.
+	Until time.Time
+	// Unreplayed is set if the store may have further deletions that only a Replay would find.
+	Unreplayed bool
+	// Unread has the errors for the parts of the store that could not be examined.
+	Unread []error
+}
+
+// ComeBack explains to an operator what one of the errors in StoredErasures.Unread means.
+func ComeBack(unread error) string {
+	return "users come back if only this part of the store has their deletion: " + unread.Error()
+}
+
+// ReadErasures returns the deletions in all of a store's histories, for a restore to index upto in the given history.
+// It may omit those that the restored data has anyway. replay may be nil.
+//
+// Corruption is not an error, because it may be the reason for restoring an earlier target.
+func ReadErasures(ctx context.Context, from backup.Store, history string, upto uint64, replay Replay) (StoredErasures, error) {
+	files, err := ListErasures(ctx, from)
+	if err != nil {
+		return StoredErasures{}, err
+	}
+
+	var sets [][]entity.Erasure
+	files, damage, err := useErasures(files, func(f Segment) error {
+		var file bytes.Buffer
+		if err := Read(ctx, from, f, &file); err != nil {
+			return err
+		}
+
+		set, err := entity.DecodeErasures(file.Bytes())
+		sets = append(sets, set)
+		return err
+	})
+	if err != nil {
+		return StoredErasures{}, err
+	}
+
+	tails, err := examineTails(ctx, from, files, history, upto, replay)
+	if err != nil {
+		return StoredErasures{}, err
+	}
+
+	stored := StoredErasures{Unread: damage}
+	for _, t := range tails {
+		sets = append(sets, t.users)
+		stored.Until = later(stored.Until, t.Until)
+		stored.Unreplayed = stored.Unreplayed || t.unreplayed
+		stored.Unread = append(stored.Unread, t.unread...)
+	}
+	stored.Users = entity.MergeErasures(sets...)
+	return stored, nil
+}
+
+// CopyErasures gives another store the deletions that a restore to index upto in the given history would find in this
+// one. If replay is nil, as it must be for a store that cannot be decrypted, it copies only the erasure files. unread
+// is as in StoredErasures.
+func CopyErasures(ctx context.Context, to, from backup.Store, history string, upto uint64, replay Replay) (unread []error, _ error) {
+	files, err := ListErasures(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	present, err := ListErasures(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+
+	has := names(present)
+	_, unread, err = useErasures(files, func(f Segment) error {
+		if has[f.Name()] && verify(ctx, to, f, io.Discard) == nil {
+			return nil
+		}
+		return copySegment(ctx, to, from, f, io.Discard)
+	})
+	if err != nil || replay == nil {
+		return unread, err
+	}
+
+	// An earlier copy may have replayed the same data already.
+	present, err = ListErasures(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	tails, err := examineTails(ctx, from, present, history, upto, replay)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, t := range tails {
+		unread = append(unread, t.unread...)
+		if !t.extends {
+			continue
+		}
+		if err := PutErasures(ctx, to, t.Segment, t.users); err != nil {
+			return nil, err
+		}
+	}
+	return unread, nil
+}
+
+// replacedErasures returns the erasure files that can be removed without losing a tombstone: those that two intact
+// complete sets replace. Both sets must be older than since, because a running restore may have listed the store.
+func replacedErasures(ctx context.Context, s backup.Store, since time.Time) ([]backup.Entry, error) {
+	const keptSets = 2
+
+	files, err := ListErasures(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
+	var replaced []backup.Entry
+	sets := map[string]int{}
+	for _, f := range newestFirst(files) {
+		switch {
+		case sets[f.History] == keptSets:
+			replaced = append(replaced, backup.Entry{Name: f.Name(), Bytes: f.Bytes})
+		case f.After == 0 && f.Until.Before(since) && verify(ctx, s, f, io.Discard) == nil:
+			sets[f.History]++
+		}
+	}
+	return replaced, nil
+}
