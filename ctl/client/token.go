@@ -14,9 +14,9 @@ import (
 // name and key from a line in the members' key file. The token inherits that key's search and signal roles,
 // if it has them. It is valid until expires (rounded down to a second) or until the key is removed.
 //
-// ScopedToken fails if key is shorter than api.MinSigningKeyBytes, if the token would exceed
-// api.MaxTokenBytes, or if scope.Check fails. Members reject a token whose filter they cannot parse. Always
-// pass user input through [Quote] before putting it in a filter.
+// ScopedToken fails if key is shorter than api.MinSigningKeyBytes, if key is public and scope has a user, if the
+// token would exceed api.MaxTokenBytes, or if scope.Check fails. Members reject a token whose filter they cannot
+// parse. Always pass user input through [Quote] before putting it in a filter.
 func ScopedToken(name, key string, scope api.Scope, expires time.Time) (string, error) {
 	switch {
 	case name == "":
@@ -29,6 +29,10 @@ func ScopedToken(name, key string, scope api.Scope, expires time.Time) (string, 
 	if err := scope.Check(); err != nil {
 		return "", err
 	}
+	if err := api.CheckSigner(key, scope.User); err != nil {
+		return "", err
+	}
+
 	token := jwt.NewWithClaims(jwt.SigningMethodHS256, struct {
 		jwt.RegisteredClaims
 		api.Scope

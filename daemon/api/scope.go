@@ -17,6 +17,22 @@ const (
 	MaxPageSignals = 100
 )
 
+// PublicKeyPrefix starts the secret of a public key, which is meant to be embedded in web pages.
+const PublicKeyPrefix = "public_"
+
+// IsPublicKey reports whether secret belongs to a public key.
+func IsPublicKey(secret string) bool { return strings.HasPrefix(secret, PublicKeyPrefix) }
+
+// CheckSigner returns an error if a token for user must not be signed with secret. Any visitor can read a public
+// key, so its signature does not prove who the user is.
+func CheckSigner(secret, user string) error {
+	if user != "" && IsPublicKey(secret) {
+		return errors.New("a public key, whose secret starts with " + PublicKeyPrefix + ", cannot sign a token for a user; " +
+			"sign it with a key that has the read or signal role")
+	}
+	return nil
+}
+
 // Scope holds the restrictions in a scoped token (tenant token). The token is a JWT signed with HS256, HS384
 // or HS512. Its kid header is the signing API key's name, and its claims are these fields plus exp.
 type Scope struct {

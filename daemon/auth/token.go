@@ -86,7 +86,12 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	if err != nil {
 		return Principal{}, api.Scope{}, err
 	}
-	signerOf(parsed, candidates).used.record()
+
+	signer := signerOf(parsed, candidates)
+	if err := api.CheckSigner(string(signer.secret), c.Subject); err != nil {
+		return Principal{}, api.Scope{}, err
+	}
+	signer.used.record()
 
 	p := Principal{Name: parent.Name, Collections: parent.Collections}
 	if parent.Has(Search) || parent.Has(Read) {

@@ -117,3 +117,26 @@ func FuzzVerify(f *testing.F) {
 		}
 	})
 }
+
+func TestVerify_APublicKeyCannotSignForAUser(t *testing.T) {
+	const public = "public_" + writerKey
+	keys, err := ParseKeys([]byte("page search " + shopKey + "\npage+next search " + public))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, tc := range []struct {
+		secret  string
+		claims  jwt.MapClaims
+		refused bool
+	}{
+		{public, jwt.MapClaims{"sub": "ada"}, true},
+		{public, jwt.MapClaims{"filter": "a:1"}, false},
+		{shopKey, jwt.MapClaims{"sub": "ada"}, false},
+	} {
+		_, _, err := keys.Verify(signed(t, jwt.SigningMethodHS256, "page", []byte(tc.secret), tc.claims))
+		if (err != nil) != tc.refused || tc.refused && !strings.Contains(err.Error(), "public key") {
+			t.Errorf("%v signed with %s: %v", tc.claims, tc.secret, err)
+		}
+	}
+}

@@ -69,7 +69,7 @@ func (j *Job) IssueKey(key auth.Principal) error {
 		return &RefusedError{rotation.CodeUnwritten, detail}
 	}
 
-	secret := setup.NewAPIKey()
+	secret := setup.NewAPIKeyFor(key.Roles)
 	j.Tx.PutOwn(rotationplan.KeyFile(name), []byte(secret+"\n"))
 	err = j.editKeys(func(keys credential.KeyFile) credential.KeyFile {
 		return appendLine(forgetRevocations(keys, name), name+" "+strings.Join(roles, ",")+" "+secret)

@@ -59,7 +59,7 @@ func prepareAPIKey(r *Rotation, now time.Time) error {
 		r.state.Old, r.state.New = []byte(old), []byte(own)
 		r.state.Step = 1
 	default:
-		r.state.Old, r.state.New = []byte(own), []byte(setup.NewAPIKey())
+		r.state.Old, r.state.New = []byte(own), []byte(setup.NextAPIKey(own))
 		return nil
 	}
 

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -227,6 +228,24 @@ func NewPeerKey() []byte { return random(auth.PeerKeyBytes) }
 
 // NewAPIKey returns a random secret for a line of bundle.APIKeys.
 func NewAPIKey() string { return hex.EncodeToString(random(api.MinSigningKeyBytes)) }
+
+// NewAPIKeyFor returns a random secret for a new key with these roles. A key that can only search is meant for web
+// pages, so it gets a public secret.
+func NewAPIKeyFor(roles []auth.Role) string {
+	if slices.Equal(roles, []auth.Role{auth.Search}) {
+		return api.PublicKeyPrefix + NewAPIKey()
+	}
+	return NewAPIKey()
+}
+
+// NextAPIKey returns a random secret to replace old. It is public only if old is, so that a rotation neither stops a
+// backend from signing tokens for users nor lets a web page sign them.
+func NextAPIKey(old string) string {
+	if api.IsPublicKey(old) {
+		return api.PublicKeyPrefix + NewAPIKey()
+	}
+	return NewAPIKey()
+}
 
 func random(n int) []byte {
 	b := make([]byte, n)

@@ -1,8 +1,6 @@
 package about
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -50,7 +49,8 @@ func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 to auth.key_file on every member. A file containing just that line also works as a
 --token-file. The command itself stores nothing.
 
-With --collections, the key can use only those collections.
+With --collections, the key can use only those collections. A key with only the search role
+is a public key for web pages: its secret starts with public_, and cannot sign a token for a user.
 
 If you set up the cluster with "tidalctl init", use "tidalctl keys issue" to generate and
 install a key in one step.`,
@@ -65,9 +65,7 @@ install a key in one step.`,
 				return err
 			}
 
-			secret := make([]byte, api.MinSigningKeyBytes)
-			_, _ = rand.Read(secret) // it never fails
-			k := newKey{Name: key.Name, Roles: key.Grants(), Collections: key.Collections, Key: hex.EncodeToString(secret)}
+			k := newKey{Name: key.Name, Roles: key.Grants(), Collections: key.Collections, Key: setup.NewAPIKeyFor(key.Roles)}
 			return printSecret(f, "key", k, k.Name+" "+strings.Join(k.Roles, ",")+" "+k.Key)
 		},
 	}

@@ -96,3 +96,32 @@ func TestScope_SurvivesMerges(t *testing.T) {
 	l.want(0, "narrower scope on b", "ann", "hosts sync --take-edits b --yes")
 	l.expectBlogRoles("read:posts", "a", "b", "c")
 }
+
+func TestKeys_SearchOnlySecretsArePublic(t *testing.T) {
+	l := newLab(t, "")
+	expectPublic := func(name string, want bool) {
+		t.Helper()
+		secret := credential.KeyFile(l.read("a", "api.keys")).Secrets(name)[""]
+		if secret == "" || strings.HasPrefix(secret, "public_") != want {
+			t.Errorf("the key %s has the secret %q, want public: %t", name, secret, want)
+		}
+	}
+
+	l.want(0, "page search:posts public_", "ann", "keys new page --roles search --collections posts")
+	l.want(0, "", "ann", "keys issue page --roles search")
+	l.want(0, "", "ann", "keys issue shop --roles search,signal")
+	expectPublic("page", true)
+	expectPublic("shop", false)
+
+	const sign = "keys scope --from ~/prod/api.keys --name page --collection posts"
+	l.want(0, "", "ann", sign)
+	l.want(exitcode.Usage, "public key", "ann", sign+" --user ada")
+
+	l.write("ann/prod/api.keys", l.read("ann/prod/api.keys")+"signer search "+strings.Repeat("9f86d081", 4)+"\n")
+	l.want(0, "", "ann", "bundle write")
+	l.want(0, "", "ann", "hosts sync")
+	for name, public := range map[string]bool{"page": true, "signer": false} {
+		l.want(0, "", "ann", "rotate api-key "+name+" --now --yes --install")
+		expectPublic(name, public)
+	}
+}

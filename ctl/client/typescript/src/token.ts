@@ -49,7 +49,12 @@ export async function scopedToken(keyName: string, key: string, scope: Scope): P
   if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a signing key needs at least ${minKeyBytes}`);
 
   const header = { alg: "HS256", typ: "JWT", kid: toId(keyName, "keyName") };
-  const signed = [header, claimsOf(scope)].map((part) => base64(utf8(toJSON(part, "token")))).join(".");
+  const claims = claimsOf(scope);
+  if (claims["sub"] !== undefined && key.trim().startsWith("public_")) {
+    throw new InvalidError("key: a public key cannot sign a token for a user; use a key that has the read or signal role");
+  }
+
+  const signed = [header, claims].map((part) => base64(utf8(toJSON(part, "token")))).join(".");
   const hmac = await crypto.subtle.importKey("raw", secret, { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
   const signature = await crypto.subtle.sign("HMAC", hmac, utf8(signed));
 

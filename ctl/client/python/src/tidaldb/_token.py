@@ -51,6 +51,8 @@ def scoped_token(
     if not claims["collections"]:
         raise InvalidError("collections: is empty; list the collections that the token may use")
     if user is not None:
+        if secret.startswith(b"public_"):
+            raise InvalidError("key: a public key cannot sign a token for a user; use a key that has the read or signal role")
         claims["sub"] = to_id(user, "user")
     if filter is not ...:
         if not isinstance(filter, str) or not filter.strip():
