@@ -36,7 +36,7 @@ func startSecure(t *testing.T, auth, extra string) *secure {
 	t.Helper()
 	s := &secure{t: t, dir: t.TempDir()}
 	s.ca, s.users = authtest.NewCA(t, s.dir, "ca"), authtest.NewCA(t, s.dir, "users")
-	for file, secret := range map[string]string{"keys": "0123456789abcdef-one", "peer.key": strings.Repeat("k", 32)} {
+	for file, secret := range map[string]string{"keys": "0123456789abcdef01", "peer.key": strings.Repeat("k", 32)} {
 		if err := os.WriteFile(filepath.Join(s.dir, file), []byte(secret), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -223,7 +223,7 @@ func TestDaemon_TLSWithKeys(t *testing.T) {
 	t.Parallel()
 	s := startSecure(t, "auth: {key_file: keys, peer_key_file: peer.key}\n", "")
 	user := s.client("")
-	const one, two = "0123456789abcdef-one", "0123456789abcdef-two"
+	const one, two = "0123456789abcdef01", "0123456789abcdef02"
 	for i := range s.members {
 		s.healthy(user, i, "Authorization", "Bearer "+one)
 	}

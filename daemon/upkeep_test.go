@@ -17,7 +17,7 @@ func TestStatus_HasTheUpkeepOfEveryMember(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	s := startSecure(t, "auth: {key_file: keys, peer_key_file: peer.key}\n", "")
-	const key = "0123456789abcdef-one"
+	const key = "0123456789abcdef01"
 	user := s.client("")
 	s.healthy(user, 0, "Authorization", "Bearer "+key)
 	// Only member c looks at the file at once, so member a has to get the finding from there.

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	secretA = "0123456789abcdef-a"
-	secretB = "0123456789abcdef-b"
-	secretC = "0123456789abcdef-c"
+	secretA = "0123456789abcdef0a"
+	secretB = "0123456789abcdef0b"
+	secretC = "0123456789abcdef0c"
 )
 
 func TestLoadKeys(t *testing.T) {

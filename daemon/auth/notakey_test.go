@@ -26,6 +26,10 @@ func TestLoadKeys_RefusesWhatIsPlainlyNoKey(t *testing.T) {
 		"PRODUCTIONCLIENTSINEUROPE27", "correct-horse-battery-staple", "MyVerySecretKey2026!", "aaaaaaaaaaaaaaaa", "1234567890123456",
 		"2026-03-04-2026-12-31", "gateway:read:" + secretB, "gateway:" + secretB, "gateway=" + secretB, "gateway-read-9f86d081884c7d65",
 		"'" + secretB + "'",
+		"gatewayread9f86d081884c7d659a2feaa0c55ad015", "gateway9f86d081884c7d659a2feaa0c55ad015", "GATEWAYREAD9F86D081884C7D659A2FEAA0C55AD015",
+		"gateway_9f86d081884c7d65", "db-9f86d081884c7d65", "9f86d081884c7d659a2feaa0c55ad015gateway", "public_" + shopKey,
+		"gateway550e8400-e29b-41d4-a716-446655440000", "gatewayreadn4bQgYhMfWWaL-qgxVrQFaO_TxsrC4Is0V1sFbDwCgg",
+		"gatewayn4bQgYhMfWWaL+qgxVrQFaO/TxsrC4Is0V1sFbDwCgg=",
 		"other read <put-the-key-here>", "other read ****************",
 	} {
 		_, err := LoadKeys(write(t, 0o600, "gateway read "+secretA+"\n"+line+"\n"), "")
@@ -38,16 +42,17 @@ func TestLoadKeys_RefusesWhatIsPlainlyNoKey(t *testing.T) {
 // A generated secret is a key by itself. One that a person has chosen is a key on a line with a name.
 func TestNotAKey_AcceptsRealKeys(t *testing.T) {
 	t.Parallel()
-	generated := []string{"9f86d081884c7d65", "550e8400-e29b-41d4-a716-446655440000", "sk_live_9f86d081884c7d65", "MZXW6YTB2OI7QK4RLD5NUE3HGA"}
+	generated := []string{"9f86d081884c7d65", "550e8400-e29b-41d4-a716-446655440000", "550E8400-E29B-41D4-A716-446655440000", "MZXW6YTB2OI7QK4RLD5NUE3HGA"}
 	chosen := []string{
 		"correct-horse-battery-staple", "MyVerySecretKey2026!", "aaaaaaaaaaaaaaaa", "1234567890123456", "[9f86d081884c7d659a2f]",
-		`"9f86d081884c7d65"`, "gateway:9f86d081884c7d65", "read-write-9f86d081884c7d65", ";9f86d081884c7d659a2f",
+		`"9f86d081884c7d65"`, "gateway:9f86d081884c7d65", "read-write-9f86d081884c7d65", ";9f86d081884c7d659a2f", "sk_live_9f86d081884c7d65",
 	}
 	random := rand.NewChaCha8([32]byte{})
 	for range 5000 {
 		b := make([]byte, 32)
 		_, _ = random.Read(b) // never fails
 		generated = append(generated, hex.EncodeToString(b), hex.EncodeToString(b[:16]), base64.StdEncoding.EncodeToString(b), base64.RawURLEncoding.EncodeToString(b))
+		generated = append(generated, base64.StdEncoding.EncodeToString(b[:16]), base64.StdEncoding.EncodeToString(b[:24]))
 		for i := range b {
 			b[i] = '!' + b[i]%('~'-'!'+1)
 		}

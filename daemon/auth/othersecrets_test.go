@@ -14,7 +14,7 @@ import (
 
 func TestOtherSecrets_FollowARotation(t *testing.T) {
 	t.Parallel()
-	const prefix = "0123456789abcdef-"
+	const prefix = "0123456789abcdef"
 
 	// A file is written as NAME=SECRET, as a bare SECRET, or as FORMER>SUCCESSOR for a line of that moment, and want as SECRET:OTHER,OTHER.
 	type step struct {

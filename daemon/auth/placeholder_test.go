@@ -38,7 +38,7 @@ func TestLoadKeys_KeepsDoubtfulKeys(t *testing.T) {
 		"q read changeme-" + secretA:           "line 1: the key looks like a placeholder",
 		"q read r:read:" + secretA:             "",
 		"q read gateway:" + secretA:            "",
-		"/9f86D081+84c7D659a2Fe/Q==":           "",
+		"/9f86D081+84c7D659a2/Q==":             "",
 		"q read /etc/D081k84c7D659a2FeQ==":     "",
 		"q read /correct/horse/battery/staple": "",
 		"q read change-is-the-only-constant":   "",

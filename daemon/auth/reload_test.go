@@ -52,8 +52,8 @@ func put(t *testing.T, path, content string) {
 }
 
 const (
-	keyOne = "0123456789abcdef-one"
-	keyTwo = "0123456789abcdef-two"
+	keyOne = "0123456789abcdef01"
+	keyTwo = "0123456789abcdef02"
 	keyEnv = "0123456789abcdef-env"
 )
 
