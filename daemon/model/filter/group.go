@@ -39,24 +39,24 @@ func (f Filter) Simple() (simple Filter) {
 	return simple
 }
 
-// NegatedPaths returns the sorted attribute paths of the conditions in f that are negated, directly or by their group.
-func (f Filter) NegatedPaths() (paths []string) {
+// Negated returns the leaf conditions on attributes in f that are negated, directly or by their group, with full
+// attribute paths.
+func (f Filter) Negated() (leaves Filter) {
 	for _, c := range f {
 		switch {
 		case len(c.Either) > 0:
-			paths = append(paths, c.Either.NegatedPaths()...)
+			leaves = append(leaves, c.Either.Negated()...)
 		case len(c.Element) > 0:
 			for _, inner := range c.Flat() {
 				if c.Not || inner.Not {
-					paths = append(paths, inner.Attribute)
+					leaves = append(leaves, inner)
 				}
 			}
 		case c.Not && c.Attribute != ID:
-			paths = append(paths, c.Attribute)
+			leaves = append(leaves, c)
 		}
 	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
+	return leaves
 }
 
 // WithoutChoices splits f into the conditions that choose values for path, and the rest. Negated conditions

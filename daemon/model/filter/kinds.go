@@ -36,6 +36,16 @@ var kindSpans = []struct {
 // Has reports whether k includes the kind of the scalar abbreviated as a.
 func (k Kinds) Has(a value.Abbreviation) bool { return k.Overlaps(a, a) }
 
+// OccurAt reports whether attrs has a scalar of a kind in k at path.
+func (k Kinds) OccurAt(attrs []byte, path string) bool {
+	for raw := range Values(attrs, path) {
+		if k.Has(value.Abbreviate(raw)) {
+			return true
+		}
+	}
+	return false
+}
+
 // Overlaps reports whether any abbreviation in [low, high] belongs to a kind in k.
 func (k Kinds) Overlaps(low, high value.Abbreviation) bool {
 	for _, span := range kindSpans {

@@ -43,8 +43,8 @@ func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *
 	return d.deleteMatches(ctx, list)
 }
 
-// itemsToDelete is like Items, but refuses a filter that negates an attribute that no item has. Such a condition is
-// probably misspelled, and would match the very items that it was meant to spare.
+// itemsToDelete is like Items, but refuses a filter that negates an attribute in which no item has a value of the
+// compared type. Such a condition is probably a mistake, and would match the very items that it was meant to spare.
 func (d *Data) itemsToDelete(ctx context.Context, list ListRequest) (api.ItemList, Reflected, error) {
 	found, ref, err := d.Items(ctx, list)
 	if err != nil {
@@ -58,32 +58,42 @@ func (d *Data) itemsToDelete(ctx context.Context, list ListRequest) (api.ItemLis
 		return found, ref, nil
 	}
 
-	for _, path := range list.Filter.NegatedPaths() {
-		exists, err := d.hasAttribute(ctx, list.Collection, path, list.Read)
-		if err != nil {
+	for _, c := range list.Filter.Negated() {
+		if err := d.checkNegation(ctx, list.Collection, c, list.Read); err != nil {
 			return api.ItemList{}, ref, err
-		}
-		if !exists {
-			return api.ItemList{}, ref, api.BadField("filter",
-				"negates %q, but no item has a value there; correct the name, or remove the condition (id:* matches all items)", api.Shortened(path))
 		}
 	}
 	return found, ref, nil
 }
 
-// hasAttribute reports whether any item has a value at path. It lists the items rather than searching them, so that
-// the result covers those that are not indexed yet, and an unavailable shard is an error.
-func (d *Data) hasAttribute(ctx context.Context, collection, path string, read Read) (bool, error) {
-	list := ListRequest{Collection: collection, Limit: 1, Read: read}
-	list.Filter = filter.Filter{{Attribute: path, Any: true}}
-	list.Page.Fields = []string{}
-	for {
+// checkNegation returns an error unless some item has a value that c can be compared with. It lists the items rather
+// than searching them, so that the result covers those that are not indexed yet, and an unavailable shard is an error.
+func (d *Data) checkNegation(ctx context.Context, collection string, c filter.Condition, read Read) error {
+	list := ListRequest{Collection: collection, Limit: 1, Read: read} // The first item usually decides.
+	list.Filter = filter.Filter{{Attribute: c.Attribute, Any: true}}
+	list.Page.Fields = []string{c.Attribute}
+
+	kinds := c.Kinds()
+	isComparable := func(item api.ListedItem) bool { return kinds.OccurAt(item.Attrs, c.Attribute) }
+	hasAttribute := false
+	for more := true; more; more = list.Page.Next != "" {
 		found, _, err := d.Items(ctx, list)
-		if err != nil || len(found.Items) > 0 || found.Next == "" {
-			return len(found.Items) > 0, err
+		if err != nil || slices.ContainsFunc(found.Items, isComparable) {
+			return err
 		}
+
+		hasAttribute = hasAttribute || len(found.Items) > 0
 		list.Page.Next = found.Next
+		list.Limit = api.MaxDeleted
 	}
+
+	const advice = "or remove the condition (id:* matches all items)"
+	path := api.Shortened(c.Attribute)
+	if hasAttribute {
+		return api.BadField("filter", "negates %q, but no item has a value of the compared type there; "+
+			"check whether the values are numbers, timestamps, booleans or strings, %s", path, advice)
+	}
+	return api.BadField("filter", "negates %q, but no item has a value there; correct the name, %s", path, advice)
 }
 
 // deleteIDs writes a deletion for every id, because signals and embeddings can exist without their item. It

@@ -58,3 +58,30 @@ func TestDeletions_ContinueAfterTheLastItemWithTheNegatedAttribute(t *testing.T)
 		}
 	})
 }
+
+func TestDeletions_RefuseToNegateAValueOfAnotherType(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		items := []string{`{"id":"z","price":"$25","stock":"12","sale":true,"variants":[{"price":"$5","size":40}]}`}
+		for i := range 300 {
+			items = append(items, fmt.Sprintf(`{"id":"a%d","price":"$19","stock":"unknown"}`, i))
+		}
+		n.do("POST", "/items", "["+strings.Join(items, ",")+"]")
+
+		for _, conditions := range []string{"-price<20", "-(price<20 OR id:a1)", "-variants{price<20}", "-sale:yes", "-variants.size>4x"} {
+			for _, dryRun := range []bool{true, false} {
+				p := wantProblem(t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":%q,"dry_run":%t}`, conditions, dryRun)), api.CodeBadRequest)
+				if p.Field != "filter" || !strings.Contains(p.Detail, "type") {
+					t.Errorf("%s is refused with %+v", conditions, p)
+				}
+			}
+		}
+
+		for conditions, want := range map[string]int{"-stock<20": 300, "-stock<5": 301, "-price:free": 301, "-variants{size>50}": 301, "price<20": 0} {
+			got := decode[api.Deletion](t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":%q,"dry_run":true}`, conditions)))
+			if !got.DryRun || got.Matched != want {
+				t.Errorf("%s gives %+v, want %d matches", conditions, got, want)
+			}
+		}
+	})
+}
