@@ -149,6 +149,17 @@ func (c *Client) Checkpoint(ctx context.Context, name string, p api.Checkpoint) 
 	return change[api.Feed](ctx, c, feedPath(name)+"/checkpoint", p, "")
 }
 
+// CheckConsumer returns a *ProblemError with api.CodeNotAllowed if the client's API key may not store the checkpoint of
+// a change feed. It changes nothing, and does not claim the feed. Other errors as of Checkpoint.
+func (c *Client) CheckConsumer(ctx context.Context, name string) error {
+	// The leader checks the key first, and then rejects a checkpoint without a position.
+	_, _, err := c.Checkpoint(ctx, name, api.Checkpoint{})
+	if HasCode(err, api.CodeBadRequest) {
+		return nil
+	}
+	return err
+}
+
 func feedPath(name string) string { return "/feeds/" + segment(name) }
 
 // Item reads an item from the state of one member, once that has applied minIndex. Any endpoint passes the request on.

@@ -41,7 +41,8 @@ type checkpoint struct {
 	ended   uint64 // the last epoch that a rewind has ended
 	rewound bool   // no batch was accepted since a rewind
 
-	paused bool // according to the response to the last checkpoint
+	allowed bool // the leader has confirmed that the key may store the checkpoint
+	paused  bool // according to the response to the last checkpoint
 
 	failure           string // the error that the feed shows
 	failed, triedLast time.Time
@@ -60,6 +61,20 @@ func (p *checkpoint) opened(epoch uint64) error {
 	}
 	p.epoch = epoch
 	return nil
+}
+
+// authorize returns an error unless the key may store the checkpoint. Otherwise a key that is not the feed's consumer
+// would handle the same changes on every run, and be refused only afterwards.
+func (p *checkpoint) authorize(ctx context.Context) error {
+	if !p.query.Checkpoint || p.allowed {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
+	defer cancel()
+	err := p.client.CheckConsumer(ctx, p.query.Feed)
+	p.allowed = err == nil
+	return err
 }
 
 // rewind forgets the progress.

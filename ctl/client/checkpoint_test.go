@@ -64,7 +64,8 @@ func TestFollow_StoresTheAcceptedPartOfABatch(t *testing.T) {
 			b.Accepted(3)
 			return errRefused
 		})
-		if want := []string{"h-1-0 refused", "h-2-0 "}; !errors.Is(err, errRefused) || !slices.Equal(stored, want) {
+		const keyCheck = " "
+		if want := []string{keyCheck, "h-1-0 refused", "h-2-0 "}; !errors.Is(err, errRefused) || !slices.Equal(stored, want) {
 			t.Errorf("%v, stored %q, want %q", err, stored, want)
 		}
 	})

@@ -18,7 +18,8 @@ type FeedQuery struct {
 	// checkpoint, or near the end of the log.
 	After string
 	// Checkpoint stores the position of each batch that handle has accepted, at most once a second and at the end. The
-	// next Follow without After continues there. The feed must be one with a checkpoint.
+	// next Follow without After continues there. The feed must be one with a checkpoint. If the API key may not store it,
+	// Follow fails before it calls handle.
 	Checkpoint bool
 
 	// Only are further parameters of GET /feeds/{name}/events: collection, kind, item, prefix, user, mode.
@@ -110,6 +111,10 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		stored.client.prefer(try)
 
 		err := c.followAt(ctx, at, q, stored.opened, func(b Batch) error {
+			if err := stored.authorize(ctx); err != nil {
+				return err
+			}
+
 			failures = 0
 			if b.Rewound, b.Epoch = stored.rewound, stored.epoch; q.Checkpoint {
 				b.Failing = func(err error) error { return stored.failing(ctx, err) }

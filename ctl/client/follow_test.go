@@ -187,8 +187,8 @@ func TestFollow_StoresItsProgress(t *testing.T) {
 			}
 			return nil
 		})
-		if want := []string{"h-1", "h-3"}; !errors.Is(err, errEnough) || !slices.Equal(stored, want) {
-			t.Errorf("%v, stored %v, want %v: the first, and within a second only the last", err, stored, want)
+		if want := []string{"", "h-1", "h-3"}; !errors.Is(err, errEnough) || !slices.Equal(stored, want) {
+			t.Errorf("%v, stored %v, want %v: the check of the key, the first, and within a second only the last", err, stored, want)
 		}
 	})
 }

@@ -156,6 +156,10 @@ existing feed keeps its consumers, even with --replace; --consumer= lets the nex
 					return now, source, err
 				}
 
+				if err := checkNewConsumers(ctx, c, now.Consumers, req.Consumers); err != nil {
+					return now, source, err
+				}
+
 				next := req
 				next.FeedSettings, err = updatedSettings(now.FeedSettings, req.FeedSettings, cmd.Flags().Changed, replace)
 				if err != nil {
@@ -288,6 +292,10 @@ func previewFeed(f *kit.Factory, req *api.FeedRequest, settings func(now api.Fee
 		if err != nil && !isNew {
 			return api.Check{}, err
 		}
+		if err := checkNewConsumers(ctx, c, now.Consumers, req.Consumers); err != nil {
+			return api.Check{}, err
+		}
+
 		checked := *req
 		checked.FeedSettings = now.FeedSettings // They decide whether a shard reset invalidates the position.
 		if creates {

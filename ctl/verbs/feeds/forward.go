@@ -146,6 +146,10 @@ func previewForward(f *kit.Factory, target func(args []string) (forward.Target, 
 			expired := kit.Refusal(source, api.NewProblem(api.CodeCompacted, withoutHTTPAdvice(feed.HeldBy)))
 			return nil, &ctl.ActionError{What: "the feed " + feed.Name + " has expired", Err: expired, Try: restartCommands(feed.Name, "")}
 		}
+		if err := c.CheckConsumer(ctx, feed.Name); err != nil {
+			return nil, err
+		}
+
 		return []api.Check{
 			kit.Passed("feed", "the feed %s is %s, and its checkpoint is %s", feed.Name, feed.State, checkpointOf(feed)),
 			kit.Effect("its changes would be sent to the target, and its checkpoint would move; the target was not contacted"),

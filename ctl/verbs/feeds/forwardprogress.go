@@ -63,7 +63,7 @@ func (p *forwardProgress) failed(what string, err error) error {
 		e.Effect, e.State = api.EffectApplied, "changed, but nothing is lost: the target has accepted at least "+words.Plural(n, "change")+"; forwarding resumes at the checkpoint"
 	case p.offered.Load() && !refused:
 		e.Effect, e.State = api.EffectUnknown, "unknown: the target may have received changes; forwarding resumes at the checkpoint"
-	case p.moved.Load():
+	case p.moved.Load() && !client.HasCode(err, api.CodeNotAllowed): // A refused checkpoint has not moved.
 		e.Effect, e.State = api.EffectApplied, "changed, but only the checkpoint: it moved past entries that contain no changes for this feed"
 	}
 	return e

@@ -89,7 +89,10 @@ func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Docume
 	}}
 }
 
-// consumersOf returns the names of the API keys that may move f's checkpoint, or "" if any key can still claim f.
+// consumersOf describes the API keys that may move f's checkpoint, or returns "" if any key can still claim f.
 func consumersOf(f api.Feed) string {
-	return cmp.Or(strings.Join(f.Consumers, ","), f.ClaimedBy)
+	if f.ClaimedBy != "" {
+		return f.ClaimedBy + " (claimed)"
+	}
+	return strings.Join(f.Consumers, ",")
 }

@@ -62,6 +62,14 @@ func TestFeeds_ConsumersMoveTheCheckpoint(t *testing.T) {
 }
 
 // The first key that stores a checkpoint is a feed's only consumer, until an operator names the consumers.
+func TestFeeds_RefuseAnEmptyNameInAList(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	for _, body := range []string{`{"collections":[""]}`, `{"collections":["posts",""]}`, `{"collections":[null]}`, `{"kinds":[""]}`, `{"consumers":[""]}`} {
+		wantProblem(t, n.do("PUT", "/feeds/search", body), api.CodeBadRequest)
+	}
+}
+
 func TestFeeds_FirstConsumerClaimsTheFeed(t *testing.T) {
 	t.Parallel()
 	keys := keysByRole()
@@ -91,6 +99,11 @@ func TestFeeds_FirstConsumerClaimsTheFeed(t *testing.T) {
 		wantClaim("after "+body, put(body), "indexer")
 		wantProblem(t, store("read", begin), api.CodeNotAllowed)
 	}
+
+	if p := wantProblem(t, store("read", ""), api.CodeNotAllowed); !strings.HasSuffix(p.Detail, `tidalctl feeds create "search" --consumer=the-read-key`) {
+		t.Errorf("the refusal suggests no complete command: %s", p.Detail)
+	}
+	wantProblem(t, store("indexer", ""), api.CodeBadRequest) // The Go client checks its key with this request.
 
 	wantClaim("after an empty list", put(`{"consumers":[]}`), "")
 	wantClaim("after the next checkpoint", decode[api.Feed](t, store("read", begin)), "the-read-key")

@@ -70,9 +70,14 @@ func checkClaim(f api.Feed, keyName string) error {
 		return nil
 	}
 
-	const format = "the key %s has claimed the feed %q, so the key %s may not move its checkpoint; " +
-		"create another feed, or list this feed's consumers with tidalctl feeds create --consumer"
-	return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf(format, f.ClaimedBy, f.Name, keyName))
+	successor := keyName
+	if !auth.IsKeyName(keyName) { // A key without a name cannot be listed, but can claim a feed that was released.
+		successor = ""
+	}
+
+	const format = "the key %[1]s has claimed the feed %[2]q, so the key %[3]s may not move its checkpoint; " +
+		"create another feed, or hand this one over with tidalctl feeds create %[2]q --consumer=%[4]s"
+	return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf(format, f.ClaimedBy, f.Name, keyName, successor))
 }
 
 // claims reports whether the API key keyName becomes the only consumer of f by storing c. A checkpoint that has

@@ -198,6 +198,9 @@ func checkFeed(name string, s api.FeedSettings) error {
 	if _, err := change.ParsePart(s.Part); err != nil {
 		return api.BadField("part", "%v", err)
 	}
+	if i := slices.Index(s.Collections, ""); i >= 0 {
+		return api.BadField(fmt.Sprintf("collections[%d]", i), "is empty; expected the name of a collection")
+	}
 	for _, k := range s.Kinds {
 		if !slices.Contains(change.Kinds(), k) {
 			return api.BadField("kinds", "%q is not a change kind; expected one of %s", api.Shortened(k), strings.Join(change.Kinds(), ", "))
