@@ -148,3 +148,25 @@ func TestContext_WrongKey(t *testing.T) {
 		}
 	}
 }
+
+func TestContext_AnEmptyVariableIsAUsageError(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		vars, args string
+		exit       int
+	}{
+		{"TIDALCTL_CONTEXT=", "", 64},
+		{"TIDALCTL_ENDPOINTS=", "", 64},
+		{"TIDALCTL_ENDPOINTS=,", "", 64},
+		{"TIDALCTL_ENDPOINTS= TIDALCTL_CONTEXT=stage", "", 64},
+		{"TIDALCTL_ENDPOINTS=http://e:1 TIDALCTL_CONTEXT=", "", 0},
+		{"TIDALCTL_ENDPOINTS= TIDALCTL_CONTEXT=", "-c stage", 0},
+		{"TIDALCTL_ENDPOINTS= TIDALCTL_CONTEXT=", "--endpoint http://e:1", 0},
+	} {
+		env := configured(t, contextsFile, strings.Fields(tc.vars)...)
+		exit, _, errs := runVerb(t, ctl.ImpactRead, env, func(*ctl.Factory) error { return nil }, strings.Fields(tc.args)...)
+		if exit != tc.exit {
+			t.Errorf("%s %s: exit %d, want %d: %s", tc.vars, tc.args, exit, tc.exit, errs)
+		}
+	}
+}

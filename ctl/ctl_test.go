@@ -30,6 +30,10 @@ func runVerb(t *testing.T, impact ctl.Impact, vars map[string]string, act func(*
 	t.Helper()
 	io, stdout, stderr := iostreams.Test()
 	f := &ctl.Factory{IO: io, Env: func(name string) string { return vars[name] }, Build: api.VersionInfo{Version: "1.2.3"}}
+	f.IsEnvSet = func(name string) bool {
+		_, set := vars[name]
+		return set
+	}
 	exit = ctl.Run(t.Context(), f, func(f *ctl.Factory) []*cobra.Command {
 		return []*cobra.Command{{Use: "act", Short: "Act", Annotations: impact.Annotation(), RunE: func(*cobra.Command, []string) error { return act(f) }}}
 	}, append([]string{"act"}, args...))
@@ -318,7 +322,11 @@ func TestFactory_Local(t *testing.T) {
 		{"http://127.0.0.1:9500", "--endpoint http://db4:9501", "http://db4:9501"},
 	} {
 		var got []string
-		exit, _, errs := runVerb(t, ctl.ImpactRead, map[string]string{"TIDALCTL_ENDPOINTS": tc.env}, func(f *ctl.Factory) error {
+		env := map[string]string{}
+		if tc.env != "" {
+			env["TIDALCTL_ENDPOINTS"] = tc.env
+		}
+		exit, _, errs := runVerb(t, ctl.ImpactRead, env, func(f *ctl.Factory) error {
 			c, err := f.Local(0)
 			if err == nil {
 				got = c.Endpoints()

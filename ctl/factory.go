@@ -32,6 +32,9 @@ type Factory struct {
 	Env   func(string) string
 	Build api.VersionInfo
 
+	// IsEnvSet tells an empty environment variable from an unset one. If it is nil, an empty variable counts as unset.
+	IsEnvSet func(name string) bool
+
 	// Transport is the seam to the network; nil means the real one.
 	Transport http.RoundTripper
 

@@ -55,7 +55,7 @@ this machine:
 			if err := f.checkFlags(); err != nil {
 				return err
 			}
-			if err := checkTargets(cmd, args); err != nil {
+			if err := f.checkTargets(cmd, args); err != nil {
 				return err
 			}
 			return completions.register(cmd)

@@ -30,7 +30,7 @@ func run() int {
 		signal.Stop(signals) // a second one ends the process at once
 		cancel(&ctl.InterruptedError{Signal: s})
 	}()
-	f := &ctl.Factory{IO: iostreams.System(), Env: getenv, Build: buildinfo.Read(version), ReportWaits: true}
+	f := &ctl.Factory{IO: iostreams.System(), Env: getenv, IsEnvSet: isEnvSet, Build: buildinfo.Read(version), ReportWaits: true}
 	return ctl.Run(ctx, f, verbs.All, os.Args[1:])
 }
 
@@ -44,4 +44,9 @@ func getenv(name string) string {
 		value = iostreams.DefaultLocale(runtime.GOOS)
 	}
 	return value
+}
+
+func isEnvSet(name string) bool {
+	_, set := os.LookupEnv(name)
+	return set
 }
