@@ -152,9 +152,8 @@ func (c *Client) Checkpoint(ctx context.Context, name string, p api.Checkpoint) 
 // CheckConsumer returns a *ProblemError with api.CodeNotAllowed if the client's API key may not store the checkpoint of
 // a change feed. It changes nothing, and does not claim the feed. Other errors as of Checkpoint.
 func (c *Client) CheckConsumer(ctx context.Context, name string) error {
-	// The leader checks the key first, and then rejects a checkpoint without a position.
-	_, _, err := c.Checkpoint(ctx, name, api.Checkpoint{})
-	if HasCode(err, api.CodeBadRequest) {
+	_, _, err := change[api.Feed](ctx, c, feedPath(name)+"/checkpoint", map[string]bool{"dry_run": true}, "")
+	if HasCode(err, api.CodeBadRequest) { // During a rolling upgrade, the leader may not support the dry run yet.
 		return nil
 	}
 	return err

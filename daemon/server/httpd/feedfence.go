@@ -69,6 +69,17 @@ func (s *changeFeeds) checkpoint(ctx context.Context, key auth.Principal, name s
 	return res, s.source.Within(fence) // A rewind whose request timed out may have taken effect first.
 }
 
+// previewCheckpoint returns an error if key may not store the named feed's checkpoint. It writes nothing.
+func (s *changeFeeds) previewCheckpoint(ctx context.Context, key auth.Principal, name string) error {
+	if err := s.data.CatchUp(ctx); err != nil {
+		return err
+	}
+	if err := s.checkConsumer(key, name); err != nil {
+		return err
+	}
+	return s.source.MayCheckpoint(name, auth.KeyName(ctx))
+}
+
 // guardedReader ends a stream or a page when its feed is rewound, or when it would look current on a member that is cut off.
 // Such a member still sends the changes that it has.
 type guardedReader struct {

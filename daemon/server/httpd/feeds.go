@@ -128,11 +128,21 @@ func (s *changeFeeds) deleteFeed(w http.ResponseWriter, r *request) error {
 
 func (s *changeFeeds) postCheckpoint(w http.ResponseWriter, r *request) error {
 	name := r.PathValue("name")
-	var c api.Checkpoint
-	if err := record.Object(r.body, &c); err != nil {
+	var req struct {
+		api.Checkpoint
+		DryRun bool `json:"dry_run"`
+	}
+	if err := record.Object(r.body, &req); err != nil {
 		return err
 	}
-	res, err := s.checkpoint(r.Context(), r.key, name, c)
+	if req.DryRun {
+		if err := s.previewCheckpoint(r.Context(), r.key, name); err != nil {
+			return err
+		}
+		return s.feedState(w, r, http.StatusOK, name)
+	}
+
+	res, err := s.checkpoint(r.Context(), r.key, name, req.Checkpoint)
 	if err != nil {
 		return err
 	}

@@ -103,9 +103,13 @@ func TestFeeds_FirstConsumerClaimsTheFeed(t *testing.T) {
 	if p := wantProblem(t, store("read", ""), api.CodeNotAllowed); !strings.HasSuffix(p.Detail, `tidalctl feeds create "search" --consumer=the-read-key`) {
 		t.Errorf("the refusal suggests no complete command: %s", p.Detail)
 	}
-	wantProblem(t, store("indexer", ""), api.CodeBadRequest) // The Go client checks its key with this request.
+	dryRun := func(secret string) got {
+		return n.do("POST", "/feeds/search/checkpoint", `{"dry_run":true}`, "Authorization", "Bearer "+secret)
+	}
+	wantProblem(t, dryRun("read"), api.CodeNotAllowed)
 
 	wantClaim("after an empty list", put(`{"consumers":[]}`), "")
+	wantClaim("after a dry run", decode[api.Feed](t, dryRun("indexer")), "")
 	wantClaim("after the next checkpoint", decode[api.Feed](t, store("read", begin)), "the-read-key")
 	wantProblem(t, store("indexer", begin), api.CodeNotAllowed)
 
