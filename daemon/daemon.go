@@ -68,6 +68,8 @@ type Options struct {
 
 	// MaxConnections bounds the connections of clients. 0: half of the files that the process may open.
 	MaxConnections int
+	// ReservedIndexes is how many log indexes a recovery reserves for lost writes. 0: recovery.DefaultReservedIndexes.
+	ReservedIndexes uint64
 }
 
 // Daemon is one member. New opens its data directory and its listeners, Start lets it serve, Stop

@@ -26,6 +26,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/copies"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/cluster/recovery"
 	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/config"
@@ -241,6 +242,7 @@ func (d *Daemon) makeMember() error {
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		ManualBootstrap: c.Membership.Bootstrap == "manual",
+		ReservedIndexes: cmp.Or(d.opts.ReservedIndexes, recovery.DefaultReservedIndexes),
 		Join: member.JoinOptions{
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),
 		},

@@ -603,6 +603,9 @@ func fixtures() map[string][]fixture {
 				Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, Observed: 1_760_000_000_000, Meaning: entity.Dislike, Type: "skip",
 			}))},
 		},
+		"payloads-reserve.txt": {
+			{"reserve", command.EncodeReserve(1000)},
+		},
 		"payloads-salvage.txt": {
 			{"salvage", command.EncodeSalvage(command.Salvaged{Name: "films", Record: []byte{1, 2, 3}})},
 		},

@@ -26,6 +26,8 @@ type Entry struct {
 	// Placement, of KindPlacement, is for shard.Decode.
 	Placement []byte
 	Salvaged  Salvaged // of KindSalvage
+	// Reserved, of KindReserve, is the number of reserved indexes, beginning with the entry's own.
+	Reserved uint64
 }
 
 // Writes iterates over the writes of an entry. It is a value: a copy iterates independently.
@@ -71,7 +73,10 @@ func Decode(payload []byte) (Entry, error) {
 		e.Placement = d.Rest()
 	case e.Kind == KindSalvage && version == salvageVersion:
 		e.Salvaged = Salvaged{Name: d.Text(), Record: d.Rest()}
-	case e.Kind == KindWrites, e.Kind == KindRoster, e.Kind == KindFeature, e.Kind == KindCheck, e.Kind == KindPlacement, e.Kind == KindSalvage:
+	case e.Kind == KindReserve && version == reserveVersion:
+		e.Reserved = d.U64()
+	case e.Kind == KindWrites, e.Kind == KindRoster, e.Kind == KindFeature, e.Kind == KindCheck, e.Kind == KindPlacement,
+		e.Kind == KindSalvage, e.Kind == KindReserve:
 		d.Fail(&UnknownKindError{What: e.Kind.String() + " version", Number: uint64(version)})
 	case e.Kind == KindEmpty, e.Kind == KindGenesis:
 		d.Failf("it never travels")

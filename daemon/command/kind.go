@@ -20,6 +20,7 @@ const (
 
 	KindPlacement Kind = 6 // which members hold copies of which shards
 	KindSalvage   Kind = 7 // a schema that a recovery has found in a copy of a shard
+	KindReserve   Kind = 8 // a recovery reserves the indexes of the writes that it may have lost
 )
 
 // RecordKind is the kind of a record in a write: its first byte, below 128.
@@ -84,6 +85,7 @@ func Kinds() []KindSpec {
 		{ScopeEntry, uint8(KindCheck), "check", ident.CapBase},
 		{ScopeEntry, uint8(KindPlacement), "placement", ident.CapShards},
 		{ScopeEntry, uint8(KindSalvage), "salvage", ident.CapApplied},
+		{ScopeEntry, uint8(KindReserve), "reserve", ident.CapResend},
 		{ScopeRecord, uint8(RecordSignal), "signal", ident.CapBase},
 		{ScopeRecord, uint8(RecordItem), "item", ident.CapBase},
 		{ScopeRecord, uint8(RecordEmbedding), "embedding", ident.CapBase},

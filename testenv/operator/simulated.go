@@ -117,7 +117,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	m.process = s.network.Process(flags.Name)
 	d, err := daemon.New(daemon.Options{
 		Config: settings, Version: "simulated", FS: m.disk, Listen: m.process.Listen, Dial: m.process.Dial,
-		LookupHost: s.lookupHost, MaxConnections: mostClients,
+		LookupHost: s.lookupHost, MaxConnections: mostClients, ReservedIndexes: 1000,
 		Now: func() time.Time { return time.Now().Add(skew) }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
 	})
 	if _, moved := errors.AsType[*datadir.CopiedError](err); moved {

@@ -322,9 +322,6 @@ const feedsExpire = "Every change feed expires: its consumer has to read the dat
 // deletionsLost warns of the lost writes that an application cannot simply ignore.
 const deletionsLost = "Users whose deletions are among the lost writes come back: delete them again from your own records."
 
-// indexesReused warns that an index does not identify a write across a recovery.
-const indexesReused = "New writes reuse the indexes of lost ones, so a read with such a min_index succeeds without the lost write."
-
 // planSummary describes what the plan does.
 func planSummary(p api.RecoverPlan) []string {
 	survivor := recovery.Label(p, p.Survivor)
@@ -355,7 +352,7 @@ func planDocument(p api.RecoverPlan) output.Document {
 			row(m, "given up")
 		}
 		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
-			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire, indexesReused, deletionsLost}, recovery.ShardNotes(p))}
+			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire, deletionsLost}, recovery.ShardNotes(p))}
 	}}
 }
 

@@ -122,6 +122,9 @@ type Options struct {
 	ManualReseed bool
 	ReseedWindow time.Duration
 
+	// ReservedIndexes is that of recovery.Options. It may be zero.
+	ReservedIndexes uint64
+
 	// MaxDrift is how far the clock of a peer may be from this member's before an event reports it, and how far the
 	// clock of a leader may be from those of most voters before another one leads. 0: 500 ms.
 	MaxDrift time.Duration
@@ -274,7 +277,7 @@ func New(o Options) *Member {
 	m.Recoverer = recovery.New(recovery.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
 		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.membersPatiently,
-		Now: o.Now, Journal: o.Journal,
+		ReservedIndexes: o.ReservedIndexes, Now: o.Now, Journal: o.Journal,
 	})
 	m.changes = m.newCoordinator()
 	m.handler = &Handler{

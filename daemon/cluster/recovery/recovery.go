@@ -135,6 +135,10 @@ type Options struct {
 	Located func(membership.Roster) membership.Roster
 	Probe   func(ctx context.Context, roster membership.Roster, ids []ident.MemberID) map[ident.MemberID]peer.ProbeReply
 
+	// ReservedIndexes is how many indexes after the survivor's log a recovery keeps from new writes, because lost writes may have
+	// had them. The recovery's own entries count towards it.
+	ReservedIndexes uint64
+
 	Now     func() time.Time
 	Journal *journal.Journal
 }
@@ -443,6 +447,9 @@ func (r *Recoverer) vote(p Plan, now Extent) (wal.Frame, error) {
 			frame.Entries = append(frame.Entries, &pb.Entry{Type: pb.EntryNormal.Enum(), Term: new(term), Index: new(index), Data: data})
 			frame.HardState.Commit = new(index)
 		}
+	}
+	if now.Features.Has(ident.CapResend) {
+		frame = reserveIndexes(frame, r.opts.ReservedIndexes)
 	}
 	return frame, r.opts.Dir.SetVote(0, datadir.Vote{Term: term, Vote: uint64(p.Survivor)})
 }

@@ -138,6 +138,9 @@ func (b attempt) create(ctx context.Context, o state.Options, g membership.Genes
 	if at.Digest, err = replaceCluster(view, batch, g.Roster(), p); err != nil {
 		return at, err
 	}
+	if err := apply.AddLostIndexes(view, batch, entity.IndexRange{After: was.Applied.Index, Before: at.Applied.Index}); err != nil {
+		return at, err
+	}
 	if err := batch.Commit(at); err != nil {
 		return at, err
 	}

@@ -411,7 +411,7 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	reads := entry.Index != 0 || entry.Sweep != 0 || entry.Kind == command.KindFeature
+	reads := entry.Index != 0 || entry.Sweep != 0 || entry.Kind == command.KindFeature || entry.Kind == command.KindReserve
 	if (reads || t.replaced >= maxReplacedBytes) && t.pos.Applied != t.m.pos.Applied {
 		t.full = true
 		return nil, nil
@@ -437,6 +437,8 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 		return nil, t.place(run, entry.Placement, ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()})
 	case command.KindSalvage:
 		return nil, t.salvage(entry.Salvaged, e.GetIndex())
+	case command.KindReserve:
+		return nil, t.reserve(e.GetIndex(), entry.Reserved)
 	case command.KindCheck:
 		t.check = &Check{ID: ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()}, Trusted: entry.Trusted, Conf: t.pos.Conf}
 		run.Checks = append(run.Checks, t.check)

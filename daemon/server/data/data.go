@@ -277,7 +277,7 @@ func (d *Data) pending(r membership.Roster, have []ident.MemberID) []string {
 type Read struct {
 	// Linearizable waits for everything acknowledged before the read began.
 	Linearizable bool
-	// MinIndex waits for this index (read your writes).
+	// MinIndex waits for this index (read your writes). The read fails if a recovery or a restore has lost it.
 	MinIndex uint64
 	// MaxLag waits for everything acknowledged more than this long before the read began. 0: there is no bound.
 	MaxLag time.Duration
@@ -292,7 +292,13 @@ type Reflected struct {
 
 	fresh uint64 // the index that satisfies Read.MaxLag, which copies of shards must reflect too
 	stale bool   // a shard was read from a copy that is behind, see scatter.stale
+
+	lost entity.LostIndexes
 }
+
+// setApplied sets the index that the read reports. While a replica applies the entries that a recovery has reserved, that is the
+// index before them, because clients pass it as the min_index of later reads.
+func (r *Reflected) setApplied(index uint64) { r.AppliedIndex = r.lost.Floor(index) }
 
 // Item returns one item with its totals. Errors: those of package query, those of a read.
 func (d *Data) Item(ctx context.Context, collection, id string, read Read) (out api.ItemAnswer, ref Reflected, err error) {
@@ -362,7 +368,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 }
 
 // read waits for the state that how asks for and calls from with a view of it and the time of the log in Unix
-// milliseconds. Errors: that of readTimeout, *IndexTimeoutError, those of awaitFresh, of the replica
+// milliseconds. Errors: those of readTimeout and lostIndex, *IndexTimeoutError, those of awaitFresh, of the replica
 // and of from.
 func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, now int64) error) (Reflected, error) {
 	now := d.opts.Now()
@@ -384,9 +390,17 @@ func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, n
 	}
 	view := r.View()
 	defer view.Close()
+	lost, err := apply.LostIndexes(view)
+	if err != nil {
+		return Reflected{}, err
+	}
+	if lost.Contains(how.MinIndex) {
+		return Reflected{}, lostIndex(how.MinIndex, lost.Floor(how.MinIndex))
+	}
+
 	s := r.Status()
-	ref := Reflected{Term: s.Term, fresh: fresh}
-	ref.AppliedIndex = view.Position().Applied.Index
+	ref := Reflected{Term: s.Term, fresh: fresh, lost: lost}
+	ref.setApplied(view.Position().Applied.Index)
 	last, age := status.LastContact(s, now)
 	if ref.AgeMS = age; last != nil {
 		ref.LagEvents = new(*last - min(*last, ref.AppliedIndex))

@@ -16,6 +16,12 @@ func readTimeout(start time.Time) error {
 	return api.NewError(api.CodeReadTimeout, fmt.Sprintf("no majority confirmed the read within %s", time.Since(start).Round(time.Millisecond)))
 }
 
+// lostIndex refuses a read whose min_index belongs to a lost write. kept is the last index that the recovery or restore kept.
+func lostIndex(index, kept uint64) error {
+	const format = "the write with index %d was lost: a recovery or a restore continued from index %d; repeat the write, or read without this min_index"
+	return api.NewError(api.CodeHistoryChanged, fmt.Sprintf(format, index, kept))
+}
+
 // IndexTimeoutError: the state did not get as far as the read asked for.
 type IndexTimeoutError struct {
 	Want, Applied uint64

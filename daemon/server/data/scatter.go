@@ -274,7 +274,7 @@ func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
 		ref.stale = true
 	}
 	if s.applied > 0 {
-		ref.AppliedIndex = s.applied
+		ref.setApplied(s.applied)
 	}
 	missing := s.owner.unavailable(s.placement, s.unavailable())
 	if !s.partial && len(missing) > 0 {

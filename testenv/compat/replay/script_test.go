@@ -119,6 +119,7 @@ func writeScript(t *testing.T) []Step {
 
 	s.resentSignals(placement)
 	s.lateDuplicates()
+	s.add("a reserved index", command.EncodeReserve(1))
 
 	return s.steps
 }

@@ -293,10 +293,16 @@ func (r Replica) Begin(data []byte, ack consensus.Ack) (func(context.Context) (r
 // Activate lets the log use the features c, as the leader of a real cluster does soon after its first start.
 func (m *Member) Activate(t testing.TB, c ident.Capabilities) {
 	t.Helper()
+	m.Apply(t, command.EncodeFeature(c))
+}
+
+// Apply appends an entry with any payload to the log, and applies it.
+func (m *Member) Apply(t testing.TB, payload []byte) {
+	t.Helper()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, err := m.append(m.mu.role.Term, command.EncodeFeature(c)); err != nil {
-		t.Fatalf("activate %s: %v", c, err)
+	if _, err := m.append(m.mu.role.Term, payload); err != nil {
+		t.Fatalf("apply the payload %x: %v", payload, err)
 	}
 }
 
