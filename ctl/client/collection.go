@@ -37,7 +37,8 @@ func NewCollection[T any](c *Client, name string) *Collection[T] {
 
 // After returns a copy of c whose reads see every write up to index, whichever member responds. Pass a
 // Written.Index for read-your-writes consistency. An index is valid for all of the cluster's clients, so you
-// can keep it in a user's session.
+// can keep it in a user's session. If a recovery or a restore has lost the write, the reads fail with
+// api.CodeHistoryChanged: remove the index from the session.
 func (c *Collection[T]) After(index uint64) *Collection[T] {
 	after := *c
 	after.minIndex = max(c.minIndex, index)

@@ -161,6 +161,18 @@ class RetriesTest(unittest.TestCase):
         asked = [(request.url.params.get("min_index"), request.url.params.get("consistency")) for request in self.requests[1:]]
         self.assertEqual(asked, [("900", None), (None, "linearizable"), ("5", None), (None, None)])
 
+    def test_a_lost_write_fails_one_read(self):
+        for given, then in [(None, None), (900, None), (950, "900")]:
+            with self.subTest(given=given):
+                shop = self.client(ok(900), problem(410, "history_changed"), ok(2000)).collection()
+                shop.add_signals([VIEW])
+                with self.assertRaises(ProblemError) as raised:
+                    shop.feed(min_index=given)
+                self.assertEqual(raised.exception.code, "history_changed")
+
+                shop.feed()
+                self.assertEqual(self.requests[-1].url.params.get("min_index"), then)
+
     def test_follow_passes_on_only_complete_batches(self):
         first, second = {"id": "1-0", "kind": "item", "item": "a\u2028é"}, {"id": "2-0", "kind": "item", "item": "b"}
         resolved = {"id": "2", "kind": "resolved", "after": "1", "events": 1}

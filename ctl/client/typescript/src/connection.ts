@@ -1,6 +1,6 @@
 // Sends requests to the members of a cluster, with retries and failover.
 
-import { InvalidError } from "./errors.js";
+import { InvalidError, ProblemError } from "./errors.js";
 import { Pacer } from "./pacer.js";
 import { Preference } from "./preference.js";
 import { Retries, errorOf, leastRetryMs } from "./retry.js";
@@ -102,16 +102,27 @@ export class Connection {
     const given = asInteger((parameters as { min_index?: number | null }).min_index);
     const own = this.#lastWrite;
     if (given === 0 || own <= (given ?? 0)) {
-      const { success } = await this.#send(request({ min_index: given || undefined }), signal);
+      const { success } = await this.#requiring(given, this.#send(request({ min_index: given || undefined }), signal));
       return withLists(success) as T;
     }
 
     // A restored or recreated cluster may never reach the index of the last write. Fall back to a linearizable read, which also sees every
     // acknowledged write and reports the cluster's current index.
     const fallback = request({ consistency: "linearizable" });
-    const { sent, success } = await this.#send(request({ min_index: own }), signal, fallback);
+    const { sent, success } = await this.#requiring(own, this.#send(request({ min_index: own }), signal, fallback));
     if (sent === fallback && success.index < own && this.#lastWrite === own) this.#lastWrite = success.index;
     return withLists(success) as T;
+  }
+
+  /** Awaits a read whose min_index is index. If that is the last write and it was lost, later reads no longer require it. */
+  async #requiring<T>(index: unknown, read: Promise<T>): Promise<T> {
+    try {
+      return await read;
+    } catch (error) {
+      const isLost = error instanceof ProblemError && error.code === "history_changed";
+      if (isLost && this.#lastWrite === index) this.#lastWrite = 0;
+      throw error;
+    }
   }
 
   /** Tries each endpoint in turn. If a member times out waiting for min_index, later attempts send fallback instead. */

@@ -149,6 +149,17 @@ test("reads outlast a cluster that was created again", async () => {
   assert.deepEqual(asked, ["&min_index=900", "&consistency=linearizable", "&min_index=5", ""]);
 });
 
+test("a lost write fails one read", async () => {
+  for (const [given, then] of [[undefined, null], [900, null], [950, "900"]] as const) {
+    const { shop, requests } = scripted(ok(900), problem(410, "history_changed"), ok(2000));
+    await shop.addSignals([view]);
+    await assert.rejects(shop.feed({ min_index: given }), { code: "history_changed" });
+
+    await shop.feed();
+    assert.equal(requests.at(-1)!.url.searchParams.get("min_index"), then, `min_index: ${given}`);
+  }
+});
+
 test("follow passes on only complete batches", async () => {
   const [first, second] = [{ id: "1-0", kind: "item" }, { id: "2-0", kind: "item" }];
   const resolved = { id: "2", kind: "resolved", after: "1", events: 1 };

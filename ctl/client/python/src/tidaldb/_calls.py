@@ -77,13 +77,15 @@ class Calls:
         own = self.cluster.last_write
         is_malformed = isinstance(given, str) and given != ""  # The member refuses it.
         if is_malformed or given == 0 or own <= (given or 0):
-            _, response = yield from send(self.cluster, request({"min_index": given or None}), self.timeout)
+            with self.cluster.requiring(given):
+                _, response = yield from send(self.cluster, request({"min_index": given or None}), self.timeout)
             return _with_lists(response.body)
 
         # A restored or recreated cluster may never reach the index of the last write. Fall back to a linearizable read, which also sees
         # every acknowledged write and reports the cluster's current index.
         fallback = request({"consistency": "linearizable"})
-        sent, response = yield from send(self.cluster, request({"min_index": own}), self.timeout, fallback)
+        with self.cluster.requiring(own):
+            sent, response = yield from send(self.cluster, request({"min_index": own}), self.timeout, fallback)
         if sent is fallback and response.index < own:
             self.cluster.was_replaced(own, response.index)
         return _with_lists(response.body)

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 import httpx
 
-from ._errors import InvalidError
+from ._errors import InvalidError, ProblemError
 from ._fork import PerProcess
 from ._strings import to_seconds
 
@@ -59,6 +59,16 @@ class Cluster:
                 self._counted_until = now
                 if self._abandoned_wait >= _MAX_ABANDONED_WAIT:
                     self.prefer((position + 1) % len(self.endpoints))
+            raise
+
+    @contextmanager
+    def requiring(self, index: int) -> Iterator[None]:
+        """Wraps a read whose min_index is index. If that is the last write and it was lost, later reads no longer require it."""
+        try:
+            yield
+        except ProblemError as error:
+            if error.code == "history_changed":
+                self.was_replaced(index, 0)
             raise
 
     def wrote(self, index: int) -> None:
