@@ -129,7 +129,7 @@ const CapDated Capabilities = 1 << 32
 
 // CapResend covers signals that count again when they are resent with their idempotency keys after a shard reset or a merge has lost them.
 // It also covers the deduplication of outbox operations after a key rotation, and of the signals that a merge forwards.
-// It also covers the indexes that a recovery reserves, by which a client learns that it has to resend a write.
+// With it, a recovery reserves the indexes of lost writes, so that a client can detect that it has to resend one.
 const CapResend Capabilities = 1 << 33
 
 // LastRelease is the only earlier release whose members can run in one cluster with this version.
