@@ -149,6 +149,16 @@ func (c *Client) Checkpoint(ctx context.Context, name string, p api.Checkpoint) 
 	return change[api.Feed](ctx, c, feedPath(name)+"/checkpoint", p, "")
 }
 
+// CheckConsumer returns a *ProblemError with api.CodeNotAllowed if the client's API key may not store the checkpoint of
+// a change feed. It changes nothing, and does not claim the feed. Other errors as of Checkpoint.
+func (c *Client) CheckConsumer(ctx context.Context, name string) error {
+	_, _, err := change[api.Feed](ctx, c, feedPath(name)+"/checkpoint", map[string]bool{"dry_run": true}, "")
+	if HasCode(err, api.CodeBadRequest) { // During a rolling upgrade, the leader may not support the dry run yet.
+		return nil
+	}
+	return err
+}
+
 func feedPath(name string) string { return "/feeds/" + segment(name) }
 
 // Item reads an item from the state of one member, once that has applied minIndex. Any endpoint passes the request on.

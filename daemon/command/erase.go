@@ -12,7 +12,7 @@ const eraseVersion = 1
 // Erase repeats user deletions that a restore or a recovery would otherwise undo. It knows the users only by their
 // hashes. Each deletion leaves its tombstone, and removes the user's rows up to its time.
 //
-//	erase | 8 u8 | 1 u8 | last write u64 | entity.Erasures |
+//	erase | 9 u8 | 1 u8 | last write u64 | entity.Erasures |
 type Erase struct {
 	Users entity.Erasures
 	// LastWrite is the stamp of the last write that the data includes. A later deletion removes all of the user's rows,

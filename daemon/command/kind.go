@@ -20,7 +20,8 @@ const (
 
 	KindPlacement Kind = 6 // which members hold copies of which shards
 	KindSalvage   Kind = 7 // a schema that a recovery has found in a copy of a shard
-	KindErase     Kind = 8 // user deletions that a recovery has found in a backup store
+	KindReserve   Kind = 8 // a recovery reserves the indexes of the writes that it may have lost
+	KindErase     Kind = 9 // user deletions that a recovery has found in a backup store
 )
 
 // RecordKind is the kind of a record in a write: its first byte, below 128.
@@ -85,6 +86,7 @@ func Kinds() []KindSpec {
 		{ScopeEntry, uint8(KindCheck), "check", ident.CapBase},
 		{ScopeEntry, uint8(KindPlacement), "placement", ident.CapShards},
 		{ScopeEntry, uint8(KindSalvage), "salvage", ident.CapApplied},
+		{ScopeEntry, uint8(KindReserve), "reserve", ident.CapResend},
 		{ScopeEntry, uint8(KindErase), "erase", ident.CapDated},
 		{ScopeRecord, uint8(RecordSignal), "signal", ident.CapBase},
 		{ScopeRecord, uint8(RecordItem), "item", ident.CapBase},

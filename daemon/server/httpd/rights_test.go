@@ -62,6 +62,14 @@ func TestFeeds_ConsumersMoveTheCheckpoint(t *testing.T) {
 }
 
 // The first key that stores a checkpoint is a feed's only consumer, until an operator names the consumers.
+func TestFeeds_RefuseAnEmptyNameInAList(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	for _, body := range []string{`{"collections":[""]}`, `{"collections":["posts",""]}`, `{"collections":[null]}`, `{"kinds":[""]}`, `{"consumers":[""]}`} {
+		wantProblem(t, n.do("PUT", "/feeds/search", body), api.CodeBadRequest)
+	}
+}
+
 func TestFeeds_FirstConsumerClaimsTheFeed(t *testing.T) {
 	t.Parallel()
 	keys := keysByRole()
@@ -92,7 +100,16 @@ func TestFeeds_FirstConsumerClaimsTheFeed(t *testing.T) {
 		wantProblem(t, store("read", begin), api.CodeNotAllowed)
 	}
 
+	if p := wantProblem(t, store("read", ""), api.CodeNotAllowed); !strings.HasSuffix(p.Detail, `tidalctl feeds create "search" --consumer=the-read-key`) {
+		t.Errorf("the refusal suggests no complete command: %s", p.Detail)
+	}
+	dryRun := func(secret string) got {
+		return n.do("POST", "/feeds/search/checkpoint", `{"dry_run":true}`, "Authorization", "Bearer "+secret)
+	}
+	wantProblem(t, dryRun("read"), api.CodeNotAllowed)
+
 	wantClaim("after an empty list", put(`{"consumers":[]}`), "")
+	wantClaim("after a dry run", decode[api.Feed](t, dryRun("indexer")), "")
 	wantClaim("after the next checkpoint", decode[api.Feed](t, store("read", begin)), "the-read-key")
 	wantProblem(t, store("indexer", begin), api.CodeNotAllowed)
 
