@@ -10,7 +10,7 @@ import (
 const exampleStore = "/backups/orders"
 
 const restoreIntro = "Do this if every member's data is lost, or if a mistake has corrupted it. Writes made after the restore point are lost, " +
-	"and **users who were deleted after it come back**. Once the new cluster is running, [delete them again](../docs/operate/restore.md#delete-erased-users-again) with `tidalctl backup redelete`.\n\n" +
+	"but [deleted users stay deleted](../docs/operate/restore.md#deleted-users-stay-deleted).\n\n" +
 	"Without a suffix, you get the newest full backup. If `tidalctl backup follow` has been copying the log, `" + exampleStore + "@latest` loses the least data, " +
 	"and `" + exampleStore + "@2026-12-25T14:02:59Z` excludes all writes after that time (point-in-time recovery). " +
 	"The [restore guide](../docs/operate/restore.md) covers new machines, buckets, encrypted stores and Kubernetes, and how to restore just one collection or shard.\n\n" +

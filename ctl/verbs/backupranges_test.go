@@ -171,29 +171,6 @@ func TestBackupPrune_RespectsTheRanges(t *testing.T) {
 	backupSays(t, "prune --yes --keep=-1 --keep-within=1d "+dir, 64, "--keep is -1")
 }
 
-func TestBackupPrune_WarnsBeforeItRemovesTheLogOfAReplacedCluster(t *testing.T) {
-	t.Parallel()
-	store := backup.Dir{Path: t.TempDir()}
-	storeLog(t, store, newYear)
-	warns := func() bool {
-		_, _, errs := run(t, []string{dead(t)}, "backup", "prune", store.Path, "--keep", "1", "--dry-run")
-		return strings.Contains(errs, "backup redelete")
-	}
-	if warns() {
-		t.Error("prune warns although the store has only one cluster")
-	}
-
-	restored := snapshotOf("d", "09")
-	restored.History = "4567abcd"
-	restored.Until = newYear.AddDate(0, 1, 0)
-	if _, err := backup.Save(t.Context(), store, restored, one, restored.Until, nil); err != nil {
-		t.Fatal(err)
-	}
-	if !warns() {
-		t.Error("prune does not warn although it would remove the log of the replaced cluster")
-	}
-}
-
 func TestBackupVerify_NamesTheMomentsThatDamageSpoils(t *testing.T) {
 	t.Parallel()
 	dir, sound := t.TempDir(), t.TempDir()

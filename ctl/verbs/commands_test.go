@@ -149,7 +149,6 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	line := map[string]string{ // what makes each command change something at once; empty: it may do so without the name
-		"backup redelete":  store + "@index=9 --confirm=01010101",
 		"backup prune":     store + " --keep 1 --yes",
 		"bench":            "--for 1ms",
 		"context use":      "",

@@ -98,7 +98,6 @@ func everyVerb(t *testing.T) (lines map[string][]string, endpoints []string) {
 		"tidalctl backup log":       {"backup log " + storedChanges(t), "backup log " + stored},
 		"tidalctl backup verify":    {"backup verify " + stored, "backup verify " + stored + " 01"},
 		"tidalctl backup copy":      {"backup copy " + stored + " " + t.TempDir(), "backup copy " + stored + "@ff " + t.TempDir()},
-		"tidalctl backup redelete":  {"backup redelete " + stored + "@01 --confirm=01010101", "backup redelete " + stored + "@01 --dry-run", "backup redelete " + stored},
 		"tidalctl backup restore":   {"backup restore " + stored, "backup restore " + stored + "@index=9"},
 		"tidalctl backup prune":     {"backup prune " + stored + " --keep 1 --dry-run", "backup prune " + stored},
 		"tidalctl recover plan":     {"recover plan --out " + filepath.Join(t.TempDir(), "plan.json")},

@@ -110,7 +110,6 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"backup copy":        {"DIR/store DIR/copy": 0, "DIR/store@ffffffffffff DIR/copy": 1},
 		"backup prune":       {"DIR/store --keep 1": 0},
 		"backup follow":      {"DIR/store": 0, "DIR/new": 0},
-		"backup redelete":    {"DIR/store@latest": 64},
 		"backup restore":     {"DIR/store --collection default": 6, "DIR/store --collection __events": 64},
 		"backup save":        {"DIR/store": 0, "DIR/new": 0},
 		"bench":              {"--for 10ms": 0, "--collection none": 5, "--clients 0": 64},

@@ -116,7 +116,6 @@ func (s *session) operate() {
 	s.run("backup restore store@latest", "can be restored")
 	s.run("backup log store")
 	s.run("backup verify store")
-	s.exits(exitcode.Usage, "backup redelete store@latest", "exact target") // It needs a restored cluster.
 	s.run("backup copy store copy")
 	s.run("backup prune copy --keep 1 --dry-run")
 	s.run("backup disable --yes", "no further backup is expected")

@@ -31,7 +31,7 @@ func (c *Cluster) hasHistory(user string) bool {
 }
 
 // The cluster is restored to a point before a user's deletion, while the old cluster and its follower keep running.
-func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
+func TestRestore_TheStoreChangesHandsAndUsersStayDeleted(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
@@ -54,37 +54,15 @@ func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
 	p.old.coveredUntil(store, time.Now())
 
 	source := "DIR/store@" + base.Short()
-	p.tidalctlOn(p.old, exitcode.OK, "backup restore "+source, "come back; there are later deletions of 1 user in the store's log, which ends at")
-	p.tidalctlOn(p.old, exitcode.Refused, "backup redelete "+source, "not_restored")
-	unrelated := Start(t, Binary(t), Options{Nodes: 1})
-	p.tidalctlOn(unrelated, exitcode.Refused, "backup redelete "+source, "no record of a restore")
+	p.tidalctlOn(p.old, exitcode.OK, "backup restore "+source, "the restore erases 1 user deleted after this point; the store knows of deletions up to")
 
 	p.new = Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", store + "@" + base.ID}})
-	if !p.new.hasHistory("ada") {
-		t.Fatal("the restore does not bring the user back, so there is nothing to test")
+	if p.new.hasHistory("ada") || !p.new.hasHistory("bob") {
+		t.Error("want only ada to be deleted")
 	}
 	var members api.Members
 	if err := p.new.Get(p.new.Members[0], "/cluster/members", &members); err != nil {
 		t.Fatal(err)
-	}
-	confirm := " --confirm=" + members.ClusterID[:8]
-
-	// The off-site copy has no log, and the stale one has a full backup that shows what its log lacks.
-	p.tidalctlOn(p.new, exitcode.Partial, "backup redelete DIR/offsite@"+base.Short()+confirm, "no log after the target")
-	p.tidalctlOn(p.old, exitcode.OK, fmt.Sprintf("backup copy DIR/store@index=%d DIR/stale", base.Index+1), "")
-	view(p.old, "eve")
-	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/stale", "")
-	p.tidalctlOn(p.new, exitcode.OK, "backup redelete DIR/stale@"+base.Short()+" --dry-run", "before the store's last full backup")
-
-	// Neither another cluster's store nor another index is the point that was restored.
-	p.tidalctlOn(unrelated, exitcode.OK, "backup save DIR/unrelated", "")
-	_, foreign, _ := strings.Cut(p.tidalctlOn(unrelated, exitcode.OK, "backup list DIR/unrelated -o json", ""), `"id": "`)
-	p.tidalctlOn(p.new, exitcode.Refused, "backup redelete DIR/unrelated@"+foreign[:8]+confirm, "this cluster was restored to")
-	p.tidalctlOn(p.new, exitcode.Refused, fmt.Sprintf("backup redelete DIR/store@index=%d%s", base.Index+2, confirm), "this cluster was restored to")
-
-	p.tidalctlOn(p.new, exitcode.OK, "backup redelete "+source+confirm, "deleted 1 user again")
-	if p.new.hasHistory("ada") || !p.new.hasHistory("bob") {
-		t.Error("want only ada to be deleted")
 	}
 
 	// A copy must not take a store away from its cluster.
@@ -97,9 +75,6 @@ func TestRestore_TheStoreChangesHandsAndUsersAreDeletedAgain(t *testing.T) {
 	p.tidalctlOn(p.new, exitcode.OK, "backup copy DIR/store DIR/offsite", "")
 	view(p.old, "eve")
 	p.tidalctlOn(p.new, exitcode.OK, "backup restore DIR/store@latest -o json", `"cluster_id": "`+members.ClusterID)
-
-	// A second restore cannot know whether the first one's deletions were repeated.
-	p.tidalctlOn(p.new, exitcode.OK, "backup restore DIR/store@latest", "has itself replaced cluster "+base.ClusterID[:8])
 
 	// A follower that takes the store back does so with a full backup, although its log could simply continue.
 	p.tidalctlOn(p.old, exitcode.OK, "backup follow DIR/store --override=other_cluster --timeout 3s", "from another history")

@@ -17,6 +17,7 @@ type removal struct {
 
 var removals = []removal{
 	{"tidalctl history", `^(command|flag) tidalctl history\b|^document history\b`},
+	{"backup redelete", `^(command|flag) tidalctl backup redelete\b|^document backup-redeleted\b`},
 	{"GET /cluster/history", `^route GET /cluster/history\b|^schema History\b|^json api\.History `},
 	{"POST /cluster/reconcile/snapshot", `^route POST /cluster/reconcile/snapshot\b|^json api\.Exchange `},
 	{"POST /internal/writes", `^route POST /internal/writes\b`},

@@ -100,6 +100,13 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 	for _, d := range inLog {
 		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{}, Moments: d.Spoils})
 	}
+	inErasures, err := archive.VerifyErasures(ctx, store)
+	if err != nil {
+		return output.Document{}, err
+	}
+	for _, d := range inErasures {
+		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{}})
+	}
 	out.OK = len(out.Damaged) == 0
 	return verifiedDocument(out), nil
 }
@@ -131,6 +138,9 @@ func damageTable(damaged []damagedFile) output.Section {
 		spoils := strings.Join(kit.NamesOf(d.Backups, func(id string) string { return id[:8] }), " ")
 		if len(d.Backups) == 0 {
 			spoils = "the log"
+		}
+		if strings.HasPrefix(d.File, "erasures/") {
+			spoils = "the list of deleted users"
 		}
 		kit.AddRow(&t, d.File, spoils, d.Detail)
 	}

@@ -61,12 +61,23 @@ func newestFirst(files []Segment) []Segment {
 	})
 }
 
+// replacements counts the complete sets that have every tombstone in f. A partial file may have tombstones from beyond
+// its last index, but none from after its time.
+func replacements(f Segment, sets []Segment) (n int) {
+	for _, set := range sets {
+		if set.History == f.History && set.Last >= f.Last && !set.Until.Before(f.Until) {
+			n++
+		}
+	}
+	return n
+}
+
 // useErasures calls use for each of the files that no intact complete set replaces. It returns the files that were
 // used, in the order of ListErasures, and the errors for the corrupt ones that nothing replaces.
 func useErasures(files []Segment, use func(Segment) error) (used []Segment, damage []error, _ error) {
-	complete := map[string]bool{}
+	var sets []Segment
 	for _, f := range newestFirst(files) {
-		if complete[f.History] {
+		if replacements(f, sets) > 0 {
 			continue
 		}
 
@@ -80,7 +91,9 @@ func useErasures(files []Segment, use func(Segment) error) (used []Segment, dama
 		}
 
 		used = append(used, f)
-		complete[f.History] = f.After == 0
+		if f.After == 0 {
+			sets = append(sets, f)
+		}
 	}
 
 	slices.SortFunc(used, compare)
@@ -190,6 +203,24 @@ func CopyErasures(ctx context.Context, to, from backup.Store, history string, up
 	return unread, nil
 }
 
+// VerifyErasures returns the corrupt files among those that a restore would read its deletions from.
+func VerifyErasures(ctx context.Context, from backup.Store) ([]*backup.DamagedError, error) {
+	files, err := ListErasures(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+
+	var damaged []*backup.DamagedError
+	_, _, err = useErasures(files, func(f Segment) error {
+		err := verify(ctx, from, f, io.Discard)
+		if damage, ok := errors.AsType[*backup.DamagedError](err); ok {
+			damaged = append(damaged, damage)
+		}
+		return err
+	})
+	return damaged, err
+}
+
 // replacedErasures returns the erasure files that can be removed without losing a tombstone: those that two intact
 // complete sets replace. Both sets must be older than since, because a running restore may have listed the store.
 func replacedErasures(ctx context.Context, s backup.Store, since time.Time) ([]backup.Entry, error) {
@@ -201,13 +232,13 @@ func replacedErasures(ctx context.Context, s backup.Store, since time.Time) ([]b
 	}
 
 	var replaced []backup.Entry
-	sets := map[string]int{}
+	var sets []Segment
 	for _, f := range newestFirst(files) {
 		switch {
-		case sets[f.History] == keptSets:
+		case replacements(f, sets) >= keptSets:
 			replaced = append(replaced, backup.Entry{Name: f.Name(), Bytes: f.Bytes})
 		case f.After == 0 && f.Until.Before(since) && verify(ctx, s, f, io.Discard) == nil:
-			sets[f.History]++
+			sets = append(sets, f)
 		}
 	}
 	return replaced, nil

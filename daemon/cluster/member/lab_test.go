@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"testing"
@@ -48,7 +49,8 @@ type lab struct {
 	noDigests bool // no member receives digests
 	idle      bool // no change of the membership is looked at
 	// restore is the backup that the cluster begins with; nil: none.
-	restore *restore.Backup
+	restore   *restore.Backup
+	restoreOf map[string]*restore.Backup // by member, instead of restore
 
 	led map[uint64]ident.MemberID // the leader of each term
 
@@ -217,7 +219,7 @@ func (n *node) make() {
 		fs = crowded{fs, n.usage}
 	}
 	n.m = New(Options{
-		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: [32]byte{1}, Restore: n.lab.restore,
+		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: [32]byte{1}, Restore: cmp.Or(n.lab.restoreOf[n.name], n.lab.restore),
 		Tick: labTick, HeartbeatTicks: 1, ElectionTicks: 10, SegmentBytes: 64 << 10, FirstSegmentBytes: 16 << 10, Foreground: true,
 		Now: func() time.Time { return n.lab.now }, Journal: journal.New(journal.Options{}), Policy: n.lab.policy, Retention: n.lab.retention, ManualReseed: n.manual, Metrics: n.metrics,
 		Join: JoinOptions{Remote: labRemote{n}, Seeds: n.seeds, NonVoter: n.nonVoter},

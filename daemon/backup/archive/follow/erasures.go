@@ -61,7 +61,8 @@ func (f *follower) keepErasures(ctx context.Context, s archive.Segment, file []b
 	covers := archive.Segment{History: s.History, Last: found.Index, Until: found.Until}
 	fresh := all
 	if after > 0 {
-		covers = archive.Segment{History: s.History, After: after, Last: s.Last, Until: s.Until}
+		covers.After = after
+		covers.Last = s.Last
 		fresh = all.Without(cursor.last)
 	}
 	if err := archive.PutErasures(ctx, f.Store, covers, fresh); err != nil {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
 var errCall = errors.New("the call failed")
@@ -152,6 +154,14 @@ func (p *process) Log(ctx context.Context, after uint64, _ int64) (s api.Snapsho
 		return nil
 	})
 	return s, file, err
+}
+
+func (p *process) Erasures(ctx context.Context, _ ident.Stamp) (found api.Erasures, err error) {
+	err = p.call(ctx, func() error {
+		found = api.Erasures{History: p.history, Index: p.last(), Until: time.Now(), Users: entity.Erasures{}.Encode()}
+		return nil
+	})
+	return found, err
 }
 
 type source []byte

@@ -1,0 +1,52 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// A copy has only the earlier backup, so it must get the later deletion in another way. That also holds for a store
+// without erasure files, as 0.8.0 wrote it, and for an encrypted one.
+func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
+	identity, err := age.GenerateX25519Identity()
+	failOn(t, err)
+	failOn(t, os.WriteFile(filepath.Join(p.dir, "identity"), []byte(identity.String()+"\n"), 0o600))
+
+	p.must(p.old, http.MethodPost, "/items", `{"id":"dune"}`)
+	for _, user := range []string{"ada", "bob"} {
+		p.must(p.old, http.MethodPost, "/signals", fmt.Sprintf(`{"user":%q,"item":"dune","signal":"view"}`, user))
+	}
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/old", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/old DIR/secret --recipient "+identity.Recipient().String(), "")
+	base, err := backup.Find(t.Context(), backup.Dir{Path: filepath.Join(p.dir, "old")}, "")
+	failOn(t, err)
+
+	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --confirm=ada", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/old", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/secret", "")
+	failOn(t, os.RemoveAll(filepath.Join(p.dir, "old", "erasures")))
+
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/old@"+base.ID+" DIR/of-old", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/offsite", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/offsite DIR/of-secret --identity DIR/identity", "")
+
+	for _, store := range []string{"old", "of-old", "of-secret"} {
+		restored := Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", filepath.Join(p.dir, store) + "@" + base.ID}})
+		if restored.hasHistory("ada") || !restored.hasHistory("bob") {
+			t.Errorf("after a restore from %s, want only ada to be deleted", store)
+		}
+		restored.Stop()
+	}
+}
