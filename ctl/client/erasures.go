@@ -16,7 +16,7 @@ import (
 func (c *Client) Erasures(ctx context.Context, since time.Time) (api.Erasures, error) {
 	query := url.Values{"since_ms": {strconv.FormatInt(max(since.UnixMilli(), 0), 10)}}
 	erasures, _, err := get[api.Erasures](ctx, c, "/cluster/erasures", query)
-	if IsNotFound(err) {
+	if HasCode(err, api.CodeNoRoute) {
 		return erasures, fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	}
 	return erasures, err

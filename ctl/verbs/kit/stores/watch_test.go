@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // cluster implements follow.Cluster. Its log grows by an entry with each read, and all its files have the same contents.
@@ -115,4 +117,8 @@ func TestWatch_FollowerRepairsItsStoreOrFails(t *testing.T) {
 			})
 		})
 	}
+}
+
+func (*cluster) Erasures(context.Context, ident.Stamp) (api.Erasures, error) {
+	return api.Erasures{}, errors.ErrUnsupported
 }
