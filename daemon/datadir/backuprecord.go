@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 )
@@ -19,8 +21,11 @@ func backupRecordFormat() durable.Format { return durable.Format{Magic: "tidalBK
 
 // BackupRecord returns the last saved record, or the zero record if there is none. Losing the file is
 // harmless, because the other members have the record too.
-func (d *Dir) BackupRecord() (api.BackupRecord, error) {
-	content, found, err := maybeRead(d.path, backupRecordName, maxBackupRecordBytes)
+func (d *Dir) BackupRecord() (api.BackupRecord, error) { return BackupRecordOf(d.path.fs, d.path.root) }
+
+// BackupRecordOf is Dir.BackupRecord for the data directory at path, which need not be open.
+func BackupRecordOf(fs vfs.FS, path string) (api.BackupRecord, error) {
+	content, found, err := maybeRead(paths{fs: fs, root: path}, backupRecordName, maxBackupRecordBytes)
 	if err != nil || !found {
 		return api.BackupRecord{}, err
 	}

@@ -43,7 +43,8 @@ func (e *erasures) set(users entity.Erasures) {
 func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error {
 	stored, err := archive.ReadErasures(ctx, b.from, b.History, b.Upto, func(ctx context.Context, p archive.Plan) (entity.Erasures, error) {
 		scratch.Logger.Info("restore is looking for deleted users in later data", "backup", p.Backup.Short(), "index", p.Range.LastIndex)
-		return replay(ctx, b.from, p, scratch)
+		found, err := replay(ctx, b.from, p, scratch)
+		return found.users, err
 	})
 	if err != nil {
 		return err
@@ -57,10 +58,10 @@ func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error 
 	return nil
 }
 
-// replay implements archive.Replay.
-func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch state.Options) (_ entity.Erasures, err error) {
+// replay returns the tombstones in the data that p leads to.
+func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch state.Options) (_ tombstones, err error) {
 	if err := scratch.FS.RemoveAll(scratch.Dir); err != nil {
-		return nil, err
+		return tombstones{}, err
 	}
 	defer func() { err = errors.Join(err, scratch.FS.RemoveAll(scratch.Dir)) }()
 
@@ -71,20 +72,20 @@ func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch stat
 	}
 	store, err := a.open(ctx, scratch, a.stateFiles())
 	if mismatch, ok := errors.AsType[*apply.MismatchError](err); ok {
-		return nil, &backup.DamagedError{Name: "backup " + p.Backup.Short(), Detail: mismatch.Error()}
+		return tombstones{}, &backup.DamagedError{Name: "backup " + p.Backup.Short(), Detail: mismatch.Error()}
 	}
 	if err != nil {
-		return nil, err
+		return tombstones{}, err
 	}
 	defer closing.Into(&err, store)
 
 	if _, err := a.advance(ctx, store, scratch.Logger); err != nil {
-		return nil, err
+		return tombstones{}, err
 	}
 
 	view := store.NewView()
 	defer closing.Into(&err, view)
-	return apply.Erasures(view, 0)
+	return tombstonesIn(view)
 }
 
 // erase repeats the deletions that the replicated state lacks, and returns them for the shards.
