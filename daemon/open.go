@@ -19,6 +19,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/base/aside"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/base/reach"
@@ -215,6 +216,7 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 	if err := b.ReadErasures(context.Background(), scratch); err != nil {
 		return nil, &RestoreError{Place: place, Err: err}
 	}
+	b.AddOldErasures(context.Background(), d.findAsides(), scratch)
 	if len(b.MissingShards) > 0 {
 		d.log.Warn("the backup is PARTIAL: the shards that it lacks begin EMPTY, and their items must be written again", "backup", place, "missing_shards", b.MissingShards)
 	}
@@ -223,6 +225,9 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 	b.Announce(d.log)
 	return b, nil
 }
+
+// findAsides returns the directories that restores have left on this host.
+func (d *Daemon) findAsides() []aside.Dir { return aside.Find(d.opts.Config.DataDir) }
 
 func (d *Daemon) makeMember() error {
 	c := d.opts.Config
@@ -241,7 +246,7 @@ func (d *Daemon) makeMember() error {
 	d.member = member.New(member.Options{
 		Reads: d.reads, Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
-		Declared: declared(c), Topology: c.Topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
+		Declared: declared(c), Topology: c.Topology, Restore: from, Asides: d.findAsides, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		ManualBootstrap: c.Membership.Bootstrap == "manual",
 		ReservedIndexes: cmp.Or(d.opts.ReservedIndexes, recovery.DefaultReservedIndexes),
 		Join: member.JoinOptions{

@@ -35,11 +35,14 @@ type Scrub struct {
 	Index   *uint64    `json:"index"` // of the state that it read
 }
 
-// Kept is replaced data of a quarantined replica, which stays on the disk of its member until an operator removes it.
+// KeptByRestore is the Kept.Reason of a directory that a cluster restore has left. Its Name is an absolute path.
+const KeptByRestore = "restore"
+
+// Kept is old data from a quarantine or a restore, which stays on the disk of its member until an operator removes it.
 type Kept struct {
 	Name   string     `json:"name"` // of the directory
 	Reason string     `json:"reason"`
-	Since  *time.Time `json:"since"` // when the replica was quarantined; null: not known
+	Since  *time.Time `json:"since"` // when the data was set aside; null: not known
 	Bytes  int64      `json:"bytes"`
 }
 
@@ -172,6 +175,8 @@ type Cleared struct {
 	Region string `json:"region"`
 	Kept   []Kept `json:"kept"`  // what was removed, or would be
 	Bytes  int64  `json:"bytes"` // of it
+	// Remaining lists a restore's directories that the member was unable to remove. OK is false if there are any.
+	Remaining []Kept `json:"remaining,omitempty"`
 	// Checks is empty: nothing rests on kept data.
 	Checks []Check `json:"checks"`
 }

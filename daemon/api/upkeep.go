@@ -87,7 +87,7 @@ const (
 	HeldBySnapshot = "snapshot" // a snapshot or a backup follower retains the log
 	HeldByRead     = "read"     // a scrub or a long read pins state files
 	HeldByDisk     = "disk"     // there is not enough disk space to rewrite files
-	HeldByKept     = "kept"     // a directory was retained after a quarantine or a shard reset
+	HeldByKept     = "kept"     // a directory was retained after a quarantine, a restore or a shard reset
 	HeldByBacklog  = "backlog"  // the cause has ended, and the erasure has not finished yet
 )
 

@@ -213,3 +213,38 @@ func (o *operator) expectBooks(want ...string) {
 		}
 	}
 }
+
+func TestRestore_KeepsDeletedUsersErasedAndClearsTheOldData(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db2"))
+	if o == nil {
+		return
+	}
+
+	// db2's data directory is a mount point, whose lost+found belongs to root.
+	o.RunAsRoot("db2", "mkdir -p /mnt/disk /var/lib/tidal && mkdir -m 700 /mnt/disk/lost+found && mount --bind /mnt/disk /var/lib/tidal")
+	o.run("tidalctl init prod db1 db2",
+		"tidalctl keys new backup --roles backup >> prod/api.keys", "tidalctl bundle write", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl collections create books --yes")
+	o.writeBook("saved")
+	o.RunAsRoot("db1", "tidalctl backup save /backups/orders")
+	o.run("tidalctl users delete ada --all-collections --confirm=ada", "tidalctl hosts restore /backups/orders --confirm=prod")
+	for _, host := range []string{"db1", "db2"} {
+		o.RunAsRoot(host, "journalctl -u tidald | grep 'found deleted users in the old data'")
+	}
+
+	// Release 0.8.0 left directories that only root can read or list.
+	o.RunAsRoot("db1", "chown root:root /var/lib/tidal.before-*")
+	o.RunAsRoot("db2", "chown root:root /var/lib/tidal/lost+found/tidal.before-* && chmod 711 /var/lib/tidal/lost+found")
+	o.until("tidalctl quarantine show db2", "/var/lib/tidal/lost+found/tidal.*")
+	o.expect("tidalctl users delete bob --all-collections --confirm=bob", "/var/lib/tidal.before-")
+
+	o.run("tidalctl quarantine clear db1 --dry-run")
+	o.RunAsRoot("db1", "test -d /var/lib/tidal.before-*/groups")
+	o.run("tidalctl quarantine clear db1 --confirm=db1", "tidalctl quarantine clear db2 --confirm=db2")
+	for _, host := range []string{"db1", "db2"} {
+		o.RunAsRoot(host, `test -z "$(find /var/lib -name 'tidal.before-*')"`)
+	}
+	o.expect("tidalctl users delete eve --all-collections --confirm=eve -o json", `"held_by": []`)
+	o.expectBooks("saved")
+}

@@ -226,7 +226,7 @@ func tlsDiffers(s *situation) *found {
 	return f
 }
 
-// keptData finds a member whose full disk still holds data from an earlier quarantine.
+// keptData finds a member whose full disk still holds data from an earlier quarantine or restore.
 func keptData(s *situation) *found {
 	for _, name := range s.members(full) {
 		var bytes int64

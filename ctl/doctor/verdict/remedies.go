@@ -145,8 +145,8 @@ func repairs() []Remedy {
 			find: with(endsWith(api.EndsWithUpgrade)),
 		},
 		{
-			Code: "old_data", Kind: Run, Symptom: "A full disk still holds data from an earlier quarantine.", Example: "SIZE",
-			Action: "The full disk on {member} holds {value} of quarantined data", Lead: "To remove it:", Command: "tidalctl quarantine clear {member}",
+			Code: "old_data", Kind: Run, Symptom: "A full disk still holds data from an earlier quarantine or restore.", Example: "SIZE",
+			Action: "The full disk on {member} holds {value} of old data", Lead: "To remove it:", Command: "tidalctl quarantine clear {member}",
 			find: keptData,
 		},
 		{

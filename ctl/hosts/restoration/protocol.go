@@ -38,6 +38,9 @@ const (
 	// Conclude is the part of Tidy and Finish that a host can do alone. The host runs it in the background after Start.
 	Conclude Step = "conclude"
 
+	// Discard removes the old data and the copies that restores have left, if the member is in the cluster Request.ClusterID.
+	Discard Step = "discard"
+
 	// Membership changes share the command with a restore, so that sudo has to permit nothing else.
 	Withdraw Step = "withdraw" // stop a member that has not joined
 	Retire   Step = "retire"   // turn off the backup jobs; Report.RunsBackups is set if there were any

@@ -98,8 +98,8 @@ func (e *erasure) checkFiles(m api.Region) {
 	if m.Quarantine != nil {
 		e.hold("member", m.Name, "it is quarantined, and does not change its files")
 	}
-	if len(m.Kept) > 0 {
-		e.hold("member", m.Name, "it keeps the data from before a quarantine until an operator deletes it")
+	for _, k := range m.Kept {
+		e.hold("member", m.Name, "it keeps old data in %s until you run tidalctl quarantine clear %s", k.Name, words.Quote(m.Name))
 	}
 	if m.Disk != nil && m.Disk.Full {
 		e.hold("member", m.Name, "its disk is too full to rewrite files")

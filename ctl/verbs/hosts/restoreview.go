@@ -49,7 +49,7 @@ func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 		detail := fmt.Sprintf("this is a new restore, and does not continue any other; the latest one, %s of %s, has finished", former.ID, former.Pinned())
 		checks = append(checks, restoreWarning("former_restore", detail))
 	}
-	return append(checks, restoreKeysCheck(j), restoreLossCheck(r), effect)
+	return append(checks, restoreKeysCheck(j), restoreErasuresCheck(), restoreLossCheck(r), effect)
 }
 
 func restoreWarning(code, detail string) api.Check {
@@ -106,6 +106,12 @@ func restoreKeysCheck(j *job.Job) api.Check {
 	}
 	return restoreWarning("keys", "no leader can confirm that the keys are current, so one that another operator has revoked may become valid again, "+
 		"and one that they have narrowed may regain its access; these API keys will be valid: "+keys)
+}
+
+// restoreErasuresCheck completes what the plan says about the store's user deletions.
+func restoreErasuresCheck() api.Check {
+	return kit.Passed("erasures", "users whose deletion has not reached the store are erased too, if a voter's old data has it "+
+		"and comes from the same original cluster as the backup")
 }
 
 // restoreLossCheck says which writes the new cluster will not have.
@@ -210,5 +216,6 @@ func restoredNotes(r *restoration.Restore) []string {
 			notes = append(notes, m.Name+" still has data from before earlier restores: "+strings.Join(earlier, ", "))
 		}
 	}
-	return append(notes, "keep any old data until you have checked the cluster, because it may be the only copy of later writes")
+	return append(notes, "keep any old data until you have checked the cluster, because it may be the only copy of later writes",
+		"deleted users stay in the old data, so then remove it from each member: tidalctl quarantine clear NAME")
 }

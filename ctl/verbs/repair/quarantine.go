@@ -26,7 +26,8 @@ func NewQuarantineCmd(f *kit.Factory) *cobra.Command {
 
 A replica is quarantined when its data cannot be trusted. It stops serving requests, and is
 usually reseeded from another member automatically. Its old data stays on disk in
-kept-<time>-<reason> until you run "quarantine clear".`,
+kept-<time>-<reason> until you run "quarantine clear". So does the data that a cluster restore
+has set aside.`,
 		Example: "  tidalctl quarantine show\n  tidalctl quarantine clear us-west",
 	}, newQuarantineShowCmd(f), newQuarantineClearCmd(f))
 }
@@ -155,8 +156,13 @@ func newQuarantineClearCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clear NAME",
 		Short: "Remove the old data that a member has kept",
-		Long: `Remove the old data that a member has kept: its kept-<time>-<reason> directories. This
-does not affect the data in use, and does not end a quarantine.`,
+		Long: `Remove the old data that a member has kept: its kept-<time>-<reason> directories, and the
+directories that cluster restores have left on its host. This does not affect the data in use, and
+does not end a quarantine.
+
+A restore's old data may be the only copy of the writes after its target. If the member is not allowed
+to remove it, as under systemd, the command logs in to the host like "tidalctl hosts". If that fails
+too, it exits with 3 and prints the command to run there.`,
 		Example:           "  tidalctl quarantine clear us-west\n  tidalctl quarantine clear us-west --confirm=us-west",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -164,13 +170,20 @@ does not affect the data in use, and does not end a quarantine.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return kit.Perform(cmd, o, "the old data on "+name+" was not removed", func(c *client.Client, operation string) kit.Change[api.Cleared] {
+				var hostErr error
 				return kit.Change[api.Cleared]{
-					Doubt:  "it is unknown whether the old data on " + name + " was removed",
-					Target: name,
-					Summary: func(context.Context, *api.Status) []string {
-						return []string{"The old data that " + name + " has kept will be removed permanently."}
+					Doubt:   "it is unknown whether the old data on " + name + " was removed",
+					Target:  name,
+					Summary: func(_ context.Context, s *api.Status) []string { return clearSummary(s, name) },
+					Do: func(ctx context.Context) (api.Cleared, client.Source, error) {
+						r, source, err := c.ClearKept(ctx, api.ClearRequest{Region: name, DryRun: o.DryRun, OperationID: operation})
+						if err == nil && len(r.Remaining) > 0 {
+							// The login may ask for a password, so the request's timeout does not apply to it.
+							r, hostErr = discardRemaining(cmd.Context(), f, c, r)
+						}
+						return r, source, err
 					},
-					Do:       kit.Sending(c.ClearKept, api.ClearRequest{Region: name, DryRun: o.DryRun, OperationID: operation}),
+					Exit:     func(r api.Cleared) error { return remainingError(r, hostErr) },
 					Document: clearedDocument,
 				}
 			})

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/aside"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
@@ -87,6 +88,8 @@ type Options struct {
 	Topology [32]byte // digest of that list
 	// Restore is the backup that the cluster begins with; nil: with no data.
 	Restore *restore.Backup
+	// Asides finds the directories that restores have left on this host. It may be nil.
+	Asides func() []aside.Dir
 	// Cluster and AwaitCalls are those of bootstrap.Options. Both may be zero.
 	Cluster    ident.ClusterID
 	AwaitCalls func(context.Context)
@@ -191,6 +194,7 @@ type Member struct {
 	indexer    *indexer
 	warmer     *warmer
 	overdue    overdue
+	asides     asides
 	recorded   rosters
 	outages    outages
 	commits    *outage.Tracker
@@ -258,6 +262,8 @@ func New(o Options) *Member {
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
 	m.overdue.export(o.Metrics)
+	m.asides.find = o.Asides
+	m.asides.refresh()
 	m.monitor = m.newMonitor()
 	m.leadership = leadership.New(leadership.Options{
 		Monitor: m.monitor, StaysWhenSlow: o.StaysWhenSlow,

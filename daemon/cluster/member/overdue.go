@@ -50,12 +50,14 @@ func (m *Member) OverdueErasures() []api.ErasureHold {
 	return m.overdue.holds.Load().([]api.ErasureHold)
 }
 
-// watchErasures looks for overdue erasures until ctx ends.
+// watchErasures looks for overdue erasures, and for the directories of restores that can cause them, until ctx ends.
 func (m *Member) watchErasures(ctx context.Context) {
-	if m.opts.Retention.EraseWithin == 0 {
-		return
-	}
 	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
+		m.asides.refresh()
+		if m.opts.Retention.EraseWithin == 0 {
+			continue
+		}
+
 		holds, err := m.findOverdue()
 		if err == nil {
 			m.overdue.set(holds)
@@ -110,7 +112,7 @@ func (m *Member) findOverdue() ([]api.ErasureHold, error) {
 	erased := deleted.Add(2 * m.opts.Retention.ErasureStep())
 	data, _ := maintainer.Status()
 	copies, keptErr := m.copies.Kept()
-	for _, k := range slices.Concat(data.Kept, copies) {
+	for _, k := range slices.Concat(data.Kept, copies, m.asides.now()) {
 		if k.Since < erased.UnixMilli() {
 			holds = append(holds, api.ErasureHold{Cause: api.HeldByKept, Name: k.Name})
 		}

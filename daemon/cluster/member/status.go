@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -90,6 +91,7 @@ func (m *Member) Status() Status {
 
 	if k != nil {
 		if data, ok := k.Status(); ok {
+			data.Kept = slices.Concat(data.Kept, m.asides.now())
 			s.Data = &data
 		}
 	}

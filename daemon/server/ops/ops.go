@@ -41,7 +41,7 @@ type Member interface {
 
 	// Reseed has the data of this member replaced with that of another one, from if it is not 0. It does not wait.
 	Reseed(from ident.MemberID) error
-	// ClearKept removes the replaced data that quarantines kept, and returns what it was.
+	// ClearKept removes the old data of quarantines and restores, and returns what it was.
 	ClearKept() ([]datadir.Kept, error)
 	// Check has the members compare their states, and returns the index at which they do. It runs on the leader.
 	Check(ctx context.Context, trusted ident.MemberID) (uint64, error)

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
+	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/replication/integrity"
 	"github.com/tidaldb/tidal/daemon/server/status"
@@ -319,7 +320,7 @@ func settled(d integrity.Status, index uint64) bool {
 	return d.Index >= index
 }
 
-// ClearKept removes the replaced data that quarantines of this member kept.
+// ClearKept removes the old data that this member has kept from quarantines and restores.
 func (o Repair) ClearKept(ctx context.Context, req api.ClearRequest) (*Started, error) {
 	in := plainPurpose(opClear, req.OperationID, req.Region, req.DryRun)
 	return o.begin(ctx, in, func(_ context.Context, op *operation) (outcome, error) {
@@ -334,6 +335,10 @@ func (o Repair) ClearKept(ctx context.Context, req api.ClearRequest) (*Started, 
 			if kept, err = o.opts.Member.ClearKept(); err != nil {
 				return outcome{}, err
 			}
+
+			after, _ := o.dataStatus()
+			out.Remaining = status.KeptOf(slices.DeleteFunc(slices.Clone(after.Kept), func(k datadir.Kept) bool { return k.Reason != api.KeptByRestore }))
+			out.OK = len(out.Remaining) == 0
 		}
 		out.Kept = status.KeptOf(kept)
 		for _, k := range out.Kept {

@@ -17,17 +17,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
+	"github.com/tidaldb/tidal/daemon/base/aside"
 )
 
 const (
-	// lostAndFound is the only foreign entry that tidald accepts in a new data directory.
-	lostAndFound = "lost+found"
 	// lockFile is the file that a running member keeps locked.
 	lockFile = "LOCK"
 	// awaitedFile is where an empty member records that an existing cluster has called it.
 	awaitedFile = "awaited"
-	// asidePrefix and a restore's id make the name of the directory for the old data.
-	asidePrefix = "before-"
 	// reserveBytes leaves room for the new cluster's first log segments.
 	reserveBytes = 128 << 20
 )
@@ -41,15 +38,10 @@ type Disk struct {
 
 // beside returns the path of a directory that is on the data's file system, but that the member ignores.
 // Moving the data there is a rename, which needs neither time nor room.
-func (d Disk) beside(name string) string {
-	if d.IsMount {
-		return filepath.Join(d.DataDir, lostAndFound, "tidal."+name)
-	}
-	return d.DataDir + "." + name
-}
+func (d Disk) beside(name string) string { return aside.Path(d.DataDir, d.IsMount, name) }
 
 // copies returns the directory for the host's copies of backups.
-func (d Disk) copies() string { return d.beside("restore-copy") }
+func (d Disk) copies() string { return d.beside(aside.CopyName) }
 
 // copyOf returns the directory for p's copy. It is named after the full backup, so that a run that was
 // interrupted before it stored its plan does not have to copy that backup again.
@@ -57,16 +49,24 @@ func (d Disk) copyOf(p restoration.Plan) string { return filepath.Join(d.copies(
 
 // makeDir creates dir, a result of beside, so that only its owner can read it.
 func (d Disk) makeDir(dir string) error {
-	// The member's user can create links in its data directory, which root must not follow.
-	if place.RealPath(dir) != dir {
-		return errors.New(dir + " leads through a symbolic link; remove the link")
+	if err := refuseLinks(dir); err != nil {
+		return err
 	}
 	if err := bundle.MakeDataDir(dir); err != nil || !d.IsMount {
 		return err
 	}
 
-	// The member has to pass through lost+found to reach its copy.
-	return os.Chmod(filepath.Dir(dir), 0o711)
+	// The member has to list lost+found to find its old data.
+	return os.Chmod(filepath.Dir(dir), 0o755)
+}
+
+// refuseLinks returns an error if path leads through a symbolic link. The member's user can create links in its data
+// directory, which root must not follow.
+func refuseLinks(path string) error {
+	if place.RealPath(path) != path {
+		return errors.New(path + " leads through a symbolic link; remove the link")
+	}
+	return nil
 }
 
 // contains reports whether path is the data directory or lies within it.
@@ -82,7 +82,7 @@ func (d Disk) contents() (names []string, _ error) {
 	}
 
 	for _, entry := range entries {
-		if entry.Name() != lostAndFound {
+		if entry.Name() != aside.LostAndFound {
 			names = append(names, entry.Name())
 		}
 	}
@@ -128,21 +128,21 @@ func (d Disk) checkRoom(ctx context.Context, p restoration.Plan, copies bool) er
 // string if there were none. The data directory itself stays, because it may be a mount point, a link's target
 // or a path in the unit's sandbox.
 func (d Disk) moveAside(p restoration.Plan) (string, error) {
-	aside := d.beside(asidePrefix + p.ID)
+	dir := d.beside(aside.OldDataPrefix + p.ID)
 	names, err := d.contents()
 	if err != nil {
 		return "", err
 	}
-	if _, err := os.Stat(aside); err != nil && len(names) == 0 {
+	if _, err := os.Stat(dir); err != nil && len(names) == 0 {
 		return "", nil
 	}
 
-	if err := d.makeDir(aside); err != nil {
+	if err := d.makeDir(dir); err != nil {
 		return "", err
 	}
 	for _, name := range names {
 		// If the member was started by hand after an interrupted move, it may have recreated a file.
-		target := filepath.Join(aside, name)
+		target := filepath.Join(dir, name)
 		for exists(target) {
 			target += ".later"
 		}
@@ -150,12 +150,12 @@ func (d Disk) moveAside(p restoration.Plan) (string, error) {
 			return "", err
 		}
 	}
-	return aside, errors.Join(atomicfile.SyncDir(aside), atomicfile.SyncDir(filepath.Dir(aside)), atomicfile.SyncDir(d.DataDir))
+	return dir, errors.Join(atomicfile.SyncDir(dir), atomicfile.SyncDir(filepath.Dir(dir)), atomicfile.SyncDir(d.DataDir))
 }
 
 // asides returns the directories that moveAside has created, oldest first.
 func (d Disk) asides() (dirs []string) {
-	parent, prefix := filepath.Split(d.beside(asidePrefix))
+	parent, prefix := filepath.Split(d.beside(aside.OldDataPrefix))
 	entries, _ := os.ReadDir(parent) // The list is only informational, and must not block a restore.
 
 	for _, entry := range entries {

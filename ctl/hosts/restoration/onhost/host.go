@@ -131,6 +131,8 @@ func (h Host) doWith(ctx context.Context, record restoration.Record, step restor
 		response.Report = h.inspect(ctx, record)
 	case step == restoration.Stop:
 		response.Record, err = h.stop(ctx, record, request)
+	case step == restoration.Discard:
+		err = h.discard(ctx, record, request)
 	case record.Plan.ID != request.Plan.ID:
 		err = errOvertaken
 	case step == restoration.Start:

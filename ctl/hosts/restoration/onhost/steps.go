@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
@@ -61,6 +62,14 @@ func (h Host) stop(ctx context.Context, record restoration.Record, request resto
 	record.Aside, err = h.Disk.moveAside(record.Plan)
 	if err != nil {
 		return record, err
+	}
+
+	// The member reads the deleted users from the old data, including that of earlier attempts. A failing disk must not
+	// block the restore, and the member logs a warning for what it cannot read.
+	for _, dir := range h.Disk.asides() {
+		if refuseLinks(dir) == nil {
+			_, _ = owner.Give(dir, h.User, h.Group)
+		}
 	}
 
 	err = h.advance(&record, restoration.Emptied)
