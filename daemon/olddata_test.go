@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -166,6 +168,16 @@ func TestOldDataOfARestore_IsReportedUntilItIsCleared(t *testing.T) {
 	r.must("us-east", "POST", "/cluster/quarantine/clear", `{"region":"us-east","dry_run":true}`, &cleared)
 	if _, err := os.Stat(old); err != nil || len(cleared.Kept) != 1 {
 		t.Fatalf("the dry run lists %+v; the directory: %v", cleared.Kept, err)
+	}
+
+	// A member that was started on the old data holds its lock.
+	lock, err := vfs.Default.Lock(filepath.Join(old, "LOCK"))
+	mustSucceed(t, err)
+	var refused api.Cleared
+	r.must("us-east", "POST", "/cluster/quarantine/clear", `{"region":"us-east"}`, &refused)
+	mustSucceed(t, lock.Close())
+	if refused.OK || len(refused.Kept) > 0 || len(refused.Remaining) != 1 {
+		t.Fatalf("clearing data that is in use returned %+v", refused)
 	}
 
 	r.must("us-east", "POST", "/cluster/quarantine/clear", `{"region":"us-east"}`, &cleared)
