@@ -304,4 +304,29 @@ func deletesItems(s shelf) {
 		}
 		s.fill("d", 1)
 	}
+
+	refusesMistakenNegations(s)
+}
+
+// refusesMistakenNegations stores the deciding values in a single item, so that only one shard has them.
+func refusesMistakenNegations(s shelf) {
+	for i := range 12 {
+		s.ok("POST", "/items", "", fmt.Sprintf(`{HERE,"id":"neg%d","keep":"True","cost":"$19","tenant":"bolt","brand":"bolt"}`, i), nil)
+	}
+	s.ok("POST", "/items", "", `{HERE,"id":"negz","keep":"False","tenant":"acme","brand":"Bolt"}`, nil)
+
+	for _, negation := range []string{"-keep:true", "-tenant:true", "-cost:<20|abc", "-tenant:Acme", "-id:NEGZ"} {
+		s.refuses("POST", "/deletions", "", `{HERE,"filter":"keep:*,`+negation+`"}`, "", api.CodeBadRequest)
+	}
+
+	for _, step := range []struct {
+		negation string
+		deleted  int
+	}{{"-brand:Bolt", 12}, {"-tenant:archived", 1}} {
+		var d api.Deletion
+		s.ok("POST", "/deletions", "", `{HERE,"filter":"keep:*,`+step.negation+`"}`, &d)
+		if d.Deleted != step.deleted {
+			s.Errorf("%s gives %+v, want %d deleted", step.negation, d, step.deleted)
+		}
+	}
 }

@@ -39,20 +39,20 @@ func (f Filter) Simple() (simple Filter) {
 	return simple
 }
 
-// Negated returns the leaf conditions on attributes in f that are negated, directly or by their group, with full
+// negatedLeaves returns the leaf conditions in f that are negated, directly or by their group, with full
 // attribute paths.
-func (f Filter) Negated() (leaves Filter) {
+func (f Filter) negatedLeaves() (leaves Filter) {
 	for _, c := range f {
 		switch {
 		case len(c.Either) > 0:
-			leaves = append(leaves, c.Either.Negated()...)
+			leaves = append(leaves, c.Either.negatedLeaves()...)
 		case len(c.Element) > 0:
 			for _, inner := range c.Flat() {
 				if c.Not || inner.Not {
 					leaves = append(leaves, inner)
 				}
 			}
-		case c.Not && c.Attribute != ID:
+		case c.Not:
 			leaves = append(leaves, c)
 		}
 	}

@@ -36,14 +36,14 @@ var kindSpans = []struct {
 // Has reports whether k includes the kind of the scalar abbreviated as a.
 func (k Kinds) Has(a value.Abbreviation) bool { return k.Overlaps(a, a) }
 
-// OccurAt reports whether attrs has a scalar of a kind in k at path.
-func (k Kinds) OccurAt(attrs []byte, path string) bool {
-	for raw := range Values(attrs, path) {
-		if k.Has(value.Abbreviate(raw)) {
-			return true
+// kindsOf returns the kinds that include the scalar abbreviated as a.
+func kindsOf(a value.Abbreviation) (kinds Kinds) {
+	for _, span := range kindSpans {
+		if span.low <= a && a <= span.high {
+			kinds |= span.kind
 		}
 	}
-	return false
+	return kinds
 }
 
 // Overlaps reports whether any abbreviation in [low, high] belongs to a kind in k.
@@ -78,11 +78,13 @@ func kindsEqualTo(literal string) Kinds {
 		return Numbers
 	case kind == value.KindTime:
 		return Times
-	case literal == "true" || literal == "false":
+	case isBoolean(literal):
 		return Booleans | Texts
 	}
 	return Texts
 }
+
+func isBoolean(text string) bool { return text == "true" || text == "false" }
 
 // beginningOfTime matches the bounds that can meaningfully be compared bytewise with a timestamp: an empty
 // bound, up to four digits of a year, or anything that starts with a year and a hyphen.

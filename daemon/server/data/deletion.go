@@ -43,8 +43,8 @@ func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *
 	return d.deleteMatches(ctx, list)
 }
 
-// itemsToDelete is like Items, but refuses a filter that negates an attribute in which no item has a value of the
-// compared type. Such a condition is probably a mistake, and would match the very items that it was meant to spare.
+// itemsToDelete is like Items, but refuses a filter with a negation that does not fit the stored values. Such a
+// condition is probably a mistake, and would match the very items that it was meant to spare.
 func (d *Data) itemsToDelete(ctx context.Context, list ListRequest) (api.ItemList, Reflected, error) {
 	found, ref, err := d.Items(ctx, list)
 	if err != nil {
@@ -58,42 +58,66 @@ func (d *Data) itemsToDelete(ctx context.Context, list ListRequest) (api.ItemLis
 		return found, ref, nil
 	}
 
-	for _, c := range list.Filter.Negated() {
-		if err := d.checkNegation(ctx, list.Collection, c, list.Read); err != nil {
+	for _, check := range list.Filter.NegationChecks() {
+		if err := d.checkNegation(ctx, list.Collection, check, list.Read); err != nil {
 			return api.ItemList{}, ref, err
 		}
 	}
 	return found, ref, nil
 }
 
-// checkNegation returns an error unless some item has a value that c can be compared with. It lists the items rather
-// than searching them, so that the result covers those that are not indexed yet, and an unavailable shard is an error.
-func (d *Data) checkNegation(ctx context.Context, collection string, c filter.Condition, read Read) error {
-	list := ListRequest{Collection: collection, Limit: 1, Read: read} // The first item usually decides.
-	list.Filter = filter.Filter{{Attribute: c.Attribute, Any: true}}
-	list.Page.Fields = []string{c.Attribute}
+// maxSpellingChecks is how many items are searched for another spelling of a negated string. Without a limit, a correct
+// deletion whose negated string does not occur would have to read the whole collection in its first request.
+const maxSpellingChecks = 50_000
 
-	kinds := c.Kinds()
-	isComparable := func(item api.ListedItem) bool { return kinds.OccurAt(item.Attrs, c.Attribute) }
-	hasAttribute := false
+// checkNegation passes the collection's items to check, and returns an error if it finds a mistake. It lists the items
+// rather than searching them, so that the result covers those that are not indexed yet, and an unavailable shard is an error.
+func (d *Data) checkNegation(ctx context.Context, collection string, check *filter.NegationCheck, read Read) error {
+	list := ListRequest{Collection: collection, Limit: 1, Read: read} // The first item often decides.
+	list.Filter = filter.Filter{{Attribute: check.Attribute, Any: true}}
+	list.Page.Fields = []string{check.Attribute}
+
+	observed := 0
 	for more := true; more; more = list.Page.Next != "" {
 		found, _, err := d.Items(ctx, list)
-		if err != nil || slices.ContainsFunc(found.Items, isComparable) {
+		if err != nil {
 			return err
 		}
 
-		hasAttribute = hasAttribute || len(found.Items) > 0
+		for _, item := range found.Items {
+			check.Observe(item.ID, item.Attrs)
+		}
+		observed += len(found.Items)
+
+		// An apparent mistake never ends the scan, because a later item may have the right value.
+		isSpellingChecked := !check.HasAbsentStrings() || observed >= maxSpellingChecks
+		if isSpellingChecked && negationProblem(check) == nil {
+			return nil
+		}
+
 		list.Page.Next = found.Next
 		list.Limit = api.MaxDeleted
 	}
+	return negationProblem(check)
+}
 
+// negationProblem describes the mistake that check has found so far. It returns nil if there is none.
+func negationProblem(check *filter.NegationCheck) error {
 	const advice = "or remove the condition (id:* matches all items)"
-	path := api.Shortened(c.Attribute)
-	if hasAttribute {
+	path := api.Shortened(check.Attribute)
+	literal, stored, isMisspelled := check.Misspelling()
+
+	switch {
+	case !check.HasValues():
+		return api.BadField("filter", "negates %q, but no item has a value there; correct the name, %s", path, advice)
+	case !check.IsComparable():
 		return api.BadField("filter", "negates %q, but no item has a value of the compared type there; "+
 			"check whether the values are numbers, timestamps, booleans or strings, %s", path, advice)
+	case isMisspelled:
+		return api.BadField("filter", "negates %q, but no item has %q there, and some have %q; correct the case or spacing, %s",
+			path, api.Shortened(literal), api.Shortened(stored), advice)
 	}
-	return api.BadField("filter", "negates %q, but no item has a value there; correct the name, %s", path, advice)
+	return nil
 }
 
 // deleteIDs writes a deletion for every id, because signals and embeddings can exist without their item. It

@@ -85,3 +85,44 @@ func TestDeletions_RefuseToNegateAValueOfAnotherType(t *testing.T) {
 		}
 	})
 }
+
+func TestDeletions_RefuseANegationThatMissesItsItems(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		n.do("POST", "/items", `[
+			{"id":"a","keep":"True","paid":"yes","tenant":"acme","price":"$19","sale":false,"new":"false","old":false,"brand":"bolt","tags":[{"name":"Red "}]},
+			{"id":"b","keep":"False","paid":"no","tenant":"école","price":"$25","old":"TRUE","brand":"Bolt"}]`)
+
+		for conditions, want := range map[string]string{
+			"-keep:true":         "type",
+			"-paid:false":        "type",
+			"-tenant:true":       "type",
+			"-price:<20|abc":     "type",
+			"-price:abc|19":      "type",
+			"-sale:true|maybe":   "type",
+			"-old:true":          `"TRUE"`,
+			"-tenant:Acme":       `"acme"`,
+			`-tenant:" acme"`:    `"acme"`,
+			"-tenant:acme|ÉCOLE": `"école"`,
+			"-tags{name:red}":    `"Red "`,
+			"-id:A":              `"a"`,
+		} {
+			for _, dryRun := range []bool{true, false} {
+				p := wantProblem(t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":%q,"dry_run":%t}`, conditions, dryRun)), api.CodeBadRequest)
+				if p.Field != "filter" || !strings.Contains(p.Detail, want) {
+					t.Errorf("%s is refused with %+v", conditions, p)
+				}
+			}
+		}
+
+		for conditions, want := range map[string]int{
+			"-keep:True": 1, "-sale:true": 2, "-new:true": 2, "-tenant:archived": 2, "-tenant:acme|archived": 1, "-brand:Bolt": 1,
+			"-tenant:acme|Acme": 1, "-tenant:Acme,-tenant:acme": 1, "-id:7": 2,
+		} {
+			got := decode[api.Deletion](t, n.do("POST", "/deletions", fmt.Sprintf(`{"filter":%q,"dry_run":true}`, conditions)))
+			if !got.DryRun || got.Matched != want {
+				t.Errorf("%s gives %+v, want %d matches", conditions, got, want)
+			}
+		}
+	})
+}
