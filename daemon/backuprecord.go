@@ -9,7 +9,7 @@ import (
 // keepBackupRecord starts the task that persists this member's backup record and syncs it with the other
 // members' records.
 func (d *Daemon) keepBackupRecord() {
-	d.backups.Export(d.registry)
+	d.backups.Export(d.registry, d.policies.Stores)
 	d.runUntilStopped("record of backups", func(ctx context.Context) { d.backups.Run(ctx, d.backupRecordsOfPeers) })
 }
 

@@ -30,6 +30,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/datadir/history"
 	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/backups"
 	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/daemon/server/httpd"
 	"github.com/tidaldb/tidal/daemon/server/ops"
@@ -105,6 +106,8 @@ type Daemon struct {
 	self     *status.Self
 	upkeep   upkeep.Monitor
 	backups  *upkeep.Backups
+	policies *backups.Service
+	replaced []string          // see replacedClusters
 	restores *api.RestorePoint // set if this member starts from a backup
 	cluster  *status.Cluster
 	data     *data.Data

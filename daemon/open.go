@@ -404,6 +404,8 @@ func (d *Daemon) distance(addr string) peer.Distance { return d.network.Distance
 func (d *Daemon) makeSurface() error {
 	c := d.opts.Config
 	d.backups = upkeep.NewBackups(d.dir, d.opts.Now, d.log)
+	d.policies = d.newBackupPolicies()
+	d.replaced = d.replacedClusters()
 	if d.restores != nil {
 		d.backups.Restored(*d.restores)
 	}
@@ -457,6 +459,7 @@ func (d *Daemon) makeSurface() error {
 	}
 	h.AwaitBaseline = func(ctx context.Context) error { return d.member.AwaitBaseline(ctx, c.Replication.QuorumTimeout) }
 	h.Backups = d.backups
+	h.Policies = d.policies
 	h.KeepAlive = c.HTTP.IdleTimeout
 	h.MaxConnections = d.opts.MaxConnections
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs

@@ -42,6 +42,8 @@ type BackupReport struct {
 	// that store no longer needs a follower.
 	Store   string `json:"store,omitempty"`
 	Retired bool   `json:"retired,omitempty"`
+	// AgentProgress is set by a backup agent.
+	AgentProgress
 }
 
 // BackupRecord is a member's record of its cluster's backups. It is not replicated through the log. Instead,
@@ -108,6 +110,9 @@ func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 		news.Store = BackupDirectory{At: now, Directory: report.Directory, MountPoint: report.MountPoint}
 	}
 	news.Followed = r.storesAfter(report, news.LogUntil, now)
+	if report.Agent != "" { // The store's policy says what to expect, even after it has been disabled.
+		news.LogUntil = time.Time{}
+	}
 
 	return news.Merge(r, now) // On equal timestamps, the new report wins.
 }

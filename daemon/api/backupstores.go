@@ -16,6 +16,30 @@ type FollowedStore struct {
 	Following bool      `json:"following"` // false if the store was deliberately retired
 	// LogUntil is the time up to which the store has the log, or zero while its first full backup is being saved.
 	LogUntil time.Time `json:"log_until,omitzero"`
+
+	// AgentProgress is zero unless an agent has sent the report. Its policy then says what is expected, and Following is false.
+	AgentProgress
+}
+
+// AgentProgress is what a backup agent reports about a store that it serves.
+type AgentProgress struct {
+	Agent string `json:"agent,omitempty"`
+	// SavedAt is when the store's newest full backup was taken.
+	SavedAt time.Time `json:"saved_at,omitzero"`
+	// SavedVersion is the latest version of the policy under which a full backup was saved.
+	SavedVersion uint64 `json:"saved_version,omitempty"`
+	// Failure is the error of the last save, prune or attempt to copy the log, or empty if it succeeded.
+	Failure string `json:"failure,omitempty"`
+}
+
+// progressOf returns the last report about a store, or the zero value.
+func (r BackupRecord) progressOf(store string) FollowedStore {
+	for _, s := range r.Stores() {
+		if s.Store == store {
+			return s
+		}
+	}
+	return FollowedStore{}
 }
 
 // Due returns when the store's follower starts to count as stopped or lagging, or the zero time if it was retired.
@@ -50,7 +74,20 @@ func (r BackupRecord) storesAfter(report BackupReport, logUntil, now time.Time) 
 	if report.Store == "" {
 		return nil
 	}
-	return &[]FollowedStore{{Store: report.Store, At: now, Following: !report.Retired, LogUntil: logUntil}}
+	if report.Agent == "" {
+		followed := FollowedStore{Store: report.Store, At: now, Following: !report.Retired, LogUntil: logUntil}
+		if earlier := r.progressOf(report.Store); earlier.Agent != "" { // A manual run must not hide the agent's progress.
+			followed.AgentProgress = earlier.AgentProgress
+		}
+		return &[]FollowedStore{followed}
+	}
+
+	// An agent that has just taken over knows less than its predecessor did.
+	earlier := r.progressOf(report.Store)
+	progress := FollowedStore{Store: report.Store, At: now, LogUntil: cmp.Or(logUntil, earlier.LogUntil), AgentProgress: report.AgentProgress}
+	progress.SavedAt = cmp.Or(progress.SavedAt, earlier.SavedAt).UTC()
+	progress.SavedVersion = max(progress.SavedVersion, earlier.SavedVersion)
+	return &[]FollowedStore{progress}
 }
 
 // mergeStores combines two lists, keeping the newer report for each store. It returns ours itself if nothing changes,

@@ -46,6 +46,12 @@ type Upkeep struct {
 	Feeds      *FeedSummary  `json:"feeds,omitempty"`
 	ReadMemory *ReadMemory   `json:"read_memory,omitempty"`
 	Backups    *BackupRecord `json:"backups,omitempty"`
+	// BackupPolicies is absent if the cluster has none, and while the member's replica is closed.
+	BackupPolicies *BackupPolicies `json:"backup_policies,omitempty"`
+	// BackupAgents lists the agents that have recently asked this member, as the leader, for leases.
+	BackupAgents []BackupOffer `json:"backup_agents,omitempty"`
+	// ReplacedClusters has the ids of the clusters whose data a restore has set aside on this member's host.
+	ReplacedClusters []string `json:"replaced_clusters,omitempty"`
 }
 
 // ReadMemory reports whether a member's read caches have enough memory.

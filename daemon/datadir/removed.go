@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/fields"
@@ -118,4 +120,10 @@ func (d *Dir) RosterCache() []byte {
 // CacheRoster stores the record of a roster. After an error the caller may try again.
 func (d *Dir) CacheRoster(record []byte) error {
 	return d.replace(rosterName, rosterFormat().Encode(record))
+}
+
+// WasRemoved reports whether the member whose data directory is at path has learned of its removal.
+func WasRemoved(fs vfs.FS, path string) bool {
+	_, err := fs.Stat(fs.PathJoin(path, removedName))
+	return err == nil
 }

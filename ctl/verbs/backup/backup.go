@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
@@ -31,13 +32,18 @@ type backupOptions struct {
 	Yes    bool
 	DryRun bool
 
-	Keys    stores.Keys
-	Partial bool
-	Every   string // the interval between scheduled backups
+	Keys         stores.Keys
+	NoEncryption bool
+	Partial      bool
+	Every        string // the interval between scheduled backups
 
 	Override []string // checks to override
 
-	noting sync.Mutex // serializes notes from concurrent transfers
+	noting sync.Mutex     // serializes notes from concurrent transfers
+	notes  *backupOptions // if set, prints the notes instead
+
+	recorded          api.BackupPolicy // what the cluster has recorded about the store, if anything
+	mustAskRecipients bool             // the cluster did not respond when the store was opened
 
 	supersedes time.Time // for a copy; see backup.Saver
 	ambiguity  string    // planRestore's warning about an index that several histories have
@@ -64,7 +70,7 @@ If the store also contains the log, you can restore to any time between backups
 		Example:     "  tidalctl backup save /backups/orders\n  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
-	cmd.AddCommand(newBackupEnableCmd(f), newBackupDisableCmd(f))
+	cmd.AddCommand(newBackupEnableCmd(f), newBackupDisableCmd(f), newBackupAgentCmd(f))
 	cmd.AddCommand(newBackupSaveCmd(f), newBackupFollowCmd(f), newBackupListCmd(f), newBackupLogCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
 	cmd.AddCommand(newRestoreStepCmd(f))
 	for _, sub := range cmd.Commands() {
@@ -115,6 +121,11 @@ func (o *backupOptions) progress(done *int64) func(backup.Progress) {
 
 // note is like Factory.Note, but is safe for concurrent use.
 func (o *backupOptions) note(line string) {
+	if o.notes != nil {
+		o.notes.note(line)
+		return
+	}
+
 	o.noting.Lock()
 	defer o.noting.Unlock()
 	o.f.Note(line)

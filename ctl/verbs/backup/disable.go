@@ -2,183 +2,162 @@ package backup
 
 import (
 	"context"
-	"os"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/base/output"
-	"github.com/tidaldb/tidal/ctl/base/waits"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// takeoverWithin is the longest interval between reports from a healthy backup follower.
-const takeoverWithin = 20 * time.Second
+const notDisabled = "backups were not turned off"
+
+type disableOptions struct {
+	f     *kit.Factory
+	store string // empty for all stores
+	yes   bool
+}
 
 func newBackupDisableCmd(f *kit.Factory) *cobra.Command {
-	var yes bool
-	var store string
+	o := &disableOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "disable",
 		Short: "Turn off backups and stop alerting on missed ones",
-		Long: `Record on the members that backups were turned off deliberately. This silences doctor's
-backups_stopped check and its alert until a backup job or follower reports again.
+		Long: `Turn off backups to all stores, or with --store, to one of them. The agents stop within
+seconds, and doctor and the alerts no longer expect backups. The command never modifies a store,
+and the cluster remembers each store's settings for the next "backup enable".
 
-If you run it with sudo on the host where you ran "backup enable", the command also stops and
-disables the systemd backup units. If a backup follower on another host then reports within
-20s, the members keep expecting backups. The command never modifies the backup store.
-
-With --store, it only stops expecting a follower for that store, and disables no unit.`,
-		Example:     "  sudo tidalctl backup disable",
+It also stops expecting backups from your own "backup save" and "backup follow" jobs, until one
+of them reports again.`,
+		Example:     "  tidalctl backup disable\n  tidalctl backup disable --store s3://backups/orders",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cmd.Flags().Changed("store") {
-				return retireStore(cmd.Context(), f, store, yes)
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("store") && o.store == "" {
+				return ctl.Failed(notDisabled, kit.BadArgument("--store is empty; check that the shell variable behind it is set"))
 			}
-
-			jobs, err := disableBackups(cmd.Context(), f, yes)
-			if err != nil {
-				return ctl.Failed("backups were not turned off", err)
-			}
-			return f.Finish(jobsDocument(jobs))
+			return nil
 		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, kit.UsageYes)
-	cmd.Flags().StringVar(&store, "store", "", "retire only this `store`, as doctor names it")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, kit.UsageYes)
+	cmd.Flags().StringVar(&o.store, "store", "", "turn off backups to only this `store`, as status names it")
 	kit.FlagFiles(cmd, "store")
 
 	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
-		c, err := f.Connect()
-		if err != nil {
-			return nil, err
-		}
-		s, _, err := c.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if cmd.Flags().Changed("store") {
-			name, err := followedStore(s, store)
-			return []api.Check{kit.Effect("doctor and the alerts would stop expecting a follower for %s", name)}, err
-		}
-		return []api.Check{kit.Effect("%s", strings.Join(effectsOfDisabling(ownUnits(ctx, f, s)), ", and "))}, nil
+		_, p, err := o.plan(ctx)
+		return []api.Check{kit.Effect("%s", p.effect())}, err
 	})
 }
 
-func effectsOfDisabling(units []string) []string {
-	effects := []string{"doctor and the alerts would stop expecting backups"}
-	if len(units) > 0 {
-		effects = append(effects, "this host would disable "+strings.Join(units, ", "))
-	}
-	return effects
+// disablePlan is what "backup disable" is about to do.
+type disablePlan struct {
+	store    string // empty for all stores
+	policies []api.BackupPolicy
+	// report withdraws what the members expect of jobs that are not agents.
+	report api.BackupReport
+	// othersRemain is set if another store is still backed up afterwards.
+	othersRemain bool
 }
 
-// ownUnits returns the backup units that can be disabled on this host. It returns none unless the command
-// runs as root, or if it targets a different cluster from the host's.
-func ownUnits(ctx context.Context, f *kit.Factory, s api.Status) []string {
-	if _, err := os.Stat(settingsFile); err != nil || os.Geteuid() != 0 || !systemd.Runs() {
-		return []string{}
-	}
-
-	c, err := f.AtHost(hostDir).Client(client.ReadTimeout)
+func (o *disableOptions) plan(ctx context.Context) (*client.Client, disablePlan, error) {
+	c, err := o.f.Connect()
 	if err != nil {
-		return []string{}
-	}
-	if own, _, err := c.Status(ctx); err == nil && own.ClusterID != s.ClusterID {
-		return []string{}
-	}
-	return enabledUnits()
-}
-
-func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJobs, _ error) {
-	c, err := f.Connect()
-	if err != nil {
-		return jobs, err
+		return nil, disablePlan{}, err
 	}
 	s, _, err := c.Status(ctx)
 	if err != nil {
-		return jobs, err
+		return nil, disablePlan{}, err
 	}
 
-	units := ownUnits(ctx, f, s)
-	jobs.Units = units
-	if err := f.Confirm(ctx, yes, "Turn backups off?", ctl.Lines("Then "+strings.Join(effectsOfDisabling(units), ", and ")+".")); err != nil {
-		return jobs, err
-	}
-
-	// The follower sends a last report when it stops, so it has to stop first.
-	for _, unit := range units {
-		if err := systemd.Do(ctx, unit, "disable", "--now"); err != nil {
-			return jobs, err
-		}
-	}
-
-	// Backups may have moved to another host, whose jobs must still be monitored.
-	if len(units) > 0 {
-		end := waits.Begin(ctx, "a report from another backup follower")
-		jobs.Enabled = anotherFollowerReports(ctx, c.Status)
-		end()
-	}
-	if jobs.Enabled {
-		retireFormerStore(ctx, f, c, ownStore()) // If the other follower uses the same store, its next report undoes this.
-		return jobs, nil
-	}
-
-	err = c.ReportBackup(ctx, api.BackupReport{EveryMS: new(int64(0)), Following: new(false)})
-	if err != nil && len(units) > 0 {
-		return jobs, kit.Halfway("the members still expect backups", err, "this host's units are disabled; it is safe to run the command again")
-	}
-	return jobs, err
+	p, err := planDisable(s, o.store)
+	return c, p, err
 }
 
-// anotherFollowerReports reports whether a running backup follower checks in with the members within
-// takeoverWithin.
-func anotherFollowerReports(ctx context.Context, status func(context.Context) (api.Status, client.Source, error)) bool {
-	ctx, cancel := context.WithTimeout(ctx, takeoverWithin)
-	defer cancel()
-
-	var first *api.BackupFollower
-	for {
-		if s, _, err := status(ctx); err == nil {
-			record, kept := s.BackupRecord()
-			switch {
-			case !kept, !record.Follower.Following:
-				return false
-			case first == nil:
-				first = &record.Follower
-			case record.Follower.At.After(first.At):
-				return true
-			}
-		}
-		if client.Sleep(ctx, time.Second) != nil {
-			return false
+// planDisable returns the plan for turning off backups to store, or to all stores if that is empty.
+func planDisable(s api.Status, store string) (p disablePlan, _ error) {
+	record, _ := s.BackupRecord()
+	var active []string
+	for _, b := range s.BackupStores() {
+		active = append(active, b.Policy.Store)
+	}
+	known := slices.Clone(active)
+	for _, followed := range record.Stores() {
+		known = append(known, followed.Store)
+		if followed.Following && !slices.Contains(active, followed.Store) {
+			active = append(active, followed.Store)
 		}
 	}
-}
 
-// backupJobs is the output of "backup enable" and "backup disable".
-type backupJobs struct {
-	Enabled bool     `json:"enabled"`
-	Store   string   `json:"store,omitempty"`
-	Units   []string `json:"units"` // the systemd units enabled or disabled on this host
-}
-
-func jobsDocument(j backupJobs) output.Document {
-	return output.Document{Kind: "backup-jobs", Value: j, Names: j.Units, View: func(bool) output.View {
-		units := strings.Join(j.Units, ", ")
-		switch {
-		case j.Enabled && j.Store == "":
-			return output.View{Headline: "backups are off on this host, but continue on another", Notes: []string{"disabled: " + units}}
-		case j.Enabled:
-			return output.View{Headline: "backups are on, and " + j.Store + " has a new backup", Notes: []string{"enabled: " + units}}
-		case units != "":
-			return output.View{Headline: "backups are off", Notes: []string{"disabled: " + units}}
+	p.report = api.BackupReport{EveryMS: new(int64(0)), Following: new(false)}
+	if store != "" {
+		i := slices.IndexFunc(known, func(name string) bool { return name == store || name == storeName(store) })
+		if i < 0 {
+			try := kit.NamesOf(active, func(name string) string { return "tidalctl backup disable --store " + words.Quote(name) })
+			return p, &cmderr.NotFoundError{Kind: "backup store", Name: store, Try: try}
 		}
-		return output.View{Headline: "no further backup is expected", Notes: []string{"if a backup job still runs on another machine, the members will expect backups again"}}
-	}}
+
+		p.store = known[i]
+		p.othersRemain = slices.ContainsFunc(active, func(name string) bool { return name != p.store })
+		p.report = api.BackupReport{Store: p.store, Retired: true}
+		if !p.othersRemain {
+			p.report.Following = new(false)
+		}
+	}
+
+	for _, b := range s.BackupStores() {
+		if p.store == "" || b.Policy.Store == p.store {
+			p.policies = append(p.policies, b.Policy)
+		}
+	}
+	if len(p.policies) > 0 && !p.othersRemain {
+		p.report.EveryMS = new(int64(0))
+	}
+	return p, nil
+}
+
+func (p disablePlan) effect() string {
+	names := kit.NamesOf(p.policies, func(policy api.BackupPolicy) string { return policy.Store })
+	switch {
+	case len(names) > 0:
+		return "the agents would stop backing up to " + strings.Join(names, ", ") + ", and doctor and the alerts would stop expecting that"
+	case p.store != "":
+		return "doctor and the alerts would stop expecting a follower for " + p.store
+	}
+	return "doctor and the alerts would stop expecting backups"
+}
+
+func (o *disableOptions) run(ctx context.Context) error {
+	c, p, err := o.plan(ctx)
+	if err == nil {
+		err = o.f.Confirm(ctx, o.yes, "Turn backups off?", ctl.Lines("Then "+p.effect()+"."))
+	}
+	if err != nil {
+		return ctl.Failed(notDisabled, err)
+	}
+
+	failed := func(done int, err error) error {
+		if done == 0 {
+			return ctl.Failed(notDisabled, err)
+		}
+		return kit.Halfway("not all backups were turned off", err, "it is safe to run the command again")
+	}
+
+	for done, policy := range p.policies {
+		policy.Enabled = false
+		policy.TakesOver = false
+		policy.SetBy = api.SetByOperator
+		if _, err := c.SetBackupPolicy(ctx, api.BackupPolicyChange{BackupPolicy: policy}); err != nil {
+			return failed(done, err)
+		}
+	}
+	if err := c.ReportBackup(ctx, p.report); err != nil {
+		return failed(len(p.policies), err)
+	}
+	return o.f.Finish(jobsDocument(backupJobs{Enabled: p.othersRemain, Store: p.store, Units: []string{}}))
 }

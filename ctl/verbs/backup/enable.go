@@ -2,7 +2,9 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,9 +12,9 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/hosts/bundle"
-	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -20,148 +22,275 @@ import (
 
 const (
 	notEnabled = "backups were not turned on"
-	// keyWithin is how long the members may take to read a key that was added just before the command.
-	keyWithin = 15 * time.Second
+	// agentsWithin is how long no agent may be serving a new policy before the command gives up.
+	agentsWithin = 20 * time.Second
+	// enablePoll is how often the command asks whether the first backup has been saved.
+	enablePoll = 500 * time.Millisecond
 )
+
+type enableOptions struct {
+	backupOptions
+	policy policyFlags
+}
 
 func newBackupEnableCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("backup-jobs", "Whether backups are turned on: backup enable, backup disable.", backupJobs{})
 	o := &enableOptions{backupOptions: backupOptions{f: f}}
 	cmd := &cobra.Command{
 		Use:   "enable STORE",
-		Short: "Turn on continuous and nightly backups on this host",
-		Long: `Turn on continuous and nightly backups. Run this with sudo on one member's host. The cluster
-needs an API key with the backup role.
+		Short: "Turn on continuous and nightly backups to a store",
+		Long: `Turn on continuous and nightly backups to a directory or bucket, and wait for the first one.
 
-The command makes the tidal user the store's owner, writes /etc/tidal/backup.env and
-backup.key, and saves a backup as that user. It then enables the backup follower and the save
-and prune timers. Other lines in backup.env, such as bucket credentials, are preserved.
+The command stores a policy in the cluster. One of the backup agents, which run on every host
+or as a Kubernetes workload, then follows the log, saves, verifies and prunes. If its host
+fails, another agent that can open the store continues. The agents need an API key with the
+backup role, and their own credentials for a bucket.
 
-Run it again when you move to a new host, reinstall the package or rotate the key.`,
-		Example:           "  sudo tidalctl backup enable /backups/orders",
+Run it again to change a setting; the others stay as they are. Run it with another store to
+back up to both. If you run it with sudo on a member's host, it also creates a directory there,
+and makes the tidal user its owner.
+
+Exit 0: a backup was saved. 6: no agent can serve the store, and the policy is as before.`,
+		Example:           "  tidalctl backup enable s3://backups/orders --keep-within 30d\n  sudo tidalctl backup enable /backups/orders",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.MayChange(); err != nil {
-				return ctl.Failed(notEnabled, err)
-			}
-			p, err := o.plan(cmd.Context(), args[0])
-			if err != nil {
-				return ctl.Failed(notEnabled, err)
-			}
-
-			if err := o.apply(cmd.Context(), p); err != nil {
-				return err
-			}
-			return f.Finish(jobsDocument(backupJobs{Enabled: true, Store: p.store.String(), Units: enabledUnits()}))
-		},
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args[0]) },
 	}
-
-	return f.WithPreview(o.Keys.AddRecipients(cmd), func(ctx context.Context, args []string) ([]api.Check, error) {
-		p, err := o.plan(ctx, args[0])
-		if err != nil {
-			return nil, err
-		}
-		return []api.Check{
-			kit.Passed("key", "the jobs would use the key %s", p.keyName),
-			kit.Effect("a backup would be saved in %s, and this host would enable %s", p.store, strings.Join(enabledUnits(), ", ")),
-		}, nil
-	})
+	o.policy.addTo(cmd)
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
+	kit.FlagWords(cmd, "override", otherCluster)
+	return f.WithPreview(o.addEncryption(cmd), o.preview)
 }
 
-type enableOptions struct{ backupOptions }
+// enablePlan is what "backup enable" is about to do.
+type enablePlan struct {
+	client *client.Client
+	status api.Status
+	before api.BackupPolicy // zero if the store has none
+	change api.BackupPolicyChange
+	host   *hostSetup // nil unless the command runs as root on a member's host
+}
 
-// apply carries out p. The first backup runs through the systemd unit itself, which proves that the user,
-// sandbox, key and store all work together.
-func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
-	if err := o.awaitKey(ctx, p); err != nil {
+// plan runs every check that is possible without changing anything.
+func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, err error) {
+	o.Store = store
+	if _, err := stores.Parse(store); err != nil {
+		return p, err
+	}
+	named, err := o.namedRecipients()
+	if err != nil {
+		return p, err
+	}
+	if _, err := o.policy.applyTo(api.BackupPolicy{}); err != nil {
+		return p, err
+	}
+
+	p.client, err = o.f.Client(client.ReadTimeout)
+	if err != nil {
+		return p, err
+	}
+	p.status, _, err = kit.RequireLeader(ctx, p.client)
+	if err != nil {
+		return p, err
+	}
+
+	p.before, _ = p.status.BackupPolicies().Find(storeName(store))
+	next, err := o.policy.applyTo(p.before)
+	if err != nil {
+		return p, err
+	}
+	next.Store = storeName(store)
+	next.Enabled = true
+	next.SetBy = api.SetByOperator
+	next.TakesOver = slices.Contains(o.Override, otherCluster)
+	if len(named) > 0 || o.NoEncryption {
+		next.Recipients = named
+	}
+
+	p.host, err = o.planHost(ctx, p.status)
+	switch {
+	case !next.IsDirectory():
+	case p.host != nil:
+		next.Host = p.host.member
+	case !isRunning(p.status, next.Host): // Another agent may have to create the directory.
+		next.Host = ""
+	}
+
+	p.change = api.BackupPolicyChange{BackupPolicy: next, NoEncryption: o.NoEncryption}
+	return p, err
+}
+
+func isRunning(s api.Status, agent string) bool {
+	return slices.ContainsFunc(s.BackupAgents(), func(a api.BackupOffer) bool { return a.Agent == agent })
+}
+
+func (o *enableOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+	p, err := o.plan(ctx, args[0])
+	if err != nil {
+		return nil, err
+	}
+
+	agents := kit.Passed("agents", "%s", "the agent on this host would be started")
+	if p.host == nil {
+		names := kit.NamesOf(p.status.BackupAgents(), func(a api.BackupOffer) string { return a.Agent })
+		agents = kit.Passed("agents", "backup agents are running on %s; they check the store only once it is enabled", strings.Join(names, ", "))
+		if len(names) == 0 {
+			agents = api.Check{Code: "agents", Detail: noAgents}
+		}
+	}
+	return kit.WithEffect([]api.Check{agents}, agents.OK, "%s would get %s", p.change.Store, describePolicy(p.change.BackupPolicy)), nil
+}
+
+const noAgents = "no backup agent is running; each needs an API key with the backup role"
+
+func (o *enableOptions) run(ctx context.Context, store string) error {
+	if err := o.f.MayChange(); err != nil {
+		return ctl.Failed(notEnabled, err)
+	}
+	p, err := o.plan(ctx, store)
+	if err != nil {
 		return ctl.Failed(notEnabled, err)
 	}
 
-	if p.store.Dir != "" {
-		// A network share may deny root but allow the service user, so only warn. The first backup is the
-		// real test.
-		if err := giveStore(p.store.Dir, p.user, p.group); err != nil {
-			o.f.Note(fmt.Sprintf("warning: root cannot change the store's owner to %s (uid %d): %v", serviceUser, p.user, err))
+	jobs := backupJobs{Enabled: true, Store: p.change.Store, Units: []string{}}
+	if p.host != nil {
+		if err := p.host.apply(ctx, o.f); err != nil {
+			return kit.Halfway(notEnabled, err, "some files on this host may have changed; it is safe to run the command again")
 		}
+		jobs.Units = []string{agentUnit}
 	}
 
-	former := ownStore()
-	const written = "the backup units have the new settings, and it is safe to run the command again"
-	err := p.writeFiles()
-	if err == nil {
-		err = systemd.Reload(ctx)
+	policy, err := p.client.SetBackupPolicy(ctx, p.change)
+	if err != nil {
+		return ctl.Failed(notEnabled, explainOldLeader(err))
+	}
+
+	ctx, cancel := o.f.Within(ctx, 0)
+	defer cancel()
+	served, err := awaitFirstBackup(ctx, p.client, policy)
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
+		return o.withdraw(ctx, p, policy, refused)
 	}
 	if err != nil {
-		return kit.Halfway(notEnabled, err, "some files in "+hostDir+" may have changed; it is safe to run the command again")
+		return kit.Halfway("the first backup has not been saved yet", err, "backups are on, and the agents keep trying; see tidalctl status")
 	}
 
-	began := time.Now()
-	if err := systemd.Do(ctx, saveUnit, "restart"); err != nil {
-		if said := systemd.LastWords(ctx, saveUnit, began); said != "" {
-			err = fmt.Errorf("%s has failed: %s", saveUnit, said)
-		}
-		return kit.Halfway(notEnabled, err, written)
-	}
-
-	for _, unit := range enabledUnits() {
-		// Restart rather than start, because a running follower still has the previous settings.
-		err := systemd.Do(ctx, unit, "enable")
-		if err == nil {
-			err = systemd.Do(ctx, unit, "restart")
-		}
-		if err != nil {
-			return kit.Halfway(notEnabled, err, "a backup was saved; "+written)
-		}
-	}
-
-	if c, err := p.host.Client(client.ReadTimeout); err == nil && former != ownStore() {
-		retireFormerStore(ctx, o.f, c, former)
-	}
-	return nil
+	jobs.Policy = &served.Policy
+	jobs.Agent = served.Progress.Agent
+	return o.f.Finish(jobsDocument(jobs))
 }
 
-// awaitKey waits until every reachable member accepts the backup key, since any of them may serve a backup.
-func (o *enableOptions) awaitKey(ctx context.Context, p enablePlan) error {
-	credentials, err := p.host.Selection().Credentials()
-	if err != nil {
+// explainOldLeader says what it means that the leader lacks the route for policies.
+func explainOldLeader(err error) error {
+	if !client.HasCode(err, api.CodeNoRoute) {
 		return err
 	}
-
-	for _, endpoint := range p.endpoints {
-		c, err := client.New(client.Options{Endpoints: []string{endpoint}, Token: p.key, TLS: credentials.TLS})
-		if err != nil {
-			return err
-		}
-
-		for deadline := time.Now().Add(keyWithin); ; {
-			_, _, err := c.Status(ctx)
-			if !client.HasCode(err, api.CodeUnauthorized) {
-				break
-			}
-			if time.Now().After(deadline) {
-				return &cmderr.RefusedError{Code: "key", Detail: endpoint + " does not accept the key " + p.keyName + "; install it on every host", Try: []string{"tidalctl keys list"}}
-			}
-			if err := client.Sleep(ctx, time.Second); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return &cmderr.RefusedError{Code: "upgrade", Detail: "the leader runs a release without backup policies; upgrade the members first", Try: []string{"tidalctl upgrade status"}}
 }
 
-func (p enablePlan) writeFiles() error {
-	if p.recipients != "" {
-		if err := bundle.WriteFile(recipientsFile, []byte(p.recipients), 0o644, p.group); err != nil {
-			return err
+// withdraw puts back the policy that the store had before, because no agent can carry out the new one.
+func (o *enableOptions) withdraw(ctx context.Context, p enablePlan, failed api.BackupPolicy, cause *cmderr.RefusedError) error {
+	before := api.BackupPolicyChange{BackupPolicy: p.before, NoEncryption: len(p.before.Recipients) == 0}
+	before.Store = failed.Store
+	before.Version = failed.Version
+	before.SetBy = api.SetByOperator
+	before.TakesOver = false
+	before.Enabled = p.before.Enabled && p.before.ClusterID == failed.ClusterID // An inherited policy must not resume.
+
+	if _, err := p.client.SetBackupPolicy(ctx, before); err != nil {
+		return kit.Halfway("the first backup has not been saved", errors.Join(cause, err), "backups are on, and the agents keep trying; see tidalctl status")
+	}
+	return &ctl.ActionError{What: notEnabled, Err: cause, Effect: api.EffectNone, State: "the store's policy is as it was before"}
+}
+
+// awaitFirstBackup waits until an agent has saved a backup under policy. It returns a *cmderr.RefusedError if none can.
+func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPolicy) (api.BackupStore, error) {
+	end := waits.Begin(ctx, "an agent to save the first backup")
+	defer end()
+
+	lastServed := time.Now()
+	for {
+		s, _, err := c.Status(ctx)
+		if err != nil && ctx.Err() != nil {
+			return api.BackupStore{}, context.Cause(ctx)
+		}
+
+		all := s.BackupStores()
+		var store api.BackupStore
+		if i := slices.IndexFunc(all, func(b api.BackupStore) bool { return b.Policy.Store == policy.Store }); i >= 0 {
+			store = all[i]
+		}
+		if store.Progress.SavedVersion >= policy.Version {
+			return store, nil
+		}
+
+		isServed, failures := agentsOn(s.BackupAgents(), policy)
+		if isServed {
+			lastServed = time.Now()
+		}
+
+		// An agent that fails keeps trying, so it is the failure of all of them that ends the wait.
+		allFailed := len(failures) > 0 && len(failures) == len(s.BackupAgents())
+		if allFailed || err == nil && time.Since(lastServed) > agentsWithin {
+			return store, unserved(failures)
+		}
+		if err := client.Sleep(ctx, enablePoll); err != nil {
+			return store, err
 		}
 	}
-	if err := bundle.WriteFile(keyFile, []byte(p.key+"\n"), 0o640, p.group); err != nil {
-		return err
+}
+
+// agentsOn reports whether an agent holds the lease for policy, and returns the failures of those that cannot serve it.
+func agentsOn(agents []api.BackupOffer, policy api.BackupPolicy) (isServed bool, failures []string) {
+	for _, a := range agents {
+		for _, s := range a.Stores {
+			if s.Store != policy.Store || s.Version < policy.Version {
+				continue
+			}
+
+			isServed = isServed || s.Serving
+			if s.Failure != "" {
+				failures = append(failures, a.Agent+": "+s.Failure)
+			}
+		}
 	}
-	if err := writeDropIns(p.store.Dir); err != nil {
-		return err
+	return isServed, failures
+}
+
+func unserved(failures []string) error {
+	if len(failures) == 0 {
+		return &cmderr.RefusedError{Code: "agents", Detail: noAgents, Try: []string{
+			"tidalctl keys issue backup --roles backup",
+			"sudo journalctl --unit " + agentUnit + "  # on a member's host",
+		}}
 	}
-	return bundle.WriteFile(settingsFile, []byte(p.settings), 0o600, bundle.NoGroup)
+	return &cmderr.RefusedError{Code: "store", Detail: "no agent can serve the store: " + strings.Join(failures, "; ")}
+}
+
+// backupJobs is the output of "backup enable" and "backup disable".
+type backupJobs struct {
+	Enabled bool     `json:"enabled"`
+	Store   string   `json:"store,omitempty"`
+	Units   []string `json:"units"` // the systemd units that were enabled on this host
+
+	// Policy and Agent are set by "backup enable".
+	Policy *api.BackupPolicy `json:"policy,omitempty"`
+	Agent  string            `json:"agent,omitempty"` // the agent that has saved the backup
+}
+
+func jobsDocument(j backupJobs) output.Document {
+	return output.Document{Kind: "backup-jobs", Value: j, Names: j.Units, View: func(bool) output.View {
+		switch {
+		case j.Policy != nil:
+			notes := []string{describePolicy(*j.Policy), "served by " + j.Agent}
+			if j.Policy.IsDirectory() {
+				notes[1] += "; another host can take over only if it shares this directory"
+			}
+			return output.View{Headline: fmt.Sprintf("backups are on, and %s has a new backup", j.Store), Notes: notes}
+		case j.Store != "":
+			return output.View{Headline: "backups to " + j.Store + " are off"}
+		}
+		return output.View{Headline: "backups are off", Notes: []string{"if you run backup save or follow from a job of your own, stop that too"}}
+	}}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
@@ -19,6 +20,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
+
+// defaultFullEvery never duplicates a nightly backup, but still meets doctor's age limit if there is no nightly job.
+const defaultFullEvery = 25 * time.Hour
 
 type backupFollowOptions struct {
 	backupOptions
@@ -62,21 +66,23 @@ Each store belongs to one cluster, and a restored cluster counts as a new one. P
 			return nil
 		},
 	}
-	// With 25h, the follower never duplicates a nightly backup, but still meets doctor's age limit if there
-	// is no nightly job.
-	cmd.Flags().DurationVar(&o.FullEvery, "full-every", 25*time.Hour, "save a full backup when the newest one reaches this `age`; 0 disables this")
+	cmd.Flags().DurationVar(&o.FullEvery, "full-every", defaultFullEvery, "save a full backup when the newest one reaches this `age`; 0 disables this")
 	cmd.Flags().StringVar(&o.MetricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	kit.FlagWords(cmd, "override", otherCluster)
-	return f.WithPreview(o.Keys.AddRecipients(cmd), o.preview)
+	return f.WithPreview(o.addEncryption(cmd), o.preview)
 }
 
 func (o *backupFollowOptions) check() error {
 	if o.FullEvery != 0 && o.FullEvery < time.Second {
 		return kit.BadArgument("--full-every is "+o.FullEvery.String()+"; expected at least 1s, or 0 for never", "tidalctl backup follow --help")
 	}
-	if _, _, err := net.SplitHostPort(o.MetricsAddr); o.MetricsAddr != "" && err != nil {
-		return kit.BadArgument(fmt.Sprintf("--metrics-addr is %q; expected HOST:PORT or :PORT", o.MetricsAddr), "tidalctl backup follow --help")
+	return checkMetricsAddr(o.MetricsAddr, "follow")
+}
+
+func checkMetricsAddr(addr, command string) error {
+	if _, _, err := net.SplitHostPort(addr); addr != "" && err != nil {
+		return kit.BadArgument(fmt.Sprintf("--metrics-addr is %q; expected HOST:PORT or :PORT", addr), "tidalctl backup "+command+" --help")
 	}
 	return nil
 }
@@ -104,15 +110,11 @@ func (o *backupFollowOptions) preview(ctx context.Context, args []string) ([]api
 func (o *backupFollowOptions) follow(ctx context.Context) error {
 	ctx, cancel := o.f.Within(ctx, 0)
 	defer cancel()
-	store, err := o.Keys.OpenTarget(o.f, o.Store)
-	if err != nil {
-		return err
-	}
 	c, err := o.f.Client(client.ReadTimeout)
 	if err != nil {
 		return err
 	}
-	destination, err := o.checkDestination(ctx, c)
+	store, destination, err := o.openForSaving(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -136,7 +138,7 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 		reports.reach(until)
 	}
 
-	cluster := &followedCluster{o: o, log: log, store: store, saver: &backup.Saver{To: store}, saved: savedIn(destination)}
+	cluster := &followedCluster{o: &o.backupOptions, log: log, store: store, saved: savedIn(destination)}
 	err = follow.Run(client.WithBackupReports(ctx), follow.Options{
 		Cluster: cluster, Store: store, FullEvery: o.FullEvery,
 		Accept: o.acceptsCluster, Watch: stores.NewWatch(o.Store, store, reached),
@@ -205,10 +207,10 @@ func (o *backupFollowOptions) checkRecipients(ctx context.Context, store backup.
 
 // followedCluster implements follow.Cluster.
 type followedCluster struct {
-	o     *backupFollowOptions
+	o     *backupOptions
 	log   *client.LogReader
 	store backup.Store
-	saver *backup.Saver
+	saver backup.Saver
 	saved api.BackupReport // sent after each full backup
 
 	responded bool // a member has served a request for the log
@@ -216,7 +218,17 @@ type followedCluster struct {
 
 func (c *followedCluster) End(ctx context.Context) (api.Snapshot, error) {
 	s, err := c.log.End(ctx)
-	return s, c.translate(err)
+	if err != nil {
+		return s, c.translate(err)
+	}
+
+	// The follower asks for the end of the log before it writes anything.
+	c.responded = true
+	err = c.o.confirmPlaintext(ctx, c.log.Client(), c.store)
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
+		return s, &follow.FatalError{Err: refused}
+	}
+	return s, err
 }
 
 func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
@@ -231,22 +243,35 @@ func (c *followedCluster) Erasures(ctx context.Context, since ident.Stamp) (api.
 // Save saves a full backup. It never marks an error as fatal, and leaves that to the log requests, which try
 // every member.
 func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
-	s, err := c.log.Client().Snapshot(ctx)
+	saved, err := c.saveWith(ctx, c.log.Client(), c.o.acceptsCluster)
+	if err == nil {
+		c.o.report(ctx, c.log.Client(), c.saved)
+	}
+	return saved, err
+}
+
+// saveWith saves a full backup from members, without reporting it. accept is as in follow.Options.
+func (c *followedCluster) saveWith(ctx context.Context, members *client.Client, accept func(string, []backup.Backup) error) (backup.Backup, error) {
+	s, err := members.Snapshot(ctx)
 	if err != nil {
 		return backup.Backup{}, err
 	}
 	if s.History == "" {
 		return backup.Backup{}, &client.ReleaseError{Member: s.Member}
 	}
-	if err := c.o.claim(ctx, c.store, s.Snapshot, c.saver); err != nil {
+
+	c.saver.To = c.store
+	if err := claim(ctx, c.store, s.Snapshot, &c.saver, accept); err != nil {
 		return backup.Backup{}, err
 	}
 	saved, err := c.saver.Save(ctx, s.Snapshot, s, time.Now())
-	if err == nil {
-		c.o.saveErasures(ctx, c.log.Client(), c.store, saved.Backup)
-		c.o.report(ctx, c.log.Client(), c.saved)
+	if err != nil {
+		return backup.Backup{}, err
 	}
-	return saved.Backup, err
+
+	c.o.saveErasures(ctx, members, c.store, saved.Backup)
+	c.o.recordRecipients(ctx, members, c.store)
+	return saved.Backup, nil
 }
 
 // translate converts a client.LogReader error for package follow. A certificate error is fatal only before

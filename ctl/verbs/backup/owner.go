@@ -15,14 +15,15 @@ import (
 )
 
 // claim checks that the snapshot's cluster may save to store, and prepares saver to make its backup the newest.
-func (o *backupOptions) claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backup.Saver) error {
+// accept is as in follow.Options.
+func claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backup.Saver, accept func(string, []backup.Backup) error) error {
 	c, err := backup.Scan(ctx, store)
 	if err != nil {
 		return nil // The next step reports an unreadable store.
 	}
 
 	saver.Supersedes = c.Takeover(s)
-	return o.acceptsCluster(s.ClusterID, c.All())
+	return accept(s.ClusterID, c.All())
 }
 
 // claimForCopy checks that a copy of b does not take the store to away from another cluster, and returns the copy's
@@ -60,7 +61,7 @@ func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store,
 	}
 }
 
-// storeName returns the name under which the members watch a store's follower.
+// storeName returns the name under which the cluster knows a store.
 func storeName(place string) string {
 	parsed, err := stores.Parse(place)
 	if err != nil {

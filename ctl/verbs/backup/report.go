@@ -22,16 +22,6 @@ const (
 	reportEvery = 12 * time.Second
 )
 
-// checkDestination checks that the store's file system is mounted, using the members' record of where the
-// last backup was saved.
-func (o *backupOptions) checkDestination(ctx context.Context, c *client.Client) (stores.Destination, error) {
-	return stores.CheckDestination(o.f, o.Store, func() api.BackupDirectory {
-		s, _, _ := c.Status(ctx) // If the cluster is unreachable, the backup itself will report that.
-		record, _ := s.BackupRecord()
-		return record.Store
-	})
-}
-
 // report sends r to the members, even if the command was just interrupted. The backup is valid either way, so
 // a failure is only a warning.
 func (o *backupOptions) report(ctx context.Context, c *client.Client, r api.BackupReport) {

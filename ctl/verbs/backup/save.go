@@ -61,7 +61,7 @@ TidalBackupsStopped alert can report a missed backup.`,
 	cmd.Flags().StringVar(&o.Every, "every", "", "the `period` between scheduled backups, such as 24h or 7d; 0 means no schedule")
 	kit.FlagWords(cmd, "override", otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
-	return f.WithPreview(o.Keys.AddRecipients(cmd), o.previewSave)
+	return f.WithPreview(o.addEncryption(cmd), o.previewSave)
 }
 
 func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -69,19 +69,15 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
-	store, err := o.Keys.OpenTarget(o.f, o.Store)
-	if err != nil {
-		return output.Document{}, err
-	}
-	if _, err := stores.RecipientsOf(ctx, store); err != nil { // Fail before a member wastes work on a snapshot.
-		return output.Document{}, err
-	}
 	c, err := o.f.Client(client.ReadTimeout)
 	if err != nil {
 		return output.Document{}, err
 	}
-	destination, err := o.checkDestination(ctx, c)
+	store, destination, err := o.openForSaving(ctx, c)
 	if err != nil {
+		return output.Document{}, err
+	}
+	if _, err := stores.RecipientsOf(ctx, store); err != nil { // Fail before a member wastes work on a snapshot.
 		return output.Document{}, err
 	}
 	ctx = client.WithBackupReports(ctx)
@@ -94,7 +90,10 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		if err != nil {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
-		if err := o.claim(ctx, store, s.Snapshot, saver); err != nil {
+		if err := o.confirmPlaintext(ctx, c, store); err != nil {
+			return output.Document{}, unsaved(notSaved, err, saver)
+		}
+		if err := claim(ctx, store, s.Snapshot, saver, o.acceptsCluster); err != nil {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
 		done = 0
@@ -109,6 +108,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		copied = done
 	}
 	o.saveErasures(ctx, c, store, b.Backup)
+	o.recordRecipients(ctx, c, store)
 
 	d := backupDocument(b, time.Since(start))
 	if destination.IsNew() && destination.Mount().MountPoint == "" {
@@ -134,7 +134,7 @@ func parseEvery(text string) (time.Duration, error) {
 	}
 	every := parsePeriod(text)
 	if every <= 0 || every > api.MaxBackupPeriod {
-		return 0, kit.BadArgument(fmt.Sprintf("--every is %q; expected 0, or a period such as 24h or 7d, from a second to 366 days", text), "tidalctl backup save --help")
+		return 0, kit.BadArgument(fmt.Sprintf("--every is %q; expected 0, or a period such as 24h or 7d, from a second to 366 days", text))
 	}
 	return every, nil
 }
@@ -270,7 +270,11 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 // previewWrite runs the dry-run checks shared by "backup save" and "backup follow".
 func (o *backupOptions) previewWrite(ctx context.Context, args []string, access stores.Access) ([]api.Check, error) {
 	o.Store = args[0]
-	store, err := o.Keys.OpenTarget(o.f, o.Store)
+	c, err := o.f.Connect()
+	if err != nil {
+		return nil, err
+	}
+	store, _, err := o.openForSaving(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -278,15 +282,8 @@ func (o *backupOptions) previewWrite(ctx context.Context, args []string, access 
 	if err != nil {
 		return nil, err
 	}
-	c, err := o.f.Connect()
-	if err != nil {
-		return nil, err
-	}
 	s, leader, err := kit.RequireLeader(ctx, c)
 	if err != nil {
-		return nil, err
-	}
-	if _, err := o.checkDestination(ctx, c); err != nil {
 		return nil, err
 	}
 	if err := c.MaySnapshot(ctx); err != nil {

@@ -28,6 +28,8 @@ func decodeBackupReport(body []byte) (report api.BackupReport, err error) {
 		return report, api.BadField("directory", "has %d bytes; expected at most %d", len(report.Directory), maxStorePathBytes)
 	case len(report.Store) > maxStorePathBytes:
 		return report, api.BadField("store", "has %d bytes; expected at most %d", len(report.Store), maxStorePathBytes)
+	case len(report.Agent)+len(report.Failure) > maxStorePathBytes:
+		return report, api.BadField("failure", "and agent have %d bytes; expected at most %d", len(report.Agent)+len(report.Failure), maxStorePathBytes)
 	case len(report.MountPoint) > maxStorePathBytes:
 		return report, api.BadField("mount_point", "has %d bytes; expected at most %d", len(report.MountPoint), maxStorePathBytes)
 	}
@@ -41,7 +43,7 @@ func (s *Server) postBackups(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if s.opts.Backups == nil {
-		return api.NewProblem(api.CodeNoRoute, "this member keeps no record of backups")
+		return errNoBackupRecord()
 	}
 
 	s.opts.Backups.Report(report)

@@ -13,7 +13,8 @@ import (
 // The role backup permits these routes and no other, on the member that is asked and through its relay.
 func TestServer_TheRoleBackupPermitsOnlyBackups(t *testing.T) {
 	t.Parallel()
-	want := []string{"GET /cluster/status", "GET /cluster/members", "GET /cluster/snapshot", "GET /cluster/snapshot/{id}/{file}", "GET /cluster/erasures", "POST /cluster/backups"}
+	want := []string{"GET /cluster/status", "GET /cluster/members", "GET /cluster/snapshot", "GET /cluster/snapshot/{id}/{file}", "GET /cluster/erasures", "POST /cluster/backups",
+		"PUT /cluster/backups/policy", "POST /cluster/backups/leases"}
 	b := start(t, options{peerKey: []byte("secret"), keys: keysByRole(), drills: true}, "a", "b")[1]
 	fill := strings.NewReplacer("{id}", "x", "{name}", "x", "{member}", "a", "{file}", "x")
 	for _, prefix := range []string{"", api.PathRelay + "a"} {

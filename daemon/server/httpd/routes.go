@@ -65,9 +65,9 @@ func (rt route) forCandidates() bool {
 }
 
 // forBackups reports whether the role backup permits a route, too. A backup reads snapshots, the log and tombstones, and needs the status
-// and the roster to choose the members that they come from. It reports its result.
+// and the roster to choose the members that they come from. It reports its result, and an agent takes leases.
 func (rt route) forBackups() bool {
-	if rt.path == pathBackups {
+	if strings.HasPrefix(rt.path, pathBackups) {
 		return true
 	}
 	return rt.method == "GET" && (rt.path == "/cluster/status" || rt.path == "/cluster/members" || rt.path == "/cluster/erasures" || strings.HasPrefix(rt.path, "/cluster/snapshot"))
@@ -211,6 +211,8 @@ func (s *Server) routes() []route {
 		{"GET", "/cluster/snapshot/{id}/{file}", here, nil, 0, auth.Operate, "200, one snapshot file", s.reads.getSnapshotFile},
 		{"GET", "/cluster/erasures", here, []string{"since_ms"}, 0, auth.Operate, "200, the tombstones of deleted users", s.reads.getErasures},
 		{"POST", pathBackups, here, nil, api.MaxVerbBytes, auth.Operate, "200, the member's backup record", s.postBackups},
+		{"PUT", pathBackups + "/policy", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200, the store's backup policy", s.putBackupPolicy},
+		{"POST", pathBackups + "/leases", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200, the backup policies and the agent's leases", s.postBackupLeases},
 		{"GET", "/cluster/events", here, []string{"after", "limit", "follow", "since", "until"}, 0, auth.Read, "200, one event per line", s.reports.events},
 		{"GET", "/feeds", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeeds},
 		{"GET", "/feeds/{name}", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeedState},

@@ -36,6 +36,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/server/backups"
 	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/daemon/server/ops"
 	"github.com/tidaldb/tidal/daemon/server/status"
@@ -77,6 +78,8 @@ type Options struct {
 
 	// Backups is the member's record of backups. nil: it keeps none.
 	Backups *upkeep.Backups
+	// Policies keeps the backup policies and leases. nil: the member has none.
+	Policies *backups.Service
 
 	// Events is the event hub. Required.
 	Events *eventhub.Hub

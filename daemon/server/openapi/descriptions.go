@@ -112,6 +112,8 @@ func descriptions() map[string]described {
 		"GET /cluster/erasures":             {"List the tombstones of deleted users for a backup store", nil, false, map[int]any{200: api.Erasures{}}, false},
 		"GET /cluster/snapshot/{id}/{file}": {"Download a snapshot file", nil, false, map[int]any{200: aFile{}}, false},
 		"POST /cluster/backups":             {"Report backup progress to this member", api.BackupReport{}, false, map[int]any{200: api.BackupRecord{}}, false},
+		"PUT /cluster/backups/policy":       {"Set the backup policy of one store", api.BackupPolicyChange{}, false, map[int]any{200: api.BackupPolicy{}}, false},
+		"POST /cluster/backups/leases":      {"Ask for the leases on the stores that a backup agent can serve", api.BackupOffer{}, false, map[int]any{200: api.BackupLeases{}}, false},
 		"GET /cluster/events":               {"List or follow this member's events", nil, false, map[int]any{200: api.Event{}}, true},
 		"POST /api/v1/events":               {"Publish one or more fleet events, one per line", api.PublishedEvent{}, false, map[int]any{200: api.Published{}}, false},
 		"GET /api/v1/events":                {"Get every cluster's latest event", nil, false, map[int]any{200: api.ClusterEvents{}, 304: nil}, false},

@@ -112,10 +112,10 @@ func (k *Keys) OpenSource(f *kit.Factory, place string) (backup.Store, error) {
 	return k.open(place, keys)
 }
 
-// OpenTarget opens the store at place for saving the cluster's data. The context's recipients apply whichever
-// store that is.
-func (k *Keys) OpenTarget(f *kit.Factory, place string) (backup.Store, error) {
-	r, err := k.recipients(f, true)
+// OpenFor opens the store at place for saving the cluster's data. It must be encrypted for the given recipients, if
+// there are any.
+func (k *Keys) OpenFor(f *kit.Factory, place string, recipients []string) (backup.Store, error) {
+	r, err := crypt.ParseRecipients(recipients)
 	if err != nil {
 		return nil, err
 	}

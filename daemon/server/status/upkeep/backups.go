@@ -125,8 +125,8 @@ func (b *Backups) save() {
 	b.saved = record
 }
 
-// Export registers the metrics of the record.
-func (b *Backups) Export(to prometheus.Registerer) {
+// Export registers the metrics of the record. stores returns the stores that are backed up by policy.
+func (b *Backups) Export(to prometheus.Registerer, stores func() []api.BackupStore) {
 	set := metric.Set{Registerer: to}
 	timestamp := func(name, help string, of func(api.BackupRecord) time.Time) {
 		set.GaugeFunc(name, help, func() float64 { return float64(max(of(b.Record()).Unix(), 0)) })
@@ -135,7 +135,17 @@ func (b *Backups) Export(to prometheus.Registerer) {
 	timestamp("tidal_member_backup_saved_timestamp_seconds", "Unix time at which the cluster's last full backup completed, or 0 if none is known.",
 		func(r api.BackupRecord) time.Time { return r.SavedAt })
 	timestamp("tidal_member_backup_due_timestamp_seconds", "Unix time at which the next scheduled full backup becomes overdue, or 0 if none is expected.",
-		api.BackupRecord.FullDue)
+		func(r api.BackupRecord) time.Time { return firstDue(r.FullDue(), stores(), api.BackupStore.FullDue) })
 	timestamp("tidal_member_backup_log_due_timestamp_seconds", "Unix time at which the archived log in the backup store becomes too stale, or 0 if no backup follower is expected.",
-		api.BackupRecord.LogDue)
+		func(r api.BackupRecord) time.Time { return firstDue(r.LogDue(), stores(), api.BackupStore.LogDue) })
+}
+
+// firstDue returns the earliest among first and the stores' due times. The zero time means that nothing is due.
+func firstDue(first time.Time, stores []api.BackupStore, dueOf func(api.BackupStore) time.Time) time.Time {
+	for _, s := range stores {
+		if due := dueOf(s); !due.IsZero() && (first.IsZero() || due.Before(first)) {
+			first = due
+		}
+	}
+	return first
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
-	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -30,90 +29,68 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
-// enablePlan is what backup enable is about to do on this host.
-type enablePlan struct {
-	host        *ctl.Factory // connects to this host's member with operator credentials
-	store       stores.Destination
+// hostSetup is what "backup enable" does on a member's host: it prepares a directory, and starts the agent.
+type hostSetup struct {
+	member      string
+	dir         string // empty for a bucket
 	user, group int
-	endpoints   []string
-
-	keyName, key string
-	recipients   string // the contents of recipientsFile, or empty if none were given
-	settings     string // the contents of settingsFile
+	key         string
+	settings    string // the contents of settingsFile
 }
 
-// plan runs every check that is possible without changing the host, and returns the changes to make.
-func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, err error) {
-	o.Store = store
-	if _, err := stores.Parse(store); err != nil {
-		return p, err
+// planHost returns the setup of this host, or nil unless the command runs as root on a host of the cluster in s.
+func (o *enableOptions) planHost(ctx context.Context, s api.Status) (*hostSetup, error) {
+	manifest, err := bundle.Installed(hostDir)
+	if err != nil || os.Geteuid() != 0 || !systemd.Runs() || !o.isOwnCluster(ctx, s) {
+		return nil, nil
 	}
-	p.user, p.group, err = checkHost(ctx)
+
+	h := &hostSetup{member: manifest.Member.Name}
+	h.user, h.group, err = serviceAccount()
 	if err != nil {
-		return p, err
+		return nil, err
 	}
 
 	topology, err := os.ReadFile(filepath.Join(hostDir, bundle.Settings))
-	if _, noBundle := bundle.Installed(hostDir); err != nil || noBundle != nil {
-		return p, &cmderr.RefusedError{Code: "no_member", Detail: hostDir + " has no bundle; run the command on a host whose member was started with tidalctl start"}
-	}
-	p.keyName, p.key, err = readBackupKey(topology)
 	if err != nil {
-		return p, err
+		return nil, err
+	}
+	_, h.key, err = readBackupKey(topology)
+	if err != nil {
+		return nil, err
 	}
 
-	p.host = o.f.AtHost(hostDir)
-	c, err := p.host.Client(client.ReadTimeout)
+	record, _ := s.BackupRecord()
+	destination, err := stores.CheckDestination(o.f, o.Store, func() api.BackupDirectory { return record.Store })
 	if err != nil {
-		return p, err
+		return nil, err
 	}
-	s, _, err := c.Status(ctx)
-	if err != nil {
-		return p, err
-	}
-	p.store, err = o.checkDestination(ctx, c)
-	if err != nil {
-		return p, err
-	}
-	if err := o.checkDirectory(ctx, p.store.Dir, s.ClusterID); err != nil {
-		return p, err
-	}
-
-	p.endpoints = endpointsOf(s, bundle.LayoutOf(topology)[bundle.Certificate] != "")
-	variables := connectionVariables(topology, p.endpoints)
-	variables["BACKUP_STORE"] = p.store.String()
-
-	recipients, err := o.Keys.NamedRecipients(o.f)
-	if err != nil {
-		return p, err
-	}
-	if len(recipients) > 0 {
-		p.recipients = strings.Join(recipients, "\n") + "\n"
-		variables["BACKUP_RECIPIENTS"] = "--recipients-file=" + recipientsFile
+	h.dir = destination.Dir
+	if err := o.checkDirectory(ctx, h.dir, s.ClusterID); err != nil {
+		return nil, err
 	}
 
 	former, err := os.ReadFile(settingsFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return p, err
+		return nil, err
 	}
-	p.settings = systemd.WithVariables(string(former), variables)
-	return p, nil
+	endpoints := endpointsOf(s, bundle.LayoutOf(topology)[bundle.Certificate] != "")
+	h.settings = systemd.WithVariables(string(former), connectionVariables(topology, endpoints))
+	return h, nil
 }
 
-// checkHost returns the service user's uid and gid, or an error if this process cannot enable the backup
-// units.
-func checkHost(ctx context.Context) (uid, gid int, err error) {
-	noUnits := &cmderr.RefusedError{Code: "no_units", Detail: "this machine lacks systemd or the backup units; run the command on a member's host, where the package is installed"}
-	if !systemd.Runs() {
-		return 0, 0, noUnits
+// isOwnCluster reports whether this host's member belongs to the cluster in s.
+func (o *enableOptions) isOwnCluster(ctx context.Context, s api.Status) bool {
+	c, err := o.f.AtHost(hostDir).Client(client.ReadTimeout)
+	if err != nil {
+		return false
 	}
-	if unit, err := systemd.Show(ctx, saveUnit); err != nil || !unit.Loaded {
-		return 0, 0, noUnits
-	}
-	if os.Geteuid() != 0 {
-		return 0, 0, kit.BadArgument("the command changes this host's services; run it with sudo")
-	}
+	own, _, err := c.Status(ctx)
+	return err == nil && own.ClusterID == s.ClusterID
+}
 
+// serviceAccount returns the uid and gid of the user that the agent runs as.
+func serviceAccount() (uid, gid int, err error) {
 	account, err := user.Lookup(serviceUser)
 	if err != nil {
 		return 0, 0, err
@@ -121,6 +98,28 @@ func checkHost(ctx context.Context) (uid, gid int, err error) {
 	uid, badUser := strconv.Atoi(account.Uid)
 	gid, badGroup := strconv.Atoi(account.Gid)
 	return uid, gid, errors.Join(badUser, badGroup)
+}
+
+func (h *hostSetup) apply(ctx context.Context, f *kit.Factory) error {
+	if h.dir != "" {
+		// A network share may deny root but allow the service user, so only warn. The first backup is the real test.
+		if err := giveStore(h.dir, h.user, h.group); err != nil {
+			f.Note(fmt.Sprintf("warning: root cannot change the store's owner to %s (uid %d): %v", serviceUser, h.user, err))
+		}
+	}
+
+	if err := bundle.WriteFile(keyFile, []byte(h.key+"\n"), 0o640, h.group); err != nil {
+		return err
+	}
+	if err := bundle.WriteFile(settingsFile, []byte(h.settings), 0o600, bundle.NoGroup); err != nil {
+		return err
+	}
+
+	// Restart rather than start, because a running agent lacks any bucket credentials that were added since.
+	if err := systemd.Do(ctx, agentUnit, "enable"); err != nil {
+		return err
+	}
+	return systemd.Do(ctx, agentUnit, "restart")
 }
 
 // readBackupKey picks a key for the backup jobs from the local member's API key file.
@@ -194,11 +193,10 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 		return kit.BadArgument(fmt.Sprintf("%s contains %s but no backup, and its owner would be changed to %s; choose an empty directory or an existing store", dir, foreign, serviceUser))
 	}
 
-	if len(all) > 0 && all[0].ClusterID != cluster {
+	if len(all) > 0 && all[0].ClusterID != cluster && !slices.Contains(o.Override, otherCluster) {
 		return &cmderr.RefusedError{
 			Code:   otherCluster,
-			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; after a restore, first save one backup by hand", dir, all[0].ClusterID, cluster),
-			Try:    []string{"sudo tidalctl backup save " + words.Quote(dir) + " --override=" + otherCluster},
+			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, pass --override=%s", dir, all[0].ClusterID, cluster, otherCluster),
 		}
 	}
 	return nil

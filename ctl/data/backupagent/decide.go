@@ -1,0 +1,86 @@
+package backupagent
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// quietFor is how long a store must have received nothing before its owner counts as stopped. A follower writes every
+// four seconds.
+const quietFor = 15 * time.Second
+
+// Findings is what an agent has found out about a store and its own cluster.
+type Findings struct {
+	Agent   string
+	Cluster string
+	Now     time.Time
+
+	// Owner is the cluster of the store's newest backup, or empty if it has none.
+	Owner string
+	// HasOwnBackup reports whether the store has any backup of Cluster.
+	HasOwnBackup bool
+	// LastWrite is the time of the newest data that Owner has stored.
+	LastWrite time.Time
+	// HasDirectoryID reports whether a directory is marked with the policy's DirectoryID.
+	HasDirectoryID bool
+
+	// RestoredAt is when Cluster was restored, and Replaced lists the clusters whose data that has set aside.
+	RestoredAt time.Time
+	Replaced   []string
+}
+
+// IsElsewhere reports whether a store is a directory that only another host sees. It needs only f.Agent and
+// f.HasDirectoryID.
+func IsElsewhere(p api.BackupPolicy, f Findings) bool {
+	return p.IsDirectory() && p.Host != "" && p.Host != f.Agent && !f.HasDirectoryID
+}
+
+// MayServe returns an error unless an agent with these findings may write to the store. If it may and the store has
+// another owner, the next backup takes it over.
+func MayServe(store api.BackupStore, f Findings) error {
+	p := store.Policy
+	if IsElsewhere(p, f) {
+		return errors.New("the directory is on " + p.Host + ", and this host does not share it")
+	}
+
+	former := f.Owner
+	if former == "" && store.Paused {
+		former = p.ClusterID
+	}
+
+	switch {
+	case former == "" || former == f.Cluster:
+		return nil
+	case p.TakesOver && !store.Paused && store.AwaitsSave():
+		return nil
+	case f.HasOwnBackup || !slices.Contains(f.Replaced, former):
+		return &OtherClusterError{Owner: former}
+	case f.LastWrite.After(f.RestoredAt):
+		// The cluster that these hosts once belonged to lives on elsewhere, so this one is only a copy.
+		return &OtherClusterError{Owner: former}
+	case f.Now.Sub(f.LastWrite) < quietFor:
+		return fmt.Errorf("waiting to confirm that the replaced cluster %.8s no longer writes to the store", former)
+	}
+	return nil
+}
+
+// OtherClusterError means that a store belongs to a cluster that this one has not replaced.
+type OtherClusterError struct{ Owner string }
+
+func (e *OtherClusterError) Error() string {
+	return fmt.Sprintf("the store belongs to cluster %.8s; if this cluster replaces it, run backup enable with --override=other_cluster", e.Owner)
+}
+
+// NextSave returns when the first scheduled full backup after the time last is due, or false if none is scheduled.
+func NextSave(p api.BackupPolicy, last time.Time) (time.Time, bool) {
+	if p.EveryMS == 0 {
+		return time.Time{}, false
+	}
+
+	periods := (last.UnixMilli()-p.AtMS)/p.EveryMS + 1
+	return time.UnixMilli(p.AtMS + periods*p.EveryMS).UTC(), true
+}

@@ -1,0 +1,130 @@
+package backup
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// The defaults of a new policy.
+const (
+	defaultEvery = "24h"
+	defaultAt    = "02:00"
+	defaultKeep  = 14
+)
+
+// policyFlags holds the flags with which "backup enable" and "backup agent" describe a policy.
+type policyFlags struct {
+	every      string
+	at         string
+	keep       int
+	keepWithin string
+	follow     bool
+
+	given func(flag string) bool
+}
+
+func (p *policyFlags) addTo(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&p.every, "every", defaultEvery, "the `period` between full backups, such as 12h or 7d; 0 means no schedule")
+	flags.StringVar(&p.at, "at", defaultAt, "the `time` of day, in UTC, from which that period is counted")
+	flags.IntVar(&p.keep, "keep", defaultKeep, "the `number` of backups to keep; 0 means that only --keep-within applies, or that nothing is pruned")
+	flags.StringVar(&p.keepWithin, "keep-within", "", "keep everything needed to restore to any time in this `period`, such as 30d")
+	flags.BoolVar(&p.follow, "follow", true, "archive the log continuously, for point-in-time recovery")
+	p.given = flags.Changed
+}
+
+// applyTo returns current with the settings that the flags name. A policy that has never had a schedule gets the
+// defaults for the others.
+func (p *policyFlags) applyTo(current api.BackupPolicy) (api.BackupPolicy, error) {
+	isNew := current.EveryMS == 0 && !current.Follow
+	sets := func(flag string) bool { return isNew || p.given(flag) }
+	next := current
+
+	if sets("every") {
+		every, err := parseEvery(p.every)
+		if err != nil {
+			return next, err
+		}
+		next.EveryMS = every.Milliseconds()
+	}
+
+	if sets("at") {
+		at, err := time.Parse("15:04", p.at)
+		if err != nil {
+			return next, kit.BadArgument(fmt.Sprintf("--at is %q; expected a time of day in UTC, from 00:00 to 23:59", p.at))
+		}
+		next.AtMS = (time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute).Milliseconds()
+	}
+
+	if p.keep < 0 {
+		return next, kit.BadArgument(fmt.Sprintf("--keep is %d; expected the number of backups to keep, or 0", p.keep))
+	}
+	if p.given("keep") || isNew && !p.given("keep-within") {
+		next.Keep = p.keep
+	}
+
+	if p.given("keep-within") {
+		within := parsePeriod(p.keepWithin)
+		if within == 0 && p.keepWithin != "0" {
+			return next, kit.BadArgument(fmt.Sprintf("--keep-within is %q; expected 0, or a period such as 2w, 7d or 36h", p.keepWithin))
+		}
+		next.KeepWithinMS = within.Milliseconds()
+	}
+
+	if sets("follow") {
+		next.Follow = p.follow
+	}
+	if next.EveryMS == 0 && !next.Follow {
+		return next, kit.BadArgument("with --every=0 and --follow=false, nothing would be backed up")
+	}
+	return next, nil
+}
+
+// describePolicy returns a policy's schedule, retention and encryption in words.
+func describePolicy(p api.BackupPolicy) string {
+	var parts []string
+	if p.Follow {
+		parts = append(parts, "the log continuously")
+	}
+	if p.EveryMS > 0 {
+		at := time.UnixMilli(p.AtMS).UTC().Format("15:04")
+		parts = append(parts, fmt.Sprintf("a full backup every %s from %s UTC", periodText(p.EveryMS), at))
+	}
+
+	var kept []string
+	if p.Keep > 0 {
+		kept = append(kept, words.Plural(p.Keep, "backup"))
+	}
+	if p.KeepWithinMS > 0 {
+		kept = append(kept, "the last "+periodText(p.KeepWithinMS))
+	}
+	if len(kept) == 0 {
+		kept = []string{"everything"}
+	}
+
+	encryption := "not encrypted"
+	if len(p.Recipients) > 0 {
+		encryption = "encrypted for " + words.Plural(len(p.Recipients), "recipient")
+	}
+	return strings.Join(parts, " and ") + "; keeps " + strings.Join(kept, " and ") + "; " + encryption
+}
+
+// periodText formats a period the way that the flags accept it.
+func periodText(ms int64) string {
+	const day = 24 * time.Hour
+	period := time.Duration(ms) * time.Millisecond
+	switch {
+	case period > day && period%day == 0:
+		return fmt.Sprintf("%dd", period/day)
+	case period%time.Hour == 0:
+		return fmt.Sprintf("%dh", period/time.Hour)
+	}
+	return period.String()
+}
