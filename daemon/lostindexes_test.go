@@ -1,15 +1,12 @@
 package daemon
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/tidaldb/tidal/ctl/doctor/recovery"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/testenv"
@@ -75,27 +72,7 @@ func (r *regions) codeOfRead(name, request string) (code api.Code) {
 // recoverRunning gives up every member that is not running.
 func (r *regions) recoverRunning() {
 	r.t.Helper()
-	r.until("a recovery", func() error {
-		var views []api.RecoverView
-		for name := range r.running {
-			var view api.RecoverView
-			if _, err := r.do(name, "GET", "/cluster/recover", "", &view); err != nil {
-				return err
-			}
-			views = append(views, view)
-		}
-
-		plan, err := recovery.Plan(views, 7, time.Now())
-		if err != nil {
-			return err
-		}
-		body, err := json.Marshal(plan)
-		if err != nil {
-			return err
-		}
-		_, err = r.do(plan.Survivor.Name, "POST", "/cluster/recover", string(body), nil)
-		return err
-	})
+	r.recoverErasing(nil)
 }
 
 func (r *regions) stop(names ...string) {

@@ -99,7 +99,7 @@ func inspectionOf(d inspect.Directory) inspection {
 	v := inspection{Schema: "tidald.inspection/v1", Path: d.Path, State: inspectedSound, PID: d.PID, Findings: []finding{}, Pending: d.Pending}
 	v.RecoverView = status.DiskOf(recovery.Extent{
 		Identity: d.Identity, Term: max(d.Term, d.Vote.Term), Last: d.Last, Applied: d.Applied.Index, Commit: d.Commit, Digest: d.Digest, Roster: d.Roster, Conf: d.Conf,
-		Placement: d.Placement,
+		Placement: d.Placement, Features: d.Features,
 	})
 	v.Group, v.Running = d.Group.String(), d.PID != 0
 	if d.Vote.Vote != 0 {

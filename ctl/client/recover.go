@@ -68,6 +68,25 @@ func (c *Client) survivorOf(ctx context.Context, plan api.RecoverPlan) Place {
 	return p
 }
 
+// RecoverErasures returns the user tombstones on the disk of a plan's survivor.
+func (c *Client) RecoverErasures(ctx context.Context, plan api.RecoverPlan) (api.RecoverErasures, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+
+	var erasures api.RecoverErasures
+	survivor, err := c.lastRoute(ctx, c.survivorOf(ctx, plan))
+	if err != nil {
+		return erasures, err
+	}
+	_, body, err := c.fetchFrom(ctx, plan.Survivor.Name, survivor.JoinPath("/cluster/recover/erasures"))
+	if err != nil {
+		return erasures, err
+	}
+
+	err = json.Unmarshal(body, &erasures)
+	return erasures, err
+}
+
 // Recover sends a plan to its survivor only, directly or through another member. Errors: *ProblemError, *UnreachableError,
 // and *LostError, after which the plan may be sent again to get its outcome.
 func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.RecoverAnswer, error) {

@@ -42,6 +42,8 @@ type BackupReport struct {
 	// that store no longer needs a follower.
 	Store   string `json:"store,omitempty"`
 	Retired bool   `json:"retired,omitempty"`
+	// SavedIn names the store that has just received a full backup.
+	SavedIn string `json:"saved_in,omitempty"`
 }
 
 // BackupRecord is a member's record of its cluster's backups. It is not replicated through the log. Instead,
@@ -54,6 +56,7 @@ type BackupRecord struct {
 	Job      BackupJob       `json:"job,omitzero"`
 	Follower BackupFollower  `json:"follower,omitzero"`
 	Store    BackupDirectory `json:"store,omitzero"`
+	SavedIn  SavedStore      `json:"saved_in,omitzero"`
 	// Followed is a pointer so that records stay comparable. Use Stores to read it.
 	Followed *[]FollowedStore `json:"followed,omitempty"`
 	// RestoredAt is when the cluster was restored from another cluster's backup, or zero.
@@ -88,6 +91,12 @@ type BackupDirectory struct {
 	MountPoint string    `json:"mount_point"`
 }
 
+// SavedStore is the last store that was reported to have received a full backup.
+type SavedStore struct {
+	At    time.Time `json:"at"`
+	Store string    `json:"store"`
+}
+
 // With returns r updated with a report that arrived at time now.
 func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 	var news BackupRecord
@@ -106,6 +115,9 @@ func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 	}
 	if report.Directory != "" {
 		news.Store = BackupDirectory{At: now, Directory: report.Directory, MountPoint: report.MountPoint}
+	}
+	if report.SavedIn != "" {
+		news.SavedIn = SavedStore{At: now, Store: report.SavedIn}
 	}
 	news.Followed = r.storesAfter(report, news.LogUntil, now)
 
@@ -138,6 +150,9 @@ func (r BackupRecord) Merge(other BackupRecord, now time.Time) BackupRecord {
 	}
 	if replaces(other.Store.At, r.Store.At) {
 		r.Store = other.Store
+	}
+	if replaces(other.SavedIn.At, r.SavedIn.At) {
+		r.SavedIn = other.SavedIn
 	}
 	if replaces(other.RestoredAt, r.RestoredAt) {
 		r.RestoredAt = other.RestoredAt

@@ -37,6 +37,16 @@ type RecoverView struct {
 	Copies []int `json:"copies,omitempty"`
 	// InLog are the shards to whose beginning the log of this member reaches back. Only a running member reports them.
 	InLog []int `json:"in_log,omitempty"`
+	// CanErase is set if a plan for this member may have Erasures.
+	CanErase bool `json:"can_erase,omitempty"`
+}
+
+// RecoverErasures is the response to GET /cluster/recover/erasures: the user tombstones on one member's disk.
+type RecoverErasures struct {
+	// Salt is the salt of the cluster's user hashes. It is all zeros if the cluster has none yet.
+	Salt []byte `json:"salt"`
+	// Users has the tombstones in the format of a store's erasure files.
+	Users []byte `json:"users"`
 }
 
 // RecoverMember is a member in a plan.
@@ -79,13 +89,20 @@ type RecoverPlan struct {
 	// automatically. The latter refuse writes until an operator resets them. The survivor ignores both.
 	ShardsFromLog []int `json:"shards_from_log,omitempty"`
 	ShardsToReset []int `json:"shards_to_reset,omitempty"`
+
+	// Erasures has the user deletions that the backup stores have and the survivor may lack, in the format of a store's
+	// erasure files. The recovery repeats them.
+	Erasures []byte `json:"erasures,omitempty"`
 }
 
 // RecoverPlanSchema is what a plan of this version says it is.
 const RecoverPlanSchema = "tidal.recover-plan/v1"
 
 // MaxRecoverPlanBytes bounds the body.
-const MaxRecoverPlanBytes = 1 << 20
+const MaxRecoverPlanBytes = 16 << 20
+
+// MaxRecoverErasureBytes bounds RecoverPlan.Erasures. After base64 encoding, it leaves 1 MiB for the rest of the plan.
+const MaxRecoverErasureBytes = (MaxRecoverPlanBytes - 1<<20) / 4 * 3
 
 // RecoverAnswer is what a recovery did.
 type RecoverAnswer struct {

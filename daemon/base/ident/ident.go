@@ -78,6 +78,15 @@ func (h History) String() string {
 	return fmt.Sprintf("%d.%016x", h.Epoch, h.Nonce)
 }
 
+// Name returns the hex digits that identify this history of a cluster in snapshots and backup stores. They begin with
+// the cluster's id.
+func (h History) Name(cluster ClusterID) string {
+	if h == (History{}) {
+		return cluster.String()
+	}
+	return fmt.Sprintf("%s%08x%016x", cluster, h.Epoch, h.Nonce)
+}
+
 // ParseHistory reads what String prints.
 func ParseHistory(s string) (History, error) {
 	var h History

@@ -49,6 +49,8 @@ type Directory struct {
 	Placement shard.Placement
 	// Features are those that the log uses, at Applied.
 	Features ident.Capabilities
+	// LastWrite is the latest stamp of any write in the state or the log.
+	LastWrite ident.Stamp
 }
 
 // Finding is one thing that is wrong. Codes are those of tidalctl explain.
@@ -127,6 +129,7 @@ func (d *Directory) readState(fs vfs.FS, dir string) error {
 	return state.Inspect(fs, dir, func(v *state.View) (err error) {
 		pos := v.Position()
 		d.Applied, d.Digest, d.Conf = pos.Applied, pos.Digest, pos.Conf
+		d.LastWrite = max(d.LastWrite, pos.Stamp)
 		if d.Roster, err = apply.Roster(v); err == nil {
 			d.Placement, err = apply.Placement(v)
 		}
@@ -150,10 +153,12 @@ func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, er
 	}
 	hs := v.Recovered.HardState
 	d.Log, d.Last, d.Term, d.Commit = true, v.Recovered.Last, max(hs.GetTerm(), g.Vote.Term), hs.GetCommit()
-	changes, err := log.membership(fs)
+	changes, lastWrite, err := log.summarize(fs)
 	if err != nil {
 		return nil, err
 	}
+	d.LastWrite = max(d.LastWrite, lastWrite)
+
 	var after []*pb.Entry
 	for _, e := range changes {
 		if e.GetIndex() > d.Applied.Index {
@@ -163,11 +168,10 @@ func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, er
 	return after, nil
 }
 
-// membership returns the entries of the log that change the membership, without those that a later frame
-// overwrote.
-func (l Log) membership(fs vfs.FS) ([]*pb.Entry, error) {
-	var kept []*pb.Entry
-	_, err := wal.Scan(fs, l.Dir, l.Group, func(f wal.FrameInfo) error {
+// summarize returns the entries of the log that change the membership, without those that a later frame
+// overwrote, and the latest stamp of any write.
+func (l Log) summarize(fs vfs.FS) (kept []*pb.Entry, lastWrite ident.Stamp, err error) {
+	_, err = wal.Scan(fs, l.Dir, l.Group, func(f wal.FrameInfo) error {
 		if len(f.Entries) == 0 {
 			return nil
 		}
@@ -176,7 +180,9 @@ func (l Log) membership(fs vfs.FS) ([]*pb.Entry, error) {
 		}
 		for _, e := range f.Entries {
 			if e.Type == pb.EntryNormal {
-				if entry, err := command.Decode(e.Data); err != nil || entry.Kind != command.KindRoster {
+				entry, err := command.Decode(e.Data)
+				lastWrite = max(lastWrite, entry.Stamp)
+				if err != nil || entry.Kind != command.KindRoster {
 					continue
 				}
 			}
@@ -184,7 +190,7 @@ func (l Log) membership(fs vfs.FS) ([]*pb.Entry, error) {
 		}
 		return nil
 	})
-	return kept, err
+	return kept, lastWrite, err
 }
 
 // IsNone reports whether err says that no member ever was in a directory.

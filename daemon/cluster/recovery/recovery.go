@@ -26,6 +26,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/inspect"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/model/shard"
@@ -54,6 +55,9 @@ type Plan struct {
 	Above   uint64           // the highest term of any member that is kept
 	Keeps   []ident.MemberID // beside the survivor
 	GivesUp []ident.MemberID // ascending
+
+	// Erasures are user deletions from backup stores. The recovery repeats those that the survivor lacks.
+	Erasures entity.Erasures
 }
 
 // Result is what a recovery did.
@@ -118,6 +122,8 @@ type Extent struct {
 	Placement shard.Placement
 	// Features are those that the log uses, at Applied.
 	Features ident.Capabilities
+	// LastWrite is the latest stamp of any write in the state or the log, committed or not.
+	LastWrite ident.Stamp
 	// Quarantine of the replica; nil: it is sound.
 	Quarantine *lifecycle.Quarantine
 }
@@ -179,6 +185,7 @@ func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, er
 	s := Extent{
 		Identity: r.opts.Dir.Member(), Term: max(d.Term, d.Vote.Term, d.Applied.Term), Last: d.Last, Applied: d.Applied.Index, Commit: max(d.Commit, d.Applied.Index),
 		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Features: d.Features, Quarantine: &q.Quarantine,
+		LastWrite: d.LastWrite,
 	}
 	if !d.Log || d.Last.Index < d.Applied.Index {
 		s.Last, s.Commit = d.Applied, d.Applied.Index
@@ -221,6 +228,7 @@ func (r *Recoverer) extent(o lifecycle.Opening) (Extent, error) {
 		return s, err
 	}
 	s.Conf, s.Roster = pos.Conf, roster
+	s.LastWrite = pos.Stamp
 	for i := pos.Applied.Index + 1; i <= s.Last.Index; {
 		entries, err := o.Log.Entries(i, s.Last.Index+1, 1<<20)
 		if err == nil {
@@ -229,6 +237,7 @@ func (r *Recoverer) extent(o lifecycle.Opening) (Extent, error) {
 		if err != nil {
 			return s, err
 		}
+		s.LastWrite = max(s.LastWrite, lastWrite(entries))
 		i += uint64(len(entries))
 	}
 	return s, nil
@@ -306,6 +315,11 @@ func (r *Recoverer) Recover(ctx context.Context, p Plan) (Result, error) {
 	if err := p.fits(now); err != nil && !p.done(now) {
 		return Result{}, err
 	}
+	p.Erasures, err = r.missingErasures(p.Erasures, now)
+	if err != nil {
+		return Result{}, err
+	}
+
 	var out Result
 	if now.Quarantine == nil {
 		err = k.Offline(ctx, func(was lifecycle.Opening, log *wal.Log) (err error) {
@@ -447,6 +461,9 @@ func (r *Recoverer) vote(p Plan, now Extent) (wal.Frame, error) {
 			frame.Entries = append(frame.Entries, &pb.Entry{Type: pb.EntryNormal.Enum(), Term: new(term), Index: new(index), Data: data})
 			frame.HardState.Commit = new(index)
 		}
+	}
+	if err := r.appendErasures(&frame, p.Erasures, now.LastWrite); err != nil {
+		return wal.Frame{}, err
 	}
 	if now.Features.Has(ident.CapResend) {
 		frame = reserveIndexes(frame, r.opts.ReservedIndexes)

@@ -46,16 +46,8 @@ func (d *Data) appliedEnd(r Replica) (logEnd, error) {
 	view := r.View()
 	p, errPlacement := apply.Placement(view)
 	roster, errRoster := apply.Roster(view)
-	end := logEnd{Position: view.Position(), placement: p, history: historyName(d.opts.Member.Status().Cluster, roster.History)}
+	end := logEnd{Position: view.Position(), placement: p, history: roster.History.Name(d.opts.Member.Status().Cluster)}
 	return end, errors.Join(errPlacement, errRoster, view.Close())
-}
-
-// historyName returns the value of api.Snapshot.History.
-func historyName(cluster ident.ClusterID, h ident.History) string {
-	if h == (ident.History{}) {
-		return cluster.String()
-	}
-	return fmt.Sprintf("%s%08x%016x", cluster, h.Epoch, h.Nonce)
 }
 
 // sameHistory returns an error if the cluster has been recovered since end was determined, because data read

@@ -16,7 +16,7 @@ func TestHistoryName_HasItsOwnAbbreviationAfterEachRecovery(t *testing.T) {
 		{Epoch: 1, Nonce: 0x57b83f85_00000001}: "57b83f85",
 		{Epoch: 2, Nonce: 0x00c0ffee_00000001}: "00c0ffee",
 	} {
-		if got := api.ShortHistory(historyName(cluster, history)); got != want {
+		if got := api.ShortHistory(history.Name(cluster)); got != want {
 			t.Errorf("history %s is abbreviated to %q, want %q", history, got, want)
 		}
 	}

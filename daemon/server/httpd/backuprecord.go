@@ -28,6 +28,8 @@ func decodeBackupReport(body []byte) (report api.BackupReport, err error) {
 		return report, api.BadField("directory", "has %d bytes; expected at most %d", len(report.Directory), maxStorePathBytes)
 	case len(report.Store) > maxStorePathBytes:
 		return report, api.BadField("store", "has %d bytes; expected at most %d", len(report.Store), maxStorePathBytes)
+	case len(report.SavedIn) > maxStorePathBytes:
+		return report, api.BadField("saved_in", "has %d bytes; expected at most %d", len(report.SavedIn), maxStorePathBytes)
 	case len(report.MountPoint) > maxStorePathBytes:
 		return report, api.BadField("mount_point", "has %d bytes; expected at most %d", len(report.MountPoint), maxStorePathBytes)
 	}

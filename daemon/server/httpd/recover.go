@@ -23,6 +23,14 @@ func (s *commands) getRecover(w http.ResponseWriter, _ *request) error {
 	return writeJSON(w, http.StatusOK, v)
 }
 
+func (s *commands) getRecoverErasures(w http.ResponseWriter, _ *request) error {
+	erasures, err := s.ops.RecoverErasures()
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, erasures)
+}
+
 // postRecover carries out a plan that a person has read. An unknown field is refused.
 func (s *commands) postRecover(w http.ResponseWriter, r *request) error {
 	var plan api.RecoverPlan

@@ -100,6 +100,7 @@ func descriptions() map[string]described {
 		"GET /cluster/ops":                  {"List the operations that this member started", nil, false, map[int]any{200: api.Operations{}}, false},
 		"GET /cluster/ops/{id}":             {"Get an operation's progress or result", nil, false, map[int]any{200: api.Operation{}}, false},
 		"GET /cluster/recover":              {"Get this member's log position, to plan a recovery from quorum loss", nil, false, map[int]any{200: api.RecoverView{}}, false},
+		"GET /cluster/recover/erasures":     {"List the tombstones of deleted users on this member's disk, to plan a recovery", nil, false, map[int]any{200: api.RecoverErasures{}}, false},
 		"POST /cluster/recover":             {"Recover the cluster from this member's disk, removing the lost members", api.RecoverPlan{}, false, map[int]any{200: api.RecoverAnswer{}}, false},
 		"GET /feeds":                        {"List the change feeds", nil, false, map[int]any{200: api.Feeds{}}, false},
 		"GET /feeds/{name}":                 {"Get a change feed and its checkpoint", nil, false, map[int]any{200: api.Feed{}}, false},

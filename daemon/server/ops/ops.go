@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/integrity"
@@ -51,6 +52,8 @@ type Member interface {
 	// Extent returns how far the disk of this member goes, and Recover recovers a cluster that has lost its majority from it.
 	Extent() (recovery.Extent, error)
 	Recover(ctx context.Context, p recovery.Plan) (recovery.Result, error)
+	// Tombstones returns the salt of the user hashes and the user deletions on this member's disk.
+	Tombstones() (entity.Salt, entity.Erasures, error)
 }
 
 // Replica is one open replica. *replica.Replica implements it.

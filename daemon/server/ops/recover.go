@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/server/status"
 )
@@ -34,6 +35,15 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 		v.LeaderLast, _ = status.LastContact(rs, o.opts.Now())
 	}
 	return v, nil
+}
+
+// RecoverErasures returns the user tombstones on this member's disk. It needs no leader.
+func (o Repair) RecoverErasures() (api.RecoverErasures, error) {
+	salt, users, err := o.opts.Member.Tombstones()
+	if err != nil {
+		return api.RecoverErasures{}, err
+	}
+	return api.RecoverErasures{Salt: salt[:], Users: users.Encode()}, nil
 }
 
 // Recover carries out a plan that names this member as the survivor.
@@ -86,6 +96,12 @@ func planOf(p api.RecoverPlan) (recovery.Plan, error) {
 	}
 	if out.History, err = ident.ParseHistory(p.History); err != nil {
 		return bad("history", err)
+	}
+	if len(p.Erasures) > 0 {
+		out.Erasures, err = entity.DecodeErasures(p.Erasures)
+		if err != nil {
+			return bad("erasures", err)
+		}
 	}
 	if len(p.GivesUp) == 0 && p.Quarantine == "" {
 		return bad("gives_up", fmt.Errorf("is empty: no member is lost"))

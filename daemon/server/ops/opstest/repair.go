@@ -7,6 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/replication/integrity"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 )
@@ -30,6 +31,11 @@ func (m *Member) Verdict(ident.MemberID) (integrity.Status, bool) { return integ
 // Extent implements ops.Member.
 func (m *Member) Extent() (recovery.Extent, error) {
 	return recovery.Extent{}, member.ErrNotInitialized
+}
+
+// Tombstones implements ops.Member.
+func (m *Member) Tombstones() (entity.Salt, entity.Erasures, error) {
+	return entity.Salt{}, nil, member.ErrNotInitialized
 }
 
 // Recover implements ops.Member.
