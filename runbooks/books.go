@@ -155,6 +155,9 @@ func recoverMajority() Runbook {
 			"If no surviving member has a replica of a shard, the shard is rebuilt automatically, provided that a member's log still goes back to the shard's creation. " +
 			"Otherwise, the shard rejects writes with 503 `shard_unavailable` until you reset it, and keeps only the writes that are still in the logs. " +
 			"The recovery plan lists both kinds of shard. If it lists any to reset, [restoring a backup](restore-a-backup.md) may lose less data.\n\n" +
+			"The plan also reads the cluster's backup stores, so that [deleted users stay deleted](../docs/operate/recovery.md#what-the-plan-takes-from-backup-stores). " +
+			"If it names a store that it could not read, make it again with `--store` or `--identity`, or on a machine that has the store. " +
+			"You only have to repeat a deletion that reached no surviving member and no store.\n\n" +
 			"A Kubernetes pod has no writable directory for the plan, so keep it on your own machine. Run `kubectl -n tidal exec tidal-0 -- tidalctl recover plan --out - > plan.json`, " +
 			"and then `kubectl -n tidal exec -i tidal-0 -- tidalctl recover apply - --confirm=NAME < plan.json`.\n\n" +
 			"Recovery starts a new log history, so every change feed expires and its consumer has to read all the data again.\n\n" +

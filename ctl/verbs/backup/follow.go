@@ -157,7 +157,7 @@ func (o *backupFollowOptions) startReports(ctx context.Context, members func() *
 			return err
 		}
 
-		r.Store = storeName(o.Store)
+		r.Store = stores.Name(o.Store)
 		return c.ReportBackup(ctx, r)
 	})
 	reporting, cancel := context.WithCancel(ctx)
@@ -169,7 +169,7 @@ func (o *backupFollowOptions) startReports(ctx context.Context, members func() *
 		running.Wait()
 
 		last, began := reports.latest()
-		last.Store = storeName(o.Store)
+		last.Store = stores.Name(o.Store)
 		if stoppedOnPurpose(context.Cause(ctx)) {
 			last.Retired = true
 			last.Following = earlier.afterDeparture()

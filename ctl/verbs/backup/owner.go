@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
-	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 )
@@ -58,13 +56,4 @@ func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store,
 		Detail: fmt.Sprintf("%s belongs to cluster %s, but this backup is from cluster %s and would become its newest; choose another store, or pass --override=%s",
 			place, owner.ClusterID, b.ClusterID, otherCluster),
 	}
-}
-
-// storeName returns the name under which the members watch a store's follower.
-func storeName(place string) string {
-	parsed, err := stores.Parse(place)
-	if err != nil {
-		return place
-	}
-	return strings.TrimRight(parsed.String(), "/")
 }

@@ -43,6 +43,15 @@ func (o *backupOptions) report(ctx context.Context, c *client.Client, r api.Back
 	}
 }
 
+// reportStore sends the members the name of the store that has just received a backup, so that a recovery can find it.
+// It is a report of its own, whose failure is ignored, because a member that still runs 0.8.0 rejects the field.
+func (o *backupOptions) reportStore(ctx context.Context, c *client.Client) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportWithin)
+	defer cancel()
+
+	_ = c.ReportBackup(ctx, api.BackupReport{SavedIn: stores.Name(o.Store)})
+}
+
 // savedIn returns the report for a complete backup saved to d.
 func savedIn(d stores.Destination) api.BackupReport {
 	mount := d.Mount()

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -56,7 +57,7 @@ func followedStore(s api.Status, store string) (string, error) {
 	record, _ := s.BackupRecord()
 	var try []string
 	for _, followed := range record.Stores() {
-		if followed.Store == store || followed.Store == storeName(store) {
+		if followed.Store == store || followed.Store == stores.Name(store) {
 			return followed.Store, nil
 		}
 		if followed.Following {
@@ -72,7 +73,7 @@ func ownStore() string {
 	if variables["BACKUP_STORE"] == "" {
 		return ""
 	}
-	return storeName(variables["BACKUP_STORE"])
+	return stores.Name(variables["BACKUP_STORE"])
 }
 
 // retireFormerStore tells the members that this host no longer follows a store. Its follower cannot do so itself,

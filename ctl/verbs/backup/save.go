@@ -124,6 +124,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		report.EveryMS = new(every.Milliseconds())
 	}
 	o.report(ctx, c, report)
+	o.reportStore(ctx, c)
 	return d, nil
 }
 

@@ -54,6 +54,7 @@ func newRecoverPlanCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recover-plan", "A recovery plan: recover plan.", planAnswer{})
 	var file string
 	var inspections []string
+	var search storeSearch
 	cmd := &cobra.Command{
 		Use:   "plan --out FILE",
 		Short: "Write a recovery plan and show what may be lost",
@@ -70,6 +71,12 @@ The plan also lists shards that have no replica on any remaining member. Such a 
 rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
 until you run "tidalctl shards reset", and keeps only the writes that are still in the logs.
 
+The command reads the cluster's backup stores, so that the recovery erases the users whose
+deletions only a store has. It reads the stores that backup commands have reported to the
+members, the context's store, and those that you add with --store. If a store cannot be read
+within 30s (or --timeout), the plan is made without it and says so. If a store has writes that
+the survivor lacks, the plan shows the command that restores them instead.
+
 In a container with no writable directory, use "--out -" to write the plan to standard output
 and its summary to standard error. "--inspection -" reads any number of inspections from
 standard input.
@@ -78,19 +85,21 @@ Exit 0: the plan was written. 6: there is nothing to recover, or nothing to reco
 from. 7: no member with a log responded.`,
 		Example: `  tidalctl recover plan --out plan.json
   tidalctl recover plan --out plan.json --inspection us-west.json
+  tidalctl recover plan --out plan.json --store /mnt/backups/orders --identity key.txt
   tidalctl recover plan --out -`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {
 				return kit.BadArgument("--out is required: the file for the plan", "tidalctl recover plan --out plan.json")
 			}
-			return runRecoverPlan(cmd.Context(), f, file, inspections)
+			return runRecoverPlan(cmd.Context(), f, file, inspections, search)
 		},
 	}
 	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist; - is standard output")
 	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
-	kit.FlagFiles(cmd, "inspection", "out")
-	return cmd
+	cmd.Flags().StringArrayVar(&search.extra, "store", nil, "also read user deletions from this backup `store` (repeatable)")
+	kit.FlagFiles(cmd, "inspection", "out", "store")
+	return search.keys.AddIdentity(cmd)
 }
 
 func newRecoverApplyCmd(f *kit.Factory) *cobra.Command {
@@ -130,8 +139,11 @@ Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
 	return f.WithPreview(cmd, previewRecover(f))
 }
 
-func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections []string) error {
+func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections []string, search storeSearch) error {
 	const notMade = "no plan was made"
+	if err := search.validate(); err != nil {
+		return ctl.Failed(notMade, err)
+	}
 	views, err := readInspections(f.IO, inspections)
 	if err != nil {
 		return ctl.Failed(notMade, err)
@@ -151,20 +163,26 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil && (len(views) == 0 || len(found) > 0) { // Inspections can stand in only for members that are down.
 		return ctl.Failed(notMade, err)
 	}
-	p, err := recovery.Plan(append(views, found...), nonce(), time.Now())
+	views = append(views, found...)
+	p, err := recovery.Plan(views, nonce(), time.Now())
 	if err != nil {
 		return ctl.Failed(notMade, &cmderr.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}
 	p = recovery.ExplainRunning(p, running)
-	if err := writePlan(f.IO.Out, file, p); err != nil {
+	answer := search.complete(ctx, f, c, p, views, running)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return ctl.Failed(notMade, context.Cause(ctx))
+	}
+
+	if err := writePlan(f.IO.Out, file, answer.Plan); err != nil {
 		return ctl.Failed(notMade, err)
 	}
 	if file == iostreams.Standard {
 		f.Note("read the plan, and then pass it to: tidalctl recover apply - --confirm=" + words.Quote(p.Survivor.Name))
-		return f.FinishBesideFile(planDocument(p))
+		return f.FinishBesideFile(planDocument(answer))
 	}
 	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
-	return f.Printer().Print(planDocument(p))
+	return f.Printer().Print(planDocument(answer))
 }
 
 // askMembers returns the views of the members that have a log, and the statuses of all that are running. The error is that of
@@ -319,9 +337,6 @@ const mayBeLost = "What may be lost:"
 // feedsExpire warns that a recovery starts a new history, which invalidates all change feed positions.
 const feedsExpire = "Every change feed expires: its consumer has to read the data again."
 
-// deletionsLost warns of the lost writes that an application cannot simply ignore.
-const deletionsLost = "Users whose deletions are among the lost writes come back: delete them again from your own records."
-
 // planSummary describes what the plan does.
 func planSummary(p api.RecoverPlan) []string {
 	survivor := recovery.Label(p, p.Survivor)
@@ -331,6 +346,7 @@ func planSummary(p api.RecoverPlan) []string {
 	}
 	lines = append(lines, "Removed permanently: "+planNames(p, p.GivesUp)+".")
 	lines = append(append(lines, mayBeLost), p.MayLose...)
+	lines = append(lines, erasureNotes(p)...)
 	return append(lines, feedsExpire, "This cannot be undone.")
 }
 
@@ -338,8 +354,9 @@ func planNames(p api.RecoverPlan, members []api.RecoverMember) string {
 	return strings.Join(kit.NamesOf(members, func(m api.RecoverMember) string { return recovery.Label(p, m) }), ", ")
 }
 
-func planDocument(p api.RecoverPlan) output.Document {
-	return output.Document{Kind: "recover-plan", Value: planAnswer{p}, Names: []string{p.Survivor.Name}, View: func(bool) output.View {
+func planDocument(answer planAnswer) output.Document {
+	p := answer.Plan
+	return output.Document{Kind: "recover-plan", Value: answer, Names: []string{p.Survivor.Name}, View: func(bool) output.View {
 		t := kit.AdviceTable("member", "becomes", "why")
 		row := func(m api.RecoverMember, becomes string) {
 			kit.AddRow(&t, recovery.Label(p, m), becomes, m.Why)
@@ -352,7 +369,7 @@ func planDocument(p api.RecoverPlan) output.Document {
 			row(m, "given up")
 		}
 		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
-			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire, deletionsLost}, recovery.ShardNotes(p))}
+			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire}, erasureNotes(p), answer.storeNotes(), recovery.ShardNotes(p))}
 	}}
 }
 
@@ -360,6 +377,9 @@ func planDocument(p api.RecoverPlan) output.Document {
 // for the file format.
 type planAnswer struct {
 	Plan api.RecoverPlan `json:"plan"`
+	// ErasedUsers is the number of users in Plan.Erasures.
+	ErasedUsers int           `json:"erased_users"`
+	Stores      []storeReport `json:"stores,omitempty"`
 }
 
 func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {

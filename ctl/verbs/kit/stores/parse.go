@@ -2,6 +2,7 @@ package stores
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -15,6 +16,15 @@ func Parse(text string) (place.Place, error) {
 		return p, kit.BadArgument(mistake.Error(), "tidalctl backup --help")
 	}
 	return p, err
+}
+
+// Name returns the name under which the members record a store.
+func Name(text string) string {
+	parsed, err := Parse(text)
+	if err != nil {
+		return text
+	}
+	return strings.TrimRight(parsed.String(), "/")
 }
 
 // OpenRoot opens a directory or bucket directly, without the encryption layer.

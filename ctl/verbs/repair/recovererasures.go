@@ -1,0 +1,155 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+)
+
+// complete adds what the backup stores have to a plan. It never fails, because no store may hold up a recovery.
+func (s storeSearch) complete(ctx context.Context, f *kit.Factory, c *client.Client, p api.RecoverPlan, views []api.RecoverView, running []api.LocalStatus) planAnswer {
+	survivor := survivorView(p, views)
+	places := s.places(f, p, running)
+
+	// The survivor is asked first, because a store may use up the command's timeout.
+	var known tombstones
+	if len(places) > 0 && survivor.CanErase && survivor.Running {
+		known = askTombstones(ctx, f, c, p)
+	}
+
+	reports := storeReader{f: f, keys: s.keys, survivor: survivor}.readAll(ctx, places)
+	return withStores(p, survivor.CanErase, known, reports)
+}
+
+// survivorView returns the view that p was made from. A running member's view takes precedence over an inspection.
+func survivorView(p api.RecoverPlan, views []api.RecoverView) (survivor api.RecoverView) {
+	for _, v := range views {
+		isSurvivor := v.ID == p.Survivor.ID && v.Incarnation == p.Survivor.Incarnation && v.History == p.HistoryWas
+		if isSurvivor && !survivor.Running {
+			survivor = v
+		}
+	}
+	return survivor
+}
+
+// tombstones are the user deletions that a survivor already has. With the zero value, the plan carries all deletions
+// from the stores, and the survivor selects those that it lacks.
+type tombstones struct {
+	salt  entity.Salt
+	users entity.Erasures
+}
+
+func askTombstones(ctx context.Context, f *kit.Factory, c *client.Client, p api.RecoverPlan) (known tombstones) {
+	found, err := c.RecoverErasures(ctx, p)
+	if err == nil {
+		known.users, err = entity.DecodeErasures(found.Users)
+	}
+	if err != nil {
+		f.Note(fmt.Sprintf("the plan includes the users that %s has already erased, because it did not list them: %v", p.Survivor.Name, err))
+		return tombstones{}
+	}
+
+	copy(known.salt[:], found.Salt)
+	return known
+}
+
+// withStores adds the deletions that the survivor lacks to p, and describes what remains lost.
+func withStores(p api.RecoverPlan, canErase bool, known tombstones, reports []storeReport) planAnswer {
+	var sets [][]entity.Erasure
+	for _, r := range reports {
+		sets = append(sets, r.users)
+	}
+	missing := entity.MergeErasures(sets...).For(known.salt).Without(known.users)
+
+	erased := newestWithin(missing, api.MaxRecoverErasureBytes)
+	if len(erased) > 0 {
+		p.Erasures = erased.Encode()
+	}
+
+	p.MayLose = slices.Concat(p.MayLose, storeLosses(p, reports), []string{deletionLosses(p, canErase, reports)})
+	if omitted := missing.Without(erased); len(omitted) > 0 {
+		p.MayLose = append(p.MayLose, fmt.Sprintf("The deletions of %s up to %s, which do not fit in a plan. A restore would repeat them.",
+			words.Plural(omitted.Users(), "user"), timestamp(time.UnixMilli(omitted.Latest().Millis()))))
+	}
+	return planAnswer{Plan: p, ErasedUsers: erased.Users(), Stores: reports}
+}
+
+// newestWithin returns the most recent deletions whose encoding has at most limit bytes. The survivor is least likely to
+// have those.
+func newestWithin(all entity.Erasures, limit int) entity.Erasures {
+	newestFirst := slices.SortedFunc(slices.Values(all), func(a, b entity.Erasure) int { return cmp.Compare(b.Stamp, a.Stamp) })
+
+	header := len(entity.Erasures{}.Encode())
+	size := header
+	for i, e := range newestFirst {
+		size += len(entity.Erasures{e}.Encode()) - header
+		if size > limit {
+			return entity.MergeErasures(newestFirst[:i])
+		}
+	}
+	return all
+}
+
+// storeLosses describes what the stores have, or may have, that the recovery does not keep.
+func storeLosses(p api.RecoverPlan, reports []storeReport) (lines []string) {
+	for _, r := range reports {
+		if r.Ahead != nil {
+			lines = append(lines, fmt.Sprintf("The backup store %s has writes that %s lacks, up to index %d at %s. To keep them, restore the cluster instead: %s",
+				r.Store, p.Survivor.Name, r.Ahead.Index, timestamp(r.Ahead.Until), r.Ahead.Restore))
+		}
+
+		unread := "the backup store " + r.Store
+		if len(r.users) > 0 || !r.KnownUntil.IsZero() {
+			unread = "a part of " + unread
+		}
+		for _, why := range r.Unread {
+			lines = append(lines, fmt.Sprintf("User deletions that only %s has. It was not read: %s.", unread, why))
+		}
+	}
+	return lines
+}
+
+// deletionLosses describes the user deletions that the recovery cannot repeat.
+func deletionLosses(p api.RecoverPlan, canErase bool, reports []storeReport) string {
+	switch {
+	case len(reports) == 0:
+		return fmt.Sprintf("User deletions that did not reach %s, because no backup store is known. If the cluster has one, pass it with --store.", p.Survivor.Name)
+	case !canErase:
+		return fmt.Sprintf("User deletions that did not reach %s, even if a backup store has them. A recovery cannot erase those users, "+
+			"because the cluster's upgrade from 0.8.0 is not complete. A restore can.", p.Survivor.Name)
+	}
+	return fmt.Sprintf("User deletions that reached neither %s nor a backup store. Delete those users again from your own records.", p.Survivor.Name)
+}
+
+// erasureNotes says how many users a plan erases, if any.
+func erasureNotes(p api.RecoverPlan) []string {
+	users, err := entity.DecodeErasures(p.Erasures)
+	if err != nil || len(users) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("The recovery erases %s whose deletion is in a backup store.", words.Plural(users.Users(), "user"))}
+}
+
+// storeNotes says how far each store that was read knows of deletions.
+func (a planAnswer) storeNotes() (lines []string) {
+	for _, r := range a.Stores {
+		if !r.KnownUntil.IsZero() {
+			lines = append(lines, fmt.Sprintf("The backup store %s knows of user deletions up to %s.", r.Store, timestamp(r.KnownUntil)))
+		}
+	}
+
+	if len(lines) > 0 && a.ErasedUsers == 0 {
+		lines = append(lines, fmt.Sprintf("The recovery erases no users, because %s has all of those deletions.", a.Plan.Survivor.Name))
+	}
+	return lines
+}
+
+func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

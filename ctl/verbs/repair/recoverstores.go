@@ -1,0 +1,269 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+)
+
+const (
+	// storeTimeout is the default limit for reading the backup stores. The cluster is down meanwhile.
+	storeTimeout = 30 * time.Second
+	// storeGrace is how long a read may take to stop after that. A read from a hung mount never stops, and is abandoned.
+	storeGrace = 3 * time.Second
+)
+
+// clusterStores returns the backup stores of a cluster, according to its running members.
+func clusterStores(clusterID string, running []api.LocalStatus, now time.Time) (places []string) {
+	var record api.BackupRecord
+	for _, s := range running {
+		if s.ClusterID == clusterID && s.Upkeep != nil && s.Upkeep.Backups != nil {
+			record = record.Merge(*s.Upkeep.Backups, now)
+		}
+	}
+
+	// A retired store counts too, because its follower may have been stopped just before the outage.
+	for _, followed := range record.Stores() {
+		places = append(places, followed.Store)
+	}
+	return append(places, record.SavedIn.Store, record.Store.Directory)
+}
+
+// storeSearch holds the flags with which "recover plan" finds and opens backup stores.
+type storeSearch struct {
+	extra []string
+	keys  stores.Keys
+}
+
+// validate rejects mistakes in the flags.
+func (s storeSearch) validate() error {
+	for _, place := range s.extra {
+		if _, err := stores.Parse(place); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// places returns the names of the stores to read, each once.
+func (s storeSearch) places(f *kit.Factory, p api.RecoverPlan, running []api.LocalStatus) (names []string) {
+	for _, place := range slices.Concat(s.extra, clusterStores(p.ClusterID, running, time.Now()), []string{f.Selection().Backups()}) {
+		if place != "" {
+			names = append(names, stores.Name(place))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// storeReport is what "recover plan" has found in one backup store.
+type storeReport struct {
+	Store string `json:"store"`
+	// KnownUntil is the time up to which the store knows of user deletions. It is zero if they were not read.
+	KnownUntil time.Time `json:"known_until,omitzero"`
+	// Unread says why the store, or a part of it, was not read, and what would help.
+	Unread []string `json:"unread,omitempty"`
+	// Ahead is set if the store has writes that the survivor lacks.
+	Ahead *storeAhead `json:"ahead,omitempty"`
+
+	users entity.Erasures
+}
+
+// storeAhead is the end of a store that goes further than the survivor's log.
+type storeAhead struct {
+	Index uint64    `json:"index"`
+	Until time.Time `json:"until,omitzero"`
+	// Restore is the command that prints the steps to restore the cluster to there.
+	Restore string `json:"restore"`
+}
+
+// storeReader compares backup stores with the disk of a plan's survivor.
+type storeReader struct {
+	f        *kit.Factory
+	keys     stores.Keys
+	survivor api.RecoverView
+}
+
+// readAll reads the stores concurrently, and returns after the timeout at the latest.
+func (r storeReader) readAll(ctx context.Context, places []string) []storeReport {
+	ctx, cancel := r.f.Within(ctx, storeTimeout)
+	defer cancel()
+
+	reports := make([]storeReport, len(places))
+	var reading sync.WaitGroup
+	for i, place := range places {
+		reading.Go(func() { reports[i] = r.readOrAbandon(ctx, place) })
+	}
+	reading.Wait()
+	return reports
+}
+
+func (r storeReader) readOrAbandon(ctx context.Context, place string) storeReport {
+	done := make(chan storeReport, 1)
+	go func() {
+		report := storeReport{Store: place}
+		if err := r.read(ctx, &report); err != nil {
+			report.Unread = append(report.Unread, explainUnread(place, cmp.Or(ctx.Err(), err)))
+		}
+		done <- report
+	}()
+
+	select {
+	case report := <-done:
+		return report
+	case <-ctx.Done():
+	}
+
+	select {
+	case report := <-done:
+		return report
+	case <-time.After(storeGrace):
+		return storeReport{Store: place, Unread: []string{explainUnread(place, ctx.Err())}}
+	}
+}
+
+var (
+	errNoBackups    = errors.New("there are no backups at that location")
+	errOtherCluster = errors.New("it belongs to another cluster")
+)
+
+// read fills in report. After an error, report keeps what was found until then.
+func (r storeReader) read(ctx context.Context, report *storeReport) error {
+	history, err := historyName(r.survivor)
+	if err != nil {
+		return err
+	}
+	store, err := stores.Open(report.Store)
+	if err != nil {
+		return err
+	}
+
+	catalog, err := backup.Scan(ctx, store)
+	if err != nil {
+		return err
+	}
+	if len(catalog.All()) == 0 {
+		return errNoBackups
+	}
+	if !slices.ContainsFunc(catalog.All(), func(b backup.Backup) bool { return b.ClusterID == r.survivor.ClusterID }) {
+		return errOtherCluster
+	}
+
+	// This needs only names and descriptions, so it works without an identity.
+	log, err := archive.List(ctx, store)
+	if err != nil {
+		return err
+	}
+	if end, ok := archive.Furthest(history, catalog.Backups, log); ok && end.Range.LastIndex > r.survivor.Last.Index {
+		report.Ahead = &storeAhead{Index: end.Range.LastIndex, Until: end.Range.To, Restore: r.restoreCommand(report.Store, end)}
+	}
+
+	if !r.survivor.CanErase {
+		return nil
+	}
+	store, err = r.decrypted(ctx, report.Store, store)
+	if err != nil {
+		return err
+	}
+	return r.readErasures(ctx, store, history, report)
+}
+
+// decrypted returns store, which was opened at place without keys, in a form whose contents can be read.
+func (r storeReader) decrypted(ctx context.Context, place string, store backup.Store) (backup.Store, error) {
+	recipients, err := stores.RecipientsOf(ctx, store)
+	if recipients == nil || err != nil {
+		return store, err
+	}
+
+	noIdentity := &crypt.NoIdentityError{Recipients: recipients}
+	if r.keys.Identity == "" {
+		return nil, noIdentity
+	}
+	store, err = r.keys.OpenSource(r.f, place)
+	if err == nil {
+		_, err = stores.RecipientsOf(ctx, store) // This fails if the identity does not match.
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w (%w)", noIdentity, err)
+	}
+	return store, nil
+}
+
+// readErasures reads the erasure files first, so that a replay that fails or takes too long does not cost their deletions.
+func (r storeReader) readErasures(ctx context.Context, store backup.Store, history string, report *storeReport) error {
+	// Beyond its commit index, the survivor's log may have entries that a later leader replaced.
+	shared := r.survivor.CommitIndex
+
+	stored, err := archive.ReadErasures(ctx, store, history, shared, nil)
+	if err != nil {
+		return err
+	}
+	report.users = stored.Users
+
+	if stored.Unreplayed {
+		stored, err = archive.ReadErasures(ctx, store, history, shared, local.Replay(r.f.Env, store))
+		if err != nil {
+			return err
+		}
+		report.users = stored.Users
+	}
+
+	report.KnownUntil = stored.Until
+	for _, err := range stored.Unread {
+		report.Unread = append(report.Unread, err.Error())
+	}
+	return nil
+}
+
+func (r storeReader) restoreCommand(place string, end archive.Plan) string {
+	command := "tidalctl backup restore " + words.Quote(place+"@"+end.End().String())
+	if r.keys.Identity != "" {
+		command += " --identity " + words.Quote(r.keys.Identity)
+	}
+	return command
+}
+
+// historyName returns the name that a member's history has in backup stores.
+func historyName(v api.RecoverView) (string, error) {
+	cluster, err := ident.ParseClusterID(v.ClusterID)
+	if err != nil {
+		return "", err
+	}
+	history, err := ident.ParseHistory(v.History)
+	return history.Name(cluster), err
+}
+
+// explainUnread says why a store was not read, and which flag or machine would read it.
+func explainUnread(place string, err error) string {
+	remedy := "make the plan on a machine that has this directory, or pass a mount or a copy of it with --store"
+	if strings.Contains(place, "://") {
+		remedy = "make the plan on a machine that has access to the bucket, or set AWS_PROFILE or AWS_ACCESS_KEY_ID"
+	}
+
+	_, needsIdentity := errors.AsType[*crypt.NoIdentityError](err)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return "reading it timed out; pass a longer --timeout, or " + remedy
+	case errors.Is(err, errOtherCluster):
+		return err.Error() + "; pass this cluster's store with --store"
+	case needsIdentity: // The error names the flag.
+		return err.Error()
+	}
+	return fmt.Sprintf("%v; %s", err, remedy)
+}
