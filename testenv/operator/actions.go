@@ -66,6 +66,7 @@ func actions() []action {
 		{name: "cluster restore", weight: 1, play: (*crossing).restoreCluster},
 
 		{name: "recover apply", weight: 1, play: (*crossing).loseMajority},
+		{name: "late deletion", weight: 1, play: (*crossing).loseMajorityAfterDeletion},
 		{name: "shards reset", weight: 2, play: (*crossing).loseShard},
 		{name: "new machines", weight: 1, play: (*crossing).replaceAllMachines},
 		{name: "repair", weight: 3, play: func(x *crossing, _ *rand.Rand) { x.checkpoint() }},

@@ -33,7 +33,6 @@ var leftOut = map[string]string{
 	"rotate":              needsHosts,
 	"start":               needsHosts,
 	"context":             onlyLocally,
-	"backup redelete":     "it only applies after a restore, and the action cluster restore runs it",
 	"bench":               "its closed loop would never let fake time advance",
 	"drill":               "it runs other commands and its own load; the stage drills runs it",
 	"faults":              "it signals the processes of a local drill; histories inject the same faults directly",

@@ -263,6 +263,35 @@ func (x *crossing) heal(r *rand.Rand) *command {
 
 // loseMajority destroys a majority of the voters. The repair then has to recover the cluster.
 func (x *crossing) loseMajority(r *rand.Rand) {
+	lost, _ := x.splitVoters(r)
+	if len(lost) == 0 {
+		return
+	}
+
+	x.suffer(Gone, lost...)
+	x.checkpoint()
+}
+
+// loseMajorityAfterDeletion is loseMajority after a user deletion that the surviving voters have missed.
+func (x *crossing) loseMajorityAfterDeletion(r *rand.Rand) {
+	x.checkpoint()
+	lost, surviving := x.splitVoters(r)
+	if len(lost) == 0 {
+		return
+	}
+
+	x.workload.start(x)
+	pass(settleTime)
+	x.suffer(Killed, surviving...)
+	x.runAndCheck(x.deleteUser(r))
+	pass(settleTime) // The backup follower stores the deletion.
+
+	x.suffer(Gone, lost...)
+	x.checkpoint()
+}
+
+// splitVoters draws the smallest majority of the voters. Both results are empty if there are fewer than three.
+func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
 	var voters []*machine
 	for _, member := range x.roster().Members {
 		if member.Role == api.RoleVoter {
@@ -270,12 +299,12 @@ func (x *crossing) loseMajority(r *rand.Rand) {
 		}
 	}
 	if len(voters) < 3 {
-		return
+		return nil, nil
 	}
 
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
-	x.suffer(Gone, voters[:len(voters)/2+1]...)
-	x.checkpoint()
+	quorum := len(voters)/2 + 1
+	return voters[:quorum], voters[quorum:]
 }
 
 // loseShard destroys the replicas of a shard whose writes are no longer in the log. The repair then has to reset it.

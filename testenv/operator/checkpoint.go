@@ -37,7 +37,7 @@ func (x *crossing) checkpoint() {
 
 	rows := x.checkLedger()
 	x.rows.Settle(rows)
-	x.checkErasures(x.cluster, "the cluster", x.recent)
+	x.checkErasures(x.erasures, x.cluster, "the cluster", x.recent)
 	for _, e := range x.erasures {
 		e.isSettled = true
 	}
@@ -180,7 +180,7 @@ func (x *crossing) checkCopy(want expect.Rows) {
 		merged := expect.Rows{}
 		for row, count := range want {
 			merged[row] = min(got[row], count)
-			if x.wasDeleted(row.User) { // If a restore has brought the user back, the target's tombstone still applies.
+			if x.wasDeleted(row.User) { // If a recovery has lost the deletion, the target's tombstone still applies.
 				merged[row] = count
 			}
 		}
@@ -193,7 +193,7 @@ func (x *crossing) checkCopy(want expect.Rows) {
 		pass(5 * time.Second) // The tombstones follow the rows.
 	}
 	if isEqual && !c.needsNewTarget.Load() {
-		x.checkErasures(c.target, c.name, tags)
+		x.checkErasures(x.erasures, c.target, c.name, tags)
 	}
 
 	if !isEqual || c.isMerged.Load() {

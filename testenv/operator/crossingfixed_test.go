@@ -30,6 +30,8 @@ var fixedFailures = map[string]History{
 	"items delete ignores a repeated --filter":        threeVoters(Step{Action: "items delete", Pick: 1}),
 	"consumers miss a shard reset":                    {Seed: 1, Voters: 3, Copies: 1, Steps: []Step{{Action: "shards reset"}}},
 
+	"a recovery brings back erased users": {Seed: 1, Voters: 3, Copies: 3, Steps: []Step{{Action: "late deletion"}}},
+
 	"a learner hides the need for a recovery": threeVoters(Step{Action: "join", Pick: 10}, Step{Action: "recover apply"}),
 
 	"a limited key leaves no tombstone for a missing collection": threeVoters(

@@ -60,7 +60,8 @@
 // After each command, the test compares its exit code and effect with the state of the cluster, and its forecast with
 // what happens if the leader is isolated. At a checkpoint, it repairs the cluster and compares the data with a ledger of
 // what clients and operators were told (see package expect). It then compares the consumer, the forwarder and the copy
-// with the cluster, and looks for deleted users in all of them. violation.go lists the invariants.
+// with the cluster, and looks for deleted users in all of them. violation.go lists the invariants. A deleted user may
+// come back in one case only: after a recovery, if the deletion had reached no surviving member and no store.
 //
 // A failing seed prints its commands, after dropping the steps that do not matter:
 //

@@ -1,8 +1,10 @@
 package operator
 
 import (
+	"encoding/json"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -17,8 +19,12 @@ type erasure struct {
 	doubtful    []string // the items of the user's writes that may have reached the log after the deletion
 	missing     []string // the collections that did not exist at the time
 
-	isPromised bool // the command succeeded, and no later command has warned that it is undone
-	isSettled  bool // a checkpoint has followed, so a recovery cannot undo it
+	index uint64 // of the deletion in the log, if the command succeeded
+
+	isRefused  bool // the command said that it changed nothing
+	isPromised bool // the command succeeded, and no recovery has lost the deletion
+	isSettled  bool // a checkpoint has followed, so the store has the deletion
+	isKept     bool // a recovery has kept the deletion, so index belongs to an earlier history
 }
 
 func (x *crossing) deleteUser(r *rand.Rand) *command {
@@ -54,8 +60,53 @@ func (x *crossing) deleteUser(r *rand.Rand) *command {
 	c.begin = func(by expect.Source) func(expect.Outcome) {
 		return x.rows.BeginDeletion(expect.Deletion{Matches: expect.OfUser(e.user, e.collections...), By: by, Erases: true})
 	}
-	c.then = func(r result) { e.isPromised = r.exit == exitcode.OK }
+	c.then = func(r result) {
+		e.isRefused = r.outcome() == expect.Refused
+		e.isPromised = r.exit == exitcode.OK
+		if e.isPromised {
+			e.index = x.indexOf(r)
+		}
+	}
 	return c
+}
+
+// indexOf returns the log index in the output of a successful deletion.
+func (x *crossing) indexOf(r result) uint64 {
+	var deleted struct {
+		Index uint64 `json:"index"`
+	}
+	if err := json.NewDecoder(strings.NewReader(r.output)).Decode(&deleted); err != nil || deleted.Index == 0 {
+		x.violate(TrueReports, "users delete", nil, "the output has no index: %s", r.output)
+	}
+	return deleted.Index
+}
+
+// giveUpLostErasures applies the one exception to "erased stays erased": a deletion that reached no surviving member
+// and no store. reached is the last index that either had at the time of a recovery.
+func (x *crossing) giveUpLostErasures(reached uint64) {
+	for _, e := range x.erasures {
+		if e.isSettled || e.isKept {
+			continue
+		}
+		e.isKept = e.index <= reached
+		e.isPromised = e.isPromised && e.isKept
+	}
+}
+
+// storedErasures returns the erasures that the store is known to have.
+func (x *crossing) storedErasures() []*erasure {
+	last := x.backups.lastIndex(x)
+	return slices.DeleteFunc(slices.Clone(x.erasures), func(e *erasure) bool {
+		isInLog := !e.isKept && e.index <= last && !slices.Contains(x.recent, tagRecovered)
+		return !e.isSettled && !isInLog
+	})
+}
+
+// mayBeErased reports whether a deletion that was not refused covers row.
+func (x *crossing) mayBeErased(row expect.Row) bool {
+	return slices.ContainsFunc(x.erasures, func(e *erasure) bool {
+		return !e.isRefused && expect.OfUser(e.user, e.collections...)(row)
+	})
 }
 
 // wasDeleted reports whether an operator has tried to delete user.
@@ -63,10 +114,10 @@ func (x *crossing) wasDeleted(user string) bool {
 	return slices.ContainsFunc(x.erasures, func(e *erasure) bool { return e.user == user })
 }
 
-// checkErasures reports each deleted user who has a history in c. It then stops checking that erasure, because the
+// checkErasures reports each user in erasures who has a history in c. It then stops checking that erasure, because the
 // user would reappear in every copy and restore.
-func (x *crossing) checkErasures(c *cluster, subject string, tags []string) {
-	for _, e := range x.erasures {
+func (x *crossing) checkErasures(erasures []*erasure, c *cluster, subject string, tags []string) {
+	for _, e := range erasures {
 		for _, collection := range e.collections {
 			if !e.isPromised {
 				break

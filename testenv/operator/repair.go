@@ -81,22 +81,23 @@ func (x *crossing) followAdvice() {
 			continue
 		}
 
+		stored := x.backups.lastIndex(x)
 		x.obey(next, s)
-		x.giveUpAnnouncedLosses()
+		x.giveUpAnnouncedLosses(stored)
 	}
 	x.fail("the cluster is not healthy after %d steps", mostSteps)
 }
 
-func (x *crossing) giveUpAnnouncedLosses() {
+// giveUpAnnouncedLosses permits the losses of the commands that have just run. stored is the last index that the store
+// had before them.
+func (x *crossing) giveUpAnnouncedLosses(stored uint64) {
 	for _, last := range x.ledger.recoveries {
 		x.tell("$ tidalctl recover apply  # keeps the log up to index %d", last)
 		x.record.Succeeded["recover apply"]++
 		x.recent = append(x.recent, tagRecovered)
 		x.backups.past = append(x.backups.past, tagRecovered)
 		x.rows.CutLog(last)
-		for _, e := range x.erasures {
-			e.isPromised = e.isPromised && e.isSettled
-		}
+		x.giveUpLostErasures(max(last, stored))
 	}
 	x.ledger.recoveries = nil
 

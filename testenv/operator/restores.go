@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/data/transfer"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
 
@@ -34,6 +37,23 @@ func (b *backups) begin(x *crossing) {
 		}
 	}
 	b.start(x)
+}
+
+// lastIndex returns the last index that the store can restore in its newest history, or 0 if it is empty.
+func (b *backups) lastIndex(x *crossing) uint64 {
+	store := backup.Dir{Path: b.store}
+	log, errLog := archive.List(x.t.Context(), store)
+	catalog, errCatalog := backup.Scan(x.t.Context(), store)
+	if err := errors.Join(errLog, errCatalog); err != nil {
+		x.fail("the store cannot be listed: %v", err)
+	}
+
+	newest, ok := catalog.Owner()
+	if !ok {
+		return 0
+	}
+	end, _ := archive.Furthest(newest.History, catalog.Backups, log)
+	return end.Range.LastIndex
 }
 
 // checkBackedUp checks that the running follower's store reaches the checkpoint. If not, it restarts the follower.
@@ -71,17 +91,12 @@ func (x *crossing) pruneBackups(*rand.Rand) *command {
 
 // restorePlan is the part of the output of "backup restore" that the test uses.
 type restorePlan struct {
-	Store     string   `json:"store"`
-	Target    string   `json:"target"`
-	ClusterID string   `json:"cluster_id"`
-	Warnings  []string `json:"warnings"`
+	Store     string `json:"store"`
+	Target    string `json:"target"`
+	ClusterID string `json:"cluster_id"`
 }
 
 func (p restorePlan) source() string { return p.Store + "@" + p.Target }
-
-func (p restorePlan) warnsOf(word string) bool {
-	return slices.ContainsFunc(p.Warnings, func(warning string) bool { return strings.Contains(warning, word) })
-}
 
 // planRestore asks for the steps that restore a checkpoint. ok is false if the store does not cover it, as after a prune.
 func (x *crossing) planRestore(to checkpoint) (plan restorePlan, ok bool) {
@@ -94,15 +109,20 @@ func (x *crossing) planRestore(to checkpoint) (plan restorePlan, ok bool) {
 	return plan, r.exit == exitcode.OK && json.NewDecoder(strings.NewReader(r.output)).Decode(&plan) == nil
 }
 
-// startRestored starts a cluster from plan, and checks that it has the checkpoint's rows.
+// startRestored starts a cluster from plan, and checks that it has the checkpoint's rows, but no user whose deletion is in
+// the store.
 func (x *crossing) startRestored(plan restorePlan, to checkpoint, in Incident) (*cluster, expect.Rows) {
+	stored := x.storedErasures()
 	in.Restore = plan.source()
 	restored := x.startOther(x.t, x.site, in)
 
 	got := x.snapshot(restored)
-	if differing := to.rows.Differences(got); len(differing) > 0 {
-		x.violate(TrueReports, "the restore", x.backups.past, "%s", describeDifferences(differing, got, to.rows))
+	want := to.rows.Only(func(row expect.Row) bool { return got[row] > 0 || !x.mayBeErased(row) })
+	if differing := want.Differences(got); len(differing) > 0 {
+		x.violate(TrueReports, "the restore", x.backups.past, "%s", describeDifferences(differing, got, want))
 	}
+
+	x.checkErasures(stored, restored, "the restore", nil)
 	x.record.Succeeded["backup restore"]++
 	return restored, got
 }
@@ -116,9 +136,6 @@ func (x *crossing) checkRestore(number int) {
 	}
 
 	restored, _ := x.startRestored(plan, to, Incident{Voters: 1})
-	if number == len(x.checkpoints)-1 && !slices.ContainsFunc(x.erasures, func(e *erasure) bool { return !e.isSettled }) {
-		x.checkErasures(restored, "the restore", nil)
-	}
 	discard(restored)
 }
 
@@ -139,7 +156,6 @@ func (x *crossing) restoreCluster(r *rand.Rand) {
 	restored, _ := x.startRestored(plan, to, Incident{Voters: x.history.Voters, Keys: true, Copies: x.history.Copies})
 	x.cluster = restored
 	x.trackMembers()
-	x.deleteAgain(plan)
 	x.rows.Settle(x.snapshot(restored))
 	x.recent = append(x.recent, tagRestored)
 
@@ -149,34 +165,6 @@ func (x *crossing) restoreCluster(r *rand.Rand) {
 	x.backups.begin(x)
 	x.forwarder.begin(x)
 	x.checkpoint()
-}
-
-// deleteAgain follows the plan's advice on the users whom a cluster restore has brought back. They must stay erased,
-// unless the command says that it may have missed some.
-func (x *crossing) deleteAgain(plan restorePlan) {
-	if !plan.warnsOf("deleted") {
-		x.violate(TrueReports, "backup restore", nil, "the plan does not warn that deleted users come back: %v", plan.Warnings)
-	}
-
-	members, _, err := x.currentClient().Members(x.t.Context())
-	if err != nil {
-		x.t.Fatalf("the restored cluster does not list its members: %v", err)
-	}
-
-	c := newCommand("backup redelete", plan.source(), "--confirm="+members.ClusterID[:8])
-	r := x.invoke(x.t.Context(), c, "")
-	x.tell("$ tidalctl %s  # %s", shorten(c.line()), r)
-
-	switch r.exit {
-	case exitcode.OK:
-		x.record.Succeeded[c.name]++
-	case exitcode.Partial:
-		for _, e := range x.erasures {
-			e.isPromised = false
-		}
-	default:
-		x.violate(StaysErased, c.name, nil, "%s", r)
-	}
 }
 
 // restoreCollection restores a deleted collection from a checkpoint. "backup restore --collection" would start a real
