@@ -206,7 +206,7 @@ func (c *copier) begin(x *crossing) {
 	c.run = func(ctx context.Context) {
 		var flags []string
 		if c.mustMerge.Swap(false) {
-			flags = []string{"--again", "--merge", "--yes"}
+			flags = []string{"--again", "--merge", "--unknown-items", "delete", "--yes"}
 			c.isMerged.Store(true)
 			x.tell("$ tidalctl %s %s", shorten(follow.line()), shorten(flags))
 		}

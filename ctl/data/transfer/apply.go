@@ -79,6 +79,10 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		return Result{}, err
 	}
 
+	if err := a.openFilledVisits(ctx); err != nil {
+		return Result{}, err
+	}
+
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
 	next, stop := iter.Pull2(p.in.lines(reading, a.at.Mark, targetState{needsSalt: p.needsSalt, received: p.received}))
@@ -111,6 +115,9 @@ func (a *applier) begin(ctx context.Context) error {
 	if err := a.createCursorHome(ctx); err != nil {
 		return err
 	}
+	if err := a.sweepLeftovers(ctx); err != nil {
+		return err
+	}
 	if len(a.Filled) > 0 {
 		if err := a.beginMerge(ctx); err != nil {
 			return err
@@ -122,6 +129,9 @@ func (a *applier) begin(ctx context.Context) error {
 		}
 	}
 	if err := a.forget(ctx, a.stored); err != nil {
+		return err
+	}
+	if err := a.scheduleSweeps(ctx); err != nil {
 		return err
 	}
 	for _, name := range a.in.Collections() {
@@ -168,8 +178,11 @@ type applier struct {
 // whole collection. It returns the barrier once all preceding lines are decided, or nil at the end of the
 // input.
 func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line, error, bool), interrupt func()) (barrier *Line, err error) {
+	// An empty line would take no record, and an attribution would count another client's write towards the batch.
+	padding := noOpFact(a.cursorHome)
+
 	lines := func(yield func(load.Line, error) bool) {
-		if cursor != "" && !yield(load.Line{Cursor: cursor}, nil) {
+		if cursor != "" && !yield(load.Line{Text: padding, Cursor: cursor}, nil) {
 			return
 		}
 		for {
@@ -190,6 +203,8 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 			}
 			if len(l.Text) > 0 {
 				a.result.Lines++
+			} else {
+				l.Text = padding
 			}
 			if l.Kind == api.KindSchema || l.Kind == api.KindDeleteCollection || l.Kind == kindWhole {
 				barrier = &l

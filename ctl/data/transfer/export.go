@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/position"
 )
 
 // The kinds of the first and the last line of an export.
@@ -33,6 +34,7 @@ type header struct {
 	Kind    string    `json:"kind"`
 	Version int       `json:"version"`
 	At      time.Time `json:"at"`
+	Cluster string    `json:"cluster,omitempty"` // the source's id; exports from earlier releases lack it
 	Applied bool      `json:"applied,omitempty"` // the source could send facts
 	Unhides bool      `json:"unhides,omitempty"` // the source could send unhidden items
 	Repeats bool      `json:"repeats,omitempty"` // the histories count repeated choices
@@ -56,10 +58,14 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 	if err != nil {
 		return 0, err
 	}
+	clusterID, err := s.ID(ctx)
+	if err != nil {
+		return 0, err
+	}
 	out := bufio.NewWriterSize(cancelableWriter{ctx, w}, 64<<10)
 	first := header{
 		Kind: kindHeader, Version: exportVersion, At: time.Now().UTC().Truncate(time.Millisecond),
-		Applied: true, Unhides: true, Repeats: repeats, Analyses: analyses,
+		Cluster: clusterID, Applied: true, Unhides: true, Repeats: repeats, Analyses: analyses,
 	}
 	if err := json.NewEncoder(out).Encode(first); err != nil {
 		return 0, err
@@ -112,6 +118,8 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		in.unhides = l.header.Unhides
 		in.repeats = l.header.Repeats
 		in.taken = l.header.At
+		in.origin = l.header.Cluster
+		in.position = l.ID
 		analyses.add(l)
 		_, _ = sum.Write(l.text) // a hash does not fail
 		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
@@ -127,6 +135,21 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		}
 	}
 	in.name = fmt.Sprintf("export-%x", sum.Sum(nil)[:16])
+	if in.origin == "" { // The history is the next best identity.
+		at, _ := position.Parse(in.position) // The target refuses a line with an invalid id.
+		in.origin = string(at.History)
+	}
+	in.inventory = func(ctx context.Context, collection string, withHistories bool) (*inventory, error) {
+		v := newInventory(collection)
+		return v, scanExport(ctx, file, func(l exportLine) bool {
+			var c api.Change
+			isWanted := l.Collection == collection && (withHistories || l.Kind != api.KindInteraction)
+			if isWanted && json.Unmarshal(l.text, &c) == nil { // The target refuses a malformed line.
+				v.add(c)
+			}
+			return true
+		})
+	}
 	in.lines = func(ctx context.Context, after string, _ targetState) iter.Seq2[Line, error] {
 		return linesAfter(ctx, file, after)
 	}
@@ -167,6 +190,7 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 
 // exportLine holds the fields of an export line that this package inspects. The target parses the rest.
 type exportLine struct {
+	ID         string          `json:"id"`
 	Kind       string          `json:"kind"`
 	Version    int             `json:"version"`
 	Lines      uint64          `json:"lines"`

@@ -52,14 +52,18 @@ var errWithoutFacts = errors.New("the target cannot store idempotency keys, impo
 // fact, because only the leader has the answer while the capability is being activated. collection must exist, and the
 // API key must be allowed to write to it.
 func (c *Cluster) checkStoresFacts(ctx context.Context, collection string) error {
-	name, _ := json.Marshal(collection) // A string cannot fail.
-	probe := `{"id":"00000000-1","kind":"applied","collection":` + string(name) + `,"applied":[{"source":{"name":"transfer-probe"}}]}`
 	job := load.Job{Collection: collection, Feed: true, Patience: c.Patience}
-	result, err := load.Run(ctx, c.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: []byte(probe)}, nil) })
+	result, err := load.Run(ctx, c.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: noOpFact(collection)}, nil) })
 	if err == nil && result.Refused > 0 {
 		return errWithoutFacts
 	}
 	return err
+}
+
+// noOpFact returns a line that takes a record in the log, but changes nothing.
+func noOpFact(collection string) []byte {
+	name, _ := json.Marshal(collection) // A string cannot fail.
+	return []byte(`{"id":"00000000-1","kind":"applied","collection":` + string(name) + `,"applied":[{"source":{"name":"transfer-probe"}}]}`)
 }
 
 // confine restricts a fact from a backup to the collection being restored. renamed is set if the collection

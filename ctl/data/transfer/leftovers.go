@@ -10,8 +10,9 @@ import (
 )
 
 // A leftover is a collection that an earlier run of a copy has filled, but that the source no longer lists. A resumed
-// copy finds the deletion in the source's log. A copy that starts over has no such evidence: the source's API key may
-// only have lost access, or the target may have the last copy of the data. It therefore keeps the collection.
+// copy finds the deletion in the source's log. A copy that starts over keeps the collection: the source's API key may
+// only have lost access, or the target may have the last copy of the data. A merge sweeps its items if the log still
+// shows the deletion.
 
 // findLeftovers returns the leftovers that have data. there lists the target's collections as of the index least.
 func (p *Plan) findLeftovers(ctx context.Context, there listing, least uint64) (names []string, _ error) {

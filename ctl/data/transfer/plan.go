@@ -16,6 +16,9 @@ type Options struct {
 	Again bool
 	// NoInteractions omits the users' interaction histories.
 	NoInteractions bool
+	// UnknownItems decides what a merge does with items that the source may or may not have deleted. It is UnknownKeep,
+	// UnknownDelete, or empty to refuse such a merge.
+	UnknownItems string
 }
 
 // These are values of ConflictError.Reason.
@@ -39,6 +42,8 @@ type Plan struct {
 	Resumes bool
 	// Filled lists the input's collections that already contain data in the target.
 	Filled []string
+	// Deletes counts the items that a merge deletes because the source has deleted them. It includes reused ids.
+	Deletes int
 	// Warnings describes possible harm that does not prevent the Plan from running. The caller shows them.
 	Warnings []string
 
@@ -51,6 +56,8 @@ type Plan struct {
 	leftovers  []string // see leftovers.go
 	recordsIDs bool     // the runs that this one resumes have stored the id of each collection that they wrote to
 	checkedAt  string   // the target's log position just before Filled was computed
+
+	sweeps map[string]provenance // the collections that the merge sweeps; see sweep.go
 }
 
 // NewPlan checks that the input in can be applied to target, and returns a *ConflictError if it cannot.
@@ -134,13 +141,16 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		return nil, p.ownDataConflict(endangered)
 	case len(p.Filled) > 0 && !o.Merge:
 		return nil, &ConflictError{ConflictData, fmt.Sprintf("the target has data in %s; delete it there, or pass --merge, which replaces the settings, "+
-			"and the attributes, totals and embeddings of items with the same ids, and leaves other items as they are", quoted(p.Filled))}
+			"and the attributes, totals and embeddings of items with the same ids, and keeps the target's own items", quoted(p.Filled))}
 	case sendsHistories && salt.rejects(in.salt):
 		return nil, saltConflict(omitHistories)
 	}
 
 	if len(p.Filled) > 0 && !in.unhides {
 		p.Warnings = append(p.Warnings, withoutUnhides)
+	}
+	if err := p.planSweeps(ctx); err != nil {
+		return nil, err
 	}
 	return p, nil
 }

@@ -43,6 +43,7 @@ const kindWhole = "whole"
 // Input is data that a Plan can apply.
 type Input struct {
 	name    string          // the name under which the target stores the cursor
+	origin  string          // identifies the source cluster, and is the same for its copies and exports
 	sharded map[string]bool // has an entry for every collection
 	salt    string          // the interactions' salt, or empty if there are none
 	facts   bool            // any facts are included, as api.KindApplied lines
@@ -58,7 +59,15 @@ type Input struct {
 	lines func(ctx context.Context, after string, target targetState) iter.Seq2[Line, error]
 	// scan passes all lines of one kind to visit, regardless of any cursor. For a cluster, it reads a new snapshot.
 	scan func(ctx context.Context, kind string, visit func(api.Change)) error
+	// inventory summarizes a collection. For a cluster, it reads a new snapshot.
+	inventory func(ctx context.Context, collection string, withHistories bool) (*inventory, error)
+	// deletions reads a collection's deletions after a position in the source's log. It is nil for a file.
+	deletions func(ctx context.Context, collection, after string) (deletionLog, error)
+	// position is the position in the source's log that a file reflects. It is empty for a cluster.
+	position string
 }
+
+func (in Input) isFile() bool { return in.deletes != nil }
 
 // Collections returns the names of the collections, in order.
 func (in Input) Collections() []string { return slices.Sorted(maps.Keys(in.sharded)) }
@@ -98,6 +107,9 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
 	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: true, unhides: true, lines: s.lines, scan: s.scan}
 	in.repeats = repeats
+	in.origin = clusterID
+	in.inventory = s.inventory
+	in.deletions = s.deletions
 	in.analysis = func(ctx context.Context, collection string) (int, bool, error) {
 		number, err := s.analysis(ctx, collection)
 		return number, false, err

@@ -110,6 +110,9 @@ func (a *applier) markWhole(ctx context.Context) error {
 		if err := a.endMerge(ctx, name); err != nil {
 			return err
 		}
+		if err := a.dropSupersededVisits(ctx, name); err != nil {
+			return err
+		}
 		if !a.in.facts {
 			if err := a.target.markUnknown(ctx, name, cmp.Or(a.in.taken, time.Now())); err != nil {
 				return err

@@ -73,6 +73,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"hosts_left", "A change has reached only some of the hosts", "run the command again when the other hosts are back; tidalctl hosts list shows their status"},
 	{"incomplete", "The result is incomplete, for example because a member did not respond", "tidalctl status"},
 	{"interrupted", "The command was interrupted by a signal; work on the members continues", "tidalctl ops list"},
+	{"item_origin_unknown", "A merge cannot tell whether the source has deleted some of the target's items", "pass --unknown-items delete to match the source, or --unknown-items keep"},
 	{"key_exists", "An API key with this name exists, and has different roles or collections, or is being rotated", "choose another name, or revoke that key first"},
 	{"last_copy", "No other replica of a shard is reachable, so its items would be lost with the member", "tidalctl shards"},
 	{"members_differ", "A member is unreachable, or its credentials do not match the cluster directory's latest bundles", "install those bundles; if the directory is an old copy, refresh it: tidalctl init NAME --from DIR"},

@@ -16,7 +16,7 @@ import (
 func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
 	codes := []string{
 		transfer.ConflictPositions, transfer.ConflictOtherRestore, transfer.ConflictOwnData, transfer.ConflictDeleted, transfer.ConflictData,
-		transfer.ConflictSalt, transfer.ConflictSignals, bundle.CodeOtherMember, bundle.CodeOlderBundle, bundle.CodeEditedFile,
+		transfer.ConflictUnknownItems, transfer.ConflictSalt, transfer.ConflictSignals, bundle.CodeOtherMember, bundle.CodeOlderBundle, bundle.CodeEditedFile,
 		rotation.CodeUnfinished, rotation.CodeBusy, rotation.CodeMembersDiffer, rotation.CodeUnknownKey,
 		bundle.CodeStaleBundle, bundle.CodeNoCertificate, bundle.CodeFileElsewhere, hostaccess.CodeStaleDirectory, rotation.CodeUnknownName,
 		rotation.CodeUnwritten, rotation.CodeNotUsed, rotation.CodeNoRotation, rotation.CodeTooLate,

@@ -37,7 +37,8 @@ the same command to resume it; no signal is lost or counted twice. Running it af
 copy transfers only what has changed since. With --follow, it keeps replicating changes until
 you press Ctrl-C, including settings changes and deleted collections.
 
-If a target collection already contains data, you must pass --merge. The command gives up if
+If a target collection already contains data, you must pass --merge. A merge also deletes the
+items that came from this source and that it has since deleted. The command gives up if
 either cluster makes no progress for --timeout (2m by default, or unlimited with --follow).`,
 		Example: `  tidalctl copy --to staging --collection films
   tidalctl -c old copy --to new --follow`,
@@ -76,6 +77,9 @@ func (o *copyFlags) restartCommand() string {
 	if o.NoInteractions {
 		line += " --no-personal-feeds"
 	}
+	if o.UnknownItems != "" {
+		line += " --unknown-items " + o.UnknownItems
+	}
 	if o.follow {
 		line += " --follow"
 	}
@@ -86,6 +90,9 @@ func (o *copyFlags) restartCommand() string {
 func (o *copyFlags) plan(ctx context.Context, f *kit.Factory) (job transferJob, err error) {
 	if o.to == "" {
 		return job, kit.BadArgument("--to is missing; expected the target cluster's context", "tidalctl context list")
+	}
+	if err := o.check(); err != nil {
+		return job, err
 	}
 	job = transferJob{target: f.InContext(o.to), meter: f.Meter("copying", showEvery), restart: o.restartCommand(), follows: o.follow}
 	target, targetID, err := transferCluster(ctx, job.target, job.meter, "the target")

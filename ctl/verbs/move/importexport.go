@@ -35,7 +35,7 @@ again resumes an interrupted import, and does nothing after a complete one.`,
 				return ctl.Failed("the import was not started", err)
 			}
 			var outcome error
-			err := withExport(cmd.Context(), f, args[0], o.Options, func(job transferJob) {
+			err := withExport(cmd.Context(), f, args[0], o, func(job transferJob) {
 				outcome = job.run(cmd.Context(), f, o.yes, "the import")
 			})
 			if err != nil {
@@ -46,7 +46,7 @@ again resumes an interrupted import, and does nothing after a complete one.`,
 	}
 	o.addTo(cmd)
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) (checks []api.Check, err error) {
-		err = withExport(ctx, f, args[0], o.Options, func(job transferJob) {
+		err = withExport(ctx, f, args[0], o, func(job transferJob) {
 			checks = job.preview(kit.Passed("whole_file", "the export is complete, with %s lines", words.Count(job.lines)), "the import")
 		})
 		return checks, err
@@ -54,7 +54,11 @@ again resumes an interrupted import, and does nothing after a complete one.`,
 }
 
 // withExport validates the export at path against the cluster, and calls use while the file is still open.
-func withExport(ctx context.Context, f *kit.Factory, path string, o transfer.Options, use func(job transferJob)) error {
+func withExport(ctx context.Context, f *kit.Factory, path string, o transferFlags, use func(job transferJob)) error {
+	if err := o.check(); err != nil {
+		return err
+	}
+
 	job := transferJob{target: f, meter: f.Meter("importing", showEvery)}
 	target, _, err := transferCluster(ctx, f, job.meter, "the cluster")
 	if err != nil {
@@ -70,7 +74,7 @@ func withExport(ctx context.Context, f *kit.Factory, path string, o transfer.Opt
 		return transferError(err)
 	}
 	job.collections, job.lines = in.Collections(), lines
-	job.plan, err = transfer.NewPlan(ctx, target, in, o)
+	job.plan, err = transfer.NewPlan(ctx, target, in, o.Options)
 	if err != nil {
 		return transferError(err)
 	}

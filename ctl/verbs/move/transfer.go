@@ -93,7 +93,16 @@ func (t *transferFlags) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&t.Merge, "merge", false, "also write into collections that have data; items with the same ids are replaced")
 	flags.BoolVar(&t.Again, "again", false, "start over instead of resuming an earlier run")
 	flags.BoolVar(&t.NoInteractions, "no-personal-feeds", false, "omit user interaction histories")
+	flags.StringVar(&t.UnknownItems, "unknown-items", "", "the `action` for items if --merge cannot tell whether the source deleted them: keep or delete")
 	flags.BoolVar(&t.yes, "yes", false, "do not ask before --merge replaces data")
+}
+
+// check returns a usage error if a flag has an invalid value.
+func (t *transferFlags) check() error {
+	if slices.Contains([]string{"", transfer.UnknownKeep, transfer.UnknownDelete}, t.UnknownItems) {
+		return nil
+	}
+	return kit.BadArgument(fmt.Sprintf("--unknown-items %q: expected %s or %s", t.UnknownItems, transfer.UnknownKeep, transfer.UnknownDelete))
 }
 
 // transferJob is a transfer that has been validated against its target and is ready to run.
@@ -113,7 +122,16 @@ func (j transferJob) preview(passed api.Check, what string) []api.Check {
 	for _, text := range j.plan.Warnings {
 		checks = append(checks, api.Check{Code: "side_effect", OK: true, Warning: true, Detail: text})
 	}
-	return append(checks, j.effect(what))
+	checks = append(checks, j.effect(what))
+	if j.plan.Deletes > 0 {
+		checks = append(checks, kit.Effect("%s would delete %s", what, j.deletedItems()))
+	}
+	return checks
+}
+
+// deletedItems describes the items that a merge deletes.
+func (j transferJob) deletedItems() string {
+	return words.Plural(j.plan.Deletes, "item") + " that came from the source and that it has since deleted"
 }
 
 // effect describes the job for a dry run. what is "the copy" or "the import".
@@ -156,11 +174,17 @@ type transferAnswer struct {
 // copy" or "the import".
 func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what string) error {
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
-	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids.",
-		"An item's signal totals and embedding are replaced if the source has some, and are otherwise kept.",
-		"Replacing totals loses the signals that only the target has, which count again if they are resent after the merge.",
-		"Users who were deleted in the source will lose the history and hidden items that they had before their deletion.")
-	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
+	var effects []string
+	if replaces {
+		effects = append(effects, "The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids.",
+			"An item's signal totals and embedding are replaced if the source has some, and are otherwise kept.",
+			"Replacing totals loses the signals that only the target has, which count again if they are resent after the merge.",
+			"Users who were deleted in the source will lose the history and hidden items that they had before their deletion.")
+	}
+	if j.plan.Deletes > 0 {
+		effects = append(effects, "The merge will delete "+j.deletedItems()+".")
+	}
+	if err := j.target.Confirm(ctx, yes || len(effects) == 0, "Merge?", ctl.Lines(effects...)); err != nil {
 		return ctl.Failed(what+" was not started", err)
 	}
 	if j.plan.Resumes {
@@ -221,9 +245,8 @@ func (j transferJob) cannotContinue(what string, err error, result transfer.Resu
 		What:   what + " cannot continue, because " + cause,
 		Err:    err,
 		Effect: api.EffectApplied,
-		State: "the target keeps what was written so far, and lacks later changes, including user deletions; a merge catches up but keeps the data of " +
-			"items that the source has deleted, even if it has reused their ids, so for an exact copy, delete the collections in the target first",
-		Try: []string{},
+		State:  "the target keeps what was written so far, and lacks later changes, including deletions; a merge catches up",
+		Try:    []string{},
 	}
 	if j.plan.Resumes && result.Lines == 0 {
 		stopped.Effect = api.EffectNone
