@@ -45,6 +45,12 @@ func storeLog(t *testing.T, store backup.Store, first time.Time) (segments []arc
 		}
 		segments = append(segments, segment)
 	}
+
+	noDeletions := segments[len(segments)-1]
+	noDeletions.After = 0
+	if err := archive.PutErasures(t.Context(), store, noDeletions, nil); err != nil {
+		t.Fatal(err)
+	}
 	return segments
 }
 

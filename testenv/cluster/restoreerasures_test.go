@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"filippo.io/age"
+	encryption "filippo.io/age"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -20,9 +20,13 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
-	identity, err := age.GenerateX25519Identity()
-	failOn(t, err)
-	failOn(t, os.WriteFile(filepath.Join(p.dir, "identity"), []byte(identity.String()+"\n"), 0o600))
+	identity, err := encryption.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(p.dir, "identity"), []byte(identity.String()+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 
 	p.must(p.old, http.MethodPost, "/items", `{"id":"dune"}`)
 	for _, user := range []string{"ada", "bob"} {
@@ -31,12 +35,16 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/old", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/old DIR/secret --recipient "+identity.Recipient().String(), "")
 	base, err := backup.Find(t.Context(), backup.Dir{Path: filepath.Join(p.dir, "old")}, "")
-	failOn(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --confirm=ada", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/old", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/secret", "")
-	failOn(t, os.RemoveAll(filepath.Join(p.dir, "old", "erasures")))
+	if err := os.RemoveAll(filepath.Join(p.dir, "old", "erasures")); err != nil {
+		t.Fatal(err)
+	}
 
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/old@"+base.ID+" DIR/of-old", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/offsite", "")

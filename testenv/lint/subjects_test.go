@@ -36,7 +36,7 @@ var subjects = map[string]string{
 	"daemon/command":     "daemon/model",
 	"daemon/datadir":     "daemon/model",
 	"daemon/record":      "daemon/command daemon/model",
-	"daemon/backup":      "daemon/auth daemon/command",
+	"daemon/backup":      "daemon/auth daemon/command daemon/model",
 	"daemon/transport":   "daemon/auth daemon/command",
 	"daemon/index":       "daemon/model daemon/state",
 	"daemon/query":       "daemon/index daemon/model daemon/state",

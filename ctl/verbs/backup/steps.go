@@ -72,7 +72,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		"the cluster directory's tidal.yaml. If you did not set up the cluster with tidalctl init, use systemctl start tidald, "+
 		"or tidald serve --restore "+words.Quote(restore)+":",
 		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+systemd.EscapeValue(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo tidalctl start --new-cluster")
-	add("Wait for the new cluster, check its data, and delete any erased users again as described above:", healthy)
+	add("Wait for the new cluster, and check its data:", healthy)
 	add("On each member, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
 	add("On each remaining member, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
 	add("Save the new cluster's first backup, and then restart the backup follower and the jobs:",
@@ -93,7 +93,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		"# command: ["+fetch+podString(source)+", /restore]", "# - {name: TIDAL_RESTORE, value: "+podString("/restore@"+r.Target)+"}")
 	add("Stop the voters, the non-voters and the backup follower, and delete the volumes. Take snapshots of them first if you may need the old data:",
 		"kubectl delete -k deploy/kubernetes --ignore-not-found", "kubectl -n tidal delete pvc -l 'app.kubernetes.io/name in (tidal,tidal-non-voter)'")
-	add("Choose a different backup prefix for the new cluster, start it, check its data, and delete any erased users again as described above:",
+	add("Choose a different backup prefix for the new cluster, start it, and check its data:",
 		"kubectl apply -k deploy/kubernetes", "kubectl -n tidal rollout status statefulset tidal", healthy)
 	add("Take the patch out of kustomization.yaml, and apply it again:", "kubectl apply -k deploy/kubernetes")
 	return steps

@@ -93,6 +93,9 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 //  3. the first generation of the data and the shards of a backup, the marker last
 //  4. member: the data exist; from here on their absence is a lost disk
 func (s *Seeker) makeCluster(ctx context.Context, genesis membership.Genesis, id ident.MemberID) (datadir.Member, error) {
+	if err := s.saveErasures(); err != nil {
+		return datadir.Member{}, fmt.Errorf("write the users to erase: %w", err)
+	}
 	if err := s.opts.Dir.Admit(genesis.ClusterID(), id, genesis.Encode()); err != nil {
 		return datadir.Member{}, fmt.Errorf("write the identity: %w", err)
 	}
@@ -113,6 +116,7 @@ func (s *Seeker) finishBootstrap(ctx context.Context, genesis membership.Genesis
 	if err := dir.AddGroup(0); err != nil {
 		return datadir.Member{}, fmt.Errorf("record that the data exist: %w", err)
 	}
+	s.dropErasures()
 	return s.opts.Dir.Member(), nil
 }
 
@@ -154,6 +158,9 @@ func (s *Seeker) Resume(ctx context.Context, id datadir.Member) error {
 	self, named := genesis.Named(id.Name)
 	first := named && self.ID == id.ID && self.Incarnation == id.Incarnation
 	hasData := len(id.Groups) > 0
+	if !hasData {
+		s.loadErasures()
+	}
 	switch {
 	case !hasData && !first:
 		if !s.opts.Foreground {

@@ -1,6 +1,9 @@
 package bootstrap
 
-import "github.com/tidaldb/tidal/daemon/transport/peer"
+import (
+	"github.com/tidaldb/tidal/daemon/base/durable"
+	"github.com/tidaldb/tidal/daemon/transport/peer"
+)
 
 // Topology returns the digest that all members of a new cluster must agree on. It covers the topology file and the data
 // that they restore.
@@ -41,5 +44,34 @@ func (s *Seeker) learnErasures(replies []peer.ProbeReply) {
 	}
 	for _, r := range replies {
 		s.opts.Restore.LearnErasures(r.Erasures, false)
+	}
+}
+
+// erasuresFile keeps the user deletions that the members have agreed on until the restore is complete. After a crash,
+// neither the store nor the other members may have exactly that set any more.
+const erasuresFile = "restore.erasures"
+
+func (s *Seeker) erasuresPath() string { return s.opts.FS.PathJoin(s.opts.DataDir, erasuresFile) }
+
+func (s *Seeker) saveErasures() error {
+	if s.opts.Restore == nil {
+		return nil
+	}
+	return durable.WriteFile(s.opts.FS, s.erasuresPath(), s.opts.Restore.OfferErasures())
+}
+
+// loadErasures does nothing if the file cannot be read. The topology digest then decides whether the restore continues.
+func (s *Seeker) loadErasures() {
+	if s.opts.Restore == nil {
+		return
+	}
+	if saved, err := durable.ReadFile(s.opts.FS, s.erasuresPath(), peer.MaxMessageBytes); err == nil {
+		s.opts.Restore.LearnErasures(saved, true)
+	}
+}
+
+func (s *Seeker) dropErasures() {
+	if s.opts.Restore != nil {
+		_ = s.opts.FS.Remove(s.erasuresPath()) // It has only hashes, which the state has too.
 	}
 }

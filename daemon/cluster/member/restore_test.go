@@ -109,7 +109,7 @@ func TestResume_FinishesNoOtherBirth(t *testing.T) {
 		n := l.machine("n1")
 		l.nodes = append(l.nodes, n)
 		n.make()
-		g := membership.Genesis{Topology: l.restore.Topology([32]byte{1}), Members: []membership.Member{
+		g := membership.Genesis{Topology: [32]byte{1}, Members: []membership.Member{
 			{ID: 1, Incarnation: n.dir.Member().Incarnation, Name: "n1", GRPCAddr: "n1:1", HTTPAddr: "n1:2", Role: membership.RoleVoter},
 		}}
 		if !same {
