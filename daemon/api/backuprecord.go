@@ -44,6 +44,8 @@ type BackupReport struct {
 	Retired bool   `json:"retired,omitempty"`
 	// AgentProgress is set by a backup agent.
 	AgentProgress
+	// SavedIn names the store that has just received a full backup.
+	SavedIn string `json:"saved_in,omitempty"`
 }
 
 // BackupRecord is a member's record of its cluster's backups. It is not replicated through the log. Instead,
@@ -56,6 +58,7 @@ type BackupRecord struct {
 	Job      BackupJob       `json:"job,omitzero"`
 	Follower BackupFollower  `json:"follower,omitzero"`
 	Store    BackupDirectory `json:"store,omitzero"`
+	SavedIn  SavedStore      `json:"saved_in,omitzero"`
 	// Followed is a pointer so that records stay comparable. Use Stores to read it.
 	Followed *[]FollowedStore `json:"followed,omitempty"`
 	// RestoredAt is when the cluster was restored from another cluster's backup, or zero.
@@ -90,6 +93,12 @@ type BackupDirectory struct {
 	MountPoint string    `json:"mount_point"`
 }
 
+// SavedStore is the last store that was reported to have received a full backup.
+type SavedStore struct {
+	At    time.Time `json:"at"`
+	Store string    `json:"store"`
+}
+
 // With returns r updated with a report that arrived at time now.
 func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 	var news BackupRecord
@@ -108,6 +117,9 @@ func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 	}
 	if report.Directory != "" {
 		news.Store = BackupDirectory{At: now, Directory: report.Directory, MountPoint: report.MountPoint}
+	}
+	if report.SavedIn != "" {
+		news.SavedIn = SavedStore{At: now, Store: report.SavedIn}
 	}
 	news.Followed = r.storesAfter(report, news.LogUntil, now)
 	if report.Agent != "" { // The store's policy says what to expect, even after it has been disabled.
@@ -143,6 +155,9 @@ func (r BackupRecord) Merge(other BackupRecord, now time.Time) BackupRecord {
 	}
 	if replaces(other.Store.At, r.Store.At) {
 		r.Store = other.Store
+	}
+	if replaces(other.SavedIn.At, r.SavedIn.At) {
+		r.SavedIn = other.SavedIn
 	}
 	if replaces(other.RestoredAt, r.RestoredAt) {
 		r.RestoredAt = other.RestoredAt

@@ -87,7 +87,7 @@ func (o *agentOptions) prepare() (*api.BackupPolicy, error) {
 	if _, err := stores.Parse(o.Store); err != nil {
 		return nil, err
 	}
-	policy, err := o.policy.applyTo(api.BackupPolicy{Store: storeName(o.Store), Enabled: true, SetBy: api.SetByAgent, Declarer: o.name})
+	policy, err := o.policy.applyTo(api.BackupPolicy{Store: stores.Name(o.Store), Enabled: true, SetBy: api.SetByAgent, Declarer: o.name})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -96,7 +97,7 @@ func planDisable(s api.Status, store string) (p disablePlan, _ error) {
 
 	p.report = api.BackupReport{EveryMS: new(int64(0)), Following: new(false)}
 	if store != "" {
-		i := slices.IndexFunc(known, func(name string) bool { return name == store || name == storeName(store) })
+		i := slices.IndexFunc(known, func(name string) bool { return name == store || name == stores.Name(store) })
 		if i < 0 {
 			try := kit.NamesOf(active, func(name string) string { return "tidalctl backup disable --store " + words.Quote(name) })
 			return p, &cmderr.NotFoundError{Kind: "backup store", Name: store, Try: try}

@@ -95,12 +95,12 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 		return p, err
 	}
 
-	p.before, _ = p.status.BackupPolicies().Find(storeName(store))
+	p.before, _ = p.status.BackupPolicies().Find(stores.Name(store))
 	next, err := o.policy.applyTo(p.before)
 	if err != nil {
 		return p, err
 	}
-	next.Store = storeName(store)
+	next.Store = stores.Name(store)
 	next.Enabled = true
 	next.SetBy = api.SetByOperator
 	next.TakesOver = slices.Contains(o.Override, otherCluster)

@@ -159,7 +159,7 @@ func (o *backupFollowOptions) startReports(ctx context.Context, members func() *
 			return err
 		}
 
-		r.Store = storeName(o.Store)
+		r.Store = stores.Name(o.Store)
 		return c.ReportBackup(ctx, r)
 	})
 	reporting, cancel := context.WithCancel(ctx)
@@ -171,7 +171,7 @@ func (o *backupFollowOptions) startReports(ctx context.Context, members func() *
 		running.Wait()
 
 		last, began := reports.latest()
-		last.Store = storeName(o.Store)
+		last.Store = stores.Name(o.Store)
 		if stoppedOnPurpose(context.Cause(ctx)) {
 			last.Retired = true
 			last.Following = earlier.afterDeparture()

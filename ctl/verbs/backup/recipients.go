@@ -56,7 +56,7 @@ func (o *backupOptions) openForSaving(ctx context.Context, c *client.Client) (ba
 		o.mustAskRecipients = true
 	}
 
-	o.recorded, _ = s.BackupPolicies().Find(storeName(o.Store))
+	o.recorded, _ = s.BackupPolicies().Find(stores.Name(o.Store))
 	recipients, err := chooseRecipients(o.recorded, named, o.NoEncryption)
 	if err != nil {
 		return nil, destination, err
@@ -92,7 +92,7 @@ func (o *backupOptions) confirmPlaintext(ctx context.Context, c *client.Client, 
 	if err != nil {
 		return err
 	}
-	if policy, _ := s.BackupPolicies().Find(storeName(o.Store)); len(policy.Recipients) > 0 {
+	if policy, _ := s.BackupPolicies().Find(stores.Name(o.Store)); len(policy.Recipients) > 0 {
 		return &cmderr.RefusedError{Code: "recipients", Detail: "the store is not encrypted, but the cluster has recorded recipients for it; run the command again"}
 	}
 	return nil
@@ -106,7 +106,7 @@ func (o *backupOptions) recordRecipients(ctx context.Context, c *client.Client, 
 	}
 
 	change := api.BackupPolicyChange{NoEncryption: recipients == nil}
-	change.BackupPolicy = api.BackupPolicy{Store: storeName(o.Store), Recipients: recipients.Names(), SetBy: api.SetBySave}
+	change.BackupPolicy = api.BackupPolicy{Store: stores.Name(o.Store), Recipients: recipients.Names(), SetBy: api.SetBySave}
 	policy, err := c.SetBackupPolicy(ctx, change)
 	switch {
 	case err == nil:
