@@ -238,6 +238,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	line["backup restore-step"] = "" // It changes only this host, whatever the context.
 	line["backup enable"] = "/backups/orders"
 	line["backup disable"] = "--yes"
+	line["backup agent"] = "--store /backups/orders"
 	io, _, _ := iostreams.Test()
 	walk(ctl.NewRoot(newFactory(t, io, nil), verbs.All), func(_ []string, cmd *cobra.Command) {
 		impact, _ := ctl.ImpactOf(cmd)

@@ -52,7 +52,7 @@ type BackupPolicy struct {
 	// Declarer is the agent whose flags the policy comes from, with SetByAgent.
 	Declarer string `json:"declarer,omitempty"`
 
-	// The leader sets the remaining fields.
+	// The leader sets the remaining fields, except that an operator's change can keep the ClusterID.
 
 	// Version increases whenever the policy is set. An operator's change must name the version that it replaces.
 	Version uint64    `json:"version,omitempty"`
@@ -72,6 +72,10 @@ type BackupPolicyChange struct {
 	// NoEncryption removes the store's recipients. Without it, a change that names none keeps them.
 	NoEncryption bool `json:"no_encryption,omitempty"`
 }
+
+// IsByOperator reports whether the change replaces the policy whoever has set that. Naming a version lets an operator
+// put back a policy that somebody else had set.
+func (c BackupPolicyChange) IsByOperator() bool { return c.SetBy == SetByOperator || c.Version != 0 }
 
 // BackupPolicies holds a cluster's policies, ordered by store.
 type BackupPolicies struct {

@@ -162,7 +162,8 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"bundle remove":  {"a --dir DIR/prod": 0, "none --dir DIR/prod": 5},
 		"bundle write":   {"--dir DIR/prod": 0},
 		"backup disable": {"": 0},
-		"backup enable":  {"nas:/orders": 64}, // testenv/guides has hosts with its units.
+		"backup enable":  {"nas:/orders": 64, "DIR/new": 6}, // No agent is running.
+		"backup agent":   {"": 0, "--store DIR/new": 0},
 		"hosts fetch":    {"other a --via false --dir DIR/other": 7},
 		// The cluster is not one of init. The tests of ctl/verbs/hosts have such a cluster.
 		"certificates renew":  {"": 64},

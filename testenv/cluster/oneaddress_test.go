@@ -118,8 +118,9 @@ func (s *session) operate() {
 	s.run("backup verify store")
 	s.run("backup copy store copy")
 	s.run("backup prune copy --keep 1 --dry-run")
-	s.run("backup disable --yes", "no further backup is expected")
-	s.exits(exitcode.Usage, "backup enable nas:/orders", "another machine") // It runs on the host of a member.
+	s.run("backup agent --store store --timeout 3s", "the store covers writes up to")
+	s.run("backup disable --yes", "backups are off")
+	s.exits(exitcode.Usage, "backup enable nas:/orders", "another machine")
 	s.exits(exitcode.Usage, "backup restore-step inspect --dry-run", "only a whole restore")
 
 	s.run("collections create songs --half-life 30d", "30d")

@@ -136,11 +136,12 @@ func (a *agent) declare(ctx context.Context) error {
 		return err
 	}
 	policy, err := c.SetBackupPolicy(ctx, api.BackupPolicyChange{BackupPolicy: *a.Declared})
-	if err != nil {
+	switch {
+	case client.HasCode(err, api.CodeBadRequest): // That must not keep the agent from serving the other stores.
+		a.Log("the cluster has refused the settings for " + a.Declared.Store + ": " + err.Error())
+	case err != nil:
 		return err
-	}
-
-	if policy.SetBy != api.SetByAgent {
+	case policy.SetBy != api.SetByAgent:
 		a.Log("the settings for " + policy.Store + " are ignored, because an operator has set its policy with backup enable or disable")
 	}
 	a.isDeclared = true

@@ -72,6 +72,9 @@ func (o *agentOptions) serve(ctx context.Context, store api.BackupStore) error {
 	s.progress = api.AgentProgress{Agent: o.name, SavedVersion: store.Progress.SavedVersion}
 	if i := slices.IndexFunc(e.catalog.Backups, func(b backup.Backup) bool { return b.ClusterID == e.cluster }); i >= 0 {
 		s.progress.SavedAt = e.catalog.Backups[i].TakenAt
+		if reported := store.Progress.SavedAt; reported.After(s.progress.SavedAt) {
+			s.progress.SavedAt = reported
+		}
 	}
 	if owner, _ := e.catalog.Owner(); owner.ClusterID != e.cluster {
 		s.takesOver = owner.ClusterID
@@ -159,7 +162,7 @@ func (s *service) save(ctx context.Context) (backup.Backup, error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.progress.SavedAt = saved.TakenAt
+	s.progress.SavedAt = time.Now().UTC() // In a write-once store, an unchanged backup keeps its first time.
 	s.progress.SavedVersion = s.policy.Version
 	s.awaitsSave = false
 	s.takesOver = ""
@@ -190,18 +193,15 @@ func (s *service) nextSave(now time.Time) (_ time.Time, isScheduled bool) {
 		return time.Time{}, false
 	case isFirst, s.awaitsSave:
 		return now, false
+	case s.progress.SavedAt.After(now.Add(time.Hour)): // A host whose clock was ahead must not suspend the schedule.
+		return now, false
 	}
-
-	// A backup from a host whose clock was ahead must not suspend the schedule.
-	last := s.progress.SavedAt
-	if last.After(now) {
-		last = now
-	}
-	return backupagent.NextSave(s.policy, last)
+	return backupagent.NextSave(s.policy, s.progress.SavedAt)
 }
 
 // keepSchedule saves the full backups that are due, and prunes after each scheduled one.
 func (s *service) keepSchedule(ctx context.Context) error {
+	began := time.Now()
 	retry := firstRetry
 	for ctx.Err() == nil {
 		now := time.Now()
@@ -214,6 +214,10 @@ func (s *service) keepSchedule(ctx context.Context) error {
 			select {
 			case <-ctx.Done():
 			case <-s.saved:
+				// Without a schedule, the follower's daily backups take its place.
+				if s.policy.EveryMS == 0 && time.Since(began) > time.Hour {
+					s.prune(ctx)
+				}
 			case <-time.After(wait):
 			}
 			continue
@@ -287,7 +291,7 @@ func (s *service) report(reported api.AgentProgress) (_ api.BackupReport, stalle
 	report := api.BackupReport{Store: s.policy.Store, LogUntil: s.logUntil, AgentProgress: s.progress}
 	switch {
 	case s.policy.Follow && time.Since(s.lastStored) > stalledAfter:
-		stalled = errors.New(s.lastLine)
+		stalled = fmt.Errorf("the log has not reached the store for %s; the last message was: %s", stalledAfter, s.lastLine)
 		report.Failure = backupagent.Shorten(stalled)
 	case s.progress.Failure != "" && s.progress.SavedAt.IsZero():
 		stalled = errors.New(s.progress.Failure)

@@ -43,6 +43,7 @@ type backupOptions struct {
 	notes  *backupOptions // if set, prints the notes instead
 
 	recorded          api.BackupPolicy // what the cluster has recorded about the store, if anything
+	usesRecorded      bool             // the recipients come from there
 	mustAskRecipients bool             // the cluster did not respond when the store was opened
 
 	supersedes time.Time // for a copy; see backup.Saver

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,6 +104,8 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 	next.Store = stores.Name(store)
 	next.Enabled = true
 	next.SetBy = api.SetByOperator
+	next.Declarer = ""
+	next.ClusterID = "" // This resumes a policy that was inherited from a backup.
 	next.TakesOver = slices.Contains(o.Override, otherCluster)
 	if len(named) > 0 || o.NoEncryption {
 		next.Recipients = named
@@ -194,9 +197,8 @@ func (o *enableOptions) withdraw(ctx context.Context, p enablePlan, failed api.B
 	before := api.BackupPolicyChange{BackupPolicy: p.before, NoEncryption: len(p.before.Recipients) == 0}
 	before.Store = failed.Store
 	before.Version = failed.Version
-	before.SetBy = api.SetByOperator
+	before.SetBy = cmp.Or(p.before.SetBy, api.SetBySave)
 	before.TakesOver = false
-	before.Enabled = p.before.Enabled && p.before.ClusterID == failed.ClusterID // An inherited policy must not resume.
 
 	if _, err := p.client.SetBackupPolicy(ctx, before); err != nil {
 		return kit.Halfway("the first backup has not been saved", errors.Join(cause, err), "backups are on, and the agents keep trying; see tidalctl status")

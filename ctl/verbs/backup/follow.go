@@ -119,7 +119,7 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 		return err
 	}
 	if err := o.checkRecipients(ctx, store); err != nil {
-		return err
+		return o.explainRecipients(err)
 	}
 	var point recoveryPoint
 	if o.MetricsAddr != "" {

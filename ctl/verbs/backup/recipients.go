@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
 )
 
 // The cluster records each encrypted store's recipients, because the store's own list is gone once the store is lost.
@@ -61,8 +63,17 @@ func (o *backupOptions) openForSaving(ctx context.Context, c *client.Client) (ba
 	if err != nil {
 		return nil, destination, err
 	}
+	o.usesRecorded = len(named) == 0 && len(recipients) > 0
 	store, err := o.Keys.OpenFor(o.f, o.Store, recipients)
 	return store, destination, err
+}
+
+// explainRecipients adds to a conflict between recipients where the unexpected ones came from.
+func (o *backupOptions) explainRecipients(err error) error {
+	if _, conflicts := errors.AsType[*crypt.RecipientsError](err); !conflicts || !o.usesRecorded {
+		return err
+	}
+	return fmt.Errorf("%w; the cluster has recorded recipients for this store, so if you replaced it on purpose, pass --recipient or --no-encryption", err)
 }
 
 // chooseRecipients returns the recipients for a manual save to a store with the given policy, which may be zero.

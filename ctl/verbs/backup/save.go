@@ -78,7 +78,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		return output.Document{}, err
 	}
 	if _, err := stores.RecipientsOf(ctx, store); err != nil { // Fail before a member wastes work on a snapshot.
-		return output.Document{}, err
+		return output.Document{}, o.explainRecipients(err)
 	}
 	ctx = client.WithBackupReports(ctx)
 	start := time.Now()

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"reflect"
@@ -62,7 +63,7 @@ func check(c api.BackupPolicyChange) error {
 	if err := checkName("host", c.Host); err != nil {
 		return err
 	}
-	return checkName("declarer", c.Declarer)
+	return cmp.Or(checkName("declarer", c.Declarer), checkName("cluster_id", c.ClusterID))
 }
 
 func checkName(field, name string) error {
@@ -75,19 +76,19 @@ func checkName(field, name string) error {
 // apply returns the policies after a change. The revision stays the same if the change has no effect. It may modify all.Stores.
 func apply(all api.BackupPolicies, change api.BackupPolicyChange, o occasion) (api.BackupPolicies, error) {
 	current, exists := all.Find(change.Store)
-	if change.SetBy == api.SetByOperator && change.Version != current.Version {
+	if change.IsByOperator() && change.Version != current.Version {
 		detail := fmt.Sprintf("the backup policy for %s has just been changed; run the command again", change.Store)
 		return all, api.NewProblem(api.CodePreconditionFailed, detail)
 	}
 
 	next := changed(current, change, o)
-	if exists && reflect.DeepEqual(next, current) && change.SetBy != api.SetByOperator {
+	if exists && reflect.DeepEqual(next, current) && !change.IsByOperator() {
 		return all, nil
 	}
 
 	all.Revision++
 	next.Version = all.Revision
-	if next.SetBy == api.SetByOperator && change.SetBy != api.SetByOperator {
+	if current.Enabled && change.SetBy == api.SetBySave && !change.IsByOperator() {
 		next.Version = current.Version // Learning the recipients does not call for another backup.
 	} else {
 		next.SetAt = o.now
@@ -110,6 +111,7 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 	}
 
 	switch {
+	case change.IsByOperator():
 	case change.SetBy == api.SetBySave && current.Store == "":
 		return api.BackupPolicy{Store: change.Store, Recipients: change.Recipients, SetBy: api.SetBySave, ClusterID: o.cluster}
 	case change.SetBy == api.SetBySave:
@@ -125,16 +127,14 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 	next := change.BackupPolicy
 	next.Version = current.Version
 	next.SetAt = current.SetAt
-	next.ClusterID = o.cluster
-	if change.SetBy == api.SetByAgent {
-		next.TakesOver = false
-	} else {
-		next.Declarer = ""
-	}
-
-	// A staging copy may have the same flags as production, so they do not resume an inherited policy.
-	if change.SetBy == api.SetByAgent && current.Enabled {
+	next.TakesOver = change.TakesOver && change.IsByOperator()
+	switch {
+	case change.IsByOperator():
+		next.ClusterID = cmp.Or(change.ClusterID, o.cluster)
+	case current.Enabled: // A staging copy may have the same flags as production, so they do not resume an inherited policy.
 		next.ClusterID = current.ClusterID
+	default:
+		next.ClusterID = o.cluster
 	}
 
 	// On another host, the path may lead to another directory, and the former one must stop counting as the store.

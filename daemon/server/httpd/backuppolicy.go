@@ -20,7 +20,7 @@ func (s *Server) putBackupPolicy(w http.ResponseWriter, r *request) error {
 
 	// The backup role is enough for an agent's flags and for recording recipients, neither of which overrides an operator.
 	isBackupKey := r.key.Has(auth.Backup) && !r.key.Has(auth.Operate)
-	if change.SetBy == api.SetByOperator && isBackupKey {
+	if change.IsByOperator() && isBackupKey {
 		return api.NewProblem(api.CodeNotAllowed, "enabling or disabling backups needs a key with the operate role")
 	}
 
