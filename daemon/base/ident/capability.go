@@ -124,7 +124,8 @@ const CapRepeats Capabilities = 1 << 30
 // CapBrowsing covers the parameters distinct, facet_query and snippet, which an older shard would ignore. It changes no stored data.
 const CapBrowsing Capabilities = 1 << 31
 
-// CapDated covers the deletion of a user that keeps their later activity, and copied hard negatives that keep their original time.
+// CapDated covers the deletion of a user that keeps their later activity, copied hard negatives that keep their original time,
+// and deletions that are hidden from limited keys.
 const CapDated Capabilities = 1 << 32
 
 // CapResend covers signals that count again when they are resent with their idempotency keys after a shard reset or a merge has lost them.

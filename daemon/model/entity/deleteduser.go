@@ -42,12 +42,16 @@ type Deletion struct {
 	// all collections.
 	Collection string
 	Stamp      ident.Stamp
+	// Private hides a deletion from all collections from limited API keys. The collections that may have had the user
+	// have deletions of their own beside it. It requires the dated capability.
+	Private bool
 }
 
 // implies reports whether d makes other redundant.
 func (d Deletion) implies(other Deletion) bool {
 	covers := d.Collection == "" || d.Collection == other.Collection
-	return covers && d.Stamp >= other.Stamp
+	asVisible := !d.Private || other.Private
+	return covers && asVisible && d.Stamp >= other.Stamp
 }
 
 // HoldsIn reports whether d applies to the collection c.
@@ -79,16 +83,32 @@ func (s Salt) TombstoneHashes(id string) []User { return []User{s.User(id), Salt
 
 // The record of a user's tombstone.
 //
-//	| 1 u8 | salted u8 | deletion … |
-//	deletion | collection text | stamp u64 |
-const deletedUserVersion = 1
+//	| version u8 | salted u8 | deletion … |
+//	deletion | collection text | stamp u64 | private u8, since version 2 |
+//
+// Version 2 is only used if a deletion is private.
+const (
+	deletedUserVersion = 1
+	deletedUserPrivate = 2
+)
+
+func (u DeletedUser) version() byte {
+	if slices.ContainsFunc(u.Deletions, func(d Deletion) bool { return d.Private }) {
+		return deletedUserPrivate
+	}
+	return deletedUserVersion
+}
 
 // Encode returns u's stored representation.
 func (u DeletedUser) Encode() []byte {
-	b := fields.AppendBool([]byte{deletedUserVersion}, u.Salted)
+	version := u.version()
+	b := fields.AppendBool([]byte{version}, u.Salted)
 	for _, d := range u.Deletions {
 		b = appendText(b, d.Collection)
 		b = binary.LittleEndian.AppendUint64(b, uint64(d.Stamp))
+		if version == deletedUserPrivate {
+			b = fields.AppendBool(b, d.Private)
+		}
 	}
 	return b
 }
@@ -97,10 +117,18 @@ func (u DeletedUser) Encode() []byte {
 // *FormatError.
 func DecodeDeletedUser(b []byte) (DeletedUser, error) {
 	d := fields.MakeReader(b)
-	d.Version(deletedUserVersion, deletedUserVersion)
+	version := d.Version(deletedUserVersion, deletedUserPrivate)
 	u := DeletedUser{Salted: d.Bool()}
 	for d.Len() > 0 && d.Err() == nil {
-		u.Deletions = append(u.Deletions, Deletion{Collection: d.Text(), Stamp: ident.Stamp(d.U64())})
+		deletion := Deletion{Collection: d.Text(), Stamp: ident.Stamp(d.U64())}
+		if version == deletedUserPrivate {
+			deletion.Private = d.Bool()
+		}
+		u.Deletions = append(u.Deletions, deletion)
+	}
+
+	if d.Err() == nil && version != u.version() {
+		d.Failf("version %d without a private deletion", version)
 	}
 	return u, finish(&d, "deleted user")
 }

@@ -30,6 +30,7 @@
 //	delivered   0a | origin of a chain of an outbox, 16     -> Delivered
 //	features    0b                                          -> capabilities u64
 //	rank        0c | collection u32 | rank, falling: exponent u64, mantissa u64 | id -> number u32, or empty
+//	seen user   0d | fe | collection u32 | fingerprint, 4   -> empty, see UserFingerprint
 //	note        0e | key of a receipt or a source           -> details of its refusals, see Details
 //	index       10 | collection u32                         -> Index
 //	number      11 | collection u32 | number u32            -> id

@@ -48,6 +48,10 @@ func VoidUser(n uint64) uint64 { return 1<<32 + n }
 // of its user but not the totals. Such numbers are above those of VoidUser, and need the capability once.
 func VoidCount(n uint64) uint64 { return 2<<32 + n }
 
+// VoidPrivate returns the number that stands in a Void for the audience of record n. It marks the deletion of a user that limited API
+// keys must not learn of. Such numbers are above those of VoidCount, and need the capability dated.
+func VoidPrivate(n uint64) uint64 { return 3<<32 + n }
+
 // The record of the void records of an entry:
 //
 //	| 1 u8 | distance from the end of the range before uvarint, length uvarint | … |

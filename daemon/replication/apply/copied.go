@@ -29,6 +29,9 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 		return done{void: true}, err
 	}
 	w.use(c)
+	if err := w.noteUnknownUsers(c); err != nil { // The source may have seen users whose histories have expired.
+		return done{}, err
+	}
 	if !c.Sharded {
 		return w.storeInteraction(c, i)
 	}
@@ -99,7 +102,7 @@ func (w *writer) adoptFact(a command.Carried) (done, error) {
 		if fact.Salt != (entity.Salt{}) && !w.adoptSalt(fact.Salt) {
 			return done{void: true}, nil // No user has that hash here.
 		}
-		return done{}, w.recordDeletion(c, fact)
+		return done{}, w.adoptDeletion(c, fact)
 	case command.Origin:
 		c.Origin = strings.Clone(string(fact))
 		w.changed(c)

@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -44,8 +45,9 @@ func (t *txn) tombstone(user entity.User) (entity.DeletedUser, error) {
 	return entity.DecodeDeletedUser(record)
 }
 
-// buryUser writes a tombstone for a user deleted from c, if the "applied" capability is active.
-func (w *writer) buryUser(c *entity.Collection, d command.DeleteUser) error {
+// buryUser writes a tombstone for a user deleted from c, if the "applied" capability is active. known reports whether
+// c may have had the user. Otherwise, limited API keys do not learn of a deletion from all collections.
+func (w *writer) buryUser(c *entity.Collection, d command.DeleteUser, known bool) error {
 	if !w.m.features.Has(ident.CapApplied) {
 		return nil
 	}
@@ -57,12 +59,55 @@ func (w *writer) buryUser(c *entity.Collection, d command.DeleteUser) error {
 		stamp = ident.MakeStamp(made.Millis())
 	}
 	salt := w.m.interactions.salt
-	return w.recordDeletion(c, command.DeletedUser{Salt: salt, User: salt.User(d.User), Stamp: stamp, Everywhere: d.Everywhere})
+	deleted := command.DeletedUser{Salt: salt, User: salt.User(d.User), Stamp: stamp, Everywhere: d.Everywhere}
+	if !d.Everywhere || !w.m.features.Has(ident.CapDated) {
+		return w.recordDeletion(c, deleted)
+	}
+
+	if err := w.addDeletion(deleted, entity.Deletion{Private: true}); err != nil {
+		return err
+	}
+	if !known {
+		w.markPrivate()
+		return nil
+	}
+	return w.addDeletion(deleted, entity.Deletion{Collection: c.Name})
 }
 
-// recordDeletion adds a deletion from c to the user's tombstone. Its stamp is capped at the entry's, in case
-// the source cluster's clock was ahead.
+// adoptDeletion records a deletion that was copied along with c.
+func (w *writer) adoptDeletion(c *entity.Collection, d command.DeletedUser) error {
+	if !w.m.features.Has(ident.CapDated) {
+		return w.recordDeletion(c, d)
+	}
+	if d.Everywhere {
+		w.markPrivate()
+		return w.addDeletion(d, entity.Deletion{Private: true})
+	}
+
+	// Restoring a collection narrows each deletion from all collections to that one, which must not reveal it.
+	tombstone, err := w.tombstone(d.User)
+	if err != nil {
+		return fmt.Errorf("read the tombstone of a user: %w", err)
+	}
+	covers := func(have entity.Deletion) bool { return have.Private && have.Stamp >= d.Stamp }
+	if slices.ContainsFunc(tombstone.Deletions, covers) {
+		w.markPrivate()
+		return nil
+	}
+	return w.recordDeletion(c, d)
+}
+
+// recordDeletion adds a deletion from c, or from all collections, to the user's tombstone.
 func (w *writer) recordDeletion(c *entity.Collection, d command.DeletedUser) error {
+	if d.Everywhere {
+		return w.addDeletion(d, entity.Deletion{})
+	}
+	return w.addDeletion(d, entity.Deletion{Collection: c.Name})
+}
+
+// addDeletion adds deletion to the tombstone of d's user, with d's stamp. The stamp is capped at the entry's, in case
+// the source cluster's clock was ahead.
+func (w *writer) addDeletion(d command.DeletedUser, deletion entity.Deletion) error {
 	tombstone, err := w.tombstone(d.User)
 	if err != nil {
 		return fmt.Errorf("read the tombstone of a user: %w", err)
@@ -72,10 +117,7 @@ func (w *writer) recordDeletion(c *entity.Collection, d command.DeletedUser) err
 		all.count++
 	}
 
-	deletion := entity.Deletion{Collection: c.Name, Stamp: min(d.Stamp, w.stamp)}
-	if d.Everywhere {
-		deletion.Collection = ""
-	}
+	deletion.Stamp = min(d.Stamp, w.stamp)
 	tombstone.Salted = d.Salt != entity.Salt{}
 	tombstone.Add(deletion)
 	w.tombstones.set(d.User, tombstone)

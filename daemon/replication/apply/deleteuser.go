@@ -30,18 +30,24 @@ func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
 	}
 
 	w.batch.NoteDeletion(w.id.Index, max(w.stamp, w.latest))
-	if err := w.buryUser(c, d); err != nil {
-		return done{}, err
-	}
 	if err := w.forgetCounted(c, d.User, cutoff(d)); err != nil {
 		return done{}, err
 	}
-	if c.Sharded {
-		return done{}, nil
+	known, err := w.mayHaveSeen(c, d.User)
+	if err != nil {
+		return done{}, err
 	}
-	out, err := w.clearUser(c, d)
-	out.void = out.void && !w.m.features.Has(ident.CapErasure)
-	return out, err
+
+	var out done
+	if !c.Sharded {
+		out, err = w.clearUser(c, d)
+		if err != nil {
+			return done{}, err
+		}
+		known = known || !out.void
+		out.void = out.void && !w.m.features.Has(ident.CapErasure)
+	}
+	return out, w.buryUser(c, d, known)
 }
 
 // deleteOrBuryUser deletes a user from a collection, or only leaves a tombstone if the collection is missing.
@@ -60,7 +66,7 @@ func (w *writer) deleteOrBuryUser(d command.DeleteUser) (done, error) {
 	w.batch.NoteDeletion(w.id.Index, max(w.stamp, w.latest))
 
 	// The record is void because change feeds and shard replicas must not get a change to a missing collection.
-	return done{void: true}, w.buryUser(&entity.Collection{Name: d.Collection}, d)
+	return done{void: true}, w.buryUser(&entity.Collection{Name: d.Collection}, d, true)
 }
 
 // purgeHistory applies another cluster's deletion to the interactions of a user.
@@ -69,6 +75,9 @@ func (w *writer) purgeHistory(p command.PurgeHistory) (done, error) {
 	buries := refused != nil && w.m.features.Has(ident.CapDated) && entity.CheckID(p.Collection) == nil
 	if refused != nil && !buries {
 		return done{refused: refused}, nil
+	}
+	if buries && p.Salt != (entity.Salt{}) {
+		w.adoptSalt(p.Salt) // The tombstone must match the histories that a restore of the collection brings.
 	}
 	if p.Salt == (entity.Salt{}) || p.Salt != w.m.interactions.salt {
 		return done{void: true}, nil // No user has that hash here.

@@ -31,6 +31,7 @@ func (w *writer) deleteCollection(d command.DeleteCollection) done {
 	if !ok && d.Name == command.DefaultCollection {
 		return refuse(command.CodeTooManyCollections, "all ids of collections are used")
 	}
+	w.untrackUsers(c.ID)
 	w.bury(c, entity.Place{Index: w.id.Index, Record: w.changes})
 	if d.Name == command.DefaultCollection { // records and requests without a collection rely on it
 		again := entity.DefaultCollection()

@@ -30,6 +30,7 @@ func Erasures(view *state.View, since ident.Stamp) (entity.Erasures, error) {
 		}
 
 		for _, e.Deletion = range tombstone.Deletions {
+			e.Private = false // The encoding of erasures does not have it.
 			if e.Stamp >= since {
 				all = append(all, e)
 			}

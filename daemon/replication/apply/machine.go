@@ -337,6 +337,10 @@ type txn struct {
 
 	tombstones overlay[entity.User, entity.DeletedUser]
 
+	// tracked caches whether a collection has a set of seen users, and seenUsers has the batch's additions to these sets.
+	tracked   overlay[entity.CollectionID, bool]
+	seenUsers overlay[seenUser, struct{}]
+
 	// generations are the collections whose generations of interactions changed, in the order of their first change.
 	// salted reports that the salt was made.
 	generations []entity.CollectionID
@@ -360,6 +364,8 @@ type txn struct {
 	voidUsers entity.Void
 	// voidCounts has the signals of the current entry that only reach the histories of their users, see entity.VoidCount.
 	voidCounts entity.Void
+	// voidPrivate has the user deletions of the current entry that limited keys must not see, see entity.VoidPrivate.
+	voidPrivate entity.Void
 	// paused reports that no write was made in the quietMillis before the current entry.
 	paused bool
 

@@ -40,6 +40,7 @@ import (
 //	analyses     | records no former languages for analyzer version 2     | notesFormerLanguages
 //	repeats      | does not count repeated interactions                   | counted
 //	dated        | refuses to purge a history from a missing collection   | purgeHistory
+//	             | shows every user deletion to limited keys              | buryUser, adoptDeletion, seenusers.go
 //
 // latestAnalysis lists the analyzer version that new collections got at each stage.
 

@@ -24,10 +24,18 @@ const (
 func (t *txn) enterHistory(h ident.History) {
 	recovered := h != t.m.history
 	t.m.history = h
-	if !recovered || t.m.placement.Version == 0 || !t.m.features.Has(ident.CapApplied) {
+	if !recovered {
 		return
 	}
 
+	// Change feed consumers may have received signals that the new history lacks.
+	for _, name := range slices.Sorted(maps.Keys(t.m.collections)) {
+		t.untrackUsers(t.m.collections[name].ID)
+	}
+
+	if t.m.placement.Version == 0 || !t.m.features.Has(ident.CapApplied) {
+		return
+	}
 	if next, ok := t.m.nextID(); ok {
 		t.m.lastDeleted = next + min(skippedIDs, (entity.MaxCollectionID-next)/2)
 		skip := entity.Collection{Name: skipName}

@@ -43,6 +43,7 @@ func (t *txn) count(n uint64, effect bool) {
 func (t *txn) putVoid(index uint64) {
 	t.void = append(t.void, t.voidUsers...)
 	t.void = append(t.void, t.voidCounts...)
+	t.void = append(t.void, t.voidPrivate...)
 	if len(t.void) == 0 {
 		return
 	}

@@ -40,6 +40,7 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 	t.turn(entity.PeriodOf(entry.Stamp))
 	t.changes, t.void = 0, t.void[:0]
 	t.voidCounts = nil
+	t.voidPrivate = nil
 	t.voidUsers = nil
 	t.allowance = t.m.allowance
 	t.shrunk = 0
@@ -224,6 +225,9 @@ func (w *writer) signal(s command.Signal) (done, error) {
 	}
 
 	w.use(c)
+	if err := w.noteUser(c, s.User); err != nil {
+		return done{}, err
+	}
 	if c.Sharded {
 		if s.User != "" && c.InteractionsFrom == 0 && !c.NoInteractions && w.m.features.Has(ident.CapInteractions) {
 			c.InteractionsFrom, c.Salt = w.id.Index, w.salt()
@@ -280,6 +284,9 @@ func (w *writer) totals(t command.Totals) (done, error) {
 	}
 
 	w.use(c)
+	if err := w.noteUnknownUsers(c); err != nil {
+		return done{}, err
+	}
 	if c.Sharded {
 		return done{}, nil
 	}
@@ -488,6 +495,9 @@ func (w *writer) hardNeg(h command.HardNeg) (done, error) {
 	if late, err := w.predatesDeletion(c, h.User, h.At); late || err != nil {
 		return done{void: true}, err
 	}
+	if err := w.noteUser(c, h.User); err != nil {
+		return done{}, err
+	}
 	if c.Sharded {
 		return done{}, nil
 	}
@@ -587,6 +597,9 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 	if !exists {
 		c.ID = id
 		w.m.collections[c.Name] = c
+		if c.Sharded { // Its hard negatives precede its first use, and are not in this store.
+			w.trackUsers(c)
+		}
 	}
 	if changed {
 		c.Version = w.id.Index
@@ -693,5 +706,8 @@ func (w *writer) use(c *entity.Collection) {
 	if !c.InUse {
 		c.InUse = true
 		w.changed(c)
+		if !c.Sharded {
+			w.trackUsers(c)
+		}
 	}
 }

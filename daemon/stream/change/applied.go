@@ -67,8 +67,9 @@ func usedKey(period uint32, hash [16]byte, r entity.Receipt, c *entity.Collectio
 }
 
 // facts returns the deduplication state that p, a receipt, source or user tombstone, holds for the given
-// collections. State that applies to all collections is returned once, for the first.
-func (p Pair) facts(collections []*entity.Collection, salt entity.Salt) (all []command.Carried, err error) {
+// collections. State that applies to all collections is returned once, for the first. Private deletions are omitted if
+// limited is set.
+func (p Pair) facts(collections []*entity.Collection, salt entity.Salt, limited bool) (all []command.Carried, err error) {
 	if period, hash, ok := entity.ParseReceiptKey(p.Key); ok {
 		receipt, err := entity.DecodeReceipt(p.Value)
 		for _, c := range collections {
@@ -82,6 +83,9 @@ func (p Pair) facts(collections []*entity.Collection, salt entity.Salt) (all []c
 
 	if user, ok := entity.ParseDeletedUserKey(p.Key); ok {
 		tombstone, err := entity.DecodeDeletedUser(p.Value)
+		if limited {
+			tombstone.Deletions = slices.DeleteFunc(tombstone.Deletions, func(d entity.Deletion) bool { return d.Private })
+		}
 		return deletionFacts(user, tombstone, collections, salt), err
 	}
 
@@ -94,7 +98,14 @@ func deletionFacts(user entity.User, tombstone entity.DeletedUser, collections [
 	if !tombstone.Salted {
 		salt = entity.Salt{}
 	}
-	for _, d := range tombstone.Deletions {
+
+	// A private deletion goes last, because a cluster that already has it ignores the deletions that it covers.
+	ordered := slices.Clone(tombstone.Deletions)
+	if i := slices.IndexFunc(ordered, func(d entity.Deletion) bool { return d.Private }); i >= 0 {
+		ordered = append(slices.Delete(ordered, i, i+1), tombstone.Deletions[i])
+	}
+
+	for _, d := range ordered {
 		fact := command.DeletedUser{Salt: salt, User: user, Stamp: d.Stamp, Everywhere: d.Collection == ""}
 		for _, c := range collections {
 			if d.HoldsIn(c) {
@@ -110,9 +121,9 @@ func deletionFacts(user entity.User, tombstone entity.DeletedUser, collections [
 
 // AppendFacts is like AppendRows, for a receipt, source or user tombstone. For a source, collections must
 // contain only the source's collection. All rows but the last keep the position at, so a consumer that
-// resumes between them receives them again.
-func (p Pair) AppendFacts(rows []*Line, at Position, collections []*entity.Collection, salt entity.Salt) ([]*Line, Position, error) {
-	facts, err := p.facts(collections, salt)
+// resumes between them receives them again. limited is set for a reader with a limited API key.
+func (p Pair) AppendFacts(rows []*Line, at Position, collections []*entity.Collection, salt entity.Salt, limited bool) ([]*Line, Position, error) {
+	facts, err := p.facts(collections, salt, limited)
 	after := at
 	after.Row = string(p.Key)
 	for i, fact := range facts {

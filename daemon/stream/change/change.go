@@ -89,6 +89,7 @@ func (w *walker) add(c api.Change, records *command.Records) {
 	}
 
 	line := MakeLine(c, w.at)
+	line.Private = w.e.Void.Has(entity.VoidPrivate(w.at.Record))
 	if keyed {
 		line.keys = keysOf(records)
 	}

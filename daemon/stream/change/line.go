@@ -16,6 +16,7 @@ type Line struct {
 	api.Change
 	Position Position // that in its ID
 	Text     []byte   // JSON, with a line break
+	Private  bool     // it is a user's deletion that limited API keys must not see
 
 	keys [][16]byte // the hashes of its idempotency keys, for AttachReceipts
 }

@@ -49,7 +49,7 @@ func readOwnFacts(view *state.View, keys change.Range, limit int, collections []
 		}
 
 		for _, pair := range page.Pairs {
-			rows, _, err := pair.AppendFacts(nil, change.Position{}, collections, entity.Salt{})
+			rows, _, err := pair.AppendFacts(nil, change.Position{}, collections, entity.Salt{}, true)
 			switch {
 			case err != nil:
 				return change.Page{}, err

@@ -409,7 +409,7 @@ func (r *Reader) take(run []entry, limit int, passed *change.Position, filters .
 			if line.Position.Compare(r.at) <= 0 || !change.Matches(&line.Change, filters...) {
 				continue
 			}
-			if r.Confined && namesOrigin(line) {
+			if r.Confined && (line.Private || namesOrigin(line)) {
 				continue
 			}
 			if r.ends(line.Position) {

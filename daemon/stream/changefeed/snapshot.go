@@ -207,7 +207,7 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 			}
 			room -= pair.Bytes()
 			if s.factsOf != nil {
-				rows, r.at, err = pair.AppendFacts(rows, r.at, s.factsOf, salt)
+				rows, r.at, err = pair.AppendFacts(rows, r.at, s.factsOf, salt, r.Confined)
 			} else {
 				rows, r.at, err = pair.AppendRows(rows, r.at, catalog.byID, salt, filters...)
 			}
