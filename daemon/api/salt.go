@@ -9,6 +9,10 @@ import (
 // cluster's.
 const NoSalt = "none"
 
+// NoAdoptableSalt is Collections.SaltFingerprint for a cluster that has no salt yet, but cannot adopt another cluster's.
+// It has deleted users whose ids it no longer has, so it could not recognize their histories.
+const NoAdoptableSalt = "blocked"
+
 // SaltFingerprint returns a value that identifies a salt without revealing it. salt is in hexadecimal, as in
 // Change.Salt. An empty salt gives NoSalt.
 func SaltFingerprint(salt string) string {

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -242,16 +243,24 @@ func (d *Decoder) deletion(kind string, fields []field, ofUser command.DeleteUse
 		names = append(names, "collection")
 	}
 	c, err := d.only(fields, names...)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case kind == api.KindDeleteUser:
-		ofUser.Collection = c.collection
-		ofUser.User = c.user
-		d.Out.Add(ofUser)
-	default:
-		d.Out.Add(command.Delete{Collection: c.collection, ID: c.item})
 	}
+
+	collection := cmp.Or(c.collection, d.Collection)
+	if kind == api.KindDelete {
+		d.Out.Add(command.Delete{Collection: collection, ID: c.item})
+		return nil
+	}
+
+	if collection == "" && d.CheckUnnamedDeletion != nil {
+		if err := d.CheckUnnamedDeletion(); err != nil {
+			return err
+		}
+	}
+	ofUser.Collection = collection
+	ofUser.User = c.user
+	d.Out.Add(ofUser)
 	return nil
 }
 

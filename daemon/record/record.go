@@ -42,6 +42,8 @@ type Decoder struct {
 	Sender *command.SenderPrefix
 	// CheckHardNeg is CheckSignal for hard negatives. It may add the user.
 	CheckHardNeg func(h *command.HardNeg, key string) error
+	// CheckUnnamedDeletion may refuse the deletion of a user whose line names no collection. If it is nil, all are accepted.
+	CheckUnnamedDeletion func() error
 	// MayDeleteCollections lets Change take a line that deletes a collection.
 	MayDeleteCollections bool
 	// Dated reports that the log uses the dated capability. Change then accepts lines with api.Change.KeepLater, and hard
@@ -322,7 +324,7 @@ func (d *Decoder) floats(f field) ([]byte, error) {
 }
 
 func (d *Decoder) hardNeg(fields []field, at int64) error {
-	h := command.HardNeg{At: at, KeepsTime: d.Dated && at != 0}
+	h := command.HardNeg{Collection: d.Collection, At: at, KeepsTime: d.Dated && at != 0}
 	var op, key string
 	for _, f := range fields {
 		var err error

@@ -142,6 +142,8 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	case len(p.Filled) > 0 && !o.Merge:
 		return nil, &ConflictError{ConflictData, fmt.Sprintf("the target has data in %s; delete it there, or pass --merge, which replaces the settings, "+
 			"and the attributes, totals and embeddings of items with the same ids, and keeps the target's own items", quoted(p.Filled))}
+	case sendsHistories && salt.fingerprint == api.NoAdoptableSalt:
+		return nil, errSaltBlocked
 	case sendsHistories && salt.rejects(in.salt):
 		return nil, saltConflict(omitHistories)
 	}

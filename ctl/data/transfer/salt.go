@@ -17,6 +17,10 @@ func saltConflict(flags string) error {
 		"another cluster's personalized feeds; use a new cluster, or pass " + flags + " to transfer everything else"}
 }
 
+// errSaltBlocked is the conflict for a target that reports api.NoAdoptableSalt.
+var errSaltBlocked = &ConflictError{ConflictSalt, "the target deleted users before it stored any histories and no longer has their ids, " +
+	"so it cannot keep their copied histories out; delete those users there again, or pass " + omitHistories + " to transfer everything else"}
+
 // saltState describes the salt that a target hashes user ids with.
 type saltState struct {
 	fingerprint string // see api.SaltFingerprint

@@ -531,10 +531,9 @@ func (d *Data) Schema(ctx context.Context, name string) (c entity.Collection, er
 	return c, err
 }
 
-// Collections returns the sorted names of the collections of clients, including all that were acknowledged before the call.
-// Errors: those of a linearizable read.
-func (d *Data) Collections(ctx context.Context) (names []string, err error) {
-	_, err = d.read(ctx, Read{Linearizable: true}, func(view *state.View, _ int64) error {
+// Collections returns the sorted names of the collections of clients.
+func (d *Data) Collections(ctx context.Context, read Read) (names []string, err error) {
+	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
 		all, err := apply.LoadSchemas(view)
 		names = slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return strings.HasPrefix(name, api.ReservedPrefix) })
 		return err

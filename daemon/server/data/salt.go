@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -20,4 +21,16 @@ func (d *Data) SaltFingerprint(ctx context.Context, read Read) (string, error) {
 		return err
 	})
 	return api.SaltFingerprint(text), err
+}
+
+// DeletionsBeforeSalt returns the user deletions of a cluster that has no salt yet, and none if it has one.
+func (d *Data) DeletionsBeforeSalt(ctx context.Context, read Read) (deletions entity.Erasures, err error) {
+	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
+		_, exists, err := apply.Salt(view)
+		if err == nil && !exists {
+			deletions, err = apply.Erasures(view, 0)
+		}
+		return err
+	})
+	return deletions, err
 }

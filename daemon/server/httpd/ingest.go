@@ -83,6 +83,7 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
 	st.newHasher = func() *command.Hasher { return s.newHasher(r) }
 	st.d.MayDeleteCollections = copies && !r.key.Limited() && s.access.operates(r.Request)
+	st.d.CheckUnnamedDeletion = s.unnamedDeletionCheck(r)
 	st.d.Dated = copies && s.data.Uses(r.Context(), ident.CapDated)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
 
@@ -91,6 +92,9 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 		read = st.d.Change
 	}
 	st.decode = confineLines(r, &st.d.Out, read)
+	if copies {
+		st.decode = s.protectDeletedUsers(r, &st.d.Out, st.decode)
+	}
 	return st
 }
 
@@ -212,6 +216,12 @@ type part struct {
 	err     error // it was not begun; nothing happened
 }
 
+// interruption is a failure to read a line that is not the line's fault. It ends the request rather than refusing
+// the line, so that the client retries.
+type interruption struct{ error }
+
+func (i *interruption) Unwrap() error { return i.error }
+
 // errEnded interrupts reading when the end of a stream is decided.
 var errEnded = errors.New("the stream has ended")
 
@@ -330,10 +340,15 @@ func (st *stream) readLine(p *part) error {
 		p.hasher = st.newHasher()
 		useHasher(&st.d, p.hasher)
 	}
+	st.d.Out = p.out
+	err = st.decode(bytes.TrimSuffix(line, []byte("\n")))
+	if _, interrupted := errors.AsType[*interruption](err); interrupted {
+		return api.ProblemOf(err)
+	}
+
 	st.line++
 	p.last = st.line
-	st.d.Out = p.out
-	if err := st.decode(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
+	if err != nil {
 		p.refuse(st.line, api.ProblemOf(err))
 	} else if st.d.Out.Count() > p.out.Count() {
 		p.lines = append(p.lines, st.line)

@@ -276,6 +276,9 @@ func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
 				if parameter.Name == "order" && text == api.OrderAgain {
 					text += "&user=u"
 				}
+				if op.method == http.MethodDelete && op.path == "/users/a" && parameter.Name != "collection" {
+					text += "&collection=default"
+				}
 				p.check(t, op.method+" "+op.path+"?"+parameter.Name, n.head(op.method, op.path+"?"+parameter.Name+"="+text+needs[op.path], validBodies[op.schema]))
 				count++
 			}

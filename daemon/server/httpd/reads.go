@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/server/data"
 	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 // reads serves what reads data.
@@ -18,6 +19,7 @@ type reads struct {
 	data    *data.Data
 	audit   *journal.Audit
 	backups *upkeep.Backups
+	feeds   *changefeed.Source
 }
 
 // writeRead responds with the result of a read and the state that it reflects, unless the read has failed with err.
@@ -50,7 +52,7 @@ func (s *reads) getCollections(w http.ResponseWriter, r *request) error {
 
 	all, ref, err := s.data.SizesOf(r.Context(), read, r.key.MayUse)
 	if err == nil && withSalt {
-		all.SaltFingerprint, err = s.data.SaltFingerprint(r.Context(), read)
+		all.SaltFingerprint, err = s.saltFingerprint(r.Context(), read)
 	}
 	return writeRead(w, all, ref, err)
 }

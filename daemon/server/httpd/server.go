@@ -185,8 +185,8 @@ func New(opts Options) *Server {
 	})}
 	following := &followers{draining: draining, metrics: s.metrics}
 	s.relay = &memberRelay{forwarder: s.forward, client: opts.Client, followers: following}
-	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access}
-	s.reads = &reads{opts.Data, opts.Audit, opts.Backups}
+	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access, opts.Feeds}
+	s.reads = &reads{opts.Data, opts.Audit, opts.Backups, opts.Feeds}
 	s.sources = &sources{writes: s.writes}
 	s.reports = &reports{self: opts.Self, cluster: opts.Cluster, heartbeat: opts.Heartbeat, majority: newMajority(draining, opts.Data.Confirm, opts.Election)}
 	s.commands = &commands{s.forward, opts.Ops}

@@ -101,7 +101,7 @@ func (s *sources) postOnLeader(w http.ResponseWriter, r *request) error {
 	}
 	turn := s.order.join(p.Collection, p.Source)
 	defer turn.leave()
-	write, err := s.decodePart(r, &p)
+	write, err := s.decodeBody(r, &p)
 	if err != nil {
 		return err
 	}
@@ -144,23 +144,47 @@ func partOf(r *request) (command.Part, error) {
 	}, err
 }
 
-// decodePart adds the lines of the request's body to p, and returns the write.
-func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
+// decodeBody is decodePart with the effect of the parameter undated.
+func (s *sources) decodeBody(r *request, p *command.Part) (write []byte, err error) {
+	undated, err := r.params.flag("undated")
+	if err != nil {
+		return nil, err
+	}
+	if !undated {
+		return s.decodePart(r, p, nil)
+	}
+
+	err = s.data.WithAnonymizer(r.Context(), func(anonymize func(*command.Signal)) (err error) {
+		write, err = s.decodePart(r, p, func(signal *command.Signal, _ string) error {
+			anonymize(signal)
+			return nil
+		})
+		return err
+	})
+	return write, err
+}
+
+// decodePart adds the lines of the request's body to p, and returns the write. checkSignal may be nil.
+func (s *sources) decodePart(r *request, p *command.Part, checkSignal func(*command.Signal, string) error) ([]byte, error) {
 	form, formErr := r.params.choice("lines", "feed")
 	nested, nestedErr := r.params.nested()
 	if err := cmp.Or(formErr, nestedErr); err != nil {
 		return nil, err
 	}
-	d := record.Decoder{Principal: principal(r.Request), CheckTime: s.data.CheckTime, Nested: nested}
+	d := record.Decoder{Principal: principal(r.Request), CheckTime: s.data.CheckTime, CheckSignal: checkSignal, Nested: nested}
 	useHasher(&d, r.hasher)
 	read := d.Line
 	if form != "" {
 		read = d.Change
 		d.Dated = s.data.Uses(r.Context(), ident.CapDated)
 	} else {
-		d.Collection = p.Collection
+		d.Collection = r.params["collection"]
+		d.CheckUnnamedDeletion = s.unnamedDeletionCheck(r)
 	}
 	read = confineLines(r, &d.Out, read)
+	if form != "" {
+		read = s.protectDeletedUsers(r, &d.Out, read)
+	}
 	for line := range bytes.Lines(bytes.TrimPrefix(r.body, []byte("\ufeff"))) {
 		p.To.Lines++
 		if p.To.Lines-p.From.Lines > api.MaxRecords {
@@ -172,6 +196,9 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 			err = api.TooLarge("line", api.MaxLineBytes)
 		} else if trimmed := bytes.Trim(line, " \t\r\n"); len(trimmed) > 0 {
 			err = read(trimmed)
+		}
+		if _, interrupted := errors.AsType[*interruption](err); interrupted {
+			return nil, api.ProblemOf(err)
 		}
 		if err != nil {
 			why := api.ProblemOf(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/record"
 	"github.com/tidaldb/tidal/daemon/server/data"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
@@ -32,6 +33,7 @@ type writes struct {
 	metrics  *metrics
 	activate func(context.Context, ident.Capabilities) error
 	access   Access
+	feeds    *changefeed.Source
 }
 
 // written is a write that is in the log, wherever it was put there.
@@ -266,11 +268,19 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	if err = cmp.Or(err, api.CheckWritable("collection", collection)); err != nil {
 		return err
 	}
+
+	if r.params["collection"] == "" {
+		const remedy = "name one, or pass collection=* for all of them"
+		if err := s.checkUnnamedDeletion(r, data.Read{Linearizable: true}, remedy); err != nil {
+			return err
+		}
+	}
+
 	collections := []string{collection}
 	var missing []string // a limited key's collections that do not exist, but could be restored
 	everywhere := false
 	if collection == api.AllCollections {
-		all, err := s.data.Collections(r.Context())
+		all, err := s.data.Collections(r.Context(), data.Read{Linearizable: true})
 		if err != nil {
 			return err
 		}

@@ -197,6 +197,7 @@ func parameters() map[string]object {
 		"merge":       flag("treat each line as an item whose attributes are a JSON Merge Patch"),
 		"lines":       choice("with feed, the body is the output of a change feed, which lets you copy a cluster", "feed"),
 		"from":        number("the number of source lines that precede this request's lines; default: 0", 0, 1<<53),
+		"undated":     flag("signals without a ts may be of any age, so those of deleted users are anonymized"),
 		"from_mark":   anyText("the mark that the source is expected to have before this request"),
 		"mark":        anyText("the source's new mark after this request: any string of up to 2048 bytes"),
 		"index":       number("delete the source only if it was last advanced at this log index", 1, 1<<53),

@@ -82,7 +82,7 @@ func parameterOf(rt Route, name string, known map[string]object) (object, bool) 
 	case "GET /feeds/{name}/events?collection", "POST /feeds/{name}/subscribe?collection":
 		return anyText("only changes to this collection; default: all"), true
 	case "DELETE /users/{id}?collection":
-		return anyText(`the collection, or * for every collection; default: "default"`), true
+		return anyText("the collection, or * for every collection; required if the key can see several collections"), true
 	case "GET /api/v2/events/changes?after":
 		return anyText("where to start: the next_cursor from the last page of GET /api/v2/events, or from this route"), true
 	case "GET /fleet/clusters/{name}/events?after":

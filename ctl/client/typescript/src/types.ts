@@ -459,7 +459,7 @@ export interface Collections {
   collections: Array<CollectionSize>;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** With salt=true, a hash of the salt for user hashes, or none if the cluster has no salt yet. A cluster with a salt only accepts user histories from a cluster with the same fingerprint. */
+  /** With salt=true, a hash of the salt for user hashes, none if the cluster has no salt yet, or blocked if it has none and cannot adopt one. A cluster with a salt only accepts user histories from a cluster with the same fingerprint. */
   salt_fingerprint?: string;
 }
 
