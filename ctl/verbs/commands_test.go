@@ -192,7 +192,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"items delete":       "a --confirm=default",
 		"items set":          "a year=1995 --yes",
 		"members scale":      "db --voters 3 --confirm=db",
-		"users delete":       "ada --confirm=ada",
+		"users delete":       "ada --collection default --confirm=ada",
 	})
 	for _, command := range []string{"init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"} {
 		line[command] = "" // They change files on this machine, and send no change to the cluster of a context.

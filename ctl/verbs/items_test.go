@@ -66,7 +66,8 @@ func TestItems_PrintDocumentsOfTheirSchemas(t *testing.T) {
 	})
 	for _, line := range []string{
 		"items list", "items show 1", "items set 1 a=b --yes", "items set 1 a=b --dry-run", "items delete 1 --confirm=default",
-		"users show ada", "users delete ada --confirm=ada", "users delete ada --dry-run", "recommend --user ada",
+		"users show ada", "users delete ada --all-collections --confirm=ada", "users delete ada --collection movies --dry-run",
+		"recommend --user ada",
 	} {
 		exit, out, errs, _ := runInFakeTime(t, member, strings.Fields(line+" -o json")...)
 		if exit != 0 || out == "" {

@@ -56,7 +56,7 @@ func TestCommands_SayWhatTheyWaitFor(t *testing.T) {
 	for _, line := range []string{
 		"members remove eu-west --confirm=eu-west",
 		"promote eu-west --yes",
-		"users delete ann --confirm=ann",
+		"users delete ann --collection default --confirm=ann",
 	} {
 		line += " --timeout 50s"
 		wantExit, wantOut, _ := runStuck(t, line, false)

@@ -77,6 +77,7 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		"operator":  operatorKey,
 		"items.csv": "id,title\na,Raft\nb,Paxos\n",
 		"views.csv": "user,item\nann,a\nbob,a\nbob,b\n",
+		"old.csv":   "user,item\ndee,a\n",
 		"later.csv": "user,item\ncy,b\n",
 	} {
 		write(t, filepath.Join(dir, name), text)
@@ -101,6 +102,12 @@ func TestSoak_TidalctlWithALimitedKey(t *testing.T) {
 		{"blog", "items delete b --collection comments --confirm=comments", "", 0},
 		{"blog", "users show ann --collection posts", "Raft", 0},
 		{"blog", "users delete ann --all-collections --confirm=ann", "limited to its own collections", 0},
+
+		// The key cannot see this deletion, but its import must not undo it.
+		{"operator", "users delete dee --all-collections --confirm=dee", "found no interactions", 0},
+		{"blog", "import signals old.csv --collection posts --yes", "imported 1 signal", 0},
+		{"blog", "users show dee --collection posts", "no interactions", 0},
+
 		{"blog", "export --format csv --collection posts", "Paxos", 0},
 		{"blog", "export --format csv", "this API key can read only", exitcode.NotFound},
 		{"blog", "export blog.ndjson", "", 0},

@@ -133,7 +133,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"heal":               {"--all": 0},
 		"items delete":       {"--filter id:* --confirm=default": 0, "kept --confirm=default": 0, "--filter year:": 64, "kept --collection none": 5},
 		"items set":          {"kept year=1": 0, "new year=1 --replace": 0, "none year=1": 5, "kept year": 64},
-		"users delete":       {"ada --confirm=ada": 0, "ada --all-collections": 0, "ada --collection none": 5},
+		"users delete":       {"ada --collection default --confirm=ada": 0, "ada": 64, "ada --all-collections": 0, "ada --collection none": 5},
 		"join":               {"": 0, "--name none": 64},
 		"leader transfer":    {"FOLLOWER": 0},
 		"members demote":     {"FOLLOWER": 0, "none": 5},

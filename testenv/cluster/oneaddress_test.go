@@ -96,7 +96,7 @@ func (s *session) operate() {
 	s.run("items delete --filter year:1995 --confirm=default", "deleted 1 item")
 	s.run("recommend --user ada", "The Godfather", "not personalized")
 	s.run("users show ada", "no interactions")
-	s.run("users delete ada --confirm=ada")
+	s.run("users delete ada --collection default --confirm=ada")
 	s.importTables()
 	s.run("export all.ndjson", "exported")
 	s.exits(exitcode.Refused, "import export all.ndjson", "has data")

@@ -41,7 +41,7 @@ func TestOverdueErasure_IsReportedWithItsCauses(t *testing.T) {
 	expect := func(cause, name string) {
 		t.Helper()
 		c.Until("the cause "+cause, func() error {
-			c.insist("DELETE", "/users/"+rand.Text(), "{}")
+			c.insist("DELETE", "/users/"+rand.Text()+"?collection=default", "{}")
 			holds, err := reported()
 			if err == nil && !slices.Contains(holds, api.ErasureHold{Cause: cause, Name: name}) {
 				return fmt.Errorf("the causes are %v", holds)

@@ -47,7 +47,7 @@ func TestRestore_TheStoreChangesHandsAndUsersStayDeleted(t *testing.T) {
 	_, base := p.old.coveredUntil(store, time.Now())
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/store DIR/offsite", "")
 
-	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --confirm=ada", "")
+	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --collection default --confirm=ada", "")
 	for range 10 {
 		view(p.old, "eve")
 	}

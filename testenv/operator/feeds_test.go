@@ -36,7 +36,7 @@ func TestRewind_AsksAboutWhatASnapshotDoesNotReplace(t *testing.T) {
 		c.post("/items", map[string]string{"id": "desk"})
 		c.post("/signals", api.Signal{Item: "lamp", Signal: "view", User: "ann"})
 		c.want(exitcode.OK, "items delete desk --confirm=default")
-		c.want(exitcode.OK, "users delete ann --confirm=ann")
+		c.want(exitcode.OK, "users delete ann --all-collections --confirm=ann")
 
 		c.want(exitcode.OK, "feeds rewind index --after snapshot")
 		for name, skipped := range map[string]string{

@@ -70,6 +70,9 @@ type Job struct {
 	Feed bool
 	// Nested means that an item's attributes are in its attrs field.
 	Nested bool
+	// Undated means that signals without a timestamp may be of any age, so the cluster anonymizes those of deleted users.
+	// It requires a Source, and a cluster that uses the dated capability.
+	Undated bool
 	// Merge means that the lines are items whose attributes are JSON Merge Patches. Source must be empty.
 	Merge bool
 

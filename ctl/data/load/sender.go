@@ -291,6 +291,9 @@ func (s *sender) query() url.Values {
 	if s.job.Nested {
 		query.Set("attrs", "nested")
 	}
+	if s.job.Undated {
+		query.Set("undated", "true")
+	}
 	if s.job.Merge {
 		query.Set("merge", "true")
 	}

@@ -149,18 +149,6 @@ func (c *Cluster) CheckKnown(ctx context.Context, collection string, oldest time
 		"file up to %s; import only later rows, or pass --source with a new name if the collection has none of these events", collection, text)}
 }
 
-// FilledAfter reports whether collection was filled by a restore, a copy or an imported export after the log
-// entry at index.
-func (c *Cluster) FilledAfter(ctx context.Context, collection string, index uint64) (bool, error) {
-	for _, name := range []string{claimSource, fillingSource} {
-		note, err := c.storedSource(ctx, collection, name)
-		if err != nil || note.Index > index {
-			return err == nil, err
-		}
-	}
-	return false, nil
-}
-
 // storedSource fetches the named source.
 func (c *Cluster) storedSource(ctx context.Context, collection, name string) (s api.Source, err error) {
 	err = c.retry(ctx, func() error {

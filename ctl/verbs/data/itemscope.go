@@ -50,22 +50,6 @@ func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 	}
 }
 
-// inFirstCollection returns s for the first collection that the API key may use.
-func (s itemScope) inFirstCollection(ctx context.Context) (itemScope, error) {
-	own, _, err := s.client.CurrentCollections(ctx)
-	if err != nil {
-		return s, err
-	}
-	if len(own.Collections) == 0 {
-		return s, errors.New("none of the collections that this key may use exists")
-	}
-
-	name := own.Collections[0].Name
-	s.Collection = client.NewCollection[json.RawMessage](s.client, name)
-	s.settings, s.source, err = s.client.CurrentCollection(ctx, name)
-	return s, err
-}
-
 // showIn sets up cmd to open the --collection, call ask, and print the resulting document.
 func showIn(f *kit.Factory, cmd *cobra.Command, notDone string, ask func(context.Context, itemScope, []string) (output.Document, error)) *cobra.Command {
 	open := scopeFlag(f, cmd)

@@ -3,9 +3,11 @@ package data
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +28,7 @@ func NewUsersCmd(f *kit.Factory) *cobra.Command {
 		Short: "Show and delete a user's data",
 		Long: `Show and delete the data that a collection stores about a user. Users cannot be listed,
 because interactions are stored under hashed user ids.`,
-		Example: "  tidalctl users show u7\n  tidalctl users delete u7",
+		Example: "  tidalctl users show u7\n  tidalctl users delete u7 --all-collections",
 	}, newUsersShowCmd(f), newUsersDeleteCmd(f))
 }
 
@@ -115,24 +117,92 @@ type deletedUser struct {
 	User       string `json:"user"`
 	Collection string `json:"collection"` // "*" with --all-collections, or for a collection with that name
 	Index      uint64 `json:"index"`      // the deletion's log index
+	findings
 	erasure
 }
 
-// deleteUser deletes user from this collection, or from all of them if everywhere is set, and returns the
-// deletion's log index.
+// findings says where a user had interactions or hidden items just before their deletion.
+type findings struct {
+	Found   *bool    `json:"found"` // null if nothing was found, but a collection could not be read
+	FoundIn []string `json:"found_in"`
+}
+
+// findUser looks for a user's data in collections. A failed read must not prevent the deletion, so it is no error.
+func findUser(ctx context.Context, c *client.Client, user string, collections []string) findings {
+	f := findings{FoundIn: []string{}}
+	readAll := true
+	for _, name := range collections {
+		h, err := client.NewCollection[struct{}](c, name).Linearizable().User(ctx, user, 1, "")
+		if err != nil {
+			readAll = false
+		} else if len(h.Interactions)+len(h.Hidden) > 0 {
+			f.FoundIn = append(f.FoundIn, name)
+		}
+	}
+
+	found := len(f.FoundIn) > 0
+	if found || readAll {
+		f.Found = &found
+	}
+	return f
+}
+
+func (f findings) note() string {
+	switch {
+	case f.Found == nil:
+		return "could not check whether the user had any data"
+	case *f.Found:
+		return "found data in " + strings.Join(f.FoundIn, ", ")
+	}
+	return "found no interactions or hidden items; check the user's id"
+}
+
+// deletionScope is the set of collections from which "users delete" deletes a user.
+type deletionScope struct {
+	client      *client.Client
+	collections []string
+	everywhere  bool
+}
+
+// openDeletionScope returns every collection that the API key can see, or an error if there are several and everywhere
+// is not set.
+func openDeletionScope(ctx context.Context, f *kit.Factory, user string, everywhere bool) (s deletionScope, err error) {
+	s.everywhere = everywhere
+	s.client, err = f.Connect()
+	if err != nil {
+		return s, err
+	}
+	all, _, err := s.client.CurrentCollections(ctx)
+	if err != nil {
+		return s, err
+	}
+
+	s.collections = kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })
+	if len(s.collections) == 0 {
+		return s, errors.New("none of the collections that this key may use exists")
+	}
+	if len(s.collections) > 1 && !everywhere {
+		return s, kit.BadArgument("there are several collections; name one with --collection, or pass --all-collections",
+			"tidalctl users delete "+words.Quote(user)+" --all-collections")
+	}
+	return s, nil
+}
+
+// target returns the collection as DELETE /users/{id} takes it, and a description for people.
+func (s deletionScope) target() (collection, described string) {
+	if s.everywhere {
+		return api.AllCollections, "every collection that the key may use"
+	}
+	return s.collections[0], s.collections[0]
+}
+
+// deleteUser deletes user from the collections in s, and returns the deletion's log index.
 //
 // In DELETE /users/{id}, "*" is ambiguous if a collection actually has that name. In that case deleteUser
 // uses /ingest, where names are always literal.
-func (s itemScope) deleteUser(ctx context.Context, user string, everywhere bool) (uint64, error) {
-	route, names := s.settings.Name, []string{s.settings.Name}
-	if everywhere {
-		all, _, err := s.client.LatestCollections(ctx)
-		if err != nil {
-			return 0, err
-		}
-		route, names = api.AllCollections, kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })
-	}
-	if !slices.Contains(names, api.AllCollections) {
+func (s deletionScope) deleteUser(ctx context.Context, user string) (uint64, error) {
+	if !slices.Contains(s.collections, api.AllCollections) {
+		route, _ := s.target()
 		written, err := client.NewCollection[struct{}](s.client, route).DeleteUser(ctx, user)
 		return written.Index, err
 	}
@@ -141,7 +211,7 @@ func (s itemScope) deleteUser(ctx context.Context, user string, everywhere bool)
 	}
 	job := load.Job{Refused: func(r load.Refusal) error { return api.NewProblem(r.Code, r.Detail) }}
 	done, err := load.Run(ctx, s.client, job, func(yield func(load.Line, error) bool) {
-		for _, name := range names {
+		for _, name := range s.collections {
 			text, err := json.Marshal(map[string]string{"kind": api.KindDeleteUser, "collection": name, "user": user})
 			if !yield(load.Line{Text: text}, err) {
 				return
@@ -161,65 +231,76 @@ func newUsersDeleteCmd(f *kit.Factory) *cobra.Command {
 		Long: `Delete a user's interactions and hidden items. The items' signal totals are not affected. The
 data is erased from the state files within a day, and from the log within
 replication.erase_within. The command prints that deadline, and anything that is delaying the
-erasure. Existing backups still contain the data.`,
-		Example:     "  tidalctl users delete u7\n  tidalctl users delete u7 --all-collections --confirm=u7",
+erasure. Existing backups still contain the data.
+
+If the key can see several collections, you must pass --collection or --all-collections. The
+command reports where it found data, and also succeeds if it found none.`,
+		Example:     "  tidalctl users delete u7 --collection movies\n  tidalctl users delete u7 --all-collections --confirm=u7",
 		Annotations: ctl.ImpactDestroy.Annotation(),
 		Args:        cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVar(&everywhere, "all-collections", false, "delete the user in every collection that the key may use")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the user's `id` instead of typing it")
 	openNamed := scopeFlag(f, cmd)
-	open := func(ctx context.Context) (itemScope, error) {
-		s, err := openNamed(ctx)
-		if everywhere && client.HasCode(err, api.CodeNotAllowed) { // The key may not use the default collection.
-			return s.inFirstCollection(ctx)
-		}
-		return s, err
-	}
+	cmd.Flag("collection").Usage = "the collection; optional if the key can see only one"
 	cmd.MarkFlagsMutuallyExclusive("collection", "all-collections")
-	target := func(s itemScope) (collection, described string) {
-		if everywhere {
-			return api.AllCollections, "every collection that the key may use"
+	open := func(ctx context.Context, user string) (deletionScope, error) {
+		if cmd.Flag("collection").Value.String() == "" {
+			return openDeletionScope(ctx, f, user, everywhere)
 		}
-		return s.settings.Name, s.settings.Name
+		named, err := openNamed(ctx)
+		return deletionScope{client: named.client, collections: []string{named.settings.Name}}, err
 	}
+	find := func(ctx context.Context, s deletionScope, user string) findings {
+		ctx, cancel := f.Within(ctx, client.ReadTimeout)
+		defer cancel()
+		return findUser(ctx, s.client, user, s.collections)
+	}
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, user := cmd.Context(), args[0]
 		notDone := "the user " + user + " was not deleted"
-		s, err := open(ctx)
-		collection, where := target(s)
-		if err == nil {
-			err = f.ConfirmName(ctx, confirmed, user, ctl.Lines("The interactions and hidden items of "+user+" in "+where+" will be deleted permanently."))
-		}
+		s, err := open(ctx, user)
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
+
+		collection, where := s.target()
+		err = f.ConfirmName(ctx, confirmed, user, ctl.Lines("The interactions and hidden items of "+user+" in "+where+" will be deleted permanently."))
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		found := find(ctx, s, user)
+
 		ctx, cancel := f.Within(ctx, client.RetryTimeout)
 		defer cancel()
-		index, err := s.deleteUser(ctx, user, everywhere)
+		index, err := s.deleteUser(ctx, user)
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
+
 		e := askErasure(ctx, s.client, index)
-		return f.Finish(output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, index, e}, Names: args, View: func(bool) output.View {
-			return output.View{Headline: "deleted the user " + user + " in " + where, Notes: e.notes()}
+		return f.Finish(output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, index, found, e}, Names: args, View: func(bool) output.View {
+			return output.View{Headline: "deleted the user " + user + " in " + where, Notes: append([]string{found.note()}, e.notes()...)}
 		}})
 	}
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
 		kit.WouldAsk(ctx, args[0])
-		s, err := open(ctx)
+		s, err := open(ctx, args[0])
 		if err != nil {
 			return nil, err
 		}
+
 		// This dry run has the same requirements as the real deletion: the write role and a leader.
-		if _, err := s.DeleteItems(ctx, api.DeletionRequest{IDs: args, DryRun: true}); err != nil {
+		first := client.NewCollection[struct{}](s.client, s.collections[0])
+		if _, err := first.DeleteItems(ctx, api.DeletionRequest{IDs: args, DryRun: true}); err != nil {
 			return nil, err
 		}
-		_, where := target(s)
-		h, err := s.User(ctx, args[0], 1, "")
+
+		_, where := s.target()
 		return []api.Check{
-			kit.Passed("history", "in %s: %s", s.settings.Name, historySummary(h)),
+			kit.Passed("history", "%s", find(ctx, s, args[0]).note()),
 			kit.Effect("the interactions and hidden items of %s in %s would be deleted permanently", args[0], where),
-		}, err
+		}, nil
 	})
 }

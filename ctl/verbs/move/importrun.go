@@ -186,28 +186,7 @@ func (r *importRun) understand(ctx context.Context) error {
 	if err := r.checkOverlap(ctx); err != nil {
 		return err
 	}
-	if err := r.checkUntimedUsers(ctx); err != nil {
-		return err
-	}
 	return r.checkItems(ctx)
-}
-
-// checkUntimedUsers warns if replaying the file could bring back deleted users. An event without a timestamp
-// is treated as new, so the user's tombstone does not suppress it.
-func (r *importRun) checkUntimedUsers(ctx context.Context) error {
-	hasUsers := r.file.Columns[importer.User] != ""
-	hasRowsLeft := r.earlier.Lines < r.survey.Events
-	if r.plan.Create || !r.survey.Newest.IsZero() || !hasUsers || !hasRowsLeft {
-		return nil
-	}
-
-	filled, err := r.cluster().FilledAfter(ctx, r.choices.Collection, r.earlier.Index)
-	if filled {
-		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
-			"%q was restored or copied, and the file has no timestamps, so its events count as new and bring deleted users back; "+
-				"remove those users' rows first, or delete the users again afterwards", r.choices.Collection))
-	}
-	return err
 }
 
 // makePlan decides the signal types and the settings, after the first pass.
@@ -490,6 +469,10 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
+	anonymous, err := r.keepDeletedUsersOut(ctx, &job)
+	if err != nil {
+		return err
+	}
 
 	refused := r.refusedFile(path)
 	refuse := func(row importer.Refusal) error { return unwritten(refused.Add(row)) }
@@ -499,7 +482,11 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	start := time.Now()
 	r.meter.start(r.f, "phase 2 of 2, importing")
 	var tail importer.Tail
-	result, err := load.Run(ctx, r.client, job, tail.Lines(r.file, r.types, refuse))
+	lines := tail.Lines(r.file, r.types, refuse)
+	if anonymous != nil {
+		lines = anonymous.counting(lines, r.earlier.Lines)
+	}
+	result, err := load.Run(ctx, r.client, job, lines)
 	if err == nil && result.Source != "" {
 		err = tail.Store(ctx, r.client, job.Collection, result.Source)
 	}
@@ -510,6 +497,9 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	}
 	result.Applied -= min(repeated, result.Applied) // An item counts once, however many rows have its id.
 	r.answer.complete(result, refused, time.Since(start))
+	if anonymous != nil {
+		r.answer.Result.Anonymized = anonymous.count
+	}
 	return nil
 }
 

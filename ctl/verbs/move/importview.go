@@ -56,6 +56,8 @@ type importResult struct {
 	Skipped  uint64 `json:"skipped"` // already sent by an earlier import
 	Refused  uint64 `json:"refused"`
 	Deleted  uint64 `json:"deleted"` // items deleted by --delete-missing
+	// Anonymized counts the signals without a timestamp that were imported without their user, who has been deleted.
+	Anonymized uint64 `json:"anonymized"`
 	// RefusedEarlier counts the skipped rows that were rejected in the earlier import. RefusedFile includes
 	// the ones that the cluster still has a record of.
 	RefusedEarlier uint64             `json:"refused_earlier"`
@@ -255,6 +257,9 @@ func importDocument(a importAnswer) output.Document {
 		}
 		if r.Deleted > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("deleted %s missing from the file", words.Plural(r.Deleted, "item")))
+		}
+		if r.Anonymized > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("counted %s of deleted users anonymously, because the file has no timestamps", words.Plural(r.Anonymized, "signal")))
 		}
 		if r.Skipped > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that were imported before (--again counts them once more)", words.Count(r.Skipped)))
