@@ -11,8 +11,8 @@ const exampleStore = "/backups/orders"
 
 const restoreIntro = "Do this if every member's data is lost, or if a mistake has corrupted it. Writes made after the restore point are lost, " +
 	"but [deleted users stay deleted](../docs/operate/restore.md#deleted-users-stay-deleted).\n\n" +
-	"Without a suffix, you get the newest full backup. If `tidalctl backup follow` has been copying the log, `" + exampleStore + "@latest` loses the least data, " +
-	"and `" + exampleStore + "@2026-12-25T14:02:59Z` excludes all writes after that time (point-in-time recovery). " +
+	"Without a suffix, you get everything in the store: the newest full backup and the archived log after it. " +
+	"`" + exampleStore + "@2026-12-25T14:02:59Z` excludes all writes after that time (point-in-time recovery). " +
 	"The [restore guide](../docs/operate/restore.md) covers new machines, buckets, encrypted stores and Kubernetes, and how to restore just one collection or shard.\n\n" +
 	"The old data is moved aside. Keep it until you have checked the new cluster, because it may be the only copy of the later writes. " +
 	"Before you work by hand, check the [special cases](../docs/reference/restore-rules.md#restoring-by-hand), such as a `cluster_id` setting or a host that is gone."

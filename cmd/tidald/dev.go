@@ -80,7 +80,7 @@ func newDev() *cobra.Command {
 	f.StringVar(&o.Dir, "dir", "", "directory that keeps the data between runs (default: a temporary directory, removed on exit)")
 	f.BoolVar(&o.Empty, "empty", false, "do not load the sample data")
 	f.BoolVar(&o.Load, "load", false, "generate continuous reads and writes, including a sharded collection and a change feed consumer")
-	f.StringVar(&o.Restore, "restore", "", "instead of loading the sample data, restore the newest full backup in `DIRECTORY`, or DIRECTORY@ID, @TIME, @index=N or @latest")
+	f.StringVar(&o.Restore, "restore", "", "instead of loading the sample data, restore the newest backup and the archived log in `DIRECTORY`, or DIRECTORY@ID, @TIME or @index=N")
 	f.DurationVar(&o.For, "for", 0, "stop after this long (default: run until Ctrl-C)")
 	f.StringArrayVar(&o.Set, "set", nil, "set a configuration value, as block.key=value; may be repeated")
 	f.StringVar(&restart, "restart", restart, "whether to restart a member 2s after it exits: on or off")

@@ -74,7 +74,7 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 	f.StringVar(&flags.AdvertiseGRPC, "advertise-grpc", "", "`HOST:PORT` where other members reach this one (TIDAL_ADVERTISE_GRPC)")
 	f.StringVar(&flags.AdvertiseHTTP, "advertise-http", "", "`HOST:PORT` where HTTP clients reach this member (TIDAL_ADVERTISE_HTTP)")
 	f.BoolVar(&flags.AwaitJoin, "await-join", false, "start listening, then wait for \"tidalctl join\" to supply a seed (TIDAL_AWAIT_JOIN)")
-	f.StringVar(&flags.Restore, "restore", "", "create a new cluster from the newest full backup in `DIRECTORY`, or from DIRECTORY@ID, @TIME, @index=N or @latest; ignored if the member already has data (TIDAL_RESTORE)")
+	f.StringVar(&flags.Restore, "restore", "", "create a new cluster from the newest backup and the archived log in `DIRECTORY`, or from DIRECTORY@ID, @TIME or @index=N; ignored if the member already has data (TIDAL_RESTORE)")
 	f.BoolVar(&flags.Rejoin, "rejoin", false, "join even if a member with this name was removed (TIDAL_REJOIN)")
 	f.BoolVar(&flags.NonVoter, "non-voter", false, "join as a non-voter (read replica); after the join, the role in the roster applies (TIDAL_NON_VOTER)")
 	f.BoolVar(&flags.HoldShards, "hold-shards", false, "let this non-voter hold shard replicas (TIDAL_HOLD_SHARDS)")

@@ -105,7 +105,7 @@ func TestBackup_NamesAndRepairsDamage(t *testing.T) {
 		{"copy " + sound + " " + dir, 0, "1 corrupt file repaired"},
 		{"copy " + sound + " " + dir, 0, "3 B by reading the store"},
 		{"verify " + dir + " 02", 0, "all files are intact"},
-		{"prune " + dir + " --keep 1 --yes", 0, "1 backup and 0 files"},
+		{"prune " + dir + " --keep 1 --yes", 12, "1 backup and 0 files (0 B) removed; 1 file corrupt"},
 	} {
 		exit, out, errs := run(t, []string{dead(t)}, append([]string{"backup"}, strings.Fields(c.args)...)...)
 		if exit != c.exit || !strings.Contains(out+errs, c.says) {

@@ -8,6 +8,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -15,6 +16,7 @@ func TestBackup_Encrypted(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
+	storeLog(t, backup.Dir{Path: filepath.Join(dir, "followed")}, newYear)
 	names := []string{"PLAIN", storedBackup(t), "DIR", dir}
 	for _, name := range []string{"A", "B"} {
 		key, err := age.GenerateX25519Identity()
@@ -48,6 +50,11 @@ func TestBackup_Encrypted(t *testing.T) {
 		{"backup copy DIR/mirror DIR/both --identity DIR/A.key --recipient PUB_A --recipients-file DIR/B.pub", 0, "encrypted for 2 recipients"},
 		{"backup copy DIR/both DIR/restore --identity DIR/B.key", 0, "3 B of it new"},
 		{"backup copy DIR/restore PLAIN", 0, "0 B of it new"},
+		{"backup copy DIR/followed@01010101 DIR/log --recipient PUB_A", 0, "encrypted for 1 recipient"},
+		{"backup copy DIR/followed DIR/log", 0, "with 2 log segments"},
+		{"backup prune DIR/log --keep 1 --yes", 0, "removed: 01010101"},
+		{"backup copy DIR/log DIR/offsite", 0, "with 2 log segments"},
+		{"backup restore DIR/offsite --identity DIR/A.key", 0, "index=500 can be restored"},
 		{"backup save DIR/x --recipient=", 64, "a recipient is empty"},
 		{"backup save DIR/x --recipient age1typo", 64, `"age1typo" is not a public key`},
 		{"backup save DIR/x --recipient SECRET_A", 64, "is a secret key"},

@@ -197,16 +197,40 @@ func TestBackupVerify_NamesTheMomentsThatDamageSpoils(t *testing.T) {
 	backupSays(t, "verify "+dir, 12, "the entries from 301 to 400 are missing", "(index 301 to 500)")
 }
 
-func TestBackupRestore_WarnsOfTheLogThatABackupLeavesOut(t *testing.T) {
+func TestBackup_AStoreMeansItsLatestPoint(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	storeLog(t, backup.Dir{Path: dir}, newYear)
-	for target, warns := range map[string]bool{"": true, "@latest": false} {
-		exit, out, errs := run(t, []string{dead(t)}, "backup", "restore", dir+target, "-o", "json")
-		if exit != 0 || strings.Contains(out, "log continues to index 500") != warns {
-			t.Errorf("target %q: exit %d, want 0 and the warning %t\n%s%s", target, exit, warns, out, errs)
-		}
+	offsite := t.TempDir()
+	segments := storeLog(t, backup.Dir{Path: dir}, newYear)
+	backupSays(t, "restore "+dir, 0, "index=500 can be restored")
+	backupSays(t, "restore "+dir+"@03030303", 0, "backup 03030303 and 0 log segments")
+	backupSays(t, "copy "+dir+" "+offsite, 0, "with 2 log segments")
+	backupSays(t, "restore "+offsite, 0, "index=500 can be restored")
+
+	// A repeated copy does not need the segments that it already has.
+	if err := os.WriteFile(filepath.Join(dir, segments[3].Name()), make([]byte, segments[3].Bytes), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	backupSays(t, "copy "+dir+" "+offsite, 0, "with 2 log segments")
+
+	const intact = "@index=400:0123abcd"
+	backupSays(t, "restore "+dir, 12, "restore "+intact)
+	backupSays(t, "copy "+dir+" "+t.TempDir(), 1, "restore "+intact)
+	backupSays(t, "restore "+dir+intact, 0, "can be restored")
+}
+
+func TestBackupPrune_ReportsCorruption(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	segments := storeLog(t, backup.Dir{Path: dir}, newYear)
+	if err := os.WriteFile(filepath.Join(dir, segments[3].Name()), []byte("day X"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	backupSays(t, "prune --keep 1 --dry-run "+dir, 12, "would be removed: 01010101", "1 file corrupt or missing")
+	backupSays(t, "prune --keep 1 --yes "+dir, 12, "removed: 01010101", "(index 401 to 500)", "(index 200 to 400)")
+	backupSays(t, "prune --keep 1 --yes -o json "+dir, 12, segments[3].Name())
+	backupSays(t, "restore "+dir+"@index=250", 0, "can be restored")
 }
 
 func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {

@@ -321,17 +321,22 @@ func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("there is no backup %q; the newest are %s", e.ID, strings.Join(e.Has, ", "))
 }
 
-// Find returns the backup whose id begins with id; empty: the newest whole one. A *DamagedError reports that a damaged description
-// may be the one that is meant. Without an id any may be, because its time is unknown.
+// Find scans s and returns the backup whose id begins with id, as Catalog.Find does.
 func Find(ctx context.Context, s Store, id string) (Backup, error) {
 	c, err := Scan(ctx, s)
 	if err != nil {
 		return Backup{}, err
 	}
+	return c.Find(id)
+}
+
+// Find returns the backup whose id begins with id; empty: the newest whole one. A *DamagedError reports that a damaged description
+// may be the one that is meant. Without an id any may be, because its time is unknown.
+func (c Catalog) Find(id string) (Backup, error) {
 	all := c.Backups
 	for _, d := range c.Damaged {
 		if id == "" && len(all) > 0 {
-			return Backup{}, fmt.Errorf("%w; it may be the newest backup, so specify which one to use: the newest of the others is %s", &d, all[0].Short())
+			return Backup{}, fmt.Errorf("%w; it may be the newest backup, so specify which one to use: to take the newest of the others, restore @%s instead", &d, all[0].Short())
 		}
 		if strings.HasPrefix(path.Base(d.Name), id) {
 			return Backup{}, &d

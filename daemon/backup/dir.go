@@ -32,7 +32,7 @@ func Open(text string) (Store, error) {
 	return Dir{Path: p.Dir}, nil
 }
 
-// Split splits STORE@ID. Without an id it is the newest backup.
+// Split splits STORE@ID. The id is empty if there is no @.
 func Split(place string) (store, id string) {
 	if i := strings.LastIndex(place, "@"); i >= 0 && !strings.ContainsAny(place[i:], "/") {
 		return place[:i], place[i+1:]

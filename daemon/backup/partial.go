@@ -75,12 +75,12 @@ func (c *Catalog) setPartialApart() {
 
 // expendablePartial returns the partial backups that are superseded by at least keep newer backups of either
 // kind.
-func (c Catalog) expendablePartial(keep int, has map[string]Entry) (old []Backup) {
+func (c Catalog) expendablePartial(keep int, counts func(Backup) bool) (old []Backup) {
 	for _, b := range c.All() {
 		if len(b.MissingShards) > 0 && keep <= 0 {
 			old = append(old, b)
 		}
-		if complete(b, has) {
+		if counts(b) {
 			keep--
 		}
 	}

@@ -15,29 +15,34 @@ type Pruned struct {
 	Bytes   int64
 }
 
-// expendable returns the backups that are older than the newest keep complete ones, and the files in has that
-// are neither used by a remaining backup nor listed in spared.
-func expendable(all []Backup, keep int, has map[string]Entry, spared []string) (old []Backup, unused []Entry) {
+// expendable returns the backups that are older than the newest keep ones that count.
+func expendable(all []Backup, keep int, counts func(Backup) bool) (old []Backup) {
+	for _, b := range all {
+		if keep <= 0 {
+			old = append(old, b)
+		} else if counts(b) {
+			keep--
+		}
+	}
+	return old
+}
+
+// unusedFiles returns the files in has that are neither used by a kept backup nor listed in spared.
+func unusedFiles(kept []Backup, has map[string]Entry, spared []string) (unused []Entry) {
 	left := maps.Clone(has)
 	for _, sum := range spared {
 		delete(left, sum)
 	}
-	for _, b := range all {
-		if keep <= 0 {
-			old = append(old, b)
-			continue
-		}
-		if complete(b, has) {
-			keep--
-		}
+	for _, b := range kept {
 		for _, f := range b.Files {
 			delete(left, f.Sum)
 		}
 	}
+
 	for _, sum := range slices.Sorted(maps.Keys(left)) {
 		unused = append(unused, left[sum])
 	}
-	return old, unused
+	return unused
 }
 
 var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks|(log|erasures)/[0-9a-f]{8,64})/\.new-[0-9]+$`)

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 )
@@ -13,6 +12,8 @@ type Pruner struct {
 	Store Store
 	Keep  int  // how many of the newest complete backups stay
 	Dry   bool // Prune only reports what it would remove
+	// Counts, unless it is nil, reports whether a complete backup counts towards Keep.
+	Counts func(Backup) bool
 	// Retention, unless it is nil, may keep more backups and remove more files.
 	Retention Retention
 	// Progress, unless it is nil, is called after each file that was removed.
@@ -110,12 +111,13 @@ func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old 
 	if err != nil {
 		return nil, nil, err
 	}
-	old, _ = expendable(c.Backups, p.Keep, has, nil)
-	old = append(old, c.expendablePartial(p.Keep, has)...)
+	counts := func(b Backup) bool { return complete(b, has) && (p.Counts == nil || p.Counts(b)) }
+	old = expendable(c.Backups, p.Keep, counts)
+	old = append(old, c.expendablePartial(p.Keep, counts)...)
 	if p.Retention != nil {
 		old, files = p.Retention.Decide(c, old, func(b Backup) bool { return complete(b, has) })
 	}
-	_, unused := expendable(Without(c.All(), old), math.MaxInt, has, append(spared, c.named...))
+	unused := unusedFiles(Without(c.All(), old), has, append(spared, c.named...))
 	kept, err := Beneath(ctx, p.Store)
 	if err != nil {
 		return nil, nil, err

@@ -11,11 +11,11 @@ import (
 )
 
 // pinRestore returns the --restore value to pass to the members. It resolves "latest" to a fixed index,
-// because a backup follower may add to the store while they start. It also warns if the store has writes
-// after the chosen full backup. Errors are left to the members, because those that have data ignore the flag.
+// because a backup follower may add to the store while they start. Errors are left to the members, because
+// those that have data ignore the flag.
 func pinRestore(ctx context.Context, place string, notes io.Writer) string {
 	dir, target, err := archive.Split(place)
-	if plain := target == (archive.Target{}); place == "" || err != nil || !plain && !target.Latest {
+	if place == "" || err != nil || !target.Latest {
 		return place
 	}
 	store, err := backup.Open(dir)
@@ -23,17 +23,12 @@ func pinRestore(ctx context.Context, place string, notes io.Writer) string {
 		return place
 	}
 	l, err := archive.Locate(ctx, store, target)
-	switch {
-	case err != nil:
-	case target.Latest && len(l.Segments) > 0:
-		_, _ = fmt.Fprintf(notes, "the log in %s covers %s\n", dir, l.Range)
-		return dir + "@" + archive.Target{Index: l.Range.LastIndex}.String()
-	case !target.Latest:
-		if r, further, _ := archive.Further(ctx, store, l.Backup); further {
-			_, _ = fmt.Fprintf(notes, "warning: the newest full backup ends at index %d, but the log covers %s; --restore %s@latest restores all of it\n", l.Backup.Index, r, dir)
-		}
+	if err != nil || len(l.Segments) == 0 {
+		return place
 	}
-	return place
+
+	_, _ = fmt.Fprintf(notes, "the log in %s covers %s\n", dir, l.Range)
+	return dir + "@" + archive.Target{Index: l.Range.LastIndex}.String()
 }
 
 // restoreWarning matches a warning with a "backup" attribute, in a text or JSON log.

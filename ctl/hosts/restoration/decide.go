@@ -93,7 +93,7 @@ func (all reports) continues(o Options) (bool, error) {
 	refuse := func(code, format string, args ...any) (bool, error) {
 		return false, &RefusedError{Code: code, Detail: fmt.Sprintf(format, args...), Again: p.ID}
 	}
-	repeats := o.Source == p.Source || o.Source == p.Pinned()
+	repeats := archive.SameTarget(o.Source, p.Source) || o.Source == p.Pinned()
 
 	// Once the cluster has served, only a repetition that would be refused anyway picks up the remaining steps.
 	// Otherwise an interruption months ago would stand in the way of the next real restore.

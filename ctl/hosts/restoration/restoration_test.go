@@ -138,11 +138,22 @@ func TestRestore_RefusesBeforeStoppingAnything(t *testing.T) {
 	}
 }
 
+func TestRestore_ContinuesUnderAnotherSpellingOfItsTarget(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Start)
+	begun := w.machines[0].record().Plan.ID
+
+	if r := w.mustRestore(restoration.Options{Source: store}); r.Plan.ID != begun {
+		t.Errorf("the restore %s has replaced %s", r.Plan.ID, begun)
+	}
+}
+
 func TestRestore_ASecondOneIsDeliberate(t *testing.T) {
 	w := newWorld(t)
 	first := w.mustRestore(restoration.Options{Source: latest})
 	w.write("N")
 	w.expectRefusal(restoration.Options{Source: first.Plan.Pinned()}, restoration.CodeAlreadyRestored)
+	w.expectRefusal(restoration.Options{Source: store}, restoration.CodeAlreadyRestored)
 
 	// Any other way to name the same point, such as a timestamp, would discard the same writes.
 	w.expectRefusal(restoration.Options{Source: store + "@2026-12-25T14:02:59Z"}, restoration.CodeAlreadyRestored)

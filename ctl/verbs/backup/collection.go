@@ -96,7 +96,7 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err != nil {
 		return err
 	}
-	if strings.HasSuffix(argument, "@") { // An unset variable must not choose the newest full backup.
+	if strings.HasSuffix(argument, "@") { // An unset variable must not choose the latest point.
 		return kit.BadArgument("nothing follows the @; expected a timestamp with a time zone, index=N, latest, or a backup id", "tidalctl backup log "+words.Quote(place))
 	}
 	r.Store, r.meter = place, r.f.Meter("restoring", showEvery)
@@ -139,7 +139,7 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 // such as "latest", it reuses what that run resolved it to.
 func (r *collectionRestore) locate(ctx context.Context, store backup.Store, asked archive.Target) error {
 	t := asked
-	if begun, ok := r.to.Unfinished(); ok && begun.Collection == r.collection && begun.Asked == asked.String() {
+	if begun, ok := r.to.Unfinished(); ok && begun.Collection == r.collection && archive.SameTarget("store@"+begun.Asked, "store@"+asked.String()) {
 		if _, pinned, err := archive.Split("store@" + begun.Target); err == nil {
 			t = pinned
 		}
@@ -149,14 +149,6 @@ func (r *collectionRestore) locate(ctx context.Context, store backup.Store, aske
 		return restoreError(r.notRestored(), r.Store, err)
 	}
 	r.warnOfHistories()
-	later, err := laterLog(ctx, store, p, t)
-	if err != nil {
-		return err
-	}
-	if later.LastIndex > p.Backup.Index {
-		r.f.Note(fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; a time or an index after the @ restores later writes too",
-			p.Backup.Index, later.LastIndex))
-	}
 	t, err = pinTarget(ctx, store, p, t)
 	if err != nil {
 		return err

@@ -25,11 +25,14 @@ func newBackupCopyCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "copy STORE[@ID|MOMENT] STORE",
 		Short: "Copy a backup to another store",
-		Long: `Copy a backup from one directory or bucket to another. The default is the newest backup.
+		Long: `Copy a backup from one directory or bucket to another. STORE alone means STORE@latest: the
+newest full backup and all of the log after it. Files that the destination already has are
+verified, but not copied again.
 
-If the @ is followed by a timestamp with a time zone, index=N or latest, the command copies
-the full backup and the part of the log needed to restore to that point. It always copies the
-store's list of deleted users, so that a restore from the copy erases them too.
+If the @ is followed by a timestamp with a time zone or index=N, the command copies a full
+backup and the part of the log needed to restore to that point. With a backup's id, it copies
+no log. It always copies the store's list of deleted users, so that a restore from the copy
+erases them too.
 
 Members can only restore from a directory, so copy the backup out of its bucket first.
 
@@ -151,7 +154,7 @@ func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.C
 		return []api.Check{unwritable(args[1], err)}, nil
 	}
 	what := p.Backup.Short()
-	if t.NeedsLog() {
+	if len(p.Segments) > 0 {
 		what += " with " + words.Plural(len(p.Segments), "log segment")
 	}
 	return []api.Check{kit.Effect("the backup %s (%s) would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil

@@ -27,7 +27,8 @@ func newDetour(store backup.Store, p archive.Plan, t archive.Target) *detour {
 // around returns a replacement for p that avoids file and every file previously reported as corrupt. It
 // returns false if there is none.
 func (d *detour) around(ctx context.Context, p archive.Plan, file string) (archive.Plan, bool) {
-	if !d.target.NeedsLog() {
+	// Without a history, another backup with the same index may have different data.
+	if !d.target.NeedsLog() || p.Backup.History == "" {
 		return p, false
 	}
 	if !slices.ContainsFunc(p.Segments, func(s archive.Segment) bool { return s.Name() == file }) {

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -35,8 +35,14 @@ remaining backup uses. The log after each remaining backup is kept, and the rest
 recovery within it. If you pass both flags, a backup is kept if either one applies. The newest
 backup is always kept.
 
-A backup with missing files does not count towards N. Files are kept if a running save or copy
-needs them, if they are less than a day old, or if they belong to another program.`,
+Before it removes a backup, the command verifies the backups and the log that it keeps, also
+with --dry-run. A backup with corrupt or missing files, or with corruption in the log up to the
+next backup, does not count, so an older one is kept as well.
+
+Files are kept if a running save or copy needs them, if they are less than a day old, or if
+they belong to another program.
+
+Exit 0: the policy was applied. 12: it was applied, but a file is corrupt or missing.`,
 		Example:           "  tidalctl backup prune /backups/orders --keep 14 --dry-run\n  tidalctl backup prune /backups/orders --keep-within 7d",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -81,6 +87,7 @@ type prunedBackups struct {
 	Segments int             `json:"segments"`         // how many of Files are log segments
 	Lost     []archive.Range `json:"lost"`             // ranges that are no longer restorable
 	Ranges   []archive.Range `json:"ranges"`           // ranges that remain restorable
+	Damaged  []damagedFile   `json:"damaged"`          // corruption in what remains
 	Checks   []api.Check     `json:"checks,omitempty"` // set only in a dry run
 }
 
@@ -89,16 +96,20 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	if err != nil {
 		return output.Document{}, err
 	}
-	o.noteDamage(c)
 	all := len(c.All())
-	now := time.Now() // Use the same cutoff for the prompt and for the prune itself.
-	p, err := archive.Prune(ctx, store, policy, now, true, nil)
+
+	var done int64
+	pruner := archive.NewPruner(metered(store, o.note), policy, time.Now(), o.progress(&done))
+	p, err := pruner.Plan(ctx)
 	if err != nil {
 		return output.Document{}, err
 	}
 	if len(p.Backups) > 0 && !o.DryRun {
 		question := fmt.Sprintf("Remove %s of %d?", words.Plural(len(p.Backups), "backup"), all)
 		summary := append([]string{"They cannot be restored after that."}, rangeLines("Nor can the time range from ", p.Lost, ".")...)
+		if len(p.Damaged) > 0 {
+			summary = append(summary, fmt.Sprintf("The store has %s; the affected backups were not counted.", words.Plural(len(p.Damaged), "corrupt or missing file")))
+		}
 		if err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines(summary...)); err != nil {
 			return output.Document{}, err
 		}
@@ -109,29 +120,16 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 			return output.Document{}, &cmderr.RefusedError{Code: check.Code, Detail: check.Detail, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
 		}
 	} else {
-		var done int64
-		p, err = pruneAll(ctx, store, policy, now, o.progress(&done))
+		p, err = pruner.Apply(ctx)
 		if err != nil {
 			return output.Document{}, unpruned(p, err)
 		}
 	}
 	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes,
-		Segments: p.Segments, Lost: append([]archive.Range{}, p.Lost...), Ranges: append([]archive.Range{}, p.Ranges...)}
+		Segments: p.Segments, Lost: append([]archive.Range{}, p.Lost...), Ranges: append([]archive.Range{}, p.Ranges...), Damaged: damagedFiles(p.Damaged)}
 	out.Checks = kit.WithEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", words.Plural(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
 		strings.Join(rangeLines("; the time range from ", p.Lost, " would be lost"), ""))
 	return prunedDocument(out), nil
-}
-
-// pruneAll prunes store. If the store forbids overwrites, the prune lock cannot be renewed, so pruneAll
-// starts over with a new lock for as long as each attempt removes something.
-func pruneAll(ctx context.Context, store backup.Store, policy archive.Policy, now time.Time, progress func(backup.Progress)) (archive.Pruned, error) {
-	all, err := archive.Prune(ctx, store, policy, now, false, progress)
-	for p := all; errors.Is(err, backup.ErrLockLost) && len(p.Backups)+p.Files > 0; {
-		p, err = archive.Prune(ctx, store, policy, now, false, progress)
-		// Keep the segments and ranges from the first attempt, whose plan covers all the work.
-		all.Backups, all.Files, all.Bytes = append(all.Backups, p.Backups...), all.Files+p.Files, all.Bytes+p.Bytes
-	}
-	return all, err
 }
 
 // unpruned wraps err for a prune that removed p before it failed.
@@ -147,7 +145,12 @@ func unpruned(p archive.Pruned, err error) error {
 }
 
 func prunedDocument(p prunedBackups) output.Document {
-	return output.Document{Kind: "backup-prune", Value: p, View: func(bool) output.View {
+	exit := exitcode.OK
+	if len(p.Damaged) > 0 {
+		exit = exitcode.Differs
+	}
+
+	return output.Document{Kind: "backup-prune", Value: p, Exit: exit, View: func(bool) output.View {
 		verb, lost := "removed", "lost: "
 		if p.DryRun {
 			verb, lost = "would be removed", "would be lost: "
@@ -157,9 +160,20 @@ func prunedDocument(p prunedBackups) output.Document {
 		if len(p.Removed) > 0 {
 			notes = []string{verb + ": " + strings.Join(kit.NamesOf(p.Removed, backup.Backup.Short), ", ")}
 		}
-		return output.View{
+		view := output.View{
 			Headline: fmt.Sprintf("%s and %s (%s) %s", words.Plural(len(p.Removed), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes), verb),
 			Notes:    slices.Concat(notes, rangeLines(lost, p.Lost, ""), rangeLines("still restorable: ", p.Ranges, "")),
 		}
+		if len(p.Damaged) == 0 {
+			return view
+		}
+
+		view.Headline += "; " + words.Plural(len(p.Damaged), "file") + " corrupt or missing"
+		view.Sections = []output.Section{damageTable(p.Damaged)}
+		for _, d := range p.Damaged {
+			view.Notes = append(view.Notes, rangeLines("cannot be restored: ", d.Moments, "")...)
+		}
+		view.Notes = append(view.Notes, "the affected backups do not count towards the retention; save a new backup now")
+		return view
 	}}
 }

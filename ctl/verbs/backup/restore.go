@@ -36,9 +36,10 @@ func newBackupRestoreCmd(f *kit.Factory) *cobra.Command {
 Kubernetes. The command reads every file that the restore needs. Without --collection, it
 changes nothing. On systemd hosts, "tidalctl hosts restore" carries out the steps for you.
 
-After the @, give a backup id, a timestamp with a time zone, index=N, or latest for the end of
-the log. The default is the newest full backup. The printed steps pin the exact target, so
-that all members restore the same data even if the store is still growing.
+STORE alone means STORE@latest: the newest full backup and all of the log after it. For an
+earlier point, follow the @ with a timestamp with a time zone, index=N, or the id of a full
+backup. The printed steps pin the exact target, so that all members restore the same data even
+if the store is still growing.
 
 With --collection, the command restores that one collection into the running cluster. It
 starts a temporary tidald on this machine, loads the whole backup into $TMPDIR, and copies the
@@ -49,9 +50,9 @@ command to resume; no signal is counted twice. You need a key with the read and 
 Exit 0: the target can be restored, or the collection was restored. 5: the store has no
 backups. 6: the store does not cover that exact target, for example because of a gap in its
 log, or the collection contains data. 12: a file is corrupt, or is missing from the full backup.`,
-		Example: "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders@latest\n" +
+		Example: "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders\n" +
 			"  tidalctl backup restore /backups/orders@2026-12-25T14:02:59Z --collection films\n" +
-			"  tidalctl backup restore /backups/orders@latest --collection films --as films-before",
+			"  tidalctl backup restore /backups/orders --collection films --as films-before",
 		Annotations:       ctl.ChangesWith("collection"),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteBackup(f)),
@@ -101,10 +102,6 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		return output.Document{}, restoreError(noSteps, place, err)
 	}
 	o.noteDamage(c)
-	later, err := laterLog(ctx, store, p, t)
-	if err != nil {
-		return output.Document{}, err
-	}
 	t, err = pinTarget(ctx, store, p, t)
 	if err != nil {
 		return output.Document{}, err
@@ -132,13 +129,12 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		Bytes: p.Backup.Bytes + p.LogBytes(), Read: read, Members: []string{}, Warnings: warnings, Damaged: damaged, Steps: []restoreStep{}}
 	out.OK = len(out.Damaged) == 0
 	if !out.OK {
+		if intact, ok := p.Before(damaged[0].File); ok {
+			out.Warnings = append(out.Warnings, archive.Advice(intact))
+		}
 		return restoreDocument(out), nil
 	}
 	out.Warnings = append(out.Warnings, partialNotes([]backup.Backup{p.Backup})...)
-	if later.LastIndex > p.Backup.Index {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore %s",
-			p.Backup.Index, later.LastIndex, words.Quote(place+"@"+endOfLog(ctx, store, later).String())))
-	}
 	if o.ambiguity != "" {
 		out.Warnings = append(out.Warnings, o.ambiguity)
 	}
@@ -169,17 +165,6 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	return restoreDocument(out), nil
 }
 
-// laterLog returns the log range that follows p's backup in store. The result is zero unless t is just a full
-// backup.
-func laterLog(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Range, error) {
-	if t.NeedsLog() {
-		return archive.Range{}, nil
-	}
-	segments, err := archive.List(ctx, store)
-	continued, _ := archive.Continue(p.Backup, segments)
-	return continued.Range, err
-}
-
 // pinTarget returns a target that keeps referring to the end of p even after the store has grown.
 func pinTarget(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Target, error) {
 	switch {
@@ -191,16 +176,6 @@ func pinTarget(ctx context.Context, store backup.Store, p archive.Plan, t archiv
 
 	catalog, err := backup.Scan(ctx, store)
 	return archive.Pinned(cmp.Or(t.Index, p.Range.LastIndex), p.Backup.History, catalog.All()), err
-}
-
-// endOfLog returns the target for the end of r, which is the log that follows one of store's backups.
-func endOfLog(ctx context.Context, store backup.Store, r archive.Range) archive.Target {
-	latest := archive.Target{Latest: true}
-	l, err := archive.Locate(ctx, store, latest)
-	if err == nil && l.Backup.History == r.History {
-		return latest
-	}
-	return archive.InHistory(r.LastIndex, r.History)
 }
 
 // checkRestore returns the corrupt or missing files in p. Unless read is set, it does not verify their
@@ -249,7 +224,7 @@ func restoreDocument(r restorePlan) output.Document {
 		if !r.OK {
 			return output.View{
 				Headline: fmt.Sprintf("%s cannot be restored: %s corrupt or missing", r.Target, words.Plural(len(r.Damaged), "file")),
-				Notes:    []string{"to see everything that is affected, and which targets remain: tidalctl backup verify " + words.Quote(r.Store)},
+				Notes:    append([]string{"to see everything that is affected, and which targets remain: tidalctl backup verify " + words.Quote(r.Store)}, r.Warnings...),
 				Sections: []output.Section{damageTable(r.Damaged)},
 			}
 		}

@@ -119,14 +119,7 @@ func (hostBackups) Locate(ctx context.Context, source string, identity []string)
 	if err != nil {
 		return p, nil, err
 	}
-	warnings = append(warnings, erases.lines()...)
-
-	later, err := laterLog(ctx, store, r.Plan, r.Target)
-	if later.LastIndex > p.Index {
-		warnings = append(warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore @%s",
-			p.Index, later.LastIndex, endOfLog(ctx, store, later)))
-	}
-	return p, warnings, err
+	return p, append(warnings, erases.lines()...), nil
 }
 
 func (h hostBackups) Copy(ctx context.Context, source string, identity []string, dir string) error {

@@ -54,6 +54,15 @@ type damagedFile struct {
 	Moments []archive.Range `json:"moments,omitempty"` // affected time ranges, if the file is a log segment
 }
 
+// damagedFiles converts damage for output. Its lists are never nil.
+func damagedFiles(damage []archive.Damage) []damagedFile {
+	files := []damagedFile{}
+	for _, d := range damage {
+		files = append(files, damagedFile{File: d.Name, Detail: d.Detail, Backups: append([]string{}, d.Backups...), Moments: d.Spoils})
+	}
+	return files
+}
+
 func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, error) {
 	store, c, err := o.scan(ctx)
 	if err != nil {
@@ -97,9 +106,7 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 		return output.Document{}, err
 	}
 	out.Segments = segments
-	for _, d := range inLog {
-		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{}, Moments: d.Spoils})
-	}
+	out.Damaged = append(out.Damaged, damagedFiles(inLog)...)
 	inErasures, err := archive.VerifyErasures(ctx, store)
 	if err != nil {
 		return output.Document{}, err

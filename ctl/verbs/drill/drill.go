@@ -85,7 +85,7 @@ Exit 0: pass. 20: fail. 21: inconclusive. 22: stopped. 23: faults may remain.`,
 	o.addRandomFlags(flags)
 	flags.StringVar(&o.Restart, "exec", "", "`command` that restarts a member")
 	o.Keys.AddIdentity(cmd)
-	flags.StringVar(&o.Backup, "backup", "", "`store` to restore, or STORE@ID, @TIME, @latest")
+	flags.StringVar(&o.Backup, "backup", "", "`store` to restore, or STORE@ID, @TIME, @index=N")
 	o.addFlags(cmd)
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	kit.CompleteFlag(cmd, "backup", stores.CompleteBackup(f))
@@ -204,7 +204,7 @@ func (o *drillOptions) check() error {
 	case d.Runs == runbooks.Scale().Runs:
 		return kit.BadArgument("scale-3-5-3 starts and removes members, so it needs --local", d.Runs)
 	case d.Runs == runbooks.RestoreToMoment().Runs:
-		return kit.BadArgument(d.Name+" deletes items and starts a second cluster, so it needs --local", d.Runs, "tidalctl drill run restore --backup /backups/orders@latest")
+		return kit.BadArgument(d.Name+" deletes items and starts a second cluster, so it needs --local", d.Runs, "tidalctl drill run restore --backup /backups/orders")
 	case d.Runs == runbooks.RestoreCollection().Runs:
 		return kit.BadArgument(d.Name+" deletes collections, so it needs --local", d.Runs)
 	case d.Runs == runbooks.SlowLeader().Runs:

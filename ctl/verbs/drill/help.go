@@ -35,7 +35,8 @@ started, in $TMPDIR.
 
 restore starts a member on this machine, in $TMPDIR, from the newest backup in --backup or in the
 context's backup store. Before serving, the member verifies every file and its data digest
-against the backup. STORE@TIME, @index=N and @latest also replay the log.
+against the backup. It then replays the archived log to its end, or up to STORE@TIME or @index=N.
+STORE@ID tests only that full backup.
 
 restore-to-a-moment tests point-in-time recovery. It archives the log to a backup store
 in $TMPDIR, deletes items, and restores a second cluster to the second before the deletion.

@@ -39,8 +39,8 @@ func newRestoreCmd(f *kit.Factory) *cobra.Command {
 		Long: `Replace the cluster with a new one that has a backup's data. All later writes are lost.
 
 STORE is a bucket or an absolute path on the hosts, at least one of which must be able to read it.
-After the @, give a backup id, a timestamp with a time zone, index=N, or latest for the end of the
-log. The default is the newest full backup.
+STORE alone means STORE@latest: the newest full backup and all of the log after it. For an earlier
+point, follow the @ with a timestamp with a time zone, index=N, or the id of a full backup.
 
 Before it stops anything, the command refreshes the keys and members from the hosts, asks you to type
 the cluster's name, and puts a verified copy of the backup on each voter's host. It then stops the
@@ -53,9 +53,9 @@ same command is refused, because it would discard newer writes.
 
 Exit 0: restored. 3: begun, but not finished. 6: refused; no member was stopped.
 124: the members were not ready within --timeout. By default, there is no time limit.`,
-		Example: `  tidalctl hosts restore /backups/orders@latest --dry-run
+		Example: `  tidalctl hosts restore /backups/orders --dry-run
   tidalctl hosts restore /backups/orders@2026-12-25T14:02:59Z
-  tidalctl hosts restore s3://backups/orders@latest --identity identity.key --confirm=prod`,
+  tidalctl hosts restore s3://backups/orders --identity identity.key --confirm=prod`,
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteBackup(f)),
@@ -180,10 +180,7 @@ func (o *restoreOptions) parse() (restoration.Options, error) {
 	default:
 		return options, kit.BadArgument("the store is read on the hosts, so it must be an absolute path or s3://BUCKET/PREFIX", "tidalctl hosts restore --help")
 	}
-	options.Source = options.Store
-	if target.String() != "" || strings.Contains(path.Base(store), "@") {
-		options.Source += "@" + target.String()
-	}
+	options.Source = options.Store + "@" + target.String()
 
 	if o.Identity != "" {
 		options.Identity, err = crypt.ReadIdentityLines(o.Identity)

@@ -115,6 +115,10 @@ func walk(ctx context.Context, from backup.Store, p Plan, t Target, progress fun
 			}
 			done[s.Name()] = true
 		}
+		if _, damaged := errors.AsType[*backup.DamagedError](err); damaged {
+			intact, _ := p.Before(failed.Name())
+			err = advise(err, intact)
+		}
 		if err == nil || attempt == mergeAttempts {
 			return p, err
 		}

@@ -223,23 +223,44 @@ func VerifyErasures(ctx context.Context, from backup.Store) ([]*backup.DamagedEr
 
 // replacedErasures returns the erasure files that can be removed without losing a tombstone: those that two intact
 // complete sets replace. Both sets must be older than since, because a running restore may have listed the store.
-func replacedErasures(ctx context.Context, s backup.Store, since time.Time) ([]backup.Entry, error) {
-	const keptSets = 2
-
+//
+// It reads only the sets that found lacks, and adds them to it.
+func (found verdicts) replacedErasures(ctx context.Context, s backup.Store, since time.Time) ([]backup.Entry, error) {
 	files, err := ListErasures(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 
-	var replaced []backup.Entry
+	// There is no need to read a set unless it could replace a file.
+	if len(replacedBy(files, since, func(Segment) bool { return true })) == 0 {
+		return nil, nil
+	}
+
+	return replacedBy(files, since, func(set Segment) bool {
+		if damage, read := found[set.Name()]; read {
+			return damage == nil
+		}
+
+		err := verify(ctx, s, set, io.Discard)
+		if damage, damaged := errors.AsType[*backup.DamagedError](err); damaged || err == nil {
+			found[set.Name()] = damage
+		}
+		return err == nil
+	}), nil
+}
+
+// replacedBy returns the erasure files that are replaced by two complete sets which are intact and older than since.
+func replacedBy(files []Segment, since time.Time, isIntact func(Segment) bool) (replaced []backup.Entry) {
+	const keptSets = 2
+
 	var sets []Segment
 	for _, f := range newestFirst(files) {
 		switch {
 		case replacements(f, sets) >= keptSets:
 			replaced = append(replaced, backup.Entry{Name: f.Name(), Bytes: f.Bytes})
-		case f.After == 0 && f.Until.Before(since) && verify(ctx, s, f, io.Discard) == nil:
+		case f.After == 0 && f.Until.Before(since) && isIntact(f):
 			sets = append(sets, f)
 		}
 	}
-	return replaced, nil
+	return replaced
 }

@@ -326,6 +326,36 @@ func TestReaders_SurviveAMerge(t *testing.T) {
 	}
 }
 
+// An idle follower keeps replacing the empty segment at the end of the log.
+func TestCopyLog_SurvivesTheReplacementOfAnEmptySegment(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	from := process{memory: newMemory()}
+	fill(t, from, 3)
+	putEmpty := func(tick int) Segment {
+		s, r := segmentOf(history, 3, 3)
+		s.Until = at(tick)
+		if err := Put(ctx, from, s, r); err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+
+	listed := putEmpty(4)
+	l, err := locateText(t, from, "store")
+	if err != nil {
+		t.Fatal(err)
+	}
+	putEmpty(5)
+	delete(from.data, listed.Name())
+
+	to := process{memory: newMemory()}
+	copied, err := CopyLog(ctx, to, from, l.Plan, l.Target, nil, nil)
+	if err != nil || !copied.Range.To.Equal(at(5)) {
+		t.Errorf("the copy covers %s: %v", copied.Range, err)
+	}
+}
+
 func TestPut_RefusesWhatIsNotTheSegment(t *testing.T) {
 	t.Parallel()
 	to := process{memory: newMemory()}
@@ -352,18 +382,21 @@ func TestPrune_SparesWhatItCannotJudge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	prune := func(after time.Duration, want int) {
+	prune := func(after time.Duration, want int, isCorrupt bool) {
 		t.Helper()
 		_, err := Prune(t.Context(), dir, Policy{Keep: 1}, time.Now().Add(after), false, nil)
-		left, readErr := os.ReadDir(log)
-		if err := errors.Join(err, readErr); err != nil || len(left) != want {
+		if _, reported := errors.AsType[*CorruptError](err); reported != isCorrupt || !reported && err != nil {
+			t.Fatalf("the error is %v, want corruption: %t", err, isCorrupt)
+		}
+		left, err := os.ReadDir(log)
+		if err != nil || len(left) != want {
 			t.Fatalf("left: %v, want %d files; %v", left, want, err)
 		}
 	}
-	prune(0, 4) // A description is damaged.
+	prune(0, 4, true) // A description is damaged.
 	if err := os.Remove(description); err != nil {
 		t.Fatal(err)
 	}
-	prune(0, 2) // The temporary file may still be written.
-	prune(25*time.Hour, 1)
+	prune(0, 2, false) // The temporary file may still be written.
+	prune(25*time.Hour, 1, false)
 }

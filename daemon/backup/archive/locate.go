@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,8 @@ func GapAfter(segments []Segment, history string, after uint64) *GapError {
 
 // Locate finds t in a store, reading only backup descriptions and segment names. Besides the errors of
 // backup.Find, it may return an *UncoveredError, joined with a *GapError if a missing segment is the cause. A
-// Latest target fails if the store contains newer data than can be restored.
+// Latest target fails if the store contains newer data than can be restored, and the error then names the
+// last target that can.
 func Locate(ctx context.Context, from backup.Store, t Target) (Location, error) {
 	if t.NeedsLog() {
 		return locateInLog(ctx, from, t)
@@ -68,20 +70,32 @@ func Locate(ctx context.Context, from backup.Store, t Target) (Location, error) 
 
 func locateInLog(ctx context.Context, from backup.Store, t Target) (Location, error) {
 	// The log is listed first, because a full backup is saved before the segments that continue it.
-	log, err := List(ctx, from)
-	if err != nil {
-		return Location{}, err
-	}
+	log, listErr := List(ctx, from)
 	c, err := backup.Scan(ctx, from)
 	if err != nil {
-		return Location{}, err
+		return Location{}, cmp.Or(listErr, err)
 	}
+	if listErr != nil && t.Latest && len(c.Backups) > 0 {
+		return Location{}, advise(listErr, Target{ID: c.Backups[0].ID})
+	}
+	if listErr != nil {
+		return Location{}, listErr
+	}
+
 	p, err := chooseWhole(c, log, t)
 	return Location{Plan: p, Target: t, Backups: c.Backups, Log: log}, err
 }
 
 // chooseWhole is like Choose, but its error explains what is corrupt or missing.
 func chooseWhole(c backup.Catalog, log []Segment, t Target) (Plan, error) {
+	lacksBase := len(c.Backups)+len(c.Damaged) == 0
+	if t.Latest && (len(log) == 0 || lacksBase) {
+		// Without a log to continue, the catalog's errors are more precise: they cover empty stores and partial backups.
+		if _, err := c.Find(""); err != nil {
+			return Plan{}, err
+		}
+	}
+
 	p, err := Choose(c.Backups, log, t)
 	isNewer := func(s Segment) bool { return t.allows(s.History) && p.lacks(s) && !isReplaced(s, p, c) }
 	if err == nil && t.Latest && (len(c.Damaged) > 0 || slices.ContainsFunc(log, isNewer)) {
@@ -103,6 +117,9 @@ func chooseWhole(c backup.Catalog, log []Segment, t Target) (Plan, error) {
 		}
 		break
 	}
+	if t.Latest && p.Backup.ID != "" {
+		err = advise(err, p.End())
+	}
 	return Plan{}, err
 }
 
@@ -122,10 +139,23 @@ func (p Plan) lacks(s Segment) bool {
 	return s.Until.After(p.end())
 }
 
-// Further returns the restorable range that starts at the full backup b, or false if no later entry can be
-// restored.
-func Further(ctx context.Context, from backup.Store, b backup.Backup) (Range, bool, error) {
-	log, err := List(ctx, from)
-	p, _ := Continue(b, log)
-	return p.Range, p.Range.LastIndex > b.Index, err
+// Advice tells an operator how to get past an error in the store: by restoring t, which ends before it.
+func Advice(t Target) string {
+	return fmt.Sprintf("to give up any later writes, restore @%s instead", t)
+}
+
+// advise adds the Advice for t to err.
+func advise(err error, t Target) error { return fmt.Errorf("%w; %s", err, Advice(t)) }
+
+// Before returns the target for the last entry of p that precedes the segment with the given name, or false if p has
+// no such segment.
+func (p Plan) Before(name string) (Target, bool) {
+	short := begin(p.Backup)
+	for _, s := range p.Segments {
+		if s.Name() == name {
+			return short.End(), true
+		}
+		short.add(s)
+	}
+	return Target{}, false
 }

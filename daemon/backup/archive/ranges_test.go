@@ -134,22 +134,27 @@ func TestRetention_KeepsThePeriodAndReportsWhatIsLost(t *testing.T) {
 		w := drawWorld(t)
 		lacking := rapid.IntRange(0, 2*ticks).Draw(t, "the tick of a backup that lacks files")
 		complete := func(b backup.Backup) bool { return !b.TakenAt.Equal(at(lacking)) }
-		r := &retention{segments: w.segments, since: at(rapid.IntRange(0, ticks).Draw(t, "since"))}
+		completeOnes := func(all []backup.Backup) []backup.Backup {
+			return slices.DeleteFunc(slices.Clone(all), func(b backup.Backup) bool { return !complete(b) })
+		}
+		since := at(rapid.IntRange(0, ticks).Draw(t, "since"))
+		p := NewPruner(nil, Policy{Within: time.Hour}, since.Add(time.Hour), nil)
+		r := &retention{Pruner: p, counts: p.audit.mayBeIntact, segments: w.segments}
 		old, files := r.Decide(backup.Catalog{Backups: w.backups}, w.backups[min(1, len(w.backups)):], complete)
 		kept := backup.Without(w.backups, old)
 		left := slices.DeleteFunc(slices.Clone(w.segments), func(s Segment) bool {
 			return slices.ContainsFunc(files, func(e backup.Entry) bool { return e.Name == s.Name() })
 		})
 		for _, target := range moments() {
-			was, is := covered(Ranges(w.backups, w.segments), target), covered(Ranges(kept, left), target)
+			was, is := covered(Ranges(completeOnes(w.backups), w.segments), target), covered(Ranges(completeOnes(kept), left), target)
 			if covered(r.out.Ranges, target) != is || covered(r.out.Lost, target) != (was && !is) {
 				t.Fatalf("%s was covered: %t, and is: %t, but the report is %+v", target, was, is, r.out)
 			}
 			restores := func(all []backup.Backup, segments []Segment) bool {
 				return slices.ContainsFunc(all, func(b backup.Backup) bool { return complete(b) && leads(b, segments, target) })
 			}
-			if !target.Moment.Before(r.since) && restores(w.backups, w.segments) && !restores(kept, left) {
-				t.Fatalf("%s is lost, although it is after %s", target, r.since)
+			if !target.Moment.Before(since) && restores(w.backups, w.segments) && !restores(kept, left) {
+				t.Fatalf("%s is lost, although it is after %s", target, since)
 			}
 		}
 	})
@@ -225,7 +230,7 @@ func FuzzSplit(f *testing.F) {
 func TestSplit(t *testing.T) {
 	t.Parallel()
 	for place, want := range map[string]string{
-		"/a@b/c":                       "/a@b/c ",
+		"/a@b/c":                       "/a@b/c latest",
 		"/b@7c1f":                      "/b 7c1f",
 		"s3://b/p@index=48,121":        "s3://b/p index=48121",
 		"/b@2026-12-25 15:02:59+01:00": "/b 2026-12-25T14:02:59Z",

@@ -36,14 +36,19 @@ func Resolve(ctx context.Context, from backup.Store, t Target) (Resolved, error)
 		if l.Target.Index > 0 {
 			r.Upto = l.Target.Index
 		}
+		intact := begin(l.Backup)
 		err = log.Read(ctx, l.Backup.Index, r.Upto, func(entries []Entry) error {
 			for _, e := range entries {
+				intact.Range.LastIndex = e.Index
 				if stamp, _, ok := e.Stamp(); ok {
 					r.LastWrite = stamp
 				}
 			}
 			return nil
 		})
+		if err != nil && ctx.Err() == nil {
+			err = advise(err, intact.End())
+		}
 	} else {
 		r.LastWrite = l.Target.Moment
 		r.Upto, err = log.indexAt(ctx, l.Target.Moment, l.Range.LastIndex)

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Target is a recovery target. At most one field is set, and the zero Target means the newest full backup.
+// Target is a recovery target. Exactly one of ID, Moment, Index and Latest is set.
 type Target struct {
 	ID     string    // a prefix of a full backup's id
 	Moment time.Time // every entry that was stamped up to it
@@ -21,7 +21,7 @@ type Target struct {
 	History string
 }
 
-// NeedsLog reports whether restoring t requires the archived log.
+// NeedsLog reports whether restoring t uses the archived log, if the store has one.
 func (t Target) NeedsLog() bool { return !t.Moment.IsZero() || t.Index > 0 || t.Latest }
 
 // String returns what follows the @ in STORE@TARGET.
@@ -43,8 +43,8 @@ func (t Target) String() string {
 // chance.
 const leastHistoryDigits = 4
 
-// Split splits STORE@TARGET. The target is the id of a backup, a time as in RFC 3339, index=N[:HISTORY], or latest. A time needs its
-// zone, because the members of a cluster may be in different ones.
+// Split splits STORE@TARGET. The target is the id of a backup, a time as in RFC 3339, index=N[:HISTORY], or latest, which is the
+// default. A time needs its zone, because the members of a cluster may be in different ones.
 func Split(place string) (store string, t Target, err error) {
 	store, text := backup.Split(place)
 	if number, ok := strings.CutPrefix(text, "index="); ok {
@@ -61,7 +61,7 @@ func Split(place string) (store string, t Target, err error) {
 		return store, t, nil
 	}
 	switch {
-	case text == "latest":
+	case text == "latest", text == "":
 		t.Latest = true
 	case strings.Trim(text, "0123456789abcdef") == "":
 		t.ID = text
@@ -72,4 +72,11 @@ func Split(place string) (store string, t Target, err error) {
 		}
 	}
 	return store, t, nil
+}
+
+// SameTarget reports whether a and b are spellings of the same STORE[@TARGET], such as STORE and STORE@latest.
+func SameTarget(a, b string) bool {
+	storeA, targetA, errA := Split(a)
+	storeB, targetB, errB := Split(b)
+	return errA == nil && errB == nil && storeA == storeB && targetA.String() == targetB.String()
 }

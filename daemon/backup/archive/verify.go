@@ -9,18 +9,29 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Damage describes a corrupt segment or a gap in the log.
+// Damage describes a corrupt or missing file, or a gap in the log.
 type Damage struct {
 	backup.DamagedError
+	// Backups has the ids of the full backups that the file is part of.
+	Backups []string
 	// Spoils lists the ranges that cannot be restored as a result, newest first.
 	Spoils []Range
+
+	segment Segment // the affected part of the log, or zero
 }
+
+// verdicts records the segments that have been read, by name. The value is nil if the segment is intact.
+type verdicts map[string]*backup.DamagedError
 
 // Verify reads the segments that follow any of backups and checks for gaps. It returns the number of segments
 // read and the problems found. progress may be nil.
 func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, progress func(backup.Progress)) (int, []Damage, error) {
+	return verdicts{}.verifyLog(ctx, from, backups, progress)
+}
+
+// verifyLog is like Verify, but reads only the segments that found lacks, and adds them to it.
+func (found verdicts) verifyLog(ctx context.Context, from backup.Store, backups []backup.Backup, progress func(backup.Progress)) (int, []Damage, error) {
 	wanted := func(s Segment) bool { return slices.ContainsFunc(backups, s.Follows) }
-	found := map[string]*backup.DamagedError{} // by name; nil if intact
 	var segments []Segment
 	// A segment that has gone was pruned or merged, so a failure is followed by another listing, whose new segments are read too.
 	for attempt, failed := 0, true; failed; attempt++ {
@@ -61,7 +72,11 @@ func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, pro
 			count++
 		}
 		if damage != nil {
-			all = append(all, Damage{backup.DamagedError{Name: s.Name(), Detail: damage.Detail}, spoils(c.Backups, segments, s)})
+			all = append(all, Damage{
+				DamagedError: backup.DamagedError{Name: s.Name(), Detail: damage.Detail},
+				Spoils:       spoils(c.Backups, segments, s),
+				segment:      s,
+			})
 		}
 	}
 	if len(c.Damaged) > 0 { // The log after a gap may continue that backup.
@@ -128,13 +143,15 @@ func missing(backups []backup.Backup, segments []Segment) (all []gap) {
 }
 
 func (g gap) damage(backups []backup.Backup, segments []Segment) Damage {
-	filled := append(slices.Clone(segments), Segment{History: g.History, After: g.After, Last: g.Last})
+	absent := Segment{History: g.History, After: g.After, Last: g.Last}
+	filled := append(slices.Clone(segments), absent)
 	slices.SortFunc(filled, compare)
 	return Damage{
-		backup.DamagedError{
+		DamagedError: backup.DamagedError{
 			Name:   fmt.Sprintf("%s/%s/%020d-%020d-*", directory, g.History, g.After, g.Last),
 			Detail: fmt.Sprintf("the entries from %d to %d are missing", g.After+1, g.Last),
 		},
-		subtract(Ranges(backups, filled), Ranges(backups, segments)),
+		Spoils:  subtract(Ranges(backups, filled), Ranges(backups, segments)),
+		segment: absent,
 	}
 }

@@ -175,6 +175,32 @@ func TestMoment_ADamagedOrMissingSegmentIsNamed(t *testing.T) {
 	}
 }
 
+func TestMoment_AStoreMeansItsLatestPoint(t *testing.T) {
+	t.Parallel()
+	s, segments := threeSegments(t)
+	early, err := restore.Open(t.Context(), s.store.Path)
+	s.must(err)
+	if early.Upto != s.last() {
+		t.Fatalf("the restore ends at index %d, want %d", early.Upto, s.last())
+	}
+
+	// Another member starts after the follower has added an empty segment and a full backup.
+	s.now = s.now.Add(time.Minute)
+	s.follow(s.followed)
+	s.save()
+	late, err := restore.Open(t.Context(), s.store.Path)
+	s.must(err)
+	if early.Topology([32]byte{}) != late.Topology([32]byte{}) {
+		t.Errorf("the members disagree: they restore up to the indexes %d and %d", early.Upto, late.Upto)
+	}
+
+	s.must(s.store.Remove(t.Context(), "backups/"+late.ID+".json"))
+	s.damage(segments[2].Name())
+	intact := archive.InHistory(segments[1].Last, early.History).String()
+	s.refuses("", "restore @"+intact)
+	s.restores(intact, segments[1].Last, 1)
+}
+
 func TestMoment_AnOverlappingSegmentReplacesADamagedOne(t *testing.T) {
 	t.Parallel()
 	s, _ := threeSegments(t)
@@ -292,13 +318,11 @@ func TestMoment_MembersAgreeOnTheIndexOrMakeNoCluster(t *testing.T) {
 	}
 }
 
-func TestMoment_APlainRestoreIsTheFullBackupAndWarnsOfTheLog(t *testing.T) {
+func TestMoment_APlainRestoreIncludesTheLog(t *testing.T) {
 	t.Parallel()
 	s, _ := threeSegments(t)
-	s.restores("", 1, 1)
-	if text := s.logged.String(); !strings.Contains(text, "@latest") || !strings.Contains(text, "(index 1 to 31)") {
-		t.Errorf("no warning:\n%s", text)
-	}
+	s.restores("", 31, 1)
+	s.restores(s.open("").ID, 1, 1)
 	s.save()
 	s.follow(s.followed)
 	s.logged.Reset()

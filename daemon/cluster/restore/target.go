@@ -12,9 +12,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
-// Open opens the backup at place, which is DIRECTORY for the newest full backup, or DIRECTORY@TARGET as in
-// archive.Split. It reads and verifies the log up to the target, so that an impossible restore fails before
-// the member has written anything.
+// Open opens the backup at place, which is DIRECTORY[@TARGET] as in archive.Split. It reads and verifies the
+// log up to the target, so that an impossible restore fails before the member has written anything.
 func Open(ctx context.Context, place string) (*Backup, error) {
 	dir, target, err := archive.Split(place)
 	if err != nil {
@@ -42,9 +41,6 @@ func OpenIn(ctx context.Context, store backup.Store, target archive.Target) (*Ba
 		b.warnings = append(b.warnings, ambiguity)
 	}
 	if !l.Target.NeedsLog() {
-		if target.ID == "" {
-			b.warnOfLog(ctx)
-		}
 		return b, nil
 	}
 	for _, err := range l.Unread {
@@ -59,18 +55,6 @@ func OpenIn(ctx context.Context, store backup.Store, target archive.Target) (*Ba
 		}
 	}
 	return b, nil
-}
-
-// warnOfLog adds a warning if the archived log has writes that are newer than the full backup. Failing to
-// list the log is also just a warning, because the full backup can still be restored.
-func (b *Backup) warnOfLog(ctx context.Context) {
-	switch r, further, err := archive.Further(ctx, b.from, b.Backup); {
-	case err != nil:
-		b.warnings = append(b.warnings, fmt.Sprintf("the store may have later writes than the full backup: %v", err))
-	case further:
-		b.warnings = append(b.warnings, fmt.Sprintf("the store has later writes than the full backup, which this restore leaves out: its log covers %s; "+
-			"to restore them, start with an empty directory and --restore DIRECTORY@latest", r))
-	}
 }
 
 // Announce logs the backup and target that will be restored, along with any warnings.

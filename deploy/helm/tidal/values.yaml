@@ -80,7 +80,7 @@ backup:
     enabled: false
 
 restore:
-  from: ""             # Bootstraps a new cluster from this backup: s3://BUCKET/PREFIX@TARGET
+  from: ""             # Bootstraps a new cluster from this backup: s3://BUCKET/PREFIX[@TARGET]
   identitySecret: ""   # For an encrypted store, a Secret with the age private key under "identity".
 
 monitoring:            # Requires the Prometheus Operator.

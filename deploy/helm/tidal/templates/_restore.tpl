@@ -22,7 +22,7 @@
     {{- if .Values.backup.caSecret }}{{ include "tidal.bucketCAMount" . | nindent 4 }}{{ end }}
 {{- end }}
 
-{{/* The member needs the target too, or it would begin with the full backup and ignore the log. */}}
+{{/* The member needs the target too, because the copy may have log beyond it. */}}
 {{- define "tidal.restoreEnv" -}}
 - {name: TIDAL_RESTORE, value: {{ include "tidal.literal" (printf "/restore%s" (regexFind "@[^@/]+$" .Values.restore.from)) }}}   # members that have data ignore it
 {{- end }}

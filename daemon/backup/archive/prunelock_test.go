@@ -1,4 +1,4 @@
-package backup
+package archive
 
 import (
 	"context"
@@ -16,7 +16,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
 // slowLockedStore forbids overwriting, and takes 50 seconds to remove a description.
@@ -36,7 +35,7 @@ func (s slowLockedStore) Remove(ctx context.Context, name string) error {
 	return s.Dir.Remove(ctx, name)
 }
 
-func TestPruneAll_OutlastsALockThatCannotBeRenewed(t *testing.T) {
+func TestPrune_OutlastsALockThatCannotBeRenewed(t *testing.T) {
 	store := slowLockedStore{backup.Dir{Path: t.TempDir()}}
 	synctest.Test(t, func(t *testing.T) {
 		empty := blake3.Sum256(nil)
@@ -46,7 +45,7 @@ func TestPruneAll_OutlastsALockThatCannotBeRenewed(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		p, err := pruneAll(t.Context(), store, archive.Policy{Keep: 1}, time.Now(), nil)
+		p, err := Prune(t.Context(), store, Policy{Keep: 1}, time.Now(), false, nil)
 		left, errList := backup.List(t.Context(), store)
 		if err := errors.Join(err, errList); err != nil || len(p.Backups) != 7 || len(left) != 1 {
 			t.Errorf("removed %d backups and left %d: %v", len(p.Backups), len(left), err)
