@@ -603,6 +603,12 @@ func fixtures() map[string][]fixture {
 				Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, Observed: 1_760_000_000_000, Meaning: entity.Dislike, Type: "skip",
 			}))},
 		},
+		"payloads-erase.txt": {
+			{"erase", command.EncodeErase(command.Erase{LastWrite: ident.MakeStamp(1_760_000_000_000), Users: entity.Erasures{
+				{Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, Deletion: entity.Deletion{Stamp: ident.MakeStamp(1_760_000_000_500), Private: true}},
+				{Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, Deletion: entity.Deletion{Stamp: ident.MakeStamp(1_760_000_000_500), Collection: "films"}},
+			}})},
+		},
 		"payloads-reserve.txt": {
 			{"reserve", command.EncodeReserve(1000)},
 		},

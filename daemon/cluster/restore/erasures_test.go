@@ -238,6 +238,26 @@ func TestRestore_ErasesASignalThatWasDatedAhead(t *testing.T) {
 	s.wantErased(base.ID)
 }
 
+func TestRestore_KeepsADeletionHiddenFromLimitedKeys(t *testing.T) {
+	t.Parallel()
+	s := newUserSource(t, 1)
+	s.act(trace{"plain", "ada", "history"})
+	base := s.save()
+	s.write(command.DeleteUser{Collection: "plain", User: "ada", Everywhere: true}, command.DeleteUser{Collection: "parts", User: "ada", Everywhere: true})
+	s.putErasures()
+
+	_, tombstones := s.restored(s.openErased(base.ID))
+	var visible []string
+	for _, d := range tombstones {
+		if !d.Private {
+			visible = append(visible, d.Collection)
+		}
+	}
+	if !slices.Equal(visible, []string{"plain"}) || len(tombstones) != 2 {
+		t.Errorf("limited keys see deletions from %q, of %d; want only the collection that had the user", visible, len(tombstones))
+	}
+}
+
 func TestRestore_KeepsWhatAReturningUserDid(t *testing.T) {
 	t.Parallel()
 	s := newUserSource(t, 1)

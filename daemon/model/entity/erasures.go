@@ -28,7 +28,7 @@ func MergeErasures(sets ...[]Erasure) Erasures {
 
 	// Within one user, a deletion sorts before those that it implies.
 	slices.SortFunc(all, func(a, b Erasure) int {
-		return cmp.Or(compareUsers(a, b), strings.Compare(a.Collection, b.Collection), cmp.Compare(b.Stamp, a.Stamp))
+		return cmp.Or(compareUsers(a, b), strings.Compare(a.Collection, b.Collection), cmp.Compare(b.Stamp, a.Stamp), comparePrivacy(a, b))
 	})
 
 	var merged Erasures
@@ -42,6 +42,17 @@ func MergeErasures(sets ...[]Erasure) Erasures {
 
 func compareUsers(a, b Erasure) int {
 	return cmp.Or(bytes.Compare(a.Salt[:], b.Salt[:]), bytes.Compare(a.User[:], b.User[:]))
+}
+
+// comparePrivacy sorts a private deletion after a public one.
+func comparePrivacy(a, b Erasure) int {
+	switch {
+	case a.Private == b.Private:
+		return 0
+	case a.Private:
+		return 1
+	}
+	return -1
 }
 
 // Of returns the tombstone that the set has for a hash. It has no deletions if the user is not in the set.
@@ -104,7 +115,7 @@ func (s Erasures) Latest() (latest ident.Stamp) {
 // The encoding of Erasures, in backup stores and in the log.
 //
 //	| 1 u8 | erasure … |
-//	erasure | salt 16 | user 16 | collection text | stamp u64 |
+//	erasure | salt 16 | user 16 | collection text | stamp u64 | private u8 |
 const erasuresVersion = 1
 
 // Encode returns the stored representation of s.
@@ -115,6 +126,7 @@ func (s Erasures) Encode() []byte {
 		b = append(b, e.User[:]...)
 		b = appendText(b, e.Collection)
 		b = binary.LittleEndian.AppendUint64(b, uint64(e.Stamp))
+		b = fields.AppendBool(b, e.Private)
 	}
 	return b
 }
@@ -127,7 +139,7 @@ func DecodeErasures(b []byte) (Erasures, error) {
 	var all []Erasure
 	for d.Len() > 0 && d.Err() == nil {
 		e := Erasure{Salt: d.Array16(), User: d.Array16()}
-		e.Deletion = Deletion{Collection: d.Text(), Stamp: ident.Stamp(d.U64())}
+		e.Deletion = Deletion{Collection: d.Text(), Stamp: ident.Stamp(d.U64()), Private: d.Bool()}
 		all = append(all, e)
 	}
 	if err := finish(&d, "erasures"); err != nil {

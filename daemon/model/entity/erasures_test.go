@@ -15,6 +15,7 @@ func drawErasures(draw *rand.Rand) []entity.Erasure {
 		all[i] = entity.Erasure{Salt: entity.Salt{byte(draw.IntN(2))}, User: entity.User{byte(draw.IntN(2))}}
 		all[i].Collection = []string{"", "books", "films"}[draw.IntN(3)]
 		all[i].Stamp = ident.Stamp(1 + draw.IntN(4))
+		all[i].Private = all[i].Collection == "" && draw.IntN(2) == 0
 	}
 	return all
 }

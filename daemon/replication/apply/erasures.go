@@ -30,7 +30,6 @@ func Erasures(view *state.View, since ident.Stamp) (entity.Erasures, error) {
 		}
 
 		for _, e.Deletion = range tombstone.Deletions {
-			e.Private = false // The encoding of erasures does not have it.
 			if e.Stamp >= since {
 				all = append(all, e)
 			}
@@ -79,8 +78,10 @@ func (t *txn) eraseUsers(e command.Erase, id ident.EntryID) error {
 			continue
 		}
 
-		deleted := command.DeletedUser{Salt: u.Salt, User: u.User, Stamp: u.Stamp, Everywhere: u.Collection == ""}
-		if err := w.recordDeletion(&entity.Collection{Name: u.Collection}, deleted); err != nil {
+		// An older log cannot hide a deletion from limited keys.
+		deletion := u.Deletion
+		deletion.Private = deletion.Private && t.m.features.Has(ident.CapDated)
+		if err := w.addDeletion(command.DeletedUser{Salt: u.Salt, User: u.User, Stamp: u.Stamp}, deletion); err != nil {
 			return err
 		}
 	}

@@ -120,6 +120,7 @@ func writeScript(t *testing.T) []Step {
 	s.resentSignals(placement)
 	s.lateDuplicates()
 	s.add("a reserved index", command.EncodeReserve(1))
+	s.erasures()
 
 	return s.steps
 }
