@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -46,7 +47,13 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/old@"+base.ID+" DIR/of-old", "")
+	// This copy starts a temporary member, so it must find tidald.
+	copying := exec.CommandContext(t.Context(), Ctl(t), "backup", "copy", "old@"+base.ID, "of-old")
+	copying.Dir = p.dir
+	copying.Env = []string{"PATH=" + filepath.Dir(Binary(t)), "HOME=" + p.dir, "TMPDIR=" + p.dir}
+	if said, err := copying.CombinedOutput(); err != nil {
+		t.Fatalf("backup copy: %v\n%s", err, said)
+	}
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/offsite", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/offsite DIR/of-secret --identity DIR/identity", "")
 
