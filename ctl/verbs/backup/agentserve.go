@@ -250,7 +250,7 @@ func (s *service) prune(ctx context.Context) {
 		return
 	}
 
-	pruned, err := pruneAll(ctx, s.store, retention, time.Now(), nil)
+	pruned, err := archive.Prune(ctx, s.store, retention, time.Now(), false, nil)
 	if err != nil {
 		err = fmt.Errorf("prune: %w", err)
 		s.noteOutcome(err)
