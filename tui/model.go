@@ -277,6 +277,7 @@ func (m model) draw() model {
 	m.screen.Admit(labels)
 	if known && m.current == 0 && !m.screen.Old {
 		m.screen.Recovery = checks.Tab{}.RecoveryPoint(polled)
+		m.screen.Stores = checks.Stores(*polled.Status)
 	}
 	if m.current > 0 {
 		m.page = viewmodel.BuildTab(m.tabs[m.current].Tab, m.input(m.current, false), &m.screen, e)

@@ -1,9 +1,11 @@
 package tui
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/checks"
@@ -28,4 +30,31 @@ func TestOverview_ShowsTheRecoveryPoint(t *testing.T) {
 		r.ReadAt = calm.now.Add(-90 * time.Second) // The follower is not behind because the console has not looked.
 		shows(t, with(r), "recovery point 4s behind", "All is well")
 	}
+}
+
+func TestOverview_ShowsEachBackupStore(t *testing.T) {
+	t.Parallel()
+	const hostile = "s3://far\x1b[2J"
+	withStores := func(width, height int) model {
+		m := watching(false, width, height, theme.Options{})
+		s := m.input(1, false).Status
+
+		var record api.BackupRecord
+		policies := api.BackupPolicies{Revision: 1}
+		agent := api.BackupOffer{Agent: "db1"}
+		for i, store := range []string{"/near", hostile} {
+			until := s.At.Add(-time.Duration(4+i) * time.Second)
+			record = record.With(api.BackupReport{Store: store, LogUntil: until, AgentProgress: api.AgentProgress{Agent: "db1"}}, s.At)
+			policies.Stores = append(policies.Stores, api.BackupPolicy{Store: store, Enabled: true, Follow: true, ClusterID: s.ClusterID})
+			agent.Stores = append(agent.Stores, api.StoreOffer{Store: store, Serving: true})
+		}
+
+		leader := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.IsLeader })
+		s.Regions[leader].Upkeep = &api.Upkeep{Backups: &record, BackupPolicies: &policies, BackupAgents: []api.BackupOffer{agent}}
+		return pressed(m.draw(), "1")
+	}
+
+	shows(t, withStores(80, 24), "recovery point 5s ago via db1 (1 of 2)")
+	shows(t, withStores(120, 40), "/near 4s ago via db1", `s3://far\x1b[2J 5s ago via db1`)
+	shows(t, pressed(withStores(80, 24), "5"), "SERVED BY", "/near", `s3://far\x1b[2J`)
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// stoppedBackups counts how many kinds of backup (full and continuous) have stopped, according to the
-// members' own records.
+// stoppedBackups counts the stores whose policies are not being carried out, and the kinds of the user's own backups (full
+// and continuous) that have stopped, according to the members' records.
 //
-// The check can fail only for a job or follower that has registered itself. A backup that is merely old may
-// have been a one-off, so it produces only a warning.
+// The check can fail only for a policy, or for a job or follower that has registered itself. A backup that is merely
+// old may have been a one-off, so it produces only a warning.
 func stoppedBackups(s Input) measured {
 	record, kept := s.BackupRecord()
 	if !kept {
@@ -21,13 +21,13 @@ func stoppedBackups(s Input) measured {
 
 	var found tally
 	var running []string
+	var first cure // of the first backup that was missed, or else of the first that is old
 	missed := false
-	kinds := []backupKind{fullBackups(record, s.At), copiedLog(record, s.At)}
-	if stopped := stoppedStores(record, s.At); len(stopped) > 0 {
-		kinds = append(kinds[:1], stopped...)
-	}
+	for _, kind := range backupKinds(s, record) {
+		if kind.missed && !missed || kind.old && found.count == 0 {
+			first = kind.cure
+		}
 
-	for _, kind := range kinds {
 		switch {
 		case kind.missed || kind.old:
 			found.add("", kind.detail)
@@ -37,7 +37,7 @@ func stoppedBackups(s Input) measured {
 		missed = missed || kind.missed
 	}
 
-	m := found.measured()
+	m := found.measured().withCure(first)
 	m.minor = !missed
 	switch {
 	case found.count > 0:
@@ -49,11 +49,42 @@ func stoppedBackups(s Input) measured {
 	return m
 }
 
-// backupKind is the state of either the full backups or the continuous log backup.
+// backupKinds returns the state of each policy, followed by that of the user's own jobs.
+func backupKinds(s Input, record api.BackupRecord) (kinds []backupKind) {
+	for _, store := range policyStores(s.Status) {
+		kinds = append(kinds, policyBackups(store, record, s.At))
+	}
+
+	// A policy sets its own limit for the age of a backup.
+	if len(kinds) == 0 || record.Job.EveryMS > 0 {
+		kinds = append(kinds, fullBackups(record, s.At))
+	}
+
+	if stopped := stoppedStores(record, s.At); len(stopped) > 0 {
+		return append(kinds, stopped...)
+	}
+	return append(kinds, copiedLog(record, s.At))
+}
+
+// backupKind is the state of a policy, or of the user's own full backups or continuous log backup.
 type backupKind struct {
 	missed bool   // a scheduled backup is overdue
 	old    bool   // there is no recent backup, but none is overdue
 	detail string // empty if there is no backup of this kind
+	cure   cure   // zero if the symptom's steps apply
+}
+
+func policyBackups(b BackupStore, r api.BackupRecord, now time.Time) backupKind {
+	kind := backupKind{missed: b.Bad(), detail: b.Store + ": " + b.Detail, cure: b.cure}
+	switch b.State {
+	case StoreOK:
+		kind.detail = b.Store + ": recovery point " + b.Age(now) + ", served by " + b.ServedBy
+	case StorePaused: // The operator has a day to decide whether the restored cluster needs backups.
+		kind.detail = b.Store + " is paused: " + b.Detail
+		kind.missed = now.Sub(r.RestoredAt) > api.BackupAgeLimit
+		kind.old = true
+	}
+	return kind
 }
 
 func fullBackups(r api.BackupRecord, now time.Time) backupKind {

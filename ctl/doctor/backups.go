@@ -54,9 +54,43 @@ func backupAge(s Input) measured {
 	case b.unread() != "":
 		return measured{detail: b.unread()}
 	case b.Newest.IsZero():
-		return measured{fails: true, detail: "the store contains none for this cluster"}
+		return measured{fails: true, detail: "the store contains none for this cluster"}.withCure(policyCure(s))
 	}
-	return measured{value: new(max(s.At.Sub(b.Newest).Milliseconds(), 0)), detail: b.Store}
+
+	age := max(s.At.Sub(b.Newest).Milliseconds(), 0)
+	return measured{value: &age, limit: backupAgeLimit(s).Milliseconds(), detail: b.Store}.withCure(policyCure(s))
+}
+
+// backupAgeLimit returns how old the newest backup in the context's store may be, given the schedule of its policy or
+// of the user's own job.
+func backupAgeLimit(s Input) time.Duration {
+	record, _ := s.BackupRecord()
+	everyMS := record.Job.EveryMS
+	if p, hasPolicy := contextPolicy(s); hasPolicy && p.EveryMS > 0 {
+		everyMS = p.EveryMS
+	}
+	return api.BackupAgeLimitFor(time.Duration(everyMS) * time.Millisecond)
+}
+
+// contextPolicy returns the policy for the context's store, or false if none is enabled.
+func contextPolicy(s Input) (api.BackupPolicy, bool) {
+	p, _ := s.BackupPolicies().Find(strings.TrimRight(s.Backups.Store, "/"))
+	return p, p.Enabled
+}
+
+// policyCure returns the advice for the context's store if it lacks backups. It is zero if the store has no policy.
+func policyCure(s Input) cure {
+	p, hasPolicy := contextPolicy(s)
+	if !hasPolicy {
+		return cure{}
+	}
+
+	for _, b := range policyStores(s.Status) {
+		if b.Store == p.Store && b.Bad() {
+			return b.cure
+		}
+	}
+	return cure{"To see what this machine finds in the store:", "tidalctl backup list " + words.Quote(p.Store)}
 }
 
 // recoveryPoint measures how far the copied log lagged behind the cluster when the store was read. Without a
@@ -65,12 +99,13 @@ func backupAge(s Input) measured {
 func recoveryPoint(s Input) measured {
 	b := s.Backups
 	point := b.RecoveryPoint().UTC().Format(time.RFC3339)
+	policy, hasPolicy := contextPolicy(s)
 	switch {
 	case b.unread() != "":
 		return measured{detail: b.unread()}
 	case b.RecoveryPoint().IsZero():
 		return measured{detail: "there is no backup of this cluster"}
-	case b.LogEnd.IsZero():
+	case b.LogEnd.IsZero(), hasPolicy && !policy.Follow:
 		return measured{passes: true, detail: point + ", the newest backup; the log is not copied"}
 	}
 	m := measured{
@@ -81,7 +116,7 @@ func recoveryPoint(s Input) measured {
 	if b.RecoveryPoint().After(b.LogEnd) {
 		m.detail = point + ", the newest backup; the copied log ends at " + b.LogEnd.UTC().Format(time.RFC3339)
 	}
-	return m
+	return m.withCure(policyCure(s))
 }
 
 // backupStore counts the backups with corrupt metadata. It adds one if the newest backup belongs to another

@@ -30,6 +30,8 @@ type Finding struct {
 	Members  []string `json:"members"` // members with the worst value
 	Detail   string   `json:"detail"`
 	Command  string   `json:"command"` // the remedy, or else where to look first
+	// Lead introduces Command if the symptom's own Lead does not fit it.
+	Lead string `json:"-"`
 
 	name  string // see measured
 	brief bool
@@ -156,6 +158,10 @@ func (s Symptom) judge(in Input, m measured) Finding {
 	}
 	if f.Bad() && m.command != "" {
 		f.Command = m.command
+		f.Lead = m.lead
+	}
+	if f.Lead != "" { // The command is complete, and a store's name may look like a placeholder.
+		return f
 	}
 	if len(m.members) > 0 {
 		f.Command = strings.ReplaceAll(f.Command, "{member}", words.Quote(m.members[0]))

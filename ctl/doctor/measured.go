@@ -21,6 +21,16 @@ type measured struct {
 	detail  string
 	brief   bool   // omit detail from the sentence if the check passes
 	command string // overrides the symptom's command if the check fails
+	lead    string // introduces command, instead of the symptom's Lead
+}
+
+// withCure returns m with c as its advice, unless c is zero.
+func (m measured) withCure(c cure) measured {
+	if c.command != "" {
+		m.lead = c.lead
+		m.command = c.command
+	}
+	return m
 }
 
 // tally collects what a check counts. A member or a detail is listed once, however often it is found.

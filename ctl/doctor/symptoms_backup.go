@@ -1,5 +1,8 @@
 package doctor
 
+// fullBackupOverdue selects the clusters that have missed a scheduled full backup.
+const fullBackupOverdue = `time() - (max by (namespace, job) (tidal_member_backup_due_timestamp_seconds) > 0) > 0`
+
 // backupSymptoms concern backups and point-in-time recovery.
 var backupSymptoms = []Symptom{
 	{
@@ -16,7 +19,7 @@ var backupSymptoms = []Symptom{
 		Name: "backup_age", Severity: Ticket, Unit: MS, Limit: 26 * hour,
 		measure: backupAge, from: wholeCluster,
 		Title:   "There is no recent backup",
-		Means:   "Measures the age of this cluster's newest backup in the context's backup store. Without \"backup follow\", a restore loses all writes made since then.",
+		Means:   "Measures the age of this cluster's newest backup in the context's backup store. If full backups are scheduled less often than daily, the limit is their period plus two hours. Without continuous backup, a restore loses all writes made since then.",
 		holds:   "the newest backup is recent",
 		passes:  "The newest backup is {value} old",
 		fails:   "The newest backup is {value} old",
@@ -25,36 +28,33 @@ var backupSymptoms = []Symptom{
 		Lead:    "To save one:",
 		Command: "tidalctl backup save {store}", Cures: true,
 		Alerts: []Alert{{
-			Note: "for the CronJob in deploy/kubernetes; these metrics come from kube-state-metrics",
-			Expr: `time() - (kube_cronjob_status_last_successful_time{cronjob="tidal-backup"}
-				  or kube_cronjob_created{cronjob="tidal-backup"}) > {limit}`,
-			Summary: "The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. See the backup job's log for the reason.",
+			Note: "a backup is overdue, and no other store has a recent one either",
+			Expr: `time() - (max by (namespace, job) (tidal_member_backup_saved_timestamp_seconds) > 0) > {limit}
+				and ` + fullBackupOverdue,
+			For:     "10m",
+			Summary: "The last full backup of {{ $labels.job }} was saved {{ $value | humanizeDuration }} ago.",
 		}},
 	},
 	{
 		Name: "recovery_point", Severity: Ticket, Unit: MS, Limit: minute,
 		measure: recoveryPoint, from: wholeCluster,
 		Title:   "The log is not being copied to the backup store",
-		Means:   "Reports the latest time that point-in-time recovery can restore. If \"backup follow\" has been copying the log, the check measures how far behind that copy is.",
+		Means:   "Reports the latest time that point-in-time recovery can restore. If the log is backed up continuously, the check measures how far behind that copy is.",
 		holds:   "the copied log is current",
 		passes:  "The copied log is {value} behind",
 		full:    "The recovery point is {detail}",
 		fails:   "The copied log is {value} behind",
-		Action:  "Restart the backup follower as a service",
+		Action:  "The log is not being backed up",
+		Lead:    "Run this as a service:",
 		Command: "tidalctl backup follow {store}",
+		Steps: []string{
+			"if the store has a policy, see why its agents fail: tidalctl status",
+			"if you run the backup follower yourself, restart it as a service: tidalctl backup follow STORE",
+		},
 		Alerts: []Alert{{
-			Note: "for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log; a member that is not scraped may be sending it",
-			Expr: `max by (namespace) (kube_deployment_spec_replicas{deployment="tidal-backup-follow"}) > 0
-				and on (namespace) (
-				  max by (namespace) (kube_deployment_status_replicas_available{deployment="tidal-backup-follow"}) == 0
-				  or count by (namespace) (tidal_member_info)
-				    unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0
-				    unless on (namespace) (` + peersNotScraped + `))`,
-			For:     "5m",
-			Summary: "The cluster's log in namespace {{ $labels.namespace }} is not being copied. See the output of the Deployment that runs backup follow for the reason.",
-		}, {
-			Note: "for any backup follower that runs with --metrics-addr; a sample may be a minute old. The value ages in the same way whether the follower is dead or cannot write. After a day, a missing follower can only be detected by its job name, which should therefore end with tidal-backup-follow.",
+			Note: "for a backup agent or follower that runs with --metrics-addr; a sample may be a minute old. The value ages in the same way whether the follower is dead or cannot write. After a day, a missing follower can only be detected by its job name, which should therefore end with tidal-backup-follow.",
 			Expr: `time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > {limit} + 60
+				  unless on (namespace) max by (namespace) (tidal_member_backup_log_due_timestamp_seconds) == 0
 				or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0`,
 			For:     "5m",
 			Label:   "source: follower",
@@ -65,29 +65,44 @@ var backupSymptoms = []Symptom{
 		Name: "backups_stopped", Severity: Ticket,
 		measure: stoppedBackups, from: wholeCluster,
 		Title:   "Backups have stopped",
-		Means:   "The members record each backup, so this check does not need access to the store. It fails if a job that has reported its schedule misses a backup, or if the log that \"backup follow\" copies is more than a minute behind. Otherwise, a backup that is older than 26 hours is only a warning. A restored cluster warns until it has a backup of its own, and fails after 26 hours.",
+		Means:   "The members record each backup, so this check does not need access to the store. It fails if no agent serves a store that has a policy, if an agent reports an error, if a scheduled full backup is missed, or if the copied log is more than a minute behind. Without a schedule, a backup that is older than 26 hours is only a warning. A restored cluster warns until its backups resume or are turned off, and fails after 26 hours.",
 		holds:   "backups are running",
-		Action:  "Restart the backups",
+		Action:  "Backups need attention",
 		Lead:    "Steps:",
 		Command: "tidalctl explain backups_stopped",
 		Steps: []string{
-			"on the host that saves them, see why they fail: sudo journalctl --unit 'tidal-backup-*'",
-			"if that host was replaced or its package was reinstalled: sudo tidalctl backup enable STORE",
-			"if the cluster was restored on new machines, and no other cluster uses the store, first run: sudo tidalctl backup save STORE --override=other_cluster",
+			"to see each store's state and its agents' errors: tidalctl status",
+			"if no agent is running, start the agents' Deployment, or on each member's host: sudo systemctl enable --now tidal-backup",
+			"if an agent keeps running but is not listed, it may lack a key: tidalctl keys issue backup --roles backup",
+			"if a directory's host is gone, on another member's host: sudo tidalctl backup enable STORE",
+			"if a policy is paused, and this cluster replaces the one that was backed up: tidalctl backup enable STORE --override=other_cluster",
+			"if pruning fails, look for corruption: tidalctl backup verify STORE",
+			"if you schedule backup save or backup follow yourself, restart that job",
 			"if only one of several stores is no longer needed: tidalctl backup disable --store STORE",
 			"if they were stopped on purpose: tidalctl backup disable",
 		},
 		Alerts: []Alert{{
 			Note:    "a member that has missed a report fetches it from the others within 5 minutes",
-			Expr:    `time() - (max by (namespace, job) (tidal_member_backup_due_timestamp_seconds) > 0) > 0`,
+			Expr:    fullBackupOverdue,
 			For:     "10m",
 			Label:   "kind: full",
-			Summary: "The backup job for {{ $labels.job }} has missed a backup.",
+			Summary: "A scheduled full backup of {{ $labels.job }} was missed.",
 		}, {
 			Expr:    `time() - (max by (namespace, job) (tidal_member_backup_log_due_timestamp_seconds) > 0) > 60`,
 			For:     "10m",
 			Label:   "kind: log",
-			Summary: "The backup follower for {{ $labels.job }} has stopped or cannot copy the log.",
+			Summary: "The log of {{ $labels.job }} is not reaching one of its backup stores.",
+		}, {
+			Note:    "the median ignores a member that has missed the agents' reports",
+			Expr:    `quantile by (namespace, job) (0.5, tidal_member_backup_failing_stores) > 0`,
+			For:     "10m",
+			Label:   "kind: agent",
+			Summary: "A backup store of {{ $labels.job }} has no agent, or its agent cannot save or prune.",
+		}, {
+			Expr:    `max by (namespace, job) (tidal_member_backup_paused_stores) > 0`,
+			For:     "26h",
+			Label:   "kind: paused",
+			Summary: "The backups of {{ $labels.job }} have been paused since it was restored.",
 		}},
 	},
 }

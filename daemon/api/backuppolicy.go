@@ -120,6 +120,11 @@ func (s BackupStore) ServedBy(now time.Time) string {
 	return s.Progress.Agent
 }
 
+// IsSilent reports whether a minute has passed without an agent's report, since the last one or since the policy was set.
+func (s BackupStore) IsSilent(now time.Time) bool {
+	return now.Sub(s.Progress.At) > BackupLogLimit && now.Sub(s.Policy.SetAt) > BackupLogLimit
+}
+
 // RecoveryPoint returns the latest time that can be restored from the store, or the zero time if none is known.
 func (s BackupStore) RecoveryPoint() time.Time {
 	if s.Progress.SavedAt.After(s.Progress.LogUntil) {

@@ -125,6 +125,9 @@ func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 	if report.Agent != "" { // The store's policy says what to expect, even after it has been disabled.
 		news.LogUntil = time.Time{}
 	}
+	if report.Agent != "" && r.followsOnly(report.Store) { // The agent replaces the user's own follower.
+		news.Follower = BackupFollower{At: now}
+	}
 
 	return news.Merge(r, now) // On equal timestamps, the new report wins.
 }
@@ -186,8 +189,12 @@ func (r BackupRecord) FullDue() time.Time {
 	if r.SavedAt.After(since) {
 		since = r.SavedAt
 	}
-	period := time.Duration(r.Job.EveryMS) * time.Millisecond
-	return since.Add(max(period+backupJobGrace, BackupAgeLimit))
+	return since.Add(BackupAgeLimitFor(time.Duration(r.Job.EveryMS) * time.Millisecond))
+}
+
+// BackupAgeLimitFor returns the backup age that indicates a missed run of a job with the given period.
+func BackupAgeLimitFor(period time.Duration) time.Duration {
+	return max(period+backupJobGrace, BackupAgeLimit)
 }
 
 // LogDue returns when the first backup follower starts to count as stopped or lagging, or the zero time if no

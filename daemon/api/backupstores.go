@@ -42,6 +42,12 @@ func (r BackupRecord) progressOf(store string) FollowedStore {
 	return FollowedStore{}
 }
 
+// followsOnly reports whether a follower is expected for store, and for no other.
+func (r BackupRecord) followsOnly(store string) bool {
+	followsOther := slices.ContainsFunc(r.Stores(), func(s FollowedStore) bool { return s.Following && s.Store != store })
+	return r.progressOf(store).Following && !followsOther
+}
+
 // Due returns when the store's follower starts to count as stopped or lagging, or the zero time if it was retired.
 func (s FollowedStore) Due() time.Time {
 	if !s.Following {

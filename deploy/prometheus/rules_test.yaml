@@ -64,52 +64,29 @@ tests:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "No member of any cluster responds to Prometheus.", command: tidalctl status}
 
-  - name: of two jobs for backups that were created a day ago, one has succeeded after an hour and then fails, the other has never succeeded
-    interval: 1h
-    input_series:
-      - {series: 'kube_cronjob_created{namespace="fails", cronjob="tidal-backup"}', values: '-86400x4'}
-      - {series: 'kube_cronjob_status_last_successful_time{namespace="fails", cronjob="tidal-backup"}', values: '_ -82800x3'}
-      - {series: 'kube_cronjob_created{namespace="never", cronjob="tidal-backup"}', values: '-86400x4'}
-    alert_rule_test:
-      - {eval_time: 2h, alertname: TidalBackupAge}
-      - eval_time: 3h
-        alertname: TidalBackupAge
-        exp_alerts:
-          - exp_labels: {severity: ticket, namespace: never, cronjob: tidal-backup}
-            exp_annotations: {summary: "The last backup in namespace never was saved 1d 3h 0m 0s ago. See the backup job's log for the reason.", command: "tidalctl backup save STORE"}
-
-  - name: of four followers, one works, one has no pod, one fetches nothing, and one was turned off
+  - name: the last backup is old in a nightly cluster, a weekly one, and one whose backups were turned off
     interval: 1m
     input_series:
-      - {series: 'kube_deployment_spec_replicas{namespace="well", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'kube_deployment_status_replicas_available{namespace="well", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'tidal_member_info{namespace="well"}', values: '1x20'}
-      - {series: 'tidal_httpd_requests_total{namespace="well", route="GET /cluster/snapshot", status="200"}', values: '0+10x20'}
-      - {series: 'kube_deployment_spec_replicas{namespace="down", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'kube_deployment_status_replicas_available{namespace="down", deployment="tidal-backup-follow"}', values: '0x20'}
-      - {series: 'tidal_member_info{namespace="down"}', values: '1x20'}
-      - {series: 'tidal_httpd_requests_total{namespace="down", route="GET /cluster/snapshot", status="200"}', values: '0+10x20'}
-      - {series: 'kube_deployment_spec_replicas{namespace="stuck", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'kube_deployment_status_replicas_available{namespace="stuck", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'tidal_member_info{namespace="stuck"}', values: '1x20'}
-      - {series: 'tidal_httpd_requests_total{namespace="stuck", route="GET /cluster/snapshot", status="200"}', values: '7x20'}
-      - {series: 'kube_deployment_spec_replicas{namespace="off", deployment="tidal-backup-follow"}', values: '0x20'}
-      - {series: 'kube_deployment_status_replicas_available{namespace="off", deployment="tidal-backup-follow"}', values: '0x20'}
-      - {series: 'tidal_member_info{namespace="off"}', values: '1x20'}
-      - {series: 'tidal_httpd_requests_total{namespace="off", route="GET /cluster/snapshot", status="200"}', values: '7x20'}
+      - {series: 'tidal_member_backup_saved_timestamp_seconds{job="nightly"}', values: '3600x1700'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="nightly"}', values: '97200x1700'}
+      - {series: 'tidal_member_backup_saved_timestamp_seconds{job="weekly"}', values: '3600x1700'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="weekly"}', values: '615600x1700'}
+      - {series: 'tidal_member_backup_saved_timestamp_seconds{job="off"}', values: '3600x1700'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="off"}', values: '0x1700'}
+      - {series: 'tidal_member_backup_paused_stores{job="restored"}', values: '1x1700'}
     alert_rule_test:
-      - {eval_time: 4m, alertname: TidalRecoveryPoint}
-      - eval_time: 10m
-        alertname: TidalRecoveryPoint
+      - {eval_time: 25h, alertname: TidalBackupsStopped}
+      - {eval_time: 27h, alertname: TidalBackupAge}
+      - eval_time: 27h
+        alertname: TidalBackupsStopped
         exp_alerts:
-          - exp_labels: {severity: ticket, namespace: down}
-            exp_annotations:
-              summary: The cluster's log in namespace down is not being copied. See the output of the Deployment that runs backup follow for the reason.
-              command: tidalctl backup follow STORE
-          - exp_labels: {severity: ticket, namespace: stuck}
-            exp_annotations:
-              summary: The cluster's log in namespace stuck is not being copied. See the output of the Deployment that runs backup follow for the reason.
-              command: tidalctl backup follow STORE
+          - exp_labels: {severity: ticket, kind: paused, job: restored}
+            exp_annotations: {summary: "The backups of restored have been paused since it was restored.", command: "tidalctl explain backups_stopped"}
+      - eval_time: 28h
+        alertname: TidalBackupAge
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: nightly}
+            exp_annotations: {summary: "The last full backup of nightly was saved 1d 3h 0m 0s ago.", command: "tidalctl backup save STORE"}
 
   - name: backups go on, were never announced, stop, or are known to one member only
     interval: 1m
@@ -122,17 +99,24 @@ tests:
       - {series: 'tidal_member_backup_due_timestamp_seconds{job="stopped", instance="a"}', values: '120x20'}
       - {series: 'tidal_member_backup_due_timestamp_seconds{job="stopped", instance="new"}', values: '0x20'}
       - {series: 'tidal_member_backup_log_due_timestamp_seconds{job="stopped"}', values: '120x20'}
+      - {series: 'tidal_member_backup_failing_stores{job="well", instance="a"}', values: '0x20'}
+      - {series: 'tidal_member_backup_failing_stores{job="well", instance="b"}', values: '0x20'}
+      - {series: 'tidal_member_backup_failing_stores{job="well", instance="missed a report"}', values: '1x20'}
+      - {series: 'tidal_member_backup_failing_stores{job="stopped", instance="a"}', values: '0 1x20'}
+      - {series: 'tidal_member_backup_failing_stores{job="stopped", instance="new"}', values: '0x20'}
     alert_rule_test:
       - {eval_time: 10m, alertname: TidalBackupsStopped}
       - eval_time: 20m
         alertname: TidalBackupsStopped
         exp_alerts:
           - exp_labels: {severity: ticket, kind: full, job: stopped}
-            exp_annotations: {summary: "The backup job for stopped has missed a backup.", command: "tidalctl explain backups_stopped"}
+            exp_annotations: {summary: "A scheduled full backup of stopped was missed.", command: "tidalctl explain backups_stopped"}
           - exp_labels: {severity: ticket, kind: log, job: stopped}
-            exp_annotations: {summary: "The backup follower for stopped has stopped or cannot copy the log.", command: "tidalctl explain backups_stopped"}
+            exp_annotations: {summary: "The log of stopped is not reaching one of its backup stores.", command: "tidalctl explain backups_stopped"}
+          - exp_labels: {severity: ticket, kind: agent, job: stopped}
+            exp_annotations: {summary: "A backup store of stopped has no agent, or its agent cannot save or prune.", command: "tidalctl explain backups_stopped"}
 
-  - name: without Kubernetes, followers work, restart, die, cannot write, have an empty store, or never started
+  - name: followers work, restart, die, cannot write, have an empty store, never started, or were turned off
     interval: 1m
     input_series:
       - {series: 'tidal_backup_recovery_point_timestamp_seconds{job="well"}', values: '0+60x20'}
@@ -142,6 +126,8 @@ tests:
       - {series: 'tidal_backup_recovery_point_timestamp_seconds{job="dead"}', values: '0+60x2 stale'}
       - {series: 'tidal_backup_recovery_point_timestamp_seconds{job="unwritten"}', values: '0 60 120x18'}
       - {series: 'tidal_backup_recovery_point_timestamp_seconds{job="emptied"}', values: '0+60x3 0x16'}
+      - {series: 'tidal_backup_recovery_point_timestamp_seconds{namespace="off", job="agent"}', values: '0x20'}
+      - {series: 'tidal_member_backup_log_due_timestamp_seconds{namespace="off", job="members"}', values: '0x20'}
       - {series: 'up{job="tidal-backup-follow"}', values: '0x20'}
     alert_rule_test:
       - {eval_time: 4m, alertname: TidalRecoveryPoint}
@@ -612,16 +598,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: j, peer: "2"}
             exp_annotations: {summary: "The clock on member 2 in j is off by 3s.", command: tidalctl explain clock_skew}
-
-  - name: the backup follower may be fetching the log from a member that is not scraped
-    interval: 1m
-    input_series:
-      - {series: 'kube_deployment_spec_replicas{namespace="shop", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'kube_deployment_status_replicas_available{namespace="shop", deployment="tidal-backup-follow"}', values: '1x20'}
-      - {series: 'tidal_member_info{job="j", instance="a", namespace="shop", member_id="1"}', values: '1x20'}
-      - {series: 'tidal_peer_connected{job="j", instance="a", namespace="shop", peer="2"}', values: '1x20'}
-    alert_rule_test:
-      - {eval_time: 10m, alertname: TidalRecoveryPoint}
 
   - name: requests fail in two of five minutes and then in three
     interval: 1m

@@ -102,7 +102,7 @@ func (f *frame) answer() []string {
 	numbers := f.arithmetic()
 	return f.box(pane{"health", f.caveat(), []string{
 		spread(badge+f.headline(w-textWidth(badge)), f.leadership(), w),
-		spread(f.stages(), f.recovery(), w),
+		spread(f.stages(), f.recovery(w-textWidth(f.stages())-2), w),
 		spread(f.voters(w-textWidth(numbers)-1), numbers, w),
 	}}, f.width, 5)
 }

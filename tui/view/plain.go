@@ -31,6 +31,9 @@ func Plain(s viewmodel.Screen, ascii bool) string {
 		f.Screen.Cursor = -1
 		lines = append(lines, f.members(wide, f.Known+1, 0)...)
 	}
+	for _, store := range f.Stores {
+		lines = append(lines, "recovery point: "+f.cut(store.Text, wide))
+	}
 	if f.Next.Command != "" {
 		lines = append(lines, "next: "+f.cut(f.Next.Text+" "+f.Next.Command, wide))
 	}

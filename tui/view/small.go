@@ -2,6 +2,7 @@ package view
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/charmbracelet/x/ansi"
 
@@ -104,15 +105,19 @@ func (f *frame) top() []string {
 	numbers := f.arithmetic() + " "
 	leader, origin := f.leadership(), f.caveat()
 	if origin == "" && f.Recovery.Text != "" {
-		origin = f.recovery()
+		clock := ""
 		if w < barHasAll {
-			origin += f.Dim.Render(f.Dot) + f.clock()
+			clock = f.Dim.Render(f.Dot) + f.clock()
 		}
+		origin = f.recovery(w-textWidth(leader+clock)-3) + clock
 	} else if origin == "" && w < barHasAll {
 		origin = f.source() + f.Dim.Render(f.Dot) + f.clock()
 	}
 	if textWidth(leader+origin)+3 > w {
 		leader = f.leader() + f.Dim.Render(f.Dot+"term ") + f.Term
+	}
+	if textWidth(leader+origin)+3 > w && f.Recovery.Text != "" {
+		leader = f.leader()
 	}
 	return []string{
 		spread(badge+f.headline(w-textWidth(badge)-1), "", w),
@@ -142,15 +147,29 @@ func (f *frame) leadership() string {
 	return f.leader() + f.Dim.Render(f.Dot+"term ") + f.Term + f.Dim.Render(f.Dot+"commit ") + f.Commit
 }
 
-// recovery says how old the recovery point is. It is empty if the context names no store.
-func (f *frame) recovery() string {
-	switch {
-	case f.Recovery.Text == "":
+// recovery says how old the recovery point is: that of each store if they all fit into width columns, and otherwise
+// the worst. It is empty if no store is known.
+func (f *frame) recovery(width int) string {
+	if f.Recovery.Text == "" {
 		return ""
-	case f.Recovery.Tone == viewmodel.ToneWarn:
-		return f.severity(viewmodel.Warn).Render("recovery point " + f.Recovery.Text)
 	}
-	return f.Dim.Render("recovery point ") + f.Recovery.Text
+
+	if each := f.recoveryPoints(f.Stores...); len(f.Stores) > 0 && textWidth(each) <= width {
+		return each
+	}
+	return f.recoveryPoints(f.Recovery)
+}
+
+func (f *frame) recoveryPoints(points ...viewmodel.Cell) string {
+	var parts []string
+	for _, point := range points {
+		text, _ := f.clean(point.Text)
+		if point.Tone == viewmodel.ToneWarn {
+			text = f.severity(viewmodel.Warn).Render(text)
+		}
+		parts = append(parts, text)
+	}
+	return f.Dim.Render("recovery point ") + strings.Join(parts, f.Dim.Render(f.Dot))
 }
 
 // nextKeys says what can be done with the command that helps.

@@ -60,7 +60,8 @@ type Screen struct {
 	Leader     string
 	Term       string
 	Commit     string
-	Recovery   Cell // the age of the recovery point; no text: the context names no store
+	Recovery   Cell   // the age of the recovery point; no text: no store is known
+	Stores     []Cell // the recovery point of each store that the members have a record of
 
 	From         string // the member that was asked; how old that is, where it is old
 	FromSeverity Severity

@@ -364,7 +364,7 @@ func failing(check string) func(*situation) *found {
 		if i < 0 {
 			return nil
 		}
-		return &found{members: s.failed[i].Members, command: s.failed[i].Command}
+		return &found{members: s.failed[i].Members, lead: s.failed[i].Lead, command: s.failed[i].Command}
 	}
 }
 

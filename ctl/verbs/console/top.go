@@ -29,6 +29,7 @@ import (
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 )
 
 // The bounds of --interval. Each look asks every member.
@@ -303,6 +304,9 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 		return o.f.Printer().Print(output.Document{Kind: "status", Value: o.f.Judge(*good.Status, backups), Names: kit.RegionNames(good.Status.Regions)})
 	}
 	screen := viewmodel.Build(state, viewmodel.Choices{}, viewmodel.Setting{Now: now, Interval: t.Interval, Endpoints: t.Endpoints, Cluster: t.Cluster, Protected: t.Protected, Backups: backups, Commands: t.Commands})
+	if good.Status != nil {
+		screen.Stores = checks.Stores(*good.Status)
+	}
 	if _, err := io.WriteString(o.f.IO.Out, view.Plain(screen, o.f.Printer().ASCII)); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}

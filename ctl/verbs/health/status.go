@@ -51,6 +51,9 @@ Every known member has a row, whether it responded or not. "?" is an unknown val
 "<=125" means that the member is at most 125 entries behind. CONTACT is the time since the
 member's last contact with the leader.
 
+Each backup store has a row with its recovery point and the agent that serves it, or the
+reason why none does. With -o json, these rows are in "backups".
+
 The exit code is 0 whenever the cluster responds. With --exit-code, it reflects the health:
 0 for ok or attention, 10 for degraded, 11 for critical or unknown.`,
 		Example: `  tidalctl status

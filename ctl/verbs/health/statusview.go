@@ -22,9 +22,28 @@ func statusDocument(s kit.Judged) output.Document {
 	}
 }
 
-// statusView is the status for people. Members that disagree about the leader are shown as sides, a
-// table each, and never averaged.
+// statusView is the status for people.
 func statusView(j kit.Judged, wide bool) output.View {
+	v := membersView(j, wide)
+	if len(j.Backups) > 0 {
+		v.Sections = append(v.Sections, backupRows(j.Backups, j.At))
+	}
+	return v
+}
+
+// backupRows makes the table of backup stores. Its cells are users' text, so they must not be edited as commands.
+func backupRows(stores []doctor.BackupStore, at time.Time) output.Section {
+	s := output.Section{Title: "Backups", Remark: true, Uncut: true}
+	kit.AddColumns(&s, "store", "state", "recovery point", "served by", "note")
+	for _, b := range stores {
+		kit.AddRow(&s, b.Store, b.Condition(), b.Age(at), b.Server(), b.Detail)
+	}
+	return s
+}
+
+// membersView is the status without the backup stores. Members that disagree about the leader are shown as sides, a
+// table each, and never averaged.
+func membersView(j kit.Judged, wide bool) output.View {
 	s := j.Status
 	v := output.View{
 		Level:    words.Or(j.Verdict.Word()),

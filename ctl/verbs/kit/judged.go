@@ -18,6 +18,8 @@ type Judgement struct {
 type Judged struct {
 	api.Status
 	Judgement
+	// Backups lists the stores that have a policy or a backup follower.
+	Backups []doctor.BackupStore `json:"backups,omitempty"`
 }
 
 // Judge returns s together with its verdict. Suggested commands are adjusted to target the same cluster as
@@ -32,7 +34,7 @@ func (f *Factory) JudgeInput(in doctor.Input) Judged {
 	for i := range v.Failed {
 		v.Failed[i].Command = f.Commands(v.Failed[i].Command)
 	}
-	j := Judged{in.Status, Judgement{Verdict: v}}
+	j := Judged{Status: in.Status, Judgement: Judgement{Verdict: v}, Backups: doctor.BackupStores(in.Status)}
 	for _, step := range v.Steps {
 		step.Command = f.Commands(step.Command)
 		step.IfGone = f.Commands(step.IfGone)

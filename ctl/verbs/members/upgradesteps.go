@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -63,11 +64,12 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 
 	newest := newestVersion(a.Members)
 	behind := a.named(func(m upgradeMember) bool { return isBehind(m, newest, facts) })
+	_, inPods := doctor.KubernetesName(facts.status)
 	isMixed := len(versionsOf(a.Members)) > 1
 	switch {
-	case behind != "" && runsInPods(facts.status):
+	case behind != "" && inPods:
 		add("restart", "", "roll out the new image to %s, for example with helm upgrade", behind)
-	case isMixed && runsInPods(facts.status):
+	case isMixed && inPods:
 		add("restart", "", "roll out the same image to all pods, which currently run %s", strings.Join(versionsOf(a.Members), " and "))
 	case behind != "":
 		add("restart", restartCommand(facts.hasDirectory), "install the new version on the hosts of %s, and restart the members", behind)
@@ -103,14 +105,6 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 		steps[len(steps)-1].Optional = true
 	}
 	return steps
-}
-
-// runsInPods reports whether the members have the addresses that the Helm chart and the Kubernetes manifests give them,
-// such as tidal-0.tidal-peers:9600.
-func runsInPods(s api.Status) bool {
-	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return strings.HasPrefix(r.GRPCAddr, r.Name+".") && strings.HasSuffix(r.GRPCAddr, "-peers:9600")
-	})
 }
 
 // isBehind reports whether a member is known to run an earlier version than another member, or than this tidalctl.

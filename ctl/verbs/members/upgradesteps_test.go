@@ -41,6 +41,13 @@ func TestRemainingSteps(t *testing.T) {
 		"done, but for this tidalctl":  {upgrade: done, a: newer, b: newer, ctl: old, want: "tidalctl"},
 		"done, with a recent follower": {upgrade: done, a: newer, b: newer, ctl: newer, change: following(now)},
 		"done, with an old follower":   {upgrade: done, a: newer, b: newer, ctl: newer, change: following(time.Time{}), want: "backup_follower", says: "nothing remains"},
+		"done, with an agent": {
+			upgrade: done, a: newer, b: newer, ctl: newer,
+			change: func(f *upgradeFacts) {
+				report := api.BackupReport{Store: "/b", LogUntil: now, AgentProgress: api.AgentProgress{Agent: "a"}}
+				f.status.Regions[0].Upkeep = &api.Upkeep{Backups: new(api.BackupRecord{}.With(report, now))}
+			},
+		},
 		"halfway on Kubernetes": {
 			upgrade: waits, a: newer, b: old, ctl: newer, want: "restart", says: "roll out the new image to b,",
 			change: func(f *upgradeFacts) { f.status.Regions[0].GRPCAddr = "a.tidal-peers:9600" },

@@ -94,9 +94,13 @@ func recoveryAge(b doctor.Backups, now time.Time) string {
 	return words.WholeSeconds(age) + " ago"
 }
 
-// RecoveryPoint returns the recovery point for the Cluster tab. Its text is empty if the context has no store
-// or the store has not been read yet.
+// RecoveryPoint returns the recovery point for the Cluster tab. It prefers the members' records to the context's store,
+// and its text is empty if neither is known.
 func (Tab) RecoveryPoint(in viewmodel.TabInput) viewmodel.Cell {
+	if stores := doctor.BackupStores(*in.Status); len(stores) > 0 {
+		return worstStore(stores, in.Status.At)
+	}
+
 	switch b := backupsOf(in); {
 	case b.Store == "":
 		return viewmodel.Cell{}

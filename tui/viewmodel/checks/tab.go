@@ -108,11 +108,12 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
 		if r.Kind == foldKind {
 			folded := map[string][]doctor.Finding{passedRow: passed, unknownRow: unknown}[r.Name]
-			return []viewmodel.Section{backupsSection(in), foldedSection(r.Name, folded), measuredSection(in.Status)}
+			return append(backupSections(in), foldedSection(r.Name, folded), measuredSection(in.Status))
 		}
 
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
-		return []viewmodel.Section{findingSection(f), findingHistory(in, f), backupsSection(in), measuredSection(in.Status)}
+		sections := append([]viewmodel.Section{findingSection(f), findingHistory(in, f)}, backupSections(in)...)
+		return append(sections, measuredSection(in.Status))
 	}
 	return p
 }
@@ -153,6 +154,7 @@ func findingSection(f doctor.Finding) viewmodel.Section {
 	result.Text = f.Sentence()
 	s.AddCell("", result)
 	if f.Bad() {
+		s.Add("", f.Lead)
 		s.AddCommand("", f.Command)
 	}
 	if f.Bad() && len(f.Members) > 0 && !strings.Contains(result.Text, f.Members[len(f.Members)-1]) {

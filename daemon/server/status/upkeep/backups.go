@@ -138,6 +138,22 @@ func (b *Backups) Export(to prometheus.Registerer, stores func() []api.BackupSto
 		func(r api.BackupRecord) time.Time { return firstDue(r.FullDue(), stores(), api.BackupStore.FullDue) })
 	timestamp("tidal_member_backup_log_due_timestamp_seconds", "Unix time at which the archived log in the backup store becomes too stale, or 0 if no backup follower is expected.",
 		func(r api.BackupRecord) time.Time { return firstDue(r.LogDue(), stores(), api.BackupStore.LogDue) })
+
+	count := func(name, help string, counts func(api.BackupStore) bool) {
+		set.GaugeFunc(name, help, func() (n float64) {
+			for _, s := range stores() {
+				if counts(s) {
+					n++
+				}
+			}
+			return n
+		})
+	}
+
+	count("tidal_member_backup_failing_stores", "Backup stores that no agent is serving, or whose agent reports an error. Paused stores do not count.",
+		func(s api.BackupStore) bool { return !s.Paused && (s.IsSilent(b.now()) || s.Progress.Failure != "") })
+	count("tidal_member_backup_paused_stores", "Backup stores whose policy this cluster has inherited from a restored backup, and has not resumed.",
+		func(s api.BackupStore) bool { return s.Paused })
 }
 
 // firstDue returns the earliest among first and the stores' due times. The zero time means that nothing is due.
