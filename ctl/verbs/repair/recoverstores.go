@@ -31,14 +31,22 @@ const (
 
 // clusterStores returns the backup stores of a cluster, according to its running members.
 func clusterStores(clusterID string, running []api.LocalStatus, now time.Time) (places []string) {
-	var record api.BackupRecord
+	cluster := api.Status{ClusterID: clusterID, At: now}
 	for _, s := range running {
-		if s.ClusterID == clusterID && s.Upkeep != nil && s.Upkeep.Backups != nil {
-			record = record.Merge(*s.Upkeep.Backups, now)
+		if s.ClusterID == clusterID {
+			cluster.Regions = append(cluster.Regions, api.Region{Upkeep: s.Upkeep})
+		}
+	}
+
+	// The policies are replicated, so they name a store even if the survivors have missed its agent's reports.
+	for _, store := range cluster.BackupStores() {
+		if !store.Paused {
+			places = append(places, store.Policy.Store)
 		}
 	}
 
 	// A retired store counts too, because its follower may have been stopped just before the outage.
+	record, _ := cluster.BackupRecord()
 	for _, followed := range record.Stores() {
 		places = append(places, followed.Store)
 	}
