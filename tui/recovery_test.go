@@ -54,7 +54,8 @@ func TestOverview_ShowsEachBackupStore(t *testing.T) {
 		return pressed(m.draw(), "1")
 	}
 
-	shows(t, withStores(80, 24), "recovery point 5s ago via db1 (1 of 2)")
-	shows(t, withStores(120, 40), "/near 4s ago via db1", `s3://far\x1b[2J 5s ago via db1`)
+	shows(t, withStores(80, 24), "recovery point 5s ago via db1 (worst of 2)")
+	shows(t, withStores(120, 40), "recovery point 5s ago via db1 (worst of 2)")
+	shows(t, withStores(160, 48), "/near 4s ago via db1", `s3://far\x1b[2J 5s ago via db1`)
 	shows(t, pressed(withStores(80, 24), "5"), "SERVED BY", "/near", `s3://far\x1b[2J`)
 }

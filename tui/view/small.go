@@ -109,7 +109,10 @@ func (f *frame) top() []string {
 		if w < barHasAll {
 			clock = f.Dim.Render(f.Dot) + f.clock()
 		}
-		origin = f.recovery(w-textWidth(leader+clock)-3) + clock
+		origin = f.recovery(w-textWidth(leader+clock)-3)
+		if textWidth(f.leader()+origin+clock)+3 <= w {
+			origin += clock
+		}
 	} else if origin == "" && w < barHasAll {
 		origin = f.source() + f.Dim.Render(f.Dot) + f.clock()
 	}

@@ -50,7 +50,7 @@ func worstStore(stores []doctor.BackupStore, now time.Time) viewmodel.Cell {
 	worst.ServedBy = words.Shorten(worst.ServedBy, agentRunes)
 	text := storeSummary(worst, now)
 	if len(stores) > 1 {
-		text += fmt.Sprintf(" (1 of %d)", len(stores))
+		text += fmt.Sprintf(" (worst of %d)", len(stores))
 	}
 	return storeCell(worst, text)
 }
