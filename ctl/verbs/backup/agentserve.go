@@ -38,7 +38,7 @@ type service struct {
 	changed chan struct{} // wakes the reports
 	saved   chan struct{} // wakes the schedule
 
-	saving sync.Mutex // held during a full backup
+	saving chan struct{} // held during a full backup
 
 	mu         sync.Mutex
 	progress   api.AgentProgress
@@ -66,7 +66,7 @@ func (o *agentOptions) serve(ctx context.Context, store api.BackupStore) error {
 	s := &service{
 		examined: e, agent: o, policy: store.Policy, awaitsSave: store.AwaitsSave(), lastStored: time.Now(),
 		o:       &backupOptions{f: o.f, Store: store.Policy.Store, recorded: store.Policy, notes: &o.backupOptions},
-		changed: make(chan struct{}, 1), saved: make(chan struct{}, 1),
+		changed: make(chan struct{}, 1), saved: make(chan struct{}, 1), saving: make(chan struct{}, 1),
 	}
 	s.source = &followedCluster{o: s.o, log: c.LogReader(), store: e.store}
 	s.progress = api.AgentProgress{Agent: o.name, SavedVersion: store.Progress.SavedVersion}
@@ -147,8 +147,12 @@ func (s *service) reach(until time.Time) {
 
 // save saves a full backup, and records the outcome.
 func (s *service) save(ctx context.Context) (backup.Backup, error) {
-	s.saving.Lock()
-	defer s.saving.Unlock()
+	select {
+	case s.saving <- struct{}{}:
+		defer func() { <-s.saving }()
+	case <-ctx.Done():
+		return backup.Backup{}, context.Cause(ctx)
+	}
 
 	c, err := s.agent.connect(ctx)
 	if err != nil {
