@@ -14,6 +14,8 @@ type action struct {
 	prepare func(*crossing, *rand.Rand) *command
 	// play performs an action that is not a single command.
 	play func(*crossing, *rand.Rand)
+	// needsAgents is set if the action applies only to a History with Policies.
+	needsAgents bool
 }
 
 // actions returns everything that a history can contain. An action that runs a command has that command's name.
@@ -57,13 +59,18 @@ func actions() []action {
 		{name: "copy", weight: 3, play: (*crossing).toggleCopy},
 		{name: "consumer", weight: 2, play: func(x *crossing, _ *rand.Rand) { x.consumer.toggle(x) }},
 
-		{name: "backup follow", weight: 1, play: func(x *crossing, _ *rand.Rand) { x.backups.toggle(x) }},
+		{name: "backup follow", weight: 1, play: (*crossing).toggleFollower},
 		{name: "backup save", weight: 1, prepare: (*crossing).saveBackup},
 		{name: "backup prune", weight: 1, prepare: (*crossing).pruneBackups},
-		{name: "backup disable", weight: 1, prepare: always("backup disable", "--yes")},
+		{name: "backup disable", weight: 1, prepare: (*crossing).disableBackups},
 		{name: "backup restore", weight: 3, play: (*crossing).restoreCollection},
-		{name: "restore check", weight: 1, play: func(x *crossing, r *rand.Rand) { x.checkRestore(r.IntN(len(x.checkpoints))) }},
+		{name: "restore check", weight: 1, play: func(x *crossing, r *rand.Rand) { x.checkRestore(oneOf(r, x.checkpoints...), x.pickStore(r)) }},
 		{name: "cluster restore", weight: 1, play: (*crossing).restoreCluster},
+
+		{name: "backup agent", weight: 8, play: (*crossing).harmServingAgent, needsAgents: true},
+		{name: "backup enable", weight: 4, prepare: (*crossing).changePolicy, needsAgents: true},
+		{name: "backup key rotation", weight: 1, play: (*crossing).rotateBackupKey, needsAgents: true},
+		{name: "store loss", weight: 1, play: (*crossing).loseStore, needsAgents: true},
 
 		{name: "recover apply", weight: 1, play: (*crossing).loseMajority},
 		{name: "late deletion", weight: 1, play: (*crossing).loseMajorityAfterDeletion},
@@ -106,6 +113,7 @@ func (x *crossing) suffer(kind Kind, machines ...*machine) {
 			x.inject(kind, m)
 		}
 	}
+	x.tendAgents()
 	x.giveUpLostOutboxes()
 	x.settle()
 }

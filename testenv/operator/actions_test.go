@@ -21,7 +21,6 @@ const (
 
 // leftOut gives the reason why a command, or a group of commands, has no action in the crossing test.
 var leftOut = map[string]string{
-	"backup enable":       needsHosts,
 	"backup restore-step": needsHosts,
 	"bundle":              needsHosts,
 	"certificates":        needsHosts,

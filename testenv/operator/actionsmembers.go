@@ -310,8 +310,11 @@ func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
 // loseShard destroys the replicas of a shard whose writes are no longer in the log. The repair then has to reset it.
 func (x *crossing) loseShard(r *rand.Rand) {
 	// Until it restarts, a member retains its log for minutes after a snapshot or a backup follower has read from it.
-	x.tell("the backup follower is stopped, the members restart, and an import replaces their logs")
-	x.backups.stop()
+	x.tell("the backups are stopped, the members restart, and an import replaces their logs")
+	x.backups.follower.stop()
+	for _, a := range x.agents {
+		a.fail()
+	}
 	x.faultless = false
 	for _, m := range x.machines {
 		if x.runs(m) {

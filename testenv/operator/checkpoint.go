@@ -28,6 +28,7 @@ func (x *crossing) checkpoint() {
 	x.repair()
 	x.workload.stop()
 	x.updateEndpoints()
+	x.enableStores()
 	for _, s := range x.services() {
 		s.start(x)
 	}
@@ -52,7 +53,7 @@ func (x *crossing) checkpoint() {
 
 	x.until("a write to the repaired cluster", func() bool { return x.ledger.write(replicated) })
 	x.checkpoints = append(x.checkpoints, checkpoint{x.ledger.items[len(x.ledger.items)-1].index, rows})
-	x.checkBackedUp(x.checkpoints[len(x.checkpoints)-1])
+	x.checkStores()
 	tags := x.recent
 	x.faultless = true
 	x.recent = nil

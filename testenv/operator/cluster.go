@@ -81,6 +81,7 @@ type cluster struct {
 	traffic     traffic
 	ledger      ledger
 	id          string
+	planFlags   []string // the flags with which "recover plan" can read the backup stores
 
 	twoClusters bool // the incident has created a second one
 	rotated     bool // the incident has begun a rotation of the peer key

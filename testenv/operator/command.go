@@ -31,9 +31,11 @@ type command struct {
 	args []string
 	tags []string
 
-	endpoint   string // replaces the cluster's endpoints, if set
-	contexts   string // the path of the contexts file, if it needs one
-	useLimited bool   // it runs with the limited key
+	endpoint   string          // replaces the cluster's endpoints, if set
+	contexts   string          // the path of the contexts file, if it needs one
+	useLimited bool            // it runs with the limited key
+	tokenFile  string          // replaces the operator's key, if set
+	transport  *http.Transport // replaces the applications' transport, if set
 
 	manner         Manner
 	interruptAfter int // the number of requests that an interrupted command gets to send
@@ -154,7 +156,7 @@ func (x *crossing) invoke(ctx context.Context, c *command, manner Manner, extra 
 	v := x.view.Load()
 	env := map[string]string{
 		contexts.EnvEndpoints: cmp.Or(c.endpoint, strings.Join(v.endpoints, ",")),
-		"TIDALCTL_TOKEN_FILE": v.cluster.credentials.tokenFile,
+		"TIDALCTL_TOKEN_FILE": cmp.Or(c.tokenFile, v.cluster.credentials.tokenFile),
 		"TIDALCTL_CONFIG":     c.contexts,
 		"HOME":                v.cluster.dir,
 	}
@@ -166,12 +168,12 @@ func (x *crossing) invoke(ctx context.Context, c *command, manner Manner, extra 
 	defer cancel(nil)
 
 	streams, out, errs := iostreams.Test()
-	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: x.apps}
+	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: cmp.Or(c.transport, x.apps)}
 	switch manner {
 	case OutputFails:
 		streams.Out = fullDisk{}
 	case Interrupted:
-		transport := &interrupter{RoundTripper: x.apps, interrupt: func() { cancel(ctrlC()) }}
+		transport := &interrupter{RoundTripper: f.Transport, interrupt: func() { cancel(ctrlC()) }}
 		transport.remaining.Store(int64(c.interruptAfter))
 		f.Transport = transport
 	}

@@ -115,6 +115,7 @@ func (x *crossing) manageRestarts() {
 			x.kill(m)
 		}
 	}
+	x.tendAgents()
 }
 
 func (x *crossing) reboot(m *machine) {

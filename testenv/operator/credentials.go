@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -39,6 +40,9 @@ type credentials struct {
 	tokenFile string
 	// limitedTokenFile contains limitedKey. Only a cluster with Incident.Keys has it.
 	limitedTokenFile string
+	// backupTokenFile contains the key with only the backup role, of backupGeneration. The same clusters have it.
+	backupTokenFile  string
+	backupGeneration int
 	tls              *tls.Config
 }
 
@@ -74,19 +78,46 @@ func (c *cluster) createCredentials() credentials {
 	}
 }
 
-// createKeys makes an API key with all roles, and one that is limited to limitedCollections.
+// createKeys makes an API key with all roles, one that is limited to limitedCollections, and one for backup agents.
 func (c *cluster) createKeys() credentials {
+	return credentials{
+		settings:         fmt.Sprintf("  key_file: %q\n", c.writeAPIKeys(0)),
+		tokenFile:        c.write("on-call.key", apiKey),
+		limitedTokenFile: c.write("blog.key", limitedKey),
+		backupTokenFile:  c.writeBackupKey(0),
+	}
+}
+
+// writeAPIKeys writes the members' key file with the given generations of the agents' key, and returns its path.
+func (c *cluster) writeAPIKeys(generations ...int) string {
 	var roles []string
 	for _, collection := range limitedCollections() {
 		roles = append(roles, "read:"+collection, "write:"+collection)
 	}
 
 	keys := fmt.Sprintf("on-call read,write,operate,backup %s\n%s %s %s\n", apiKey, limitedKeyName, strings.Join(roles, ","), limitedKey)
-	return credentials{
-		settings:         fmt.Sprintf("  key_file: %q\n", c.write("api.keys", keys)),
-		tokenFile:        c.write("on-call.key", apiKey),
-		limitedTokenFile: c.write("blog.key", limitedKey),
+	for _, generation := range generations {
+		keys += fmt.Sprintf("backup-%d backup %s\n", generation, backupKey(generation))
 	}
+	return c.replace("api.keys", keys)
+}
+
+// writeBackupKey gives the agents the given generation of their key, and returns the path of its file.
+func (c *cluster) writeBackupKey(generation int) string {
+	return c.replace("backup.key", backupKey(generation))
+}
+
+func backupKey(generation int) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, "backup key ", generation)))
+}
+
+// replace is like write, but atomic, for a file that running programs read.
+func (c *cluster) replace(name, text string) string {
+	path := filepath.Join(c.dir, name)
+	if err := os.Rename(c.write(name+".new", text), path); err != nil {
+		c.t.Fatal(err)
+	}
+	return path
 }
 
 // writeKey writes the file with the peer keys of a member, and returns its path.

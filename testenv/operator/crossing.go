@@ -17,13 +17,14 @@ import (
 // crossing is one play of a History. Only the goroutine that plays the steps may use the embedded cluster. Clients,
 // services and commands run beside it, and use the view.
 type crossing struct {
-	*cluster // a restore replaces it
-	history  History
-	started  time.Time
-	record   *recorder
-	view     atomic.Pointer[view]
-	apps     *http.Transport // keeps its connections, as applications do
-	clusters int             // how many were started, which keeps their machines' names apart
+	*cluster             // a restore replaces it
+	simulated *Simulated // the site of all clusters
+	history   History
+	started   time.Time
+	record    *recorder
+	view      atomic.Pointer[view]
+	apps      *http.Transport // keeps its connections, as applications do
+	clusters  int             // how many were started, which keeps their machines' names apart
 
 	rows     expect.Ledger
 	workload workload
@@ -34,13 +35,14 @@ type crossing struct {
 	forwarder forwarder
 	copier    copier
 	backups   backups
+	agents    []*agent // one for each machine that has been a member, if the history has agents
 
 	members     map[string]bool        // the machines that have been seen in the member list
 	restarts    map[*machine]time.Time // the machines that are rebooting, and since when
 	faultless   bool                   // no fault was injected since the last checkpoint
 	isolated    string                 // the member that the latest partition command has isolated
 	recent      []string               // the tags of what has happened since the last checkpoint
-	checkpoints []checkpoint           // those in the current backup store
+	checkpoints []checkpoint           // those of the current cluster
 }
 
 // view is what clients know about the cluster. It is immutable.
@@ -52,9 +54,9 @@ type view struct {
 
 // PlayHistory plays h on site while clients and services are running, and checks the invariants. It does not fail t if
 // one is violated.
-func PlayHistory(t *testing.T, site Site, h History) Transcript {
+func PlayHistory(t *testing.T, site *Simulated, h History) Transcript {
 	x := &crossing{
-		history: h, started: time.Now(), record: &recorder{}, apps: &http.Transport{DialContext: site.Dial},
+		simulated: site, history: h, started: time.Now(), record: &recorder{}, apps: &http.Transport{DialContext: site.Dial},
 		bare: map[string]bool{}, members: map[string]bool{}, restarts: map[*machine]time.Time{},
 	}
 	x.faultless = true
@@ -65,13 +67,13 @@ func PlayHistory(t *testing.T, site Site, h History) Transcript {
 		x.begin()
 		x.playSteps(h.Steps)
 		x.checkpoint()
-		x.checkRestore(len(x.checkpoints) - 1)
+		for _, s := range x.backups.stores {
+			x.checkRestore(x.checkpoints[len(x.checkpoints)-1], s)
+		}
 	})
 
 	x.workload.stop()
-	for _, s := range x.services() {
-		s.stop()
-	}
+	x.stopServices()
 	x.apps.CloseIdleConnections()
 	return x.record.Transcript
 }
@@ -248,6 +250,7 @@ func (x *crossing) trackMembers() {
 		}
 	}
 	x.view.Store(v)
+	x.tendAgents()
 }
 
 // pickMember returns one of the cluster's members, which need not be running.

@@ -63,6 +63,13 @@
 // with the cluster, and looks for deleted users in all of them. violation.go lists the invariants. A deleted user may
 // come back in one case only: after a recovery, if the deletion had reached no surviving member and no store.
 //
+// With every third seed, the cluster is backed up by policy instead of by "backup follow". Each member's machine runs a
+// backup agent, and all of them share one or two directories, which may be encrypted. Further steps kill, pause and
+// restart the serving agent or its machine, change a policy, rotate the agents' key, and empty a store. Another agent
+// must continue within a minute, and without a gap in the archived log. An encrypted store must never receive
+// plaintext, and the agent of a restored copy must not write to any store. A killed or paused agent only loses its
+// network, so it still removes its locks and temporary files.
+//
 // A failing seed prints its commands, after dropping the steps that do not matter:
 //
 //	go test -tags soak ./testenv/operator -run Crossing_Drawn -seed 1 -seeds 20

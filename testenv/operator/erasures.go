@@ -93,9 +93,9 @@ func (x *crossing) giveUpLostErasures(reached uint64) {
 	}
 }
 
-// storedErasures returns the erasures that the store is known to have.
-func (x *crossing) storedErasures() []*erasure {
-	last := x.backups.lastIndex(x)
+// storedErasures returns the erasures that s is known to have.
+func (x *crossing) storedErasures(s *store) []*erasure {
+	last := s.lastIndex(x)
 	return slices.DeleteFunc(slices.Clone(x.erasures), func(e *erasure) bool {
 		isInLog := !e.isKept && e.index <= last && !slices.Contains(x.recent, tagRecovered)
 		return !e.isSettled && !isInLog

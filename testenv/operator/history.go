@@ -12,8 +12,21 @@ type History struct {
 	Seed   uint64 // seeds the workload
 	Voters int
 	Copies int // the shards' replication factor
-	Steps  []Step
+	// Policies has an element for each store that agents back the cluster up to. Without any, "backup follow" does that.
+	Policies []Encryption
+	Steps    []Step
 }
+
+func (h History) hasAgents() bool { return len(h.Policies) > 0 }
+
+// Encryption says whether a backup store is encrypted.
+type Encryption string
+
+// The kinds of store.
+const (
+	Plain     Encryption = "plain"
+	Encrypted Encryption = "encrypted"
+)
 
 // Step is a command or a fault. It remains playable if other steps are dropped, because it chooses its target only
 // when it is played.
@@ -40,11 +53,17 @@ const (
 func DrawHistory(seed uint64) History {
 	r := rand.New(rand.NewPCG(seed, 3))
 	h := History{Seed: seed, Voters: []int{3, 3, 3, 5}[r.IntN(4)], Copies: []int{1, 2, 2}[r.IntN(3)]}
+	h.Policies = drawPolicies(seed)
 
-	// This is swarm testing: each history leaves out half of the actions, so that the others meet more often.
+	// This is swarm testing: each history leaves out half of the actions, so that the others meet more often. The actions
+	// for agents are the reason for having agents, so they are never left out.
 	var deck []action
 	for _, a := range actions() {
-		if r.IntN(2) == 0 {
+		isDealt := h.hasAgents()
+		if !a.needsAgents {
+			isDealt = r.IntN(2) == 0
+		}
+		if isDealt {
 			deck = append(deck, slices.Repeat([]action{a}, a.weight)...)
 		}
 	}
@@ -69,10 +88,29 @@ func DrawHistory(seed uint64) History {
 	return h
 }
 
+// drawPolicies returns one or two stores for every third seed, so that even a short run has some.
+func drawPolicies(seed uint64) []Encryption {
+	if seed%3 != 0 {
+		return nil
+	}
+
+	r := rand.New(rand.NewPCG(seed, 5))
+	policies := []Encryption{oneOf(r, Plain, Encrypted)}
+	if r.IntN(3) == 0 {
+		policies = append(policies, oneOf(r, Plain, Encrypted))
+	}
+	return policies
+}
+
 // GoString returns h as a literal that can be pasted into a test.
 func (h History) GoString() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "History{Seed: %d, Voters: %d, Copies: %d, Steps: []Step{\n", h.Seed, h.Voters, h.Copies)
+	fmt.Fprintf(&text, "History{Seed: %d, Voters: %d, Copies: %d, ", h.Seed, h.Voters, h.Copies)
+	if h.hasAgents() {
+		literal := fmt.Sprintf("Policies: %#v, ", h.Policies)
+		text.WriteString(strings.ReplaceAll(literal, "operator.", ""))
+	}
+	text.WriteString("Steps: []Step{\n")
 	for _, s := range h.Steps {
 		fmt.Fprintf(&text, "\t{Action: %q, Pick: %d", s.Action, s.Pick)
 		if s.Manner != "" {

@@ -372,7 +372,7 @@ func (c *cluster) requireDestroyed(loss string, least int) {
 func (c *cluster) recover(s kit.Judged) {
 	c.requireDestroyed("the cluster is recovered", s.Quorum.Voters-s.Quorum.Needed+1)
 	file := filepath.Join(c.dir, fmt.Sprintf("plan-%d.json", time.Since(c.began)))
-	c.mustRun("recover", "plan", "--out", file)
+	c.mustRun(append([]string{"recover", "plan", "--out", file}, c.planFlags...)...)
 	text, err := os.ReadFile(file)
 	var plan api.RecoverPlan
 	if err == nil {

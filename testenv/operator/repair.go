@@ -51,6 +51,9 @@ func (x *crossing) endFaults() {
 
 	x.tidalctl("heal", "--all")
 	x.isolated = ""
+	for _, a := range x.agents {
+		a.repair()
+	}
 
 	// A machine whose join was refused or interrupted joins now, with seeds in its flags.
 	x.trackMembers()
@@ -81,14 +84,14 @@ func (x *crossing) followAdvice() {
 			continue
 		}
 
-		stored := x.backups.lastIndex(x)
+		stored := x.lastStored()
 		x.obey(next, s)
 		x.giveUpAnnouncedLosses(stored)
 	}
 	x.fail("the cluster is not healthy after %d steps", mostSteps)
 }
 
-// giveUpAnnouncedLosses permits the losses of the commands that have just run. stored is the last index that the store
+// giveUpAnnouncedLosses permits the losses of the commands that have just run. stored is the last index that any store
 // had before them.
 func (x *crossing) giveUpAnnouncedLosses(stored uint64) {
 	for _, last := range x.ledger.recoveries {

@@ -3,90 +3,18 @@ package operator
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/data/transfer"
-	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/testenv/operator/expect"
 )
 
-// backups runs "backup follow".
-type backups struct {
-	service
-	store string
-	past  []string // the tags of the recoveries and resets that the store's log contains
-}
-
-// begin starts following the current cluster into a new store.
-func (b *backups) begin(x *crossing) {
-	b.name = "the backup follower"
-	b.store = filepath.Join(x.dir, "store")
-	b.past = nil
-	follow := newCommand("backup follow", b.store)
-	b.run = func(ctx context.Context) {
-		if r := x.invoke(ctx, follow, ""); ctx.Err() == nil {
-			x.record.Logf("the backup follower exits: %s", r)
-		}
-	}
-	b.start(x)
-}
-
-// lastIndex returns the last index that the store can restore in its newest history, or 0 if it is empty.
-func (b *backups) lastIndex(x *crossing) uint64 {
-	store := backup.Dir{Path: b.store}
-	log, errLog := archive.List(x.t.Context(), store)
-	catalog, errCatalog := backup.Scan(x.t.Context(), store)
-	if err := errors.Join(errLog, errCatalog); err != nil {
-		x.fail("the store cannot be listed: %v", err)
-	}
-
-	newest, ok := catalog.Owner()
-	if !ok {
-		return 0
-	}
-	end, _ := archive.Furthest(newest.History, catalog.Backups, log)
-	return end.Range.LastIndex
-}
-
-// checkBackedUp checks that the running follower's store reaches the checkpoint. If not, it restarts the follower.
-func (x *crossing) checkBackedUp(to checkpoint) {
-	var r result
-	isCovered := within(catchUpLimit, 5*time.Second, func() bool {
-		r = x.invoke(x.t.Context(), x.restoreCommand(to), "", "--no-read")
-		return r.exit == exitcode.OK
-	})
-	if isCovered {
-		return
-	}
-
-	tags := slices.Clone(x.recent)
-	if x.backups.hasLostItsEndpoints(x) {
-		tags = append(tags, tagEndpointsGone)
-	}
-	x.violate(NoMissedChange, x.backups.name, tags, "%s", r)
-
-	x.backups.stop()
-	x.backups.start(x)
-}
-
-func (x *crossing) restoreCommand(to checkpoint) *command {
-	return newCommand("backup restore", fmt.Sprintf("%s@index=%d", x.backups.store, to.index))
-}
-
-func (x *crossing) saveBackup(*rand.Rand) *command {
-	return newCommand("backup save", x.backups.store, "--timeout", "40s")
-}
-
-func (x *crossing) pruneBackups(*rand.Rand) *command {
-	return newCommand("backup prune", x.backups.store, "--keep", "1", "--yes")
+func (x *crossing) restoreCommand(to checkpoint, from *store) *command {
+	return newCommand("backup restore", append([]string{fmt.Sprintf("%s@index=%d", from.path, to.index)}, x.backups.identityFlags...)...)
 }
 
 // restorePlan is the part of the output of "backup restore" that the test uses.
@@ -94,25 +22,46 @@ type restorePlan struct {
 	Store     string `json:"store"`
 	Target    string `json:"target"`
 	ClusterID string `json:"cluster_id"`
+
+	stored []*erasure // the erasures that Store is known to have
 }
 
 func (p restorePlan) source() string { return p.Store + "@" + p.Target }
 
-// planRestore asks for the steps that restore a checkpoint. ok is false if the store does not cover it, as after a prune.
-func (x *crossing) planRestore(to checkpoint) (plan restorePlan, ok bool) {
-	c := x.restoreCommand(to)
+// planRestore prepares the restore of a checkpoint. ok is false if the store does not cover it, as after a prune.
+func (x *crossing) planRestore(to checkpoint, from *store) (plan restorePlan, ok bool) {
+	plan.stored = x.storedErasures(from)
+	r := x.readStore(x.restoreCommand(to, from))
+	if r.exit != exitcode.OK || json.NewDecoder(strings.NewReader(r.output)).Decode(&plan) != nil {
+		return plan, false
+	}
+	if from.encryption == Plain && !from.isPruned {
+		return plan, true
+	}
+
+	// Members cannot decrypt a store, and an agent could prune the target while they start.
+	source := plan.source()
+	plan.Store = filepath.Join(x.dir, "restore-"+x.workload.newID())
+	r = x.readStore(newCommand("backup copy", append([]string{source, plan.Store, "--yes"}, x.backups.identityFlags...)...))
+	if r.exit != exitcode.OK && !from.isPruned {
+		x.violate(NoSilentLoss, "backup copy", nil, "a target that can be restored cannot be copied: %s", r)
+	}
+	return plan, r.exit == exitcode.OK
+}
+
+// readStore runs a command that reads a store, and reports a violation if it finds corruption.
+func (x *crossing) readStore(c *command) result {
 	r := x.invoke(x.t.Context(), c, "")
 	x.tell("$ tidalctl %s  # %s", shorten(c.line()), r)
 	if r.exit == exitcode.Differs {
 		x.violate(NoSilentLoss, c.name, nil, "the store is damaged: %s", r.output)
 	}
-	return plan, r.exit == exitcode.OK && json.NewDecoder(strings.NewReader(r.output)).Decode(&plan) == nil
+	return r
 }
 
 // startRestored starts a cluster from plan, and checks that it has the checkpoint's rows, but no user whose deletion is in
 // the store.
 func (x *crossing) startRestored(plan restorePlan, to checkpoint, in Incident) (*cluster, expect.Rows) {
-	stored := x.storedErasures()
 	in.Restore = plan.source()
 	restored := x.startOther(x.t, x.site, in)
 
@@ -122,36 +71,37 @@ func (x *crossing) startRestored(plan restorePlan, to checkpoint, in Incident) (
 		x.violate(TrueReports, "the restore", x.backups.past, "%s", describeDifferences(differing, got, want))
 	}
 
-	x.checkErasures(stored, restored, "the restore", nil)
+	x.checkErasures(plan.stored, restored, "the restore", nil)
 	x.record.Succeeded["backup restore"]++
 	return restored, got
 }
 
-// checkRestore restores the checkpoint with the given number beside the cluster.
-func (x *crossing) checkRestore(number int) {
-	to := x.checkpoints[number]
-	plan, ok := x.planRestore(to)
+// checkRestore restores a checkpoint beside the cluster.
+func (x *crossing) checkRestore(to checkpoint, from *store) {
+	plan, ok := x.planRestore(to, from)
 	if !ok {
 		return
 	}
 
 	restored, _ := x.startRestored(plan, to, Incident{Voters: 1})
-	discard(restored)
+	defer discard(restored)
+
+	if x.history.hasAgents() {
+		x.checkCopyLeavesStores(restored, from)
+	}
 }
 
 // restoreCluster replaces the cluster with one that starts from an earlier checkpoint.
 func (x *crossing) restoreCluster(r *rand.Rand) {
 	x.checkpoint()
 	to := x.checkpoints[r.IntN(len(x.checkpoints)-1)]
-	plan, ok := x.planRestore(to)
+	plan, ok := x.planRestore(to, x.pickStore(r))
 	if !ok {
 		return
 	}
 
 	x.tell("the cluster is restored on new machines")
-	for _, s := range x.services() {
-		s.stop()
-	}
+	x.stopServices()
 	discard(x.cluster)
 	restored, _ := x.startRestored(plan, to, Incident{Voters: x.history.Voters, Keys: true, Copies: x.history.Copies})
 	x.cluster = restored
@@ -159,8 +109,8 @@ func (x *crossing) restoreCluster(r *rand.Rand) {
 	x.rows.Settle(x.snapshot(restored))
 	x.recent = append(x.recent, tagRestored)
 
-	// A store and a forwarder's directory belong to one cluster. The consumer and the copy get the new endpoints, and
-	// have to notice the restore on their own.
+	// A forwarder's directory belongs to one cluster. The consumer and the copy get the new endpoints, and have
+	// to notice the restore on their own.
 	x.checkpoints = nil
 	x.backups.begin(x)
 	x.forwarder.begin(x)
@@ -172,7 +122,7 @@ func (x *crossing) restoreCluster(r *rand.Rand) {
 func (x *crossing) restoreCollection(r *rand.Rand) {
 	collection := x.pickMissing(r)
 	to := oneOf(r, x.checkpoints...)
-	plan, ok := x.planRestore(to)
+	plan, ok := x.planRestore(to, x.pickStore(r))
 	if !ok {
 		return
 	}

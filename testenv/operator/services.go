@@ -36,8 +36,24 @@ type service struct {
 	startedWith atomic.Pointer[view]
 }
 
+// services returns the services that do not belong to a machine.
 func (x *crossing) services() []*service {
-	return []*service{&x.consumer.service, &x.forwarder.service, &x.copier.service, &x.backups.service}
+	all := []*service{&x.consumer.service, &x.forwarder.service, &x.copier.service}
+	if !x.history.hasAgents() {
+		all = append(all, &x.backups.follower)
+	}
+	return all
+}
+
+// stopServices stops the services, and removes the backup agents.
+func (x *crossing) stopServices() {
+	for _, s := range x.services() {
+		s.stop()
+	}
+	for _, a := range x.agents {
+		a.kill()
+	}
+	x.agents = nil
 }
 
 // start starts the service, unless it is running.

@@ -103,6 +103,9 @@ func (s *Simulated) Dial(ctx context.Context, network, addr string) (net.Conn, e
 	return s.client.Dial(ctx, network, addr)
 }
 
+// NewProcess returns the network access of a program that runs beside the named member, and shares its link faults.
+func (s *Simulated) NewProcess(name string) *simnet.Process { return s.network.Process(name) }
+
 // Start implements Site.
 func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	m := s.machines[flags.Name]

@@ -17,6 +17,8 @@ const (
 	StaysErased    Invariant = "erased stays erased, and hidden stays hidden"
 	Harmless       Invariant = "accepted changes are harmless"
 	TrueReports    Invariant = "reports are true"
+	StaysEncrypted Invariant = "an encrypted store receives no plaintext"
+	OneOwner       Invariant = "a copy leaves its original's store alone"
 	// Repairable is the premise of the others: the cluster becomes healthy again if the operator follows its advice.
 	Repairable Invariant = "the cluster can be repaired"
 )
