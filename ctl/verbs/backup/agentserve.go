@@ -154,11 +154,18 @@ func (s *service) save(ctx context.Context) (backup.Backup, error) {
 		return backup.Backup{}, context.Cause(ctx)
 	}
 
+	if err := s.checkMount(); err != nil {
+		s.noteOutcome(err)
+		return backup.Backup{}, err
+	}
 	c, err := s.agent.connect(ctx)
 	if err != nil {
 		return backup.Backup{}, err
 	}
 	saved, err := s.source.saveWith(ctx, c, s.accept)
+	if err == nil { // If the directory was emptied, this backup has refilled it, and the other agents need its marker again.
+		err = markDirectory(ctx, s.policy)
+	}
 	s.noteOutcome(err)
 	if err != nil {
 		return saved, err
@@ -173,6 +180,17 @@ func (s *service) save(ctx context.Context) (backup.Backup, error) {
 	beat.Wake(s.changed)
 	beat.Wake(s.saved)
 	return saved, nil
+}
+
+// checkMount returns an error if the store's file system has been unmounted. A backup would then turn the directory
+// beneath it into the store.
+func (s *service) checkMount() error {
+	current, err := stores.Locate(s.policy.Store)
+	if err != nil {
+		return err
+	}
+	_, err = current.Check(s.destination.Mount())
+	return err
 }
 
 func (s *service) noteOutcome(err error) {
