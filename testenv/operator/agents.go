@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -36,6 +37,17 @@ type agent struct {
 	isPaused bool
 }
 
+// agentLog adds an agent's notes to the transcript. Each write is a line.
+type agentLog struct {
+	record *recorder
+	host   string
+}
+
+func (l agentLog) Write(line []byte) (int, error) {
+	l.record.Logf("agent %s: %s", l.host, bytes.TrimSpace(line))
+	return len(line), nil
+}
+
 // launch starts the agent for its host's cluster c, unless it is running.
 func (a *agent) launch(x *crossing, c *cluster) {
 	if a.interrupt != nil {
@@ -46,6 +58,7 @@ func (a *agent) launch(x *crossing, c *cluster) {
 	a.process = x.simulated.NewProcess(a.host.name)
 
 	serve := newCommand("backup agent", "--name", a.host.name)
+	serve.notes = agentLog{x.record, a.host.name}
 	serve.tokenFile = c.credentials.backupTokenFile
 	serve.transport = &http.Transport{DialContext: a.process.Dial}
 	if c != x.cluster {
@@ -54,9 +67,8 @@ func (a *agent) launch(x *crossing, c *cluster) {
 
 	a.run = func(ctx context.Context) {
 		r := x.invoke(ctx, serve, "")
-		x.record.Logf("%s exits with %d:\n%s", a.name, r.exit, r.output)
 		if ctx.Err() == nil {
-			x.violate(NoMissedChange, agentsSubject, nil, "%s exits although it was not stopped: %s", a.name, r)
+			x.violate(NoMissedChange, agentsSubject, nil, "%s exits although it was not stopped: %s", a.name, r.output)
 		}
 	}
 	a.start(x)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -33,6 +34,7 @@ type command struct {
 
 	endpoint   string          // replaces the cluster's endpoints, if set
 	contexts   string          // the path of the contexts file, if it needs one
+	notes      io.Writer       // if set, it receives the notes, and the output is text because -o json drops them
 	useLimited bool            // it runs with the limited key
 	tokenFile  string          // replaces the operator's key, if set
 	transport  *http.Transport // replaces the applications' transport, if set
@@ -178,7 +180,14 @@ func (x *crossing) invoke(ctx context.Context, c *command, manner Manner, extra 
 		f.Transport = transport
 	}
 
-	r := result{exit: ctl.Run(ctx, f, verbs.All, slices.Concat(c.line(), extra, []string{"-o", "json"}))}
+	args := slices.Concat(c.line(), extra)
+	if c.notes != nil {
+		streams.Notes = c.notes
+	} else {
+		args = append(args, "-o", "json")
+	}
+
+	r := result{exit: ctl.Run(ctx, f, verbs.All, args)}
 	r.output = out.String() + errs.String()
 	if r.exit != exitcode.OK {
 		lines := strings.Split(strings.TrimSpace(errs.String()), "\n")

@@ -32,6 +32,10 @@ var fixedFailures = map[string]History{
 
 	"a recovery brings back erased users": {Seed: 1, Voters: 3, Copies: 3, Steps: []Step{{Action: "late deletion"}}},
 
+	"no agent takes over a store that was refilled": {Seed: 1, Voters: 3, Policies: []Encryption{Plain}, Steps: []Step{
+		{Action: "store loss"}, {Action: "backup agent"},
+	}},
+
 	"a learner hides the need for a recovery": threeVoters(Step{Action: "join", Pick: 10}, Step{Action: "recover apply"}),
 
 	"a limited key leaves no tombstone for a missing collection": threeVoters(

@@ -27,7 +27,6 @@ type backups struct {
 	stores   []*store
 	past     []string // the tags of the recoveries and resets that the stores' logs contain
 
-	recipient     string   // of the encrypted stores
 	identityFlags []string // the flags with which a command can read any of the stores
 	loadedBytes   int      // ledger.loadedBytes at the last checkpoint
 }
@@ -36,6 +35,7 @@ type backups struct {
 type store struct {
 	path       string
 	encryption Encryption
+	recipients *crypt.Recipients // nil unless it is encrypted
 
 	needsEnable bool     // the agents may have stopped following the log, until the operator enables the store again
 	enableFlags []string // the flags that this needs
@@ -84,13 +84,18 @@ func (b *backups) createStores(x *crossing) {
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	b.recipient = identity.Recipient().String()
+	recipient := identity.Recipient().String()
+	recipients, err := crypt.ParseRecipients([]string{recipient})
+	if err != nil {
+		x.t.Fatal(err)
+	}
 	b.identityFlags = []string{"--identity", x.write("identity.txt", identity.String()+"\n")}
 
 	for i, encryption := range x.history.Policies {
 		s := &store{path: filepath.Join(x.dir, fmt.Sprintf("%s-store-%d", encryption, i+1)), encryption: encryption, needsEnable: true}
 		if encryption == Encrypted { // No later command names the recipient, so the cluster has to remember it.
-			s.enableFlags = []string{"--recipient", b.recipient}
+			s.enableFlags = []string{"--recipient", recipient}
+			s.recipients = recipients
 		}
 		if err := os.Mkdir(s.path, 0o750); err != nil {
 			x.t.Fatal(err)
@@ -109,7 +114,7 @@ func (x *crossing) pickStore(r *rand.Rand) *store { return oneOf(r, x.backups.st
 
 // list returns the store's backups and log segments, which needs no identity.
 func (s *store) list(x *crossing) (backup.Catalog, []archive.Segment) {
-	files := crypt.New(backup.Dir{Path: s.path}, crypt.Keys{})
+	files := crypt.New(backup.Dir{Path: s.path}, crypt.Keys{Recipients: s.recipients})
 	log, errLog := archive.List(x.t.Context(), files)
 	catalog, errCatalog := backup.Scan(x.t.Context(), files)
 	if err := errors.Join(errLog, errCatalog); err != nil {
@@ -144,8 +149,8 @@ func (x *crossing) checkStores() {
 	x.backups.loadedBytes = x.ledger.loadedBytes
 
 	for _, s := range x.backups.stores {
-		x.checkBackedUp(x.checkpoints[len(x.checkpoints)-1], s)
 		x.checkEncrypted(s)
+		x.checkBackedUp(x.checkpoints[len(x.checkpoints)-1], s)
 		if x.history.hasAgents() && !s.mayHaveGap && !hadBulkLoad {
 			x.checkNoGap(s)
 		}
@@ -287,7 +292,7 @@ func (x *crossing) loseStore(r *rand.Rand) {
 	s := x.pickStore(r)
 	x.checkEncrypted(s)
 	x.tell("%s loses its files", s)
-	s.interrupt()
+	s.mayHaveGap = true
 
 	if err := os.Rename(s.path, s.path+"-lost-"+x.workload.newID()); err != nil {
 		x.t.Fatal(err)
@@ -295,5 +300,14 @@ func (x *crossing) loseStore(r *rand.Rand) {
 	if err := os.MkdirAll(s.path, 0o750); err != nil {
 		x.t.Fatal(err)
 	}
-	pass(settleTime)
+
+	// An empty directory is not recognizable as the shared one, so not every agent may refill it. Once one has done so, the
+	// store must work as it did before.
+	isRefilled := within(takeoverLimit, 5*time.Second, func() bool {
+		x.checkEncrypted(s)
+		return s.lastIndex(x) > 0
+	})
+	if !isRefilled {
+		s.interrupt()
+	}
 }
