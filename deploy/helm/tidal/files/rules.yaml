@@ -430,35 +430,21 @@ groups:
             The event hub in {{ $labels.job }} has not read from MySQL for {{ $value | humanizeDuration }}, so its data is stale. See the leader's log for the reason.
           command: tidalctl fleet status
 
-      - alert: TidalBackupAge   # for the CronJob in deploy/kubernetes; these metrics come from kube-state-metrics
+      - alert: TidalBackupAge   # a backup is overdue, and no other store has a recent one either
         expr: |
-          time() - (kube_cronjob_status_last_successful_time{cronjob="tidal-backup"}
-            or kube_cronjob_created{cronjob="tidal-backup"}) > 93600
+          time() - (max by (namespace, job) (tidal_member_backup_saved_timestamp_seconds) > 0) > 93600
+          and time() - (max by (namespace, job) (tidal_member_backup_due_timestamp_seconds) > 0) > 0
+        for: 10m
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. See the backup job's log for the reason.
+            The last full backup of {{ $labels.job }} was saved {{ $value | humanizeDuration }} ago.
           command: tidalctl backup save STORE
 
-      - alert: TidalRecoveryPoint   # for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log; a member that is not scraped may be sending it
-        expr: |
-          max by (namespace) (kube_deployment_spec_replicas{deployment="tidal-backup-follow"}) > 0
-          and on (namespace) (
-            max by (namespace) (kube_deployment_status_replicas_available{deployment="tidal-backup-follow"}) == 0
-            or count by (namespace) (tidal_member_info)
-              unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0
-              unless on (namespace) (group by (namespace, job, peer) (tidal_peer_connected == 1)
-            unless on (namespace, job, peer) label_replace(tidal_member_info, "peer", "$1", "member_id", "(.+)")))
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: >-
-            The cluster's log in namespace {{ $labels.namespace }} is not being copied. See the output of the Deployment that runs backup follow for the reason.
-          command: tidalctl backup follow STORE
-
-      - alert: TidalRecoveryPoint   # for any backup follower that runs with --metrics-addr; a sample may be a minute old. The value ages in the same way whether the follower is dead or cannot write. After a day, a missing follower can only be detected by its job name, which should therefore end with tidal-backup-follow.
+      - alert: TidalRecoveryPoint   # for a backup agent or follower that runs with --metrics-addr; a sample may be a minute old. The value ages in the same way whether the follower is dead or cannot write. After a day, a missing follower can only be detected by its job name, which should therefore end with tidal-backup-follow.
         expr: |
           time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
+            unless on (namespace) max by (namespace) (tidal_member_backup_log_due_timestamp_seconds) == 0
           or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0
         for: 5m
         labels: {severity: ticket, source: follower}
@@ -474,7 +460,7 @@ groups:
         labels: {severity: ticket, kind: full}
         annotations:
           summary: >-
-            The backup job for {{ $labels.job }} has missed a backup.
+            A scheduled full backup of {{ $labels.job }} was missed.
           command: tidalctl explain backups_stopped
 
       - alert: TidalBackupsStopped
@@ -484,7 +470,27 @@ groups:
         labels: {severity: ticket, kind: log}
         annotations:
           summary: >-
-            The backup follower for {{ $labels.job }} has stopped or cannot copy the log.
+            The log of {{ $labels.job }} is not reaching one of its backup stores.
+          command: tidalctl explain backups_stopped
+
+      - alert: TidalBackupsStopped   # the median ignores a member that has missed the agents' reports
+        expr: |
+          quantile by (namespace, job) (0.5, tidal_member_backup_failing_stores) > 0
+        for: 10m
+        labels: {severity: ticket, kind: agent}
+        annotations:
+          summary: >-
+            A backup store of {{ $labels.job }} has no agent, or its agent cannot save or prune.
+          command: tidalctl explain backups_stopped
+
+      - alert: TidalBackupsStopped
+        expr: |
+          max by (namespace, job) (tidal_member_backup_paused_stores) > 0
+        for: 26h
+        labels: {severity: ticket, kind: paused}
+        annotations:
+          summary: >-
+            The backups of {{ $labels.job }} have been paused since it was restored.
           command: tidalctl explain backups_stopped
 
       - alert: TidalNotScraped   # TidalUnreachable covers a member that is down
