@@ -48,13 +48,10 @@ archives:
       - {src: completions/tidalctl.*, info: *file}
       - {src: man/*.1, info: *file}
       - {src: deploy/systemd/tidald.service, info: *file}
-      - {src: deploy/systemd/tidal-backup-follow.service, info: *file}
-      - {src: deploy/systemd/tidal-backup-save.service, info: *file}
-      - {src: deploy/systemd/tidal-backup-save.timer, info: *file}
-      - {src: deploy/systemd/tidal-backup-prune.service, info: *file}
-      - {src: deploy/systemd/tidal-backup-prune.timer, info: *file}
+      - {src: deploy/systemd/tidal-backup.service, info: *file}
       - {src: deploy/systemd/sysusers.conf, info: *file}
       - {src: deploy/systemd/needrestart.conf, info: *file}
+      - {src: deploy/systemd/preinstall.sh, info: *file}
       - {src: deploy/systemd/postinstall.sh, info: *file}
       - {src: deploy/systemd/install.sh, strip_parent: true, info: {owner: root, group: root, mode: 0755, mtime: "{{ .CommitDate }}"}}
       - {src: deploy/systemd/tidal.yaml, strip_parent: true, info: *file}
@@ -76,11 +73,7 @@ nfpms:
     contents:
       - {src: man/*.1, dst: /usr/share/man/man1/}
       - {src: deploy/systemd/tidald.service, dst: /usr/lib/systemd/system/tidald.service}
-      - {src: deploy/systemd/tidal-backup-follow.service, dst: /usr/lib/systemd/system/tidal-backup-follow.service}
-      - {src: deploy/systemd/tidal-backup-save.service, dst: /usr/lib/systemd/system/tidal-backup-save.service}
-      - {src: deploy/systemd/tidal-backup-save.timer, dst: /usr/lib/systemd/system/tidal-backup-save.timer}
-      - {src: deploy/systemd/tidal-backup-prune.service, dst: /usr/lib/systemd/system/tidal-backup-prune.service}
-      - {src: deploy/systemd/tidal-backup-prune.timer, dst: /usr/lib/systemd/system/tidal-backup-prune.timer}
+      - {src: deploy/systemd/tidal-backup.service, dst: /usr/lib/systemd/system/tidal-backup.service}
       - {src: deploy/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/tidal.conf}
       - {src: deploy/systemd/needrestart.conf, dst: /etc/needrestart/conf.d/tidald.conf, type: config|noreplace, packager: deb}
       - {dst: /etc/tidal, type: dir}
@@ -93,6 +86,7 @@ nfpms:
       - {src: LICENSE, dst: /usr/share/doc/tidal/copyright}
       - {src: CHANGELOG.md, dst: /usr/share/doc/tidal/CHANGELOG.md}
     scripts:
+      preinstall: deploy/systemd/preinstall.sh
       postinstall: deploy/systemd/postinstall.sh
       preremove: deploy/systemd/preremove.sh
       postremove: deploy/systemd/postremove.sh

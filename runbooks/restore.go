@@ -43,9 +43,6 @@ func restoreByHand(s api.Status, a Args) ([]Step, error) {
 			"If no host has survived, first delete any revoked keys from `prod/api.keys`",
 		Command: "tidalctl hosts sync\ntidalctl hosts start", Within: time.Minute,
 	}, {
-		Name:    "stop the backup follower, if there is one, and any jobs that save or prune backups. In this example, they run on " + backupHost[0].Name,
-		Command: onHosts(backupHost, "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
-	}, {
 		Name:    "stop every member, including non-voters, and move its data aside. Finish this on all members before you start any of them",
 		Command: onHosts(s.Regions, "'sudo systemctl stop tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
 	}}
@@ -68,14 +65,11 @@ func restoreByHand(s api.Status, a Args) ([]Step, error) {
 
 	steps = append(steps, joins...)
 	return append(steps, Step{
-		Name:    "save the new cluster's first backup to the store that the old cluster used",
-		Command: onStore("save " + exampleStore + " --override=other_cluster"), Within: joinWithin,
-	}, Step{
 		Name:    "remove `TIDAL_RESTORE`, so that a member does not restore the backup again if its disk is replaced",
 		Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
 	}, Step{
-		Name:    "restart the backup follower, the enabled timers and any other jobs that you stopped",
-		Command: onHosts(backupHost, "sudo systemctl start tidal-backup-follow timers.target"), Within: time.Minute,
+		Name:    "unless another cluster still uses the store, save the new cluster's first backup there. The backup agents then resume, if they have not already",
+		Command: onStore("save " + exampleStore + " --override=other_cluster"), Within: joinWithin,
 	}), nil
 }
 

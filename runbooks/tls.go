@@ -14,7 +14,7 @@ func turnOnTLS() Runbook {
 		When: "**Writes stop during the restart, and clients must switch to `https://` at the same time.** No acknowledged write is lost. " +
 			"A member that uses TLS cannot connect to one that does not, so a rolling restart would stall at the first member.\n\n" +
 			"How you prepare depends on how the cluster was set up:\n\n- If `tidalctl init` created the cluster, it has used TLS from the start, and you do not need this runbook.\n- If `tidalctl init` adopted an existing cluster, its hosts already have certificates that are not in use yet. Instead of the first two steps, add `tls: {cert_file: member.pem, key_file: member.pem, ca_file: ca.pem}` to `prod/tidal.yaml`, run `tidalctl bundle write`, and install the bundles. After the restart, update your context with `tidalctl init prod --from`.\n- Otherwise, first copy [the certificates](../docs/operate/security.md#tls) to `/etc/tidal` on every machine, including non-voters.\n\n" +
-			"Afterwards, also switch `TIDAL_SEED` and the endpoints that backup jobs and forwarders use to `https://`. " +
+			"Afterwards, also switch `TIDAL_SEED` and the endpoints that forwarders and your own backup jobs use to `https://`. " +
 			"To disable TLS, remove the setting and restart in the same way. For pods, follow the [Kubernetes guide](../docs/operate/kubernetes.md).",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			steps := []Step{{

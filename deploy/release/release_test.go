@@ -25,11 +25,7 @@ exec chroot "$WORK/root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin VE
 // installed tries a package that was installed: its service starts as its unit says, and answers.
 const installed = `
 unit=/usr/lib/systemd/system/tidald.service
-test -f /usr/lib/systemd/system/tidal-backup-follow.service
-test -f /usr/lib/systemd/system/tidal-backup-save.service
-test -f /usr/lib/systemd/system/tidal-backup-save.timer
-test -f /usr/lib/systemd/system/tidal-backup-prune.service
-test -f /usr/lib/systemd/system/tidal-backup-prune.timer
+test -f /usr/lib/systemd/system/tidal-backup.service
 tidald --version | grep -F "$VERSION"
 tidalctl --version | grep -F "$VERSION"
 tidalctl version | grep -F "$VERSION"

@@ -10,9 +10,12 @@ if [ "$(id -u)" != 0 ]; then
 	exit 1
 fi
 
+sh deploy/systemd/preinstall.sh
+rm -f /usr/lib/systemd/system/tidal-backup-follow.service /usr/lib/systemd/system/tidal-backup-save.* /usr/lib/systemd/system/tidal-backup-prune.* # See preinstall.sh.
+
 install -d /etc/tidal /usr/lib/systemd/system /usr/lib/sysusers.d /usr/share/tidal /usr/share/man/man1 /usr/share/bash-completion/completions
 install -m 755 tidald tidalctl /usr/bin/
-install -m 644 deploy/systemd/*.service deploy/systemd/*.timer /usr/lib/systemd/system/
+install -m 644 deploy/systemd/*.service /usr/lib/systemd/system/
 install -m 644 deploy/systemd/sysusers.conf /usr/lib/sysusers.d/tidal.conf
 install -m 644 tidal.yaml /usr/share/tidal/
 install -m 644 man/*.1 /usr/share/man/man1/

@@ -5,15 +5,17 @@
 set -e
 if command -v systemd-sysusers > /dev/null; then systemd-sysusers tidal.conf; fi
 
-# The unit that saves backups announces one for each night. That would be wrong for a timer whose times the operator has changed.
-settings=/etc/tidal/backup.env
-timer=/etc/systemd/system/tidal-backup-save.timer
-if [ -f $settings ] && ! grep -q '^BACKUP_EVERY=' $settings && grep -qs '^On' $timer $timer.d/*.conf; then
-	printf '\n%s\n%s\n' '# The longest time between two runs of tidal-backup-save.timer, such as 7d; 0: a missed backup is only a warning.' BACKUP_EVERY=0 >> $settings
+[ -d /run/systemd/system ] || exit 0
+
+# Until now, the units of 0.8.0 have been running. Its bundles came without the agent's files. See preinstall.sh.
+systemctl --quiet stop 'tidal-backup-*' 2> /dev/null || true
+systemctl --quiet reset-failed 'tidal-backup-*' || true
+systemctl daemon-reload
+if [ -e /etc/tidal/member.env ] && [ ! -e /etc/tidal/backup-agent.env ]; then
+	echo '{}' | tidalctl backup restore-step backups | grep '"error"' >&2 || true
 fi
 
-if [ -d /run/systemd/system ]; then
-	systemctl daemon-reload
-	# A backup follower continues where it has stopped, so it can take the new version at once.
-	systemctl --no-block try-restart tidal-backup-follow.service || true
+# The backup agent continues where it has stopped, so it can take the new version at once.
+if systemctl --quiet is-active tidald.service tidal-backup.service || systemctl --quiet is-enabled tidal-backup.service; then
+	systemctl --no-block restart tidal-backup.service || true
 fi

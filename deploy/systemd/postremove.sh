@@ -39,6 +39,20 @@ named() {
 	cat "$@" 2> /dev/null | grep -v '^ *#' | grep -oE "$pattern" | sed -E "s/^[^:=]*[:=] *//; s/[\"']//g" || true
 }
 
+# After a downgrade to 0.8.0, or a failed upgrade from it, its backup units take over again; see preinstall.sh.
+saved=${DPKG_ROOT:-}/var/lib/tidal-0.8.0-units.tar
+if [ -e "${DPKG_ROOT:-}/usr/lib/systemd/system/tidal-backup-save.timer" ] && [ -e "$saved" ]; then
+	tar -xf "$saved" -C "$units"
+	rm -f "$saved" "$units"/tidal-backup.service.d/*0.8.0*.conf "$units/multi-user.target.wants/tidal-backup.service"
+	if [ -d /run/systemd/system ]; then
+		systemctl --quiet stop tidal-backup.service || true
+		systemctl daemon-reload
+		for unit in tidal-backup-follow.service tidal-backup-save.timer tidal-backup-prune.timer; do
+			if systemctl --quiet is-enabled $unit; then systemctl --no-block start $unit || true; fi
+		done
+	fi
+fi
+
 case "$1" in
 purge)
 	data=$(named '^TIDAL_DATA_DIR=.*' "$dir/tidald.env" | tail -n 1)
@@ -51,17 +65,14 @@ purge)
 	done
 
 	if [ -d "$dir" ] && irreplaceable "$dir/."; then
-		# The directory itself has data, so only the files of a bundle and of the backup units are known to be safe to delete.
-		(cd "$dir" && rm -f member.pem member.key peer.key api.keys operator.key backup.key backup.env tidald.env started.json)
+		# The directory itself has data, so only the files of a bundle and of the backup agent are known to be safe to delete.
+		(cd "$dir" && rm -f member.pem member.key peer.key api.keys operator.key backup.key backup.env backup-agent.env tidald.env started.json)
 		echo "tidal: the other files in $dir were kept; delete them yourself if you no longer need them"
 	elif [ -d "$dir" ]; then
 		purge "$dir"
 	fi
 
-	for unit in follow save prune; do
-		rm -f "$units/tidal-backup-$unit.service.d/tidal-store.conf"
-		rmdir "$units/tidal-backup-$unit.service.d" 2> /dev/null || true
-	done
+	rm -f "$saved" "$units"/tidal-backup.service.d/*0.8.0*.conf # See preinstall.sh.
 	if [ -d "${DPKG_ROOT:-}$data" ]; then
 		echo "tidal: the data of the member in $data was kept; delete it yourself if you no longer need it"
 	fi

@@ -4,8 +4,7 @@ set -e
 case "$1" in
 remove | 0)
 	if [ -d /run/systemd/system ]; then
-		systemctl --no-reload disable --now tidald.service tidal-backup-follow.service tidal-backup-save.timer tidal-backup-prune.timer
-		systemctl stop tidal-backup-save.service tidal-backup-prune.service
+		systemctl --no-reload disable --now tidald.service tidal-backup.service
 	fi
 	;;
 esac

@@ -202,20 +202,16 @@ func TestFiles_SuitTheirPrograms(t *testing.T) {
 	if err := os.WriteFile(dashboard, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	unit, follower := files+"systemd/tidald.service", files+"systemd/tidal-backup-follow.service"
-	save, prune := files+"systemd/tidal-backup-save", files+"systemd/tidal-backup-prune"
+	unit := files + "systemd/tidald.service"
+	agent := files + "systemd/tidal-backup.service"
 	for _, c := range [][]string{
 		{"promtool", "check", "rules", "--lint=none", dashboard},
 		{"promtool", "check", "rules", "--lint-fatal", files + "prometheus/rules.yaml"},
 		{"promtool", "test", "rules", files + "prometheus/rules_test.yaml"},
 		{"systemd-analyze", "verify", "--man=no", unit},
 		{"systemd-analyze", "security", "--offline=true", "--threshold=20", unit},
-		{"systemd-analyze", "verify", "--man=no", follower},
-		{"systemd-analyze", "security", "--offline=true", "--threshold=20", follower},
-		{"systemd-analyze", "verify", "--man=no", save + ".service", save + ".timer"},
-		{"systemd-analyze", "security", "--offline=true", "--threshold=20", save + ".service"},
-		{"systemd-analyze", "verify", "--man=no", prune + ".service", prune + ".timer"},
-		{"systemd-analyze", "security", "--offline=true", "--threshold=20", prune + ".service"},
+		{"systemd-analyze", "verify", "--man=no", agent},
+		{"systemd-analyze", "security", "--offline=true", "--threshold=20", agent},
 	} {
 		t.Run(strings.Join(c[:3], " "), func(t *testing.T) {
 			t.Parallel()

@@ -16,62 +16,111 @@ const backupPage = "backup.md"
 const stoppedBackups = `tidalctl doctor -o wide | awk '$1 == "backups_stopped" {print "result:", $2}'`
 
 func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
-	o := operate(t, hosts.EnterBare(t, "", "db1.example", "db2.example", "db3.example"))
+	names := []string{"db1", "db2", "db3"}
+	o := operate(t, hosts.Enter(t, names...))
 	if o == nil {
 		return
 	}
 
-	// On db2, the user has another id than on the other hosts.
-	o.run("ssh db2.example sudo useradd --system --user-group --uid 777 tidal")
-	o.Install("db1.example", "db2.example", "db3.example")
-	o.follow(startPage, "Generate the configuration")
-	o.follow(startPage, "Start the members")
-	o.follow(startPage, "Connect")
+	const store = "/backups/orders"
+	const enable = "tidalctl backup enable "
+	o.run("tidalctl init prod db1 db2 db3", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl collections create books --yes")
 
-	turnOn := section(t, backupPage, "Turn on backups")
-	issueKey, enable := turnOn[0], turnOn[1:]
-	o.refused(enable[0], exitcode.Refused, "no key that has the backup role")
-	o.run(issueKey)
-	o.refused("ssh db1.example sudo tidalctl backup enable /etc", exitcode.Usage, "choose an empty directory or an existing store")
-	o.run(enable...)
-	o.until(stoppedBackups, "result: ok")
-	o.run("ssh db1.example sudo systemctl start tidal-backup-prune")
+	o.refused(enable+store, exitcode.Refused, "no key that has the backup role")
+	o.run("tidalctl keys issue backup --roles backup")
+	o.refused(enable+"/etc", exitcode.Refused, "choose an empty directory or an existing store")
+	o.refused("ssh db1 sudo "+enable+"/etc", exitcode.Usage, "choose an empty directory or an existing store")
+	o.run(enable + store)
+	o.expectArchived("db1", store)
 
-	// The host loses its package, and then its disk.
-	o.expect("ssh db1.example sudo dpkg --purge tidal", "the data of the member in /var/lib/tidal was kept")
-	o.run("ssh db1.example 'test ! -e /etc/tidal && sudo test -d /var/lib/tidal/groups'")
-	o.Replace("db1.example")
-	o.run(renamed(section(t, membersPage, "Replace a member"), "db2", "db1")...)
-	o.until("tidalctl members show db1 -o json", `"id": "4"`)
-	o.run("tidalctl wait --for=member=db1:voter --for=healthy")
-	o.until("ssh db1.example sudo test -e /var/lib/tidal/backup-record && echo fetched", "fetched\n")
-
-	o.run("timeout 2m sh -c 'while tidalctl doctor > /dev/null; do sleep 2; done'")
-	o.until(stoppedBackups, "result: TICKET")
-
-	// Another host takes over, but not while it lacks the share.
-	takeOver := renamed(enable, "db1", "db2")
-	o.run("ssh db2.example 'sudo mkdir /mnt/share && sudo mount --bind /backups /mnt/share && sudo umount /backups'")
-	o.refused(takeOver[0], exitcode.Refused, "not_mounted")
-	o.run("ssh db2.example sudo mount --bind /mnt/share /backups")
-	o.run(takeOver...)
-	o.until(stoppedBackups, "result: ok")
-	o.run("ssh db2.example sudo systemctl start tidal-backup-prune")
-
-	// The sandbox of the unit does not hide that the share is gone.
-	o.run("ssh db2.example 'sudo umount --lazy /backups && sudo install -d -o tidal /backups/orders'")
-	o.refused("ssh db2.example sudo systemctl start tidal-backup-save", 1, "tidal-backup-save")
-	o.until("ssh db2.example sudo journalctl --unit tidal-backup-save", "not_mounted")
-	if left := o.Run("ssh db2.example sudo find /backups/orders -name backups"); left != "" {
-		t.Errorf("a store was begun on the local disk: %s", left)
+	// The agents follow a rotation, and their sandbox hides the new key file too.
+	o.run("tidalctl rotate api-key backup --install --yes", "tidalctl rotate api-key backup --install --clients-ready --yes")
+	o.expectArchived("db1", store)
+	o.RunAsRoot("db1", `cd /proc/$(systemctl show --value -p MainPID tidal-backup)/root/etc/tidal
+		test -s backup.key; test ! -s api.keys; test ! -s peer.key; test ! -s operator.key`)
+	if events := o.Run("tidalctl events --limit 1000"); strings.Contains(events, "request_refused") {
+		t.Errorf("the agents have caused security events:\n%s", events)
 	}
 
-	// A store outside /backups, with a path that needs quotes.
-	o.run(`ssh db2.example 'sudo tidalctl backup enable "/srv/100% of orders"'`)
-	turnOff := section(t, backupPage, "Monitor backups")[:1] // The other command is for a second store.
-	o.run(renamed(turnOff, "db1", "db2")...)
-	if state, _ := o.Try("ssh db2.example systemctl is-active tidal-backup-follow tidal-backup-save.timer"); strings.Count(state, "inactive") != 2 {
-		t.Errorf("the units are %s", state)
+	// Another agent continues the log, so a write from just before the failure needs no second full backup.
+	lost := o.servingAgent(store)
+	survivor := names[0]
+	if survivor == lost {
+		survivor = names[1]
 	}
-	o.expect("tidalctl status -o json", `"following": false`)
+	o.writeBook("saved")
+	index := o.lastIndex()
+	o.PowerOff(lost)
+	o.writeBook("followed")
+	o.expectArchived(survivor, store)
+	o.RunAsRoot(survivor, "tidalctl backup restore "+store+"@index="+index+"; test $(tidalctl backup list "+store+" -o name | wc -l) = 1")
+	t.Log(o.RunAsRoot(survivor, "tidalctl backup list "+store))
+
+	// An agent comes back with its host.
+	o.PowerOn(lost)
+	o.waitHealthy()
+	o.RunAsRoot(lost, "systemctl is-active tidal-backup")
+	o.until(stoppedBackups, "result: ok")
+
+	// An agent's sandbox does not hide that the share is gone.
+	o.RunAsRoot(lost, "umount --lazy /backups && install -d -o tidal "+store+" && systemctl restart tidal-backup")
+	o.refused("ssh "+lost+" sudo "+enable+store, exitcode.Refused, "not_mounted")
+
+	// A second store exists on one host only, which then leaves.
+	o.run(`ssh db3 'sudo tidalctl backup enable "/srv/100% of orders"'`)
+	o.expect("tidalctl members remove db3 --confirm=db3", "only db3's host has the backups in /srv/100% of orders")
+	o.expect("ssh db3 sudo dpkg --purge tidal", "the data of the member in /var/lib/tidal was kept")
+	o.RunAsRoot("db3", "test ! -e /etc/tidal && test -d /var/lib/tidal/groups && ! systemctl is-active tidal-backup")
+}
+
+func TestBackups_ResumeAfterARestoreWithAReboot(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db2"))
+	if o == nil {
+		return
+	}
+
+	const store = "/backups/orders"
+	o.run(killingLogin, "tidalctl init prod db1", `tidalctl hosts set --via "$PWD/login {host} sudo"`, "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl keys issue backup --roles backup", "tidalctl collections create books --yes", "tidalctl backup enable "+store)
+	o.writeBook("saved")
+	o.expectArchived("db1", store)
+
+	o.refused("KILL_AFTER=start tidalctl hosts restore "+store+"@latest --confirm=prod || exit", 137, "")
+	o.PowerOff("db1")
+	o.PowerOn("db1")
+	o.waitHealthy()
+	o.until("tidalctl status -o json | grep -q saved_at && echo resumed", "resumed\n")
+	o.expectArchived("db1", store)
+	o.expectBooks("saved")
+
+	// A staging copy has the policy, the key and the share, and still leaves the store alone.
+	o.run("tidalctl init staging db2 --from prod/db1.bundle")
+	o.expect("tidalctl -c staging hosts restore "+store+"@latest --confirm=staging", "backups to "+store+" are paused")
+	o.until("ssh db2 sudo journalctl --unit tidal-backup", "the store belongs to cluster")
+	o.RunAsRoot("db1", "tidalctl backup save "+store)
+}
+
+// servingAgent returns the member whose agent is serving store, which must be the cluster's only one.
+func (o *operator) servingAgent(store string) string {
+	o.t.Helper()
+	const lastLines = `for host in db1 db2 db3; do
+		ssh $host sudo journalctl --output cat --unit tidal-backup | grep 'serving ' | tail -n 1 | sed "s/^[^ ]*/$host/"
+	done`
+	o.until(lastLines+" | grep '^db. serving'", store)
+	return strings.Fields(o.Run(lastLines + " | grep '^db. serving'"))[0]
+}
+
+func (o *operator) lastIndex() string {
+	o.t.Helper()
+	return strings.TrimSpace(o.Run("tidalctl status -o 'template={{.relay_log_len}}'"))
+}
+
+// expectArchived waits until a new write can be restored from store, which host can read.
+func (o *operator) expectArchived(host, store string) {
+	o.t.Helper()
+	o.until("tidalctl items set marker at=$(date +%s%N) --replace --yes && echo written", "written\n")
+	o.until("ssh "+host+" sudo tidalctl backup restore "+store+"@index="+o.lastIndex()+" && echo covered", "covered\n")
 }

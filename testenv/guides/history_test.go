@@ -25,18 +25,17 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 	o.RunAsRoot("db1", "tidalctl backup enable "+store)
 	o.writeBook("first")
 
-	// The backup jobs learn of each new member, and are turned off when their host leaves.
+	// The agents learn of each new member, and the others take over when the store's first host leaves.
 	o.run("tidalctl members add db4 --yes", "tidalctl members remove db3 --confirm=db3",
 		asColleague+"tidalctl members add db5 --yes", "tidalctl members remove db2 --confirm=db2", "tidalctl members add db6 --yes")
-	o.RunAsRoot("db1", "grep ENDPOINTS /etc/tidal/backup.env | grep db6 | grep -v -e db2 -e db3")
+	o.RunAsRoot("db1", "grep ENDPOINTS /etc/tidal/backup-agent.env | grep db6 | grep -v -e db2 -e db3")
 	o.waitHealthy()
-	o.expect("tidalctl members remove db1 --confirm=db1", "the backup jobs on db1's host are now off")
-	o.RunAsRoot("db1", "! systemctl is-active tidal-backup-follow && ! systemctl is-enabled tidal-backup-prune.timer")
+	o.run("tidalctl members remove db1 --confirm=db1")
 	for _, gone := range []string{"db1", "db2", "db3"} {
-		o.RunAsRoot(gone, "systemctl disable --now tidald")
+		o.RunAsRoot(gone, "systemctl disable --now tidald tidal-backup")
 	}
 	o.run("tidalctl hosts sync")
-	o.RunAsRoot("db4", "tidalctl backup enable "+store)
+	o.expectArchived("db4", store)
 	o.writeBook("second")
 	o.RunAsRoot("db4", "tidalctl backup save "+store)
 	o.run("tidalctl rolling restart --yes")
@@ -48,7 +47,7 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 	o.refused(asColleague+"KILL_AFTER=start "+restore+" || exit", 137, "")
 	o.until(restore+" --dry-run", "already finished")
 	o.until(stoppedBackups, "result: ok")
-	o.until("ssh db4 systemctl is-active tidal-backup-follow | grep -x active && echo following", "following\n")
+	o.expectArchived("db4", store)
 	o.expectBooks("first", "second")
 
 	// The next restore is not mistaken for the rest of that one.

@@ -46,7 +46,7 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 	o.expectFollowing()
 	o.run(withShortNames(section(t, systemdPage, "Save a backup by hand"))...)
 	o.run("tidalctl items set also-kept n=2 --replace --yes")
-	o.runNightlyJobs()
+	o.checkStore()
 
 	former := o.clusterID()
 	o.run("tidalctl items delete kept also-kept --confirm=default")
@@ -55,8 +55,8 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 	if o.clusterID() == former {
 		t.Error("the restored cluster has the id of the old one")
 	}
-	o.runNightlyJobs()
-	o.run("ssh db1 sudo tidalctl start", "ssh db1 systemctl is-active tidal-backup-save.timer")
+	o.checkStore()
+	o.run("ssh db1 sudo tidalctl start", "ssh db1 systemctl is-active tidal-backup")
 
 	// The service comes back after a power failure, without a command.
 	o.PowerOff("db2")
@@ -88,10 +88,9 @@ func (o *operator) watchConsole(command, want string) {
 			TERM=xterm script --quiet --return --flush --command 'stty rows 40 cols 120; ` + command + `' screen > /dev/null`)
 }
 
-// runNightlyJobs starts the units as their timers do, and requires that the backup follower still stores new writes.
-func (o *operator) runNightlyJobs() {
+// checkStore requires that an agent still stores new writes, and that it can use all of the store's files.
+func (o *operator) checkStore() {
 	o.t.Helper()
-	o.run("ssh db1 sudo systemctl start tidal-backup-save", "ssh db1 sudo systemctl start tidal-backup-prune")
 	o.expectFollowing()
 	if foreign := o.Run("ssh db1 sudo find /backups/orders -ignore_readdir_race ! -user tidal"); foreign != "" {
 		o.t.Errorf("these files do not belong to the service:\n%s", foreign)

@@ -52,7 +52,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.writeBook("followed")
 	index := strings.TrimSpace(o.Run(`tidalctl status -o 'template={{.relay_log_len}}'`))
 	o.until(`ssh db1 "sudo tidalctl backup restore '`+store+`@index=`+index+`'" && echo covered`, "covered\n")
-	o.RunAsRoot("db1", "systemctl stop tidal-backup-follow")
+	o.RunAsRoot("db1", "systemctl stop tidal-backup")
 	o.writeBook("lost")
 
 	// The operator's directory misses a revocation, and db3 is a new machine.
@@ -175,13 +175,12 @@ func TestRestore_ResumesBackupsInAStoreThatWasLost(t *testing.T) {
 	o.run("tidalctl collections create books --yes")
 	o.writeBook("saved")
 	o.RunAsRoot("db1", "tidalctl backup enable /backups/orders && tidalctl backup save /srv/offsite")
-	o.RunAsRoot("db1", "systemctl stop tidal-backup-follow && rm -r /backups/orders")
+	o.RunAsRoot("db1", "systemctl stop tidal-backup && rm -r /backups/orders")
 
 	o.expect("tidalctl hosts restore /srv/offsite --confirm=prod", "backups have resumed")
 	o.writeBook("followed")
 	index := strings.TrimSpace(o.Run(`tidalctl status -o 'template={{.relay_log_len}}'`))
 	o.until(`ssh db1 "sudo tidalctl backup restore /backups/orders@index=`+index+`" && echo covered`, "covered\n")
-	o.RunAsRoot("db1", "systemctl start tidal-backup-save")
 }
 
 // damageCopy makes host lose the files of its copy of the backup, in copies, whenever its member starts. The returned function

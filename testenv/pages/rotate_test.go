@@ -64,16 +64,9 @@ func (o *operator) refusalOf(credentials client.Credentials) string {
 	return fmt.Sprint(post(o.t.Context(), "https://us-west.example:9500/items", `{"id":"late"}`, credentials))
 }
 
-// startFollower runs the service tidal-backup-follow on us-east.
+// startFollower turns on continuous backups.
 func (o *operator) startFollower() {
-	o.Run(`
-		sed -n 's/^backup .* //p' prod/api.keys | ssh us-east.example sudo tee /etc/tidal/backup.key
-		printf '%s\n' BACKUP_STORE=/backups/orders TIDALCTL_ENDPOINTS=https://us-east.example:9500 TIDALCTL_CA_FILE=/etc/tidal/ca.pem |
-			ssh us-east.example sudo tee /etc/tidal/backup.env
-		ssh us-east.example sudo systemctl enable --now tidal-backup-follow`)
-
-	// The store never covers an index before that of its first full backup, so the marker has to follow it.
-	o.until("ssh us-east.example sudo tidalctl backup restore /backups/orders")
+	o.Run("ssh us-east.example sudo tidalctl backup enable /backups/orders")
 	o.expectFollowing()
 }
 

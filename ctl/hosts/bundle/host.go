@@ -91,16 +91,15 @@ func InstalledSeeds(dir string) []string {
 	return m.Seeds
 }
 
+const derivedHeading = "# tidalctl writes this file from the bundle. Do not edit it.\n"
+
 // derived returns the contents of the files that a host generates from m. moreTLS holds extra fields for the
 // context's tls block.
 func (m Manifest) derived(moreTLS string) map[string][]byte {
-	const (
-		heading = "# tidalctl writes this file from the bundle. Do not edit it.\n"
-		context = "version: 1\ncontexts:\n  - {name: %q, endpoints: [%q], token_file: %s, tls: {ca_file: %s%s}}\ncurrent_context: %[1]q\n"
-	)
+	const context = "version: 1\ncontexts:\n  - {name: %q, endpoints: [%q], token_file: %s, tls: {ca_file: %s%s}}\ncurrent_context: %[1]q\n"
 	return map[string][]byte{
-		ContextFile: fmt.Appendf(nil, heading+context, m.Cluster, m.Member.URL(), OperatorKey, Authorities, moreTLS),
+		ContextFile: fmt.Appendf(nil, derivedHeading+context, m.Cluster, m.Member.URL(), OperatorKey, Authorities, moreTLS),
 		seedsFile:   []byte(strings.Join(m.Seeds, "\n") + "\n"),
-		EnvFile:     []byte(heading + strings.Join(m.Env(), "\n") + "\n"),
+		EnvFile:     []byte(derivedHeading + strings.Join(m.Env(), "\n") + "\n"),
 	}
 }

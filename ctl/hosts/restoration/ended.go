@@ -81,6 +81,6 @@ func (r *Restore) warnOfUnread(unread error) {
 		return
 	}
 
-	const advice = "; if that host comes back, rerun the command, because its backup jobs may still be stopped"
+	const advice = "; if that host comes back, rerun the command, because it may still have its copy of the backup"
 	r.warn("", []string{"no step is completed on " + unread.Error() + advice})
 }

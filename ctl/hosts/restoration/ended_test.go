@@ -67,8 +67,8 @@ func TestEnded_KeepsTheCopyOfAMemberThatIsStillLoadingIt(t *testing.T) {
 	if late.backup() != "AB" {
 		t.Fatalf("b would restore %q", late.backup())
 	}
-	if w.pinned != "new1" || !w.machines[0].following {
-		t.Errorf("the other steps have waited for b: cluster_id is %q; backups: %t", w.pinned, w.machines[0].following)
+	if w.pinned != "new1" {
+		t.Errorf("the other steps have waited for b: cluster_id is %q", w.pinned)
 	}
 
 	w.isSlow = false
@@ -95,18 +95,15 @@ func TestEnded_NamesAMemberWhoseCopyCannotBeReplaced(t *testing.T) {
 func TestEnded_NamesAHostThatDoesNotRespond(t *testing.T) {
 	w := newWorld(t)
 	w.killBefore(restoration.Await)
-	backupHost := w.machines[0]
-	backupHost.down = true
+	silent := w.machines[0]
+	silent.down = true
 
 	// The first rerun finishes the other hosts, so the second one finds no trace of an unfinished restore.
 	for range 2 {
 		w.rerunEnded("no step is completed on a: no route to host")
 	}
 
-	backupHost.down = false
+	silent.down = false
 	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeAlreadyRestored)
 	w.expectFinished()
-	if !backupHost.following {
-		t.Error("the backup jobs are still stopped")
-	}
 }

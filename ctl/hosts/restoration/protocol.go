@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/memberlist"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // Step is one idempotent action on a host. The operator and the hosts may run different releases, so the
@@ -26,24 +27,24 @@ const (
 	Copy    Step = "copy"    // copy the backup to the host's disk, and verify the copy
 	Send    Step = "send"    // read the part of that copy that begins at Request.From
 	Receive Step = "receive" // write Request.Pieces to the copy
-	Stop    Step = "stop"    // stop the member and the backup jobs, and move the data aside
+	Stop    Step = "stop"    // stop the member, and move the data aside
 	Start   Step = "start"   // start the member from the copy
 	Await   Step = "await"   // wait for a short while until the member is ready
 	Tidy    Step = "tidy"    // remove the copy, and the setting that refers to it
-	Finish  Step = "finish"  // resume the backup jobs
+	Finish  Step = "finish"  // record that the operator's run has ended
 )
 
 // These steps are not part of the series.
 const (
-	// Conclude is the part of Tidy and Finish that a host can do alone. The host runs it in the background after Start.
+	// Conclude is Tidy without the operator. The host runs it in the background after Start.
 	Conclude Step = "conclude"
 
 	// Discard removes the old data and the copies that restores have left, if the member is in the cluster Request.ClusterID.
 	Discard Step = "discard"
 
-	// Membership changes share the command with a restore, so that sudo has to permit nothing else.
+	// Other commands share the entry point with a restore, so that sudo has to permit nothing else.
 	Withdraw Step = "withdraw" // stop a member that has not joined
-	Retire   Step = "retire"   // turn off the backup jobs; Report.RunsBackups is set if there were any
+	Backups  Step = "backups"  // make the backup agent ready to serve Request.Store
 )
 
 // Phase is a host's progress in one restore. It never decreases.
@@ -134,20 +135,8 @@ type Record struct {
 	Aside string `json:"aside,omitempty"`
 
 	// The remaining fields describe what the host has to put back afterwards.
-	BackupUnits []string `json:"backup_units,omitempty"`
-	HoldsShards bool     `json:"holds_shards,omitempty"`
-	PinsCluster bool     `json:"pins_cluster,omitempty"` // in tidald.env
-
-	// Resumed is set once BackupUnits are running again.
-	Resumed bool `json:"resumed,omitempty"`
-}
-
-// UnitsToResume returns the backup units that the restore has stopped, and has yet to start.
-func (r Record) UnitsToResume() []string {
-	if r.Resumed || r.Phase >= Finished {
-		return nil
-	}
-	return r.BackupUnits
+	HoldsShards bool `json:"holds_shards,omitempty"`
+	PinsCluster bool `json:"pins_cluster,omitempty"` // in tidald.env
 }
 
 // Status describes a host's member. It is zero, apart from Detail, if the member does not respond.
@@ -173,8 +162,6 @@ type Report struct {
 	HasData bool   `json:"has_data"`
 	// Asides lists the directories to which this and any earlier restore have moved data, oldest first.
 	Asides []string `json:"asides,omitempty"`
-	// RunsBackups is set if the host has backup jobs to resume.
-	RunsBackups bool `json:"runs_backups"`
 	// Capabilities lists what the host's release supports.
 	Capabilities []string `json:"capabilities,omitempty"`
 }
@@ -204,6 +191,27 @@ func (p Piece) End() Position {
 	return Position{File: p.File, Offset: p.Offset + int64(len(p.Content))}
 }
 
+// StoreRequest is the input of the step Backups.
+type StoreRequest struct {
+	// Dir is the directory to create and give to the agent's user, or empty for a bucket.
+	Dir string `json:"dir,omitempty"`
+	// Former is where the cluster's last backup went, which shows whether a file system is missing.
+	Former api.BackupDirectory `json:"former,omitzero"`
+	// TakesOver accepts a directory that has another cluster's backups.
+	TakesOver bool `json:"takes_over,omitempty"`
+	// OnlyIfEmpty leaves a directory alone if it has any backup.
+	OnlyIfEmpty bool `json:"only_if_empty,omitempty"`
+	DryRun      bool `json:"dry_run,omitempty"`
+}
+
+// StoreReport is what the step Backups has found at StoreRequest.Dir.
+type StoreReport struct {
+	Exists     bool `json:"exists,omitempty"`
+	HasBackups bool `json:"has_backups,omitempty"`
+	// Refusal says why the directory is unsuitable. The step has then changed nothing.
+	Refusal string `json:"refusal,omitempty"`
+}
+
 // Request is a step's input. It travels on stdin, because it contains secrets and arbitrary paths.
 type Request struct {
 	Member string `json:"member"`
@@ -222,6 +230,8 @@ type Request struct {
 	ClusterID string   `json:"cluster_id,omitempty"` // the new cluster's id
 	From      Position `json:"from,omitzero"`
 	Pieces    []Piece  `json:"pieces,omitempty"`
+
+	Store StoreRequest `json:"store,omitzero"`
 }
 
 // Response is a step's output.
@@ -234,4 +244,6 @@ type Response struct {
 	Pieces []Piece `json:"pieces,omitempty"` // from Send; empty at the end of the copy
 	Record Record  `json:"record,omitzero"`  // from Stop
 	Status Status  `json:"status,omitzero"`  // from Await
+
+	Store StoreReport `json:"store,omitzero"` // from Backups
 }

@@ -114,8 +114,8 @@ func interruptAndRerun(w *world, fuse int) {
 	if variables := read(a.Dir, bundle.OwnEnvFile); variables != "GOGC=50\nTIDAL_CLUSTER_ID='new1'\n" {
 		w.t.Errorf("the variables are %q", variables)
 	}
-	if !a.following || !c.holdsShards || w.pinned != "new1" {
-		w.t.Errorf("backups: %t, the non-voter's shards: %t, cluster_id: %q", a.following, c.holdsShards, w.pinned)
+	if !c.holdsShards || w.pinned != "new1" {
+		w.t.Errorf("the non-voter's shards: %t, cluster_id: %q", c.holdsShards, w.pinned)
 	}
 }
 
@@ -232,9 +232,6 @@ func TestRestore_StartsOverWithoutAVoterThatDied(t *testing.T) {
 	w.mustRestore(o)
 
 	w.expectData("new1 AB")
-	if !w.machines[0].following {
-		t.Error("the backups that the first attempt stopped have not resumed")
-	}
 }
 
 func TestRestore_FindsTheDataThatAnAbandonedAttemptMoved(t *testing.T) {
@@ -445,29 +442,27 @@ func TestRestore_SaysThatItIsUnfinishedIfAHostIsDown(t *testing.T) {
 	}
 }
 
-func TestRestore_TheHostsResumeBackupsWithoutTheOperator(t *testing.T) {
+func TestRestore_TheHostsTidyUpWithoutTheOperator(t *testing.T) {
 	w := newWorld(t)
 	w.isLoading = true
 	w.killBefore(restoration.Await)
 
 	a := w.machines[0]
 	request := restoration.Request{Member: a.member.Name, Plan: a.record().Plan}
-	if _, err := a.Do(t.Context(), restoration.Conclude, request); !errors.Is(err, onhost.ErrNotReady) || a.following {
-		t.Fatalf("before the member is ready, Conclude returns %v; backups: %t", err, a.following)
+	if _, err := a.Do(t.Context(), restoration.Conclude, request); !errors.Is(err, onhost.ErrNotReady) || a.backup() == "" {
+		t.Fatalf("before the member is ready, Conclude returns %v, and leaves the backup %q", err, a.backup())
 	}
 
 	w.isLoading = false
 	_, err := a.Do(t.Context(), restoration.Conclude, request)
 	w.check(err)
-	if !a.following || a.variable(onhost.EnvRestore) != "" {
-		t.Fatalf("backups: %t; the member would restore %q", a.following, a.variable(onhost.EnvRestore))
+	if source := a.variable(onhost.EnvRestore); source != "" {
+		t.Fatalf("the member would restore %q", source)
 	}
 
-	// The operator turns backups off. A late rerun must not undo that.
-	a.following = false
 	w.expectRefusal(restoration.Options{Source: latest}, restoration.CodeAlreadyRestored)
-	if a.following || a.saves != 1 || w.pinned != "new1" {
-		t.Errorf("backups: %t, first backups: %d, cluster_id: %q", a.following, a.saves, w.pinned)
+	if w.pinned != "new1" {
+		t.Errorf("cluster_id is %q", w.pinned)
 	}
 }
 
@@ -490,9 +485,6 @@ func TestRestore_AnInterruptedLastStepDoesNotCaptureTheNextRestore(t *testing.T)
 	}
 	w.mustRestore(restoration.Options{Source: latest})
 	w.expectData("new2 AB")
-	if !w.machines[0].following {
-		t.Error("the backups that the first restore had stopped are still off")
-	}
 
 	// With only a minority left, the command offers a new restore instead of waiting for the members.
 	w = interrupted()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -236,17 +235,8 @@ func (r *Restore) finish(ctx context.Context, files Files) error {
 		}
 	}
 
-	saving := slices.DeleteFunc(r.BackupHosts(), func(m bundle.Member) bool { return r.Report(m).Record.Resumed })
-	if len(saving) > 0 {
-		r.Note("the cluster is serving; saving its first backup on " + namesOf(saving))
-	}
 	_, err := r.onEach(ctx, r.before(Finished), Finish, nil)
 	return err
-}
-
-// BackupHosts returns the members on whose hosts the restore resumes backups.
-func (r *Restore) BackupHosts() []bundle.Member {
-	return r.where(func(m bundle.Member) bool { return r.Report(m).RunsBackups })
 }
 
 func bundlesOf(files Files, members []bundle.Member) (map[string][]byte, error) {

@@ -59,8 +59,7 @@ type machine struct {
 	w      *world
 	member bundle.Member
 
-	down, running, following, holdsShards bool
-	saves                                 int // first backups of a restored cluster
+	down, running, holdsShards bool
 
 	// unloaded is the data that a member has yet to load after the cluster has formed. It can only get it from its own copy.
 	unloaded string
@@ -69,7 +68,7 @@ type machine struct {
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, archived: "AB", pinned: "old", fuse: -1}
 	for _, name := range []string{"a", "b", "c"} {
-		m := &machine{w: w, member: bundle.Member{Name: name}, following: name == "a", holdsShards: name == "c"}
+		m := &machine{w: w, member: bundle.Member{Name: name}, holdsShards: name == "c"}
 		m.replace()
 		m.setData("old ABCD")
 		m.running = true
@@ -316,21 +315,4 @@ func (m *machine) Verify(_ context.Context, dir string, p restoration.Point) err
 		return errors.New("the copy is incomplete")
 	}
 	return nil
-}
-
-func (m *machine) Units(context.Context) []string {
-	if m.following {
-		return []string{"follow"}
-	}
-	return nil
-}
-
-func (m *machine) Suspend(context.Context) error { return m.w.act(func() { m.following = false }) }
-
-func (m *machine) Disable(ctx context.Context) error { return m.Suspend(ctx) }
-
-func (m *machine) Save(context.Context, []string) error { return m.w.act(func() { m.saves++ }) }
-
-func (m *machine) Resume(context.Context, []string) error {
-	return m.w.act(func() { m.following = true })
 }

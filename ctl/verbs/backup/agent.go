@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -12,17 +13,23 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
 const (
 	agentStopped = "the backup agent is not running"
+	// envStore stands in for --store, because a systemd unit cannot leave out a flag whose value is empty.
+	envStore = "BACKUP_STORE"
 	// reconnectEvery is how often an agent rereads its settings, and looks for new members.
 	reconnectEvery = 10 * time.Second
+	// keyReloadWithin is how long the members take to load a key that was installed together with the agent's.
+	keyReloadWithin = 7 * time.Second
 )
 
 // agentOptions is one run of "backup agent". Store and Keys describe only the policy that it declares.
@@ -65,7 +72,7 @@ policy follows those flags until an operator runs "backup enable" or "backup dis
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.name, "name", "", "the agent's `name` in the status; the default is that of this host's member, or the host name")
-	flags.StringVar(&o.Store, "store", "", "turn on backups to this `store`")
+	flags.StringVar(&o.Store, "store", "", "turn on backups to this `store`; the default is $"+envStore)
 	flags.StringVar(&o.metricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")
 	kit.FlagFiles(cmd, "store")
 	o.policy.addTo(cmd)
@@ -80,6 +87,8 @@ func (o *agentOptions) prepare() (*api.BackupPolicy, error) {
 	if o.name == "" {
 		o.name = defaultAgentName()
 	}
+
+	o.Store = cmp.Or(o.Store, o.f.Env(envStore))
 	if o.Store == "" {
 		return nil, nil
 	}
@@ -162,6 +171,11 @@ func (o *agentOptions) run(ctx context.Context) error {
 			return fmt.Errorf("--metrics-addr: %w", err)
 		}
 		defer o.point.serve(l)()
+	}
+
+	// A member that lacks the key would report a security event.
+	if info, err := os.Stat(agentKeyFile); err == nil && o.f.Env(contexts.EnvTokenFile) == agentKeyFile {
+		beat.Sleep(ctx, min(keyReloadWithin-time.Since(info.ModTime()), keyReloadWithin))
 	}
 
 	backupagent.Run(client.WithBackupReports(ctx), backupagent.Options{

@@ -48,8 +48,9 @@ fails, another agent that can open the store continues. The agents need an API k
 backup role, and their own credentials for a bucket.
 
 Run it again to change a setting; the others stay as they are. Run it with another store to
-back up to both. If you run it with sudo on a member's host, it also creates a directory there,
-and makes the tidal user its owner.
+back up to both. The command creates a directory and makes the tidal user its owner: on this
+host if you run it with sudo on a member's, and otherwise on one of the hosts over SSH. It
+also restarts the agents whose /etc/tidal/backup.env has changed.
 
 Exit 0: a backup was saved. 6: no agent can serve the store, and the policy is as before.`,
 		Example:           "  tidalctl backup enable s3://backups/orders --keep-within 30d\n  sudo tidalctl backup enable /backups/orders",
@@ -70,7 +71,7 @@ type enablePlan struct {
 	status api.Status
 	before api.BackupPolicy // zero if the store has none
 	change api.BackupPolicyChange
-	host   *hostSetup // nil unless the command runs as root on a member's host
+	host   *hostSetup // nil if the command changes no host
 }
 
 // plan runs every check that is possible without changing anything.
@@ -134,7 +135,10 @@ func (o *enableOptions) preview(ctx context.Context, args []string) ([]api.Check
 		return nil, err
 	}
 
-	agents := kit.Passed("agents", "%s", "the agent on this host would be started")
+	agents := kit.Passed("agents", "%s", "the agents would be started with their current settings")
+	if p.host != nil && p.change.IsDirectory() {
+		agents = kit.Passed("agents", "the directory would be prepared on %s's host", p.host.member)
+	}
 	if p.host == nil {
 		names := kit.NamesOf(p.status.BackupAgents(), func(a api.BackupOffer) string { return a.Agent })
 		agents = kit.Passed("agents", "backup agents are running on %s; they check the store only once it is enabled", strings.Join(names, ", "))
@@ -159,9 +163,11 @@ func (o *enableOptions) run(ctx context.Context, store string) error {
 	jobs := backupJobs{Enabled: true, Store: p.change.Store, Units: []string{}}
 	if p.host != nil {
 		if err := p.host.apply(ctx, o.f); err != nil {
-			return kit.Halfway(notEnabled, err, "some files on this host may have changed; it is safe to run the command again")
+			return kit.Halfway(notEnabled, err, "some files on the hosts may have changed; it is safe to run the command again")
 		}
-		jobs.Units = []string{agentUnit}
+		if p.host.hosts == nil {
+			jobs.Units = []string{agentUnit}
+		}
 	}
 
 	policy, err := p.client.SetBackupPolicy(ctx, p.change)
@@ -235,7 +241,7 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 		// An agent that fails keeps trying, so it is the failure of all of them that ends the wait.
 		allFailed := len(failures) > 0 && len(failures) == len(s.BackupAgents())
 		if allFailed || err == nil && time.Since(lastServed) > agentsWithin {
-			return store, unserved(failures)
+			return store, unserved(policy, failures)
 		}
 		if err := client.Sleep(ctx, enablePoll); err != nil {
 			return store, err
@@ -260,21 +266,21 @@ func agentsOn(agents []api.BackupOffer, policy api.BackupPolicy) (isServed bool,
 	return isServed, failures
 }
 
-func unserved(failures []string) error {
+func unserved(policy api.BackupPolicy, failures []string) error {
 	if len(failures) == 0 {
 		return &cmderr.RefusedError{Code: "agents", Detail: noAgents, Try: []string{
 			"tidalctl keys issue backup --roles backup",
 			"sudo journalctl --unit " + agentUnit + "  # on a member's host",
 		}}
 	}
-	return &cmderr.RefusedError{Code: "store", Detail: "no agent can serve the store: " + strings.Join(failures, "; ")}
+	return &cmderr.RefusedError{Code: "store", Detail: "no agent can serve the store: " + strings.Join(failures, "; "), Try: hostAdvice(policy)}
 }
 
 // backupJobs is the output of "backup enable" and "backup disable".
 type backupJobs struct {
 	Enabled bool     `json:"enabled"`
 	Store   string   `json:"store,omitempty"`
-	Units   []string `json:"units"` // the systemd units that were enabled on this host
+	Units   []string `json:"units"` // the systemd units that were started on this host
 
 	// Policy and Agent are set by "backup enable".
 	Policy *api.BackupPolicy `json:"policy,omitempty"`

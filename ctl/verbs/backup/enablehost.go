@@ -5,78 +5,77 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"unicode"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/contexts"
+	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
-// hostSetup is what "backup enable" does on a member's host: it prepares a directory, and starts the agent.
+// hostSetup is what "backup enable" does on the members' hosts: it prepares a directory on one of them, and restarts the
+// agents that lack their current settings.
 type hostSetup struct {
-	member      string
-	dir         string // empty for a bucket
-	user, group int
-	key         string
-	settings    string // the contents of settingsFile
+	member  string // the member on whose host the directory is prepared; empty for a bucket that is enabled over SSH
+	request restoration.Request
+
+	// hosts is nil if the command runs on a member's host, and changes only that.
+	hosts   restoration.Hosts
+	members []bundle.Member
 }
 
-// planHost returns the setup of this host, or nil unless the command runs as root on a host of the cluster in s.
+// planHost returns the setup for the cluster in s, or nil if none is needed or possible.
 func (o *enableOptions) planHost(ctx context.Context, s api.Status) (*hostSetup, error) {
-	manifest, err := bundle.Installed(hostDir)
-	if err != nil || os.Geteuid() != 0 || !systemd.Runs() || !o.isOwnCluster(ctx, s) {
-		return nil, nil
-	}
-
-	h := &hostSetup{member: manifest.Member.Name}
-	h.user, h.group, err = serviceAccount()
-	if err != nil {
-		return nil, err
-	}
-
-	topology, err := os.ReadFile(filepath.Join(hostDir, bundle.Settings))
-	if err != nil {
-		return nil, err
-	}
-	_, h.key, err = readBackupKey(topology)
+	store, err := stores.Parse(o.Store)
 	if err != nil {
 		return nil, err
 	}
 
 	record, _ := s.BackupRecord()
-	destination, err := stores.CheckDestination(o.f, o.Store, func() api.BackupDirectory { return record.Store })
+	h := &hostSetup{request: restoration.Request{ClusterID: s.ClusterID}}
+	h.request.Store = restoration.StoreRequest{Dir: store.Dir, Former: record.Store, TakesOver: slices.Contains(o.Override, otherCluster)}
+
+	manifest, err := bundle.Installed(hostDir)
+	if err != nil || os.Geteuid() != 0 || !systemd.Runs() || !o.isOwnCluster(ctx, s) {
+		return o.planOverSSH(ctx, s, h)
+	}
+	h.member = manifest.Member.Name
+
+	installed, err := bundle.InUse(hostDir)
 	if err != nil {
 		return nil, err
 	}
-	h.dir = destination.Dir
-	if err := o.checkDirectory(ctx, h.dir, s.ClusterID); err != nil {
-		return nil, err
+	if bundle.BackupKey(installed.Files[bundle.APIKeys]) == "" && len(s.BackupAgents()) == 0 {
+		return nil, errNoBackupKey()
 	}
 
-	former, err := os.ReadFile(settingsFile)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+	_, warnings, err := checkDirectory(ctx, h.request)
+	for _, warning := range warnings {
+		o.f.Note(warning)
 	}
-	endpoints := endpointsOf(s, bundle.LayoutOf(topology)[bundle.Certificate] != "")
-	h.settings = systemd.WithVariables(string(former), connectionVariables(topology, endpoints))
-	return h, nil
+	if isInMemory(store.Dir) {
+		o.f.Note("warning: " + store.Dir + " is in memory, so its backups are lost when this host restarts")
+	}
+	return h, err
+}
+
+func errNoBackupKey() error {
+	return &cmderr.RefusedError{
+		Code:   "key",
+		Detail: "the cluster has no key that has the backup role without the write and operate roles; add one and run the command again",
+		Try:    []string{ctl.Elsewhere("tidalctl keys issue backup --roles backup", "you ran init")},
+	}
 }
 
 // isOwnCluster reports whether this host's member belongs to the cluster in s.
@@ -89,99 +88,199 @@ func (o *enableOptions) isOwnCluster(ctx context.Context, s api.Status) bool {
 	return err == nil && own.ClusterID == s.ClusterID
 }
 
-// serviceAccount returns the uid and gid of the user that the agent runs as.
-func serviceAccount() (uid, gid int, err error) {
-	account, err := user.Lookup(serviceUser)
+// planOverSSH completes h for the hosts in the context's cluster directory. It returns nil if there are none that respond,
+// because the agents may be able to serve the store anyway.
+func (o *enableOptions) planOverSSH(ctx context.Context, s api.Status, h *hostSetup) (*hostSetup, error) {
+	d, err := o.f.Dirs().Open("")
 	if err != nil {
-		return 0, 0, err
+		return nil, nil
 	}
-	uid, badUser := strconv.Atoi(account.Uid)
-	gid, badGroup := strconv.Atoi(account.Gid)
-	return uid, gid, errors.Join(badUser, badGroup)
+	if bundle.BackupKey(d.Written(bundle.APIKeys)) == "" && len(s.BackupAgents()) == 0 {
+		return nil, errNoBackupKey()
+	}
+
+	policy, _ := s.BackupPolicies().Find(stores.Name(o.Store))
+	isServed := len(backupagent.Able(s, policy)) > 0
+	if isServed && policy.IsDirectory() {
+		return nil, nil
+	}
+
+	runner, err := o.f.Hosts().Runner(d)
+	if err != nil {
+		return nil, err
+	}
+	h.hosts = restoration.Over(runner)
+	h.members = slices.DeleteFunc(slices.Clone(d.Members), func(m bundle.Member) bool {
+		return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == m.Name && r.Role != api.RoleRemoved })
+	})
+	if h.request.Store.Dir == "" {
+		return h, nil
+	}
+
+	look := h.request
+	look.Store.DryRun = true
+	h.member, err = chooseHost(h.onEach(ctx, o.f, look), policy.Host)
+	if h.member == "" {
+		return nil, err
+	}
+	h.members = slices.DeleteFunc(h.members, func(m bundle.Member) bool { return m.Name != h.member })
+	return h, nil
+}
+
+// hostReport is what one member's host has found at a directory.
+type hostReport struct {
+	member string
+	restoration.StoreReport
+}
+
+// chooseHost returns the member on whose host a directory is to be prepared, or "" if no host has responded. former is the
+// member that had it before, if any. If the best host refuses, so does chooseHost: its directory is the one that the
+// operator means, and another host would start a second store with the same path.
+func chooseHost(reports []hostReport, former string) (string, error) {
+	if len(reports) == 0 {
+		return "", nil
+	}
+
+	rank := func(r hostReport) int {
+		switch {
+		case r.HasBackups && r.member == former:
+			return 5
+		case r.HasBackups:
+			return 4
+		case r.Exists && r.Refusal == "":
+			return 3
+		case r.Refusal != "":
+			return 2
+		case r.member == former:
+			return 1
+		}
+		return 0
+	}
+	best := slices.MaxFunc(reports, func(a, b hostReport) int { return cmp.Compare(rank(a), rank(b)) })
+	if best.Refusal != "" {
+		return "", &cmderr.RefusedError{Code: "store", Detail: best.member + ": " + best.Refusal}
+	}
+	return best.member, nil
+}
+
+// onEach sends request to the hosts, and returns the reports of those that respond. It warns of the others.
+func (h *hostSetup) onEach(ctx context.Context, f *kit.Factory, request restoration.Request) (reports []hostReport) {
+	responses := make([]restoration.Response, len(h.members))
+	errs := make([]error, len(h.members))
+	h.hosts.Each(restoration.Backups, h.members, func(i int, m bundle.Member) {
+		responses[i], errs[i] = h.hosts.Do(ctx, m, restoration.Backups, request)
+	})
+
+	for i, m := range h.members {
+		if errs[i] != nil {
+			f.Note(fmt.Sprintf("warning: %s's host was not prepared for backups: %v", m.Name, errs[i]))
+			continue
+		}
+
+		for _, warning := range responses[i].Warnings {
+			f.Note(warning + " (on " + m.Name + ")")
+		}
+		reports = append(reports, hostReport{m.Name, responses[i].Store})
+	}
+	return reports
 }
 
 func (h *hostSetup) apply(ctx context.Context, f *kit.Factory) error {
-	if h.dir != "" {
-		// A network share may deny root but allow the service user, so only warn. The first backup is the real test.
-		if err := giveStore(h.dir, h.user, h.group); err != nil {
-			f.Note(fmt.Sprintf("warning: root cannot change the store's owner to %s (uid %d): %v", serviceUser, h.user, err))
-		}
-	}
-
-	if err := bundle.WriteFile(keyFile, []byte(h.key+"\n"), 0o640, h.group); err != nil {
-		return err
-	}
-	if err := bundle.WriteFile(settingsFile, []byte(h.settings), 0o600, bundle.NoGroup); err != nil {
+	if h.hosts != nil {
+		_, err := chooseHost(h.onEach(ctx, f, h.request), "")
 		return err
 	}
 
-	// Restart rather than start, because a running agent lacks any bucket credentials that were added since.
-	if err := systemd.Do(ctx, agentUnit, "enable"); err != nil {
-		return err
+	warnings, err := setUpAgent(ctx, h.request.Store.Dir)
+	for _, warning := range warnings {
+		f.Note(warning)
 	}
-	return systemd.Do(ctx, agentUnit, "restart")
+	return err
 }
 
-// readBackupKey picks a key for the backup jobs from the local member's API key file.
-func readBackupKey(topology []byte) (name, secret string, err error) {
-	file := inHostDir(cmp.Or(bundle.LayoutOf(topology)[bundle.APIKeys], bundle.APIKeys))
-	text, err := keyfile.Read(file, keyfile.MaxBytes)
+// hostAdvice returns the commands that make up for a setup that the operator's machine could not do.
+func hostAdvice(p api.BackupPolicy) []string {
+	if p.IsDirectory() {
+		return []string{"sudo tidalctl backup enable " + words.Quote(p.Store) + "  # on a member's host; it creates the directory for the tidal user"}
+	}
+	return []string{"sudo systemctl restart tidal-backup  # on each host, after adding credentials to " + hostDir + "/" + bundle.AgentOwnEnvFile}
+}
+
+// prepareForBackups carries out the step restoration.Backups on this host.
+func prepareForBackups(ctx context.Context, request restoration.Request) (response restoration.Response, err error) {
+	store := request.Store
+	response.Store, response.Warnings, err = checkDirectory(ctx, request)
+	switch {
+	case err != nil:
+		response.Store.Refusal = err.Error()
+	case isInMemory(store.Dir):
+		response.Store.Refusal = store.Dir + " is in memory, so a restart would lose its backups"
+	}
+
+	isLeftAlone := store.OnlyIfEmpty && response.Store.HasBackups
+	if store.DryRun || isLeftAlone || response.Store.Refusal != "" {
+		return restoration.Response{Store: response.Store}, nil
+	}
+
+	warnings, err := setUpAgent(ctx, store.Dir)
+	response.Warnings = append(response.Warnings, warnings...)
+	return response, err
+}
+
+// setUpAgent gives dir, unless that is empty, to the agent's user, and ensures that the agent runs with its current files.
+func setUpAgent(ctx context.Context, dir string) (warnings []string, _ error) {
+	unit, err := systemd.Show(ctx, agentUnit)
 	if err != nil {
-		return "", "", err
+		return nil, err
+	}
+	user, group, err := idsOf(agentUnit, unit)
+	if err != nil {
+		return nil, err
 	}
 
-	name, secret = chooseBackupKey(text)
-	if secret == "" {
-		return "", "", &cmderr.RefusedError{
-			Code:   "key",
-			Detail: file + " has no key that has the backup role without the write and operate roles; add one to the cluster and run the command again",
-			Try:    []string{ctl.Elsewhere("tidalctl keys issue backup --roles backup", "you ran init")},
+	if dir != "" {
+		// A network share may deny root but allow the service user, so only warn. The first backup is the real test.
+		if err := giveStore(dir, user, group); err != nil {
+			warnings = append(warnings, fmt.Sprintf("warning: root cannot change the store's owner to %s (uid %d): %v", unit.User, user, err))
 		}
 	}
-	return name, secret, nil
+
+	if _, err := bundle.WriteAgentFiles(hostDir, group); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return warnings, err
+	}
+
+	// A needless restart would interrupt a backup to another store.
+	if unit.PID != 0 && hasCurrentSettings(unit) {
+		return warnings, nil
+	}
+	return warnings, systemd.Do(ctx, agentUnit, "restart")
 }
 
-// chooseBackupKey returns a key that has the backup role but cannot change the cluster. During a rotation it
-// returns the new secret. secret is empty if there is no such key.
-func chooseBackupKey(keys []byte) (name, secret string) {
-	for _, line := range keyfile.Lines(keys) {
-		fields := strings.Fields(line)
-		if len(fields) != 3 {
-			continue
-		}
-
-		roles := strings.Split(fields[1], ",")
-		changes := slices.Contains(roles, string(auth.Write)) || slices.Contains(roles, string(auth.Operate))
-		plain, suffix := auth.CutKeySuffix(fields[0])
-		if changes || !slices.Contains(roles, string(auth.Backup)) || suffix == auth.OldSuffix {
-			continue
-		}
-
-		succeeds := plain == name && suffix == auth.NextSuffix
-		preferred := plain == "backup" && name != "backup"
-		if secret == "" || succeeds || preferred {
-			name = plain
-			secret = fields[2]
-		}
-	}
-	return name, secret
+// hasCurrentSettings reports whether unit was started after the last change to its environment files.
+func hasCurrentSettings(unit systemd.Unit) bool {
+	started, isKnown := unit.StartedAt()
+	return isKnown && !slices.ContainsFunc(unit.EnvironmentFiles, func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.ModTime().After(started)
+	})
 }
 
-// checkDirectory rejects a directory that the units cannot use, or that is not safe to chown to the service
-// user. dir is empty for a bucket.
-func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string) error {
+func isInMemory(dir string) bool {
+	return dir != "" && place.ReadMounts().InMemory(place.RealPath(dir))
+}
+
+// checkDirectory rejects a directory that the agent cannot use, or that is not safe to give to its user. The report is
+// valid even then.
+func checkDirectory(ctx context.Context, request restoration.Request) (report restoration.StoreReport, warnings []string, _ error) {
+	dir := request.Store.Dir
 	if dir == "" {
-		return nil
+		return report, nil, nil
 	}
-	if strings.ContainsFunc(dir, func(c rune) bool { return unicode.IsControl(c) || c == '"' || c == '\\' }) {
-		return kit.BadArgument(fmt.Sprintf("the store is %q; a path in a systemd unit cannot contain a quotation mark, backslash or control character", dir))
+	if !filepath.IsAbs(dir) {
+		return report, nil, kit.BadArgument("the store " + dir + " is not an absolute path")
 	}
-	if hidden := hiddenFromUnits(place.RealPath(dir)); hidden != "" {
-		return kit.BadArgument("the store is " + dir + ", and the backup units cannot use " + hidden + "; choose a directory such as /backups/orders")
-	}
-
-	if place.ReadMounts().InMemory(place.RealPath(dir)) {
-		o.f.Note("warning: " + dir + " is in memory, so its backups are lost when this host restarts")
+	if hidden := hiddenFromAgent(place.RealPath(dir)); hidden != "" {
+		return report, nil, kit.BadArgument("the store is " + dir + ", and the backup agent cannot use " + hidden + "; choose a directory such as /backups/orders")
 	}
 
 	var catalog backup.Catalog
@@ -189,57 +288,22 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 		catalog, _ = backup.Scan(ctx, store) // If root cannot read the store, it cannot chown it either.
 	}
 	all := catalog.All()
+	report = restoration.StoreReport{Exists: onDisk(dir), HasBackups: len(all) > 0}
+
 	if foreign := foreignEntry(dir); foreign != "" && len(all) == 0 {
-		return kit.BadArgument(fmt.Sprintf("%s contains %s but no backup, and its owner would be changed to %s; choose an empty directory or an existing store", dir, foreign, serviceUser))
+		return report, nil, kit.BadArgument(fmt.Sprintf("%s contains %s but no backup, and its owner would be changed; choose an empty directory or an existing store", dir, foreign))
 	}
-
-	if len(all) > 0 && all[0].ClusterID != cluster && !slices.Contains(o.Override, otherCluster) {
-		return &cmderr.RefusedError{
+	if len(all) > 0 && all[0].ClusterID != request.ClusterID && !request.Store.TakesOver {
+		return report, nil, &cmderr.RefusedError{
 			Code:   otherCluster,
-			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, pass --override=%s", dir, all[0].ClusterID, cluster, otherCluster),
+			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, pass --override=%s", dir, all[0].ClusterID, request.ClusterID, otherCluster),
 		}
 	}
-	return nil
-}
 
-// endpointsOf returns every member's URL, so that backups continue while the local member is down.
-func endpointsOf(s api.Status, secure bool) (endpoints []string) {
-	scheme := "http://"
-	if secure {
-		scheme = "https://"
+	destination, err := stores.Locate(dir)
+	if err != nil {
+		return report, nil, err
 	}
-
-	for _, r := range s.Regions {
-		switch {
-		case r.Role == api.RoleRemoved || r.HTTPAddr == "":
-		case strings.Contains(r.HTTPAddr, "://"):
-			endpoints = append(endpoints, r.HTTPAddr)
-		default:
-			endpoints = append(endpoints, scheme+r.HTTPAddr)
-		}
-	}
-	return endpoints
-}
-
-// connectionVariables returns the environment variables that the units need to connect to the cluster. The
-// TLS variables point to the member's own files, so that rotations keep them current.
-func connectionVariables(topology []byte, endpoints []string) map[string]string {
-	variables := map[string]string{contexts.EnvEndpoints: strings.Join(endpoints, ","), "TIDALCTL_TOKEN_FILE": keyFile}
-	if bundle.LayoutOf(topology)[bundle.Certificate] != "" {
-		variables["TIDALCTL_CA_FILE"] = inHostDir(bundle.Authorities)
-	}
-	if bundle.RequiresClientCertificates(topology) {
-		layout := bundle.LayoutOf(topology)
-		variables["TIDALCTL_CERT_FILE"] = inHostDir(layout[bundle.Certificate])
-		variables["TIDALCTL_KEY_FILE"] = inHostDir(layout[bundle.PrivateKey])
-	}
-	return variables
-}
-
-// inHostDir resolves a path from the member's settings relative to hostDir.
-func inHostDir(path string) string {
-	if filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(hostDir, path)
+	warnings, err = destination.Check(request.Store.Former)
+	return report, warnings, err
 }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// concludeWithin is how long a host waits for the restored cluster, and for its first backup to succeed.
+	// concludeWithin is how long a host waits for the restored cluster.
 	concludeWithin = 24 * time.Hour
 	// concludePoll is the interval between looks at the member, and concludeRetry the pause after a failure.
 	concludePoll  = 2 * time.Second

@@ -57,6 +57,10 @@ func runRestoreStep(ctx context.Context, f *kit.Factory, step restoration.Step, 
 	if err != nil {
 		return restoration.Response{}, err
 	}
+	if step == restoration.Backups {
+		return prepareForBackups(ctx, request)
+	}
+
 	user, group, err := idsOf(memberUnit, service.unit)
 	if err != nil {
 		return restoration.Response{}, err
@@ -70,7 +74,7 @@ func runRestoreStep(ctx context.Context, f *kit.Factory, step restoration.Step, 
 	response, err := host.Do(ctx, step, request)
 	if err == nil && step == restoration.Start {
 		if err := concludeInBackground(request); err != nil {
-			response.Warnings = append(response.Warnings, "backups will not resume if this command is interrupted: "+err.Error())
+			response.Warnings = append(response.Warnings, "the copy of the backup will stay on this host if this command is interrupted: "+err.Error())
 		}
 	}
 	return response, err

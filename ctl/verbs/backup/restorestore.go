@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
@@ -24,21 +21,21 @@ import (
 // hostBackups implements onhost.Backups.
 type hostBackups struct{ f *kit.Factory }
 
-// adoptJobVariables gives this process the backup jobs' environment, which has any bucket credentials, proxy
-// and CA settings. It returns all of the jobs' variables.
-func adoptJobVariables(ctx context.Context) (map[string]string, error) {
-	unit, err := systemd.Show(ctx, saveUnit)
+// adoptAgentVariables gives this process the backup agent's environment, which has any bucket credentials, proxy
+// and CA settings.
+func adoptAgentVariables(ctx context.Context) error {
+	unit, err := systemd.Show(ctx, agentUnit)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
 	variables, err := unit.Variables()
 	for name, value := range variables {
-		if name != "HOME" { // The jobs have no home directory, but root may keep credentials in its own.
+		if name != "HOME" { // The agent has no home directory, but root may keep credentials in its own.
 			err = errors.Join(err, os.Setenv(name, value))
 		}
 	}
-	return variables, err
+	return err
 }
 
 // resolveSource opens the store in source, which is STORE[@TARGET], and finds the target in it.
@@ -48,7 +45,7 @@ func resolveSource(ctx context.Context, source string, identity []string) (_ bac
 		return nil, r, err
 	}
 	if place.IsBucket(where) {
-		_, err = adoptJobVariables(ctx)
+		err = adoptAgentVariables(ctx)
 	} else {
 		_, err = os.Stat(where)
 	}
@@ -149,86 +146,6 @@ func (hostBackups) Verify(ctx context.Context, dir string, p restoration.Point) 
 	damaged, err := backup.Verify(ctx, store, []backup.Backup{r.Backup}, func(backup.Progress) {})
 	if err == nil && len(damaged) > 0 {
 		return fmt.Errorf("%s: %s", damaged[0].Name, damaged[0].Detail)
-	}
-	return err
-}
-
-func (hostBackups) Units(ctx context.Context) []string {
-	if !onDisk(settingsFile) { // The units cannot run without it.
-		return nil
-	}
-	return slices.DeleteFunc(enabledUnits(), func(unit string) bool {
-		return systemd.Do(ctx, unit, "is-enabled") != nil && systemd.Do(ctx, unit, "is-active") != nil
-	})
-}
-
-func (h hostBackups) Suspend(ctx context.Context) (err error) {
-	units := h.Units(ctx)
-	if len(units) == 0 {
-		return nil
-	}
-
-	for _, unit := range append(units, saveUnit, pruneUnit) {
-		err = errors.Join(err, systemd.Do(ctx, unit, "stop"))
-	}
-	return err
-}
-
-func (h hostBackups) Disable(ctx context.Context) (err error) {
-	for _, unit := range h.Units(ctx) {
-		err = errors.Join(err, systemd.Do(ctx, unit, "disable", "--now"))
-	}
-	return err
-}
-
-// Save uses the jobs' own store, which need not be the one that was restored.
-func (hostBackups) Save(ctx context.Context, units []string) error {
-	variables, err := adoptJobVariables(ctx)
-	if err != nil {
-		return err
-	}
-
-	store := variables["BACKUP_STORE"]
-	if err := giveNewStoreToJobs(ctx, store); err != nil {
-		return err
-	}
-
-	save := []string{"backup", "save", store, "--override=" + otherCluster}
-	save = append(save, strings.Fields(variables["BACKUP_RECIPIENTS"])...)
-	if slices.Contains(units, saveTimer) {
-		save = append(save, "--every="+variables["BACKUP_EVERY"])
-	}
-	_, err = runTidalctl(ctx, nil, save...)
-	return err
-}
-
-// giveNewStoreToJobs makes the backup jobs' user the owner of a directory that is not a store yet, as after the loss of
-// its disk. A backup's files get the owner of their store, so the jobs could not use a store that root has begun.
-func giveNewStoreToJobs(ctx context.Context, store string) error {
-	hasEntry := func(name string) bool { return onDisk(filepath.Join(store, name)) }
-	isEmpty := !slices.ContainsFunc(storeDirs(), hasEntry) && foreignEntry(store) == ""
-	if !filepath.IsAbs(store) || !isEmpty {
-		return nil
-	}
-
-	unit, err := systemd.Show(ctx, saveUnit)
-	if err != nil {
-		return err
-	}
-	user, group, err := idsOf(saveUnit, unit)
-	if err != nil {
-		return err
-	}
-
-	// A network share may forbid a change of owner, but let everyone write. If it does not, the backup fails next.
-	_ = giveStore(store, user, group)
-	return nil
-}
-
-// Resume does not run "backup enable", which would also turn on a unit that the operator has turned off.
-func (hostBackups) Resume(ctx context.Context, units []string) (err error) {
-	for _, unit := range units {
-		err = errors.Join(err, systemd.Do(ctx, unit, "restart"))
 	}
 	return err
 }

@@ -44,12 +44,13 @@ point, follow the @ with a timestamp with a time zone, index=N, or the id of a f
 
 Before it stops anything, the command refreshes the keys and members from the hosts, asks you to type
 the cluster's name, and puts a verified copy of the backup on each voter's host. It then stops the
-members, moves their data aside, starts them from the backup, and resumes the backup jobs. It never
-deletes the old data. A new machine needs only the Tidal package.
+members, moves their data aside, and starts them from the backup. It never deletes the old data.
+A new machine needs only the Tidal package. Backups resume by themselves if the new cluster
+replaces the one that owns their store.
 
 After an error or an interruption, rerun the command to continue with the same target. The restore
-ends when the new cluster serves, and the hosts then resume backups by themselves. From then on, the
-same command is refused, because it would discard newer writes.
+ends when the new cluster serves. From then on, the same command is refused, because it would
+discard newer writes.
 
 Exit 0: restored. 3: begun, but not finished. 6: refused; no member was stopped.
 124: the members were not ready within --timeout. By default, there is no time limit.`,
@@ -121,7 +122,7 @@ func (o *restoreOptions) run(ctx context.Context) error {
 	if err := r.Run(ctx, files); err != nil {
 		return o.unfinished(r, err)
 	}
-	return o.f.Finish(restoredDocument(r))
+	return o.f.Finish(restoredDocument(r, o.awaitBackups(ctx, r, files.job.Dir)))
 }
 
 // prepare plans the restore and checks the hosts. It changes nothing, not even the directory.

@@ -115,7 +115,7 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 	}
 	if r.ClusterID != "" {
 		e.What = "the cluster was restored, but the command did not finish"
-		e.State = "the restored cluster is serving, and each host resumes its backups unless it reboots first; " +
+		e.State = "the restored cluster is serving; " +
 			"rerun the command once every host responds, which completes the rest and keeps any new writes"
 		e.Try = append([]string{"tidalctl doctor"}, e.Try...)
 	}

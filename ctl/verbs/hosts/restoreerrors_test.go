@@ -39,13 +39,3 @@ func TestRestoreAdvice_DoesNotInviteAnOvertakenOperatorToRerun(t *testing.T) {
 		}
 	}
 }
-
-func TestRestoreAdvice_DoesNotPromiseBackupsFromAHostThatHasRebooted(t *testing.T) {
-	t.Parallel()
-	o := &restoreOptions{Source: "/backups/orders"}
-	err := o.unfinished(&restoration.Restore{Stopped: true, ClusterID: "new"}, restoration.HostsError{"a": errors.New("connection lost")})
-
-	if state := ctl.Explain(err, ctl.ImpactDestroy).State; !strings.Contains(state, "unless it reboots first") {
-		t.Errorf("the state is %q", state)
-	}
-}

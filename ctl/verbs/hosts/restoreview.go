@@ -42,9 +42,6 @@ func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 			checks = append(checks, restoreWarning("keys", o.Member+" keeps its own edit of "+bundle.APIKeys+", which does not apply to the other hosts"))
 		}
 	}
-	if len(r.BackupHosts()) == 0 {
-		checks = append(checks, restoreWarning("backups", "none of these hosts runs the backup jobs, so you will have to turn backups on afterwards"))
-	}
 	if former := r.Former(); former.ID != "" && !r.Continues {
 		detail := fmt.Sprintf("this is a new restore, and does not continue any other; the latest one, %s of %s, has finished", former.ID, former.Pinned())
 		checks = append(checks, restoreWarning("former_restore", detail))
@@ -57,7 +54,7 @@ func restoreWarning(code, detail string) api.Check {
 }
 
 func leftOutWarning(member string) string {
-	return member + " is left out; if its host comes back, stop tidald and any backup jobs there at once, " +
+	return member + " is left out; if its host comes back, stop tidald and tidal-backup there at once, " +
 		"because it still has the old cluster's data and keys"
 }
 
@@ -157,18 +154,19 @@ type restoredMember struct {
 	OldData string `json:"old_data,omitempty"`
 	// EarlierData lists the directories on the host to which other restores have moved data, oldest first.
 	EarlierData []string `json:"earlier_data,omitempty"`
-	// Backups is set if the host's backup jobs were resumed.
+	// Backups is set if the host's agent has resumed backups.
 	Backups bool `json:"backups"`
 }
 
-func restoredDocument(r *restoration.Restore) output.Document {
+func restoredDocument(r *restoration.Restore, backups []resumedStore) output.Document {
 	p := r.Plan
 	result := restoredCluster{ID: p.ID, Store: p.Store, Target: p.Point.Target, Index: p.Point.Index, ClusterID: r.ClusterID}
 	for _, m := range r.Members {
 		report := r.Report(m)
 		member := restoredMember{
 			Member: m.Name, Host: m.Host(), Role: api.RoleNonVoter,
-			OldData: report.Record.Aside, EarlierData: r.EarlierData(m), Backups: report.RunsBackups,
+			OldData: report.Record.Aside, EarlierData: r.EarlierData(m),
+			Backups: slices.ContainsFunc(backups, func(s resumedStore) bool { return s.agent == m.Name }),
 		}
 		if p.Votes(m.Name) {
 			member.Role = api.RoleVoter
@@ -182,24 +180,13 @@ func restoredDocument(r *restoration.Restore) output.Document {
 		for _, m := range result.Members {
 			kit.AddRow(&t, m.Member, m.Host, doctor.RoleName(m.Role), cmp.Or(m.OldData, "-"))
 		}
-		return output.View{Headline: p.Pinned() + " was restored as cluster " + r.ClusterID, Notes: restoredNotes(r), Sections: []output.Section{t}}
+		return output.View{Headline: p.Pinned() + " was restored as cluster " + r.ClusterID, Notes: restoredNotes(r, backups), Sections: []output.Section{t}}
 	}}
 }
 
 // restoredNotes returns what is left for the operator to do.
-func restoredNotes(r *restoration.Restore) []string {
-	notes := []string{"backups have resumed"}
-	if len(r.BackupHosts()) == 0 {
-		store := words.Quote(r.Plan.Store)
-		if len(r.Identity) > 0 { // Jobs that name no recipients would trust whatever the store lists.
-			store += " --recipients-file FILE"
-		}
-		notes = []string{
-			"backups are off; if no other cluster uses the store, run these commands on " + cmp.Or(r.Reader.Host(), "a host that can write to it") + ":",
-			"  sudo tidalctl backup save " + store + " --override=other_cluster",
-			"  sudo tidalctl backup enable " + store,
-		}
-	}
+func restoredNotes(r *restoration.Restore, backups []resumedStore) []string {
+	notes := backupNotes(r, backups)
 
 	pinnedOnHost := slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Report(m).Record.PinsCluster })
 	if r.Plan.PinsCluster || pinnedOnHost {

@@ -59,6 +59,7 @@ func (o *hostOptions) runInstall(ctx context.Context, path string) error {
 	if err := o.install(ctx, l); err != nil {
 		return err
 	}
+	o.updateAgent(ctx, l)
 
 	// Keep the files anyway: the member is still running, a revocation must not wait, and the operator may be
 	// about to supply what is missing.

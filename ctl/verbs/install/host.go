@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
+	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -140,12 +142,8 @@ func (o *hostOptions) checkWithOthers(ctx context.Context, in *bundle.Installati
 func (o *hostOptions) install(ctx context.Context, l *launch) error {
 	group := groupOf(l.Dir, l.unit)
 	if l.unpack {
-		former, _ := bundle.Installed(l.Dir) // A new host has no manifest.
 		if err := l.Apply(group); err != nil {
 			return kit.Halfway("the bundle was not installed completely", err, "some files may have been replaced; it is safe to rerun the command")
-		}
-		if err := updateBackupJobs(l.Dir, former, l.Bundle.Manifest); err != nil {
-			o.warn(l, "the backup jobs did not get the current members' addresses: "+err.Error())
 		}
 	}
 
@@ -168,6 +166,27 @@ func (o *hostOptions) install(ctx context.Context, l *launch) error {
 		l.unfit = l.checkWithTidald(ctx)
 	}
 	return nil
+}
+
+// updateAgent brings the backup agent up to date with the installed files, if systemd runs the member.
+func (o *hostOptions) updateAgent(ctx context.Context, l *launch) {
+	if l.unit == nil {
+		return
+	}
+
+	needsRestart, err := bundle.WriteAgentFiles(l.Dir, groupOf(l.Dir, l.unit))
+	if err != nil {
+		o.warn(l, "the backup agent did not get its key and endpoints: "+err.Error())
+	}
+	if needsRestart || slices.Contains(l.Changed, bundle.APIKeys) || slices.Contains(l.Changed, bundle.PeerKeys) {
+		restartAgent(ctx)
+	}
+}
+
+// restartAgent restarts the backup agent if it is running. That also renews its sandbox, which hides only the key files and
+// the data directory that existed when it started, and not their replacements.
+func restartAgent(ctx context.Context) {
+	_ = systemd.Do(ctx, bundle.AgentUnit, "try-restart", "--no-block") // The unit may be masked or missing.
 }
 
 // warn prints a warning, and saves it for the command's structured output.

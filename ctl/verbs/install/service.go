@@ -227,6 +227,9 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	if err := systemd.Do(ctx, serviceUnit, "enable", "--now"); err != nil {
 		return notRunning(ctx, began, err)
 	}
+	if !l.hadData {
+		restartAgent(ctx)
+	}
 	s, err := o.awaitService(ctx, l, began)
 	if err != nil {
 		return err

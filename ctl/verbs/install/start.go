@@ -136,6 +136,8 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	if l.unfit != nil {
 		return o.unusable(l, former)
 	}
+
+	o.updateAgent(ctx, l)
 	if l.restartRefusal != nil {
 		return &ctl.ActionError{
 			What: "the member was not restarted", Err: l.restartRefusal, Effect: api.EffectApplied,

@@ -191,6 +191,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 					Exit: func(done api.MemberChanged) error {
 						if v.name == "remove" && done.OK && !o.DryRun {
 							recordRemoval(cmd.Context(), f, done)
+							warnOfStrandedStores(cmd.Context(), f, done.Name)
 						}
 						return kit.RefusedUnless(done.OK)
 					},

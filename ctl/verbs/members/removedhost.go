@@ -2,73 +2,68 @@ package members
 
 import (
 	"context"
+	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/hosts/bundle"
-	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// removedHostTimeout limits the login to a removed member's host, which is often dead.
-const removedHostTimeout = 5 * time.Second
+const (
+	// agentsWithin is how long it takes every backup agent to contact a new leader.
+	agentsWithin = 3 * api.BackupOfferEvery
+	agentsPoll   = 500 * time.Millisecond
+)
 
 // recordRemoval takes a removed member off the cluster directory's list, if the context has a directory.
 func recordRemoval(ctx context.Context, f *kit.Factory, done api.MemberChanged) {
-	var removed bundle.Member
-	if d, err := f.Dirs().Open(""); err == nil {
-		removed, _ = d.Member(done.Name)
-	}
-
 	ids := kit.NamesOf(done.Removed, func(m api.RemovedMember) string { return m.ID })
-	if !f.Dirs().RecordRemovals(ctx, "", append(ids, done.ID)...) {
-		return
-	}
-	f.Note("the cluster directory is updated; the hosts get the new member list with the next change, or with tidalctl hosts sync")
-
-	if removed.Name != "" && expectsBackups(ctx, f) {
-		retireBackupJobs(ctx, f, removed)
+	if f.Dirs().RecordRemovals(ctx, "", append(ids, done.ID)...) {
+		f.Note("the cluster directory is updated; the hosts get the new member list with the next change, or with tidalctl hosts sync")
 	}
 }
 
-func expectsBackups(ctx context.Context, f *kit.Factory) bool {
+// warnOfStrandedStores names the backup directories that only a removed member's host has. That host gets no new keys or
+// certificates, so its backups would fail at some later time.
+func warnOfStrandedStores(ctx context.Context, f *kit.Factory, removed string) {
 	c, err := f.Connect()
 	if err != nil {
-		return false
-	}
-	s := kit.ReadHealth(ctx, c)
-	if s == nil {
-		return false
+		return
 	}
 
-	record, _ := s.BackupRecord()
-	return record.Job.EveryMS != 0 || record.Follower.Following
+	var stranded []string
+	for began := time.Now(); time.Since(began) < agentsWithin; {
+		if s := kit.ReadHealth(ctx, c); s != nil {
+			stranded = strandedStores(*s, removed)
+		}
+		if len(stranded) == 0 || client.Sleep(ctx, agentsPoll) != nil {
+			break
+		}
+	}
+
+	for _, store := range stranded {
+		f.Caution("backups_stranded", "only "+removed+"'s host has the backups in "+store+", and they stop when it goes; "+
+			"to continue them, copy the directory to another member's host, and run this there: sudo tidalctl backup enable "+words.Quote(store))
+	}
 }
 
-// retireBackupJobs turns off the backup jobs on the host of a member that has left. That host gets no new keys or
-// certificates, so its jobs would fail at some later time, when nobody remembers why.
-func retireBackupJobs(ctx context.Context, f *kit.Factory, m bundle.Member) {
-	d, err := f.Dirs().Open("")
-	if err != nil {
-		return
-	}
-	if _, hasNamesake := d.Member(m.Name); hasNamesake {
-		return
+// strandedStores returns the directory stores on the removed member's host that no other agent is known to see.
+func strandedStores(s api.Status, removed string) (stranded []string) {
+	hasNamesake := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == removed && r.Role != api.RoleRemoved })
+	if hasNamesake {
+		return nil
 	}
 
-	var response restoration.Response
-	hosts, err := f.Hosts().Runner(d)
-	if err == nil {
-		hosts.AskPassword = nil // The removal is done, and must not wait at a prompt.
-		hosts.ResponseTimeout = removedHostTimeout
-		response, err = restoration.Over(hosts).Do(ctx, m, restoration.Retire, restoration.Request{Member: m.Name})
+	for _, store := range s.BackupStores() {
+		p := store.Policy
+		isOnHost := p.Host == removed || store.Progress.Agent == removed
+		isShared := slices.ContainsFunc(backupagent.Able(s, p), func(agent string) bool { return agent != removed })
+		if p.IsDirectory() && !store.Paused && isOnHost && !isShared {
+			stranded = append(stranded, p.Store)
+		}
 	}
-
-	const enable = "unless another member's host runs them already, run this there: sudo tidalctl backup enable STORE"
-	switch {
-	case err != nil:
-		f.Caution("backups_unchecked", "could not check "+m.Name+"'s host for backup jobs; if it ran them, turn them off, and, "+enable)
-	case response.Report.RunsBackups:
-		f.Caution("backups_off", "the backup jobs on "+m.Name+"'s host are now off; "+enable)
-	}
+	return stranded
 }

@@ -39,22 +39,13 @@ type Service interface {
 	HoldShards(ctx context.Context, member string) error
 }
 
-// Backups reads backup stores, and controls the host's backup jobs.
+// Backups reads backup stores.
 type Backups interface {
 	Locate(ctx context.Context, source string, identity []string) (_ restoration.Point, warnings []string, _ error)
 	// Copy copies source to an unencrypted store in dir.
 	Copy(ctx context.Context, source string, identity []string, dir string) error
 	// Verify returns an error unless the store in dir has intact files for p.
 	Verify(ctx context.Context, dir string, p restoration.Point) error
-
-	// Units returns the backup units that are running or enabled.
-	Units(ctx context.Context) []string
-	Suspend(ctx context.Context) error
-	// Save saves the new cluster's first backup, which lets units use their store again.
-	Save(ctx context.Context, units []string) error
-	Resume(ctx context.Context, units []string) error
-	// Disable turns the units off for good, without telling the cluster to stop expecting backups.
-	Disable(ctx context.Context) error
 }
 
 // Host is the machine on which this process runs. All fields are required.
@@ -85,15 +76,10 @@ func (h Host) Do(ctx context.Context, step restoration.Step, request restoration
 		err = receive(ctx, h.Disk.copyOf(request.Plan), request.Pieces)
 	case restoration.Await:
 		response.Status, err = h.Service.Await(ctx)
-	case restoration.Finish:
-		err = h.finish(ctx, request)
 	case restoration.Conclude:
 		err = h.conclude(ctx, request)
 	case restoration.Withdraw:
 		err = h.withdraw(ctx)
-	case restoration.Retire:
-		response.Report.RunsBackups = len(h.Backups.Units(ctx)) > 0
-		err = h.Backups.Disable(ctx)
 	default:
 		return h.doLocked(ctx, step, request)
 	}
@@ -149,14 +135,10 @@ func (h Host) doWith(ctx context.Context, record restoration.Record, step restor
 
 var errOvertaken = errors.New("another restore has begun on this host in the meantime")
 
-// lockDir waits for an exclusive lock on dir.
-func lockDir(ctx context.Context, dir string) (io.Closer, error) {
-	return awaitLock(ctx, flock.New(dir, flock.SetFlag(os.O_RDONLY)))
-}
-
-// awaitLock acquires lock, waiting until ctx ends. A free lock is acquired even after that, so that an
+// lockDir acquires an exclusive lock on dir, waiting until ctx ends. A free lock is acquired even after that, so that an
 // interrupted step can still record its result.
-func awaitLock(ctx context.Context, lock *flock.Flock) (io.Closer, error) {
+func lockDir(ctx context.Context, dir string) (io.Closer, error) {
+	lock := flock.New(dir, flock.SetFlag(os.O_RDONLY))
 	for {
 		locked, err := filelock.Wait(lock, time.Second)
 		if locked {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
@@ -16,17 +15,10 @@ import (
 
 func (h Host) inspect(ctx context.Context, record restoration.Record) restoration.Report {
 	return restoration.Report{
-		Record: record, Status: h.Service.Status(ctx), RunsBackups: len(h.backupUnits(ctx, record)) > 0,
+		Record: record, Status: h.Service.Status(ctx),
 		DataDir: h.Disk.DataDir, HasData: bundle.HasData(h.Disk.DataDir), Asides: h.Disk.asides(),
 		Capabilities: ident.Supported.Names(),
 	}
-}
-
-// backupUnits returns the backup units that should run, including any that an unfinished restore has stopped.
-func (h Host) backupUnits(ctx context.Context, record restoration.Record) []string {
-	units := slices.Concat(h.Backups.Units(ctx), record.UnitsToResume())
-	slices.Sort(units)
-	return slices.Compact(units)
 }
 
 func (h Host) check(ctx context.Context, request restoration.Request) (warnings []string, _ error) {
@@ -53,9 +45,6 @@ func (h Host) stop(ctx context.Context, record restoration.Record, request resto
 		return record, err
 	}
 
-	if err := h.Backups.Suspend(ctx); err != nil {
-		return record, err
-	}
 	if err := h.Service.Stop(ctx); err != nil {
 		return record, err
 	}
@@ -87,10 +76,7 @@ func (h Host) begin(ctx context.Context, former restoration.Record, request rest
 		return former, err
 	}
 
-	record := restoration.Record{
-		Plan: request.Plan, BackupUnits: h.backupUnits(ctx, former),
-		HoldsShards: h.Service.Status(ctx).HoldsShards, PinsCluster: variables[EnvClusterID] != "",
-	}
+	record := restoration.Record{Plan: request.Plan, HoldsShards: h.Service.Status(ctx).HoldsShards, PinsCluster: variables[EnvClusterID] != ""}
 	if former.Phase < restoration.Restored { // The former restore has not put these back.
 		record.HoldsShards = record.HoldsShards || former.HoldsShards
 		record.PinsCluster = record.PinsCluster || former.PinsCluster
