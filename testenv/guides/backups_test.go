@@ -5,6 +5,7 @@ package guides
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/testenv/hosts"
@@ -53,8 +54,10 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 	o.writeBook("saved")
 	index := o.lastIndex()
 	o.PowerOff(lost)
+	failed := time.Now()
 	o.writeBook("followed")
 	o.expectArchived(survivor, store)
+	t.Logf("the store had a new write %s after the failure", time.Since(failed).Round(time.Second))
 	o.RunAsRoot(survivor, "tidalctl backup restore "+store+"@index="+index+"; test $(tidalctl backup list "+store+" -o name | wc -l) = 1")
 	t.Log(o.RunAsRoot(survivor, "tidalctl backup list "+store))
 

@@ -42,6 +42,18 @@ func WriteAgentFiles(dir string, group int) (needsRestart bool, _ error) {
 	return needsRestart, errors.Join(err, writeAgentKey(filepath.Join(dir, AgentKey), files[APIKeys], group))
 }
 
+// ChangesAgentKey reports whether WriteAgentFiles would give the agent in dir a new key.
+func ChangesAgentKey(dir string) bool {
+	installed, err := InUse(dir)
+	if err != nil {
+		return false
+	}
+
+	current, _ := os.ReadFile(filepath.Join(dir, AgentKey)) // A missing file has no key.
+	secret := BackupKey(installed.Files[APIKeys])
+	return secret != "" && secret != keyfile.ClientKey(current)
+}
+
 // agentVariables returns the contents of AgentEnvFile. It lists every member, so that backups continue while the local one
 // is down, and refers to the member's own TLS files, which rotations keep current.
 func (in *Installation) agentVariables(settings []byte) []byte {

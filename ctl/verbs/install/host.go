@@ -174,12 +174,21 @@ func (o *hostOptions) updateAgent(ctx context.Context, l *launch) {
 		return
 	}
 
-	needsRestart, err := bundle.WriteAgentFiles(l.Dir, groupOf(l.Dir, l.unit))
-	if err != nil {
-		o.warn(l, "the backup agent did not get its key and endpoints: "+err.Error())
+	// A running agent would send its new key before the members have loaded it, which they report as a security event.
+	// A new process waits for them.
+	isPaused := bundle.ChangesAgentKey(l.Dir) && systemd.Do(ctx, bundle.AgentUnit, "is-active") == nil
+	if isPaused {
+		_ = systemd.Do(ctx, bundle.AgentUnit, "stop") // The key must be written anyway.
 	}
-	if needsRestart || slices.Contains(l.Changed, bundle.APIKeys) || slices.Contains(l.Changed, bundle.PeerKeys) {
+
+	needsRestart, err := bundle.WriteAgentFiles(l.Dir, groupOf(l.Dir, l.unit))
+	if isPaused {
+		err = errors.Join(err, systemd.Do(context.WithoutCancel(ctx), bundle.AgentUnit, "start", "--no-block"))
+	} else if needsRestart || slices.Contains(l.Changed, bundle.APIKeys) || slices.Contains(l.Changed, bundle.PeerKeys) {
 		restartAgent(ctx)
+	}
+	if err != nil {
+		o.warn(l, "the backup agent may not be running with its current key and endpoints: "+err.Error())
 	}
 }
 
