@@ -20,12 +20,24 @@ const (
 // defaultRegion is the region to sign for while the bucket's region is unknown.
 const defaultRegion = "us-east-1"
 
+// Cloudflare R2 rejects the names of AWS regions with invalidRegionName. It accepts autoRegion for every bucket.
+const (
+	invalidRegionName = "InvalidRegionName"
+	autoRegion        = "auto"
+)
+
 // newClient returns a client that signs requests for region and, on AWS, sends them to that region's host. If
 // region is empty, the client looks it up. All clients of a store share their connections and credentials.
 func (s *Store) newClient(region string) (*minio.Client, error) {
 	options := s.options
 	options.Region = region
-	return minio.New(s.host, &options)
+	client, err := minio.New(s.host, &options)
+	if err != nil {
+		return nil, err
+	}
+
+	client.SetS3EnableDualstack(s.dualStack) // minio's default is true.
+	return client, nil
 }
 
 // inRegion calls send with a client for the bucket's region. If the service reports that the region is wrong,
@@ -42,10 +54,7 @@ func (s *Store) inRegion(ctx context.Context, send func(minio.Core) error) error
 		return err
 	}
 
-	region := minio.ToErrorResponse(err).Region
-	if region == "" {
-		region = s.regionFromHeadBucket(ctx, client)
-	}
+	region := s.regionToRetry(ctx, client, minio.ToErrorResponse(err))
 	if region == "" {
 		return err
 	}
@@ -62,6 +71,17 @@ func (s *Store) inRegion(ctx context.Context, send func(minio.Core) error) error
 	return err
 }
 
+// regionToRetry returns the region to use after the service has rejected client's, or "" if it is unknown.
+func (s *Store) regionToRetry(ctx context.Context, client *minio.Client, rejection minio.ErrorResponse) string {
+	switch {
+	case rejection.Code == invalidRegionName:
+		return autoRegion
+	case rejection.Region != "":
+		return rejection.Region
+	}
+	return s.regionFromHeadBucket(ctx, client)
+}
+
 // isWrongRegion reports whether err rejects a request that was sent to, or signed for, the wrong region. It is
 // not enough that err names a region, because MinIO names its own in every response.
 func isWrongRegion(err error) bool {
@@ -71,7 +91,7 @@ func isWrongRegion(err error) bool {
 		return true
 	}
 	switch response.Code {
-	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "IllegalLocationConstraintException":
+	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, invalidRegionName, "IllegalLocationConstraintException":
 		return true
 	}
 	return false

@@ -30,6 +30,7 @@ const Scheme = place.BucketScheme
 // Store is a store in a bucket.
 type Store struct {
 	host           string
+	dualStack      bool // On AWS, requests go to the hosts that also have IPv6 addresses.
 	options        minio.Options
 	client         atomic.Pointer[minio.Client] // replaced when the service reports another region; see inRegion
 	chain          *chain
@@ -70,6 +71,7 @@ func OpenThrough(place string, wrap func(*http.Transport) http.RoundTripper) (*S
 	}
 
 	s := &Store{host: endpoint.Host, chain: &chain{sources: sources}, bucket: bucket, prefix: strings.Trim(prefix, "/")}
+	s.dualStack = chooseDualStack(os.Getenv, profile, endpoint)
 	if warning := ignoredRoleWarning(profile, sources); warning != "" {
 		s.warnings = append(s.warnings, warning)
 	}

@@ -22,6 +22,7 @@ type profile struct {
 	found           bool
 	endpoint        string // for S3 if the profile has one, or else for all services
 	ignoreEndpoints bool
+	dualStack       string // use_dualstack_endpoint
 	region          string
 	caBundle        string
 	role            string // role_arn, which is not supported
@@ -53,17 +54,24 @@ func readProfile(getenv func(string) string, home string) profile {
 	p.role = setting("role_arn")
 	p.caBundle = setting("ca_bundle")
 	p.ignoreEndpoints = strings.EqualFold(setting("ignore_configured_endpoint_urls"), "true")
+	p.dualStack = cmp.Or(s3Setting(config.Section(section), "use_dualstack_endpoint"), setting("use_dualstack_endpoint"))
 	if name := setting("services"); name != "" {
 		if !config.HasSection("services " + name) {
 			p.err = fmt.Errorf("the AWS profile %q refers to the section [services %s], which does not exist", p.name, name)
 		}
-		for _, line := range config.Section("services " + name).Key("s3").NestedValues() {
-			if key, value, _ := strings.Cut(line, "="); strings.TrimSpace(key) == "endpoint_url" {
-				p.endpoint = strings.TrimSpace(value)
-			}
-		}
+		p.endpoint = cmp.Or(s3Setting(config.Section("services "+name), "endpoint_url"), p.endpoint)
 	}
 	return p
+}
+
+// s3Setting returns the value of a setting that is nested under the section's s3 key, or "".
+func s3Setting(section *ini.Section, name string) string {
+	for _, line := range section.Key("s3").NestedValues() {
+		if key, value, _ := strings.Cut(line, "="); strings.TrimSpace(key) == name {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
 }
 
 // readFile parses the file named, or else home/.aws/base. A missing file is empty, as is one in a home directory that
@@ -108,15 +116,28 @@ func chooseEndpoint(getenv func(string) string, p profile) (*url.URL, error) {
 	return aws, nil
 }
 
+// chooseDualStack reports whether to use the dual-stack hosts of AWS. They are opt-in, as in the AWS tools, because an
+// IPv4 interface endpoint does not serve them. A configured endpoint decides by its own name.
+func chooseDualStack(getenv func(string) string, p profile, endpoint *url.URL) bool {
+	if endpoint.Host != awsHost {
+		return strings.Contains(endpoint.Host, "dualstack.")
+	}
+	return strings.EqualFold(cmp.Or(getenv("AWS_USE_DUALSTACK_ENDPOINT"), p.dualStack), "true")
+}
+
 // chooseRegion returns a first guess at the bucket's region, or "" to look it up from the bucket.
 //
 // For AWS itself, the profile's region is ignored. It is only the default for new resources, and a bucket may
 // be in any region.
 func chooseRegion(getenv func(string) string, p profile, endpoint *url.URL) string {
-	if endpoint.Host == awsHost {
-		return getenv("AWS_REGION")
+	switch {
+	case endpoint.Host != awsHost:
+		return cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.region)
+	case chooseDualStack(getenv, p, endpoint):
+		// A lookup would go to awsHost, which has no IPv6 address.
+		return cmp.Or(getenv("AWS_REGION"), defaultRegion)
 	}
-	return cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.region)
+	return getenv("AWS_REGION")
 }
 
 // chooseCABundle returns the path of a file with additional CAs, or "", and the setting that names it.
