@@ -89,7 +89,8 @@ func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genes
 	for bases := b.bases(); ; bases = bases[1:] {
 		a := attempt{Backup: bases[0], of: b, earlier: bases[1:], log: &archive.LogReader{From: b.from, Base: bases[0], Segments: b.segments}}
 		o.Logger.Info("restore is copying a full backup", "backup", a.Short(), "index", a.Index, "bytes", a.Bytes)
-		if at, err = a.create(ctx, o, g, c); err == nil {
+		at, err = a.createUndoingResets(ctx, o, g, c)
+		if err == nil {
 			o.Logger.Info("restored", "backup", a.Short(), "index", b.Upto, "last_write", timeOf(at.Stamp), "first_index", at.Applied.Index)
 			return at, nil
 		}
@@ -119,6 +120,8 @@ type attempt struct {
 	of      *Backup
 	earlier []backup.Backup // which are tried if this one fails
 	log     *archive.LogReader
+	// undone has the numbers of the shards whose resets keep all writes in this attempt; see undoResets.
+	undone []int
 }
 
 // stateFiles returns the files of the replicated state.
@@ -193,6 +196,9 @@ func (b attempt) advance(ctx context.Context, store *state.Store, log *slog.Logg
 	}
 	log.Info("restore is applying the log", "to", "state", "index", at, "entries_left", b.of.Upto-at)
 	return saved, b.log.Read(ctx, at, b.of.Upto, withProgress(log, "state", b.of.Upto, func(entries []*pb.Entry) error {
+		if err := undoResets(entries, b.undone, saved); err != nil {
+			return err
+		}
 		return m.Apply([]*apply.Run{{Entries: entries}})
 	}))
 }

@@ -102,18 +102,29 @@ func (s shards) beginsEmpty(number int, log *slog.Logger) (bool, error) {
 	}
 	// The writes that the reset dropped cannot be told from those that it kept. To refuse the restore would lose all later ones.
 	log.Warn("a shard was reset to writes that precede the log in the store; it is restored with the earlier writes too", "shard", number, "reset_after", begin.Index)
-	return false, nil
+	if s.placement.Shards[number-1].First.Index <= s.from.Index {
+		return false, nil // The reset happened during the backup, whose copy may reflect it.
+	}
+	return false, errUnrepeatableReset
 }
 
 // create makes the copies, which are durable then. o configures their stores, except for the directory.
 func (s shards) create(ctx context.Context, o state.Options, c Copies) (err error) {
 	// All members decide about all shards, so that they begin with the same full backup or fail together.
 	empty := make([]bool, len(s.placement.Shards))
+	var unrepeatable []int
 	for i := range empty {
-		if empty[i], err = s.beginsEmpty(i+1, o.Logger); err != nil {
+		empty[i], err = s.beginsEmpty(i+1, o.Logger)
+		if errors.Is(err, errUnrepeatableReset) {
+			unrepeatable = append(unrepeatable, i+1)
+		} else if err != nil {
 			return err
 		}
 	}
+	if len(unrepeatable) > 0 {
+		return &unrepeatableResetsError{shards: unrepeatable}
+	}
+
 	held := s.placement.HeldBy(c.Of)
 	if len(held) == 0 {
 		return nil
