@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
 	"github.com/tidaldb/tidal/testenv"
@@ -30,11 +31,17 @@ type shardLoss struct {
 	writes int // how many signals each item has
 }
 
+// shortLogs are the settings of a cluster whose members soon compact their logs.
+const shortLogs = "replication: {log_keep: 64KiB, log_segment: 64KiB, quorum_timeout: 20s}\nforward: {request: 30s}\n"
+
 func startShardLoss(t *testing.T) *shardLoss {
-	r := startWith(t, "", "replication: {log_keep: 64KiB, log_segment: 64KiB, quorum_timeout: 20s}\nforward: {request: 30s}\n", "us-east", "us-west", "ap-south")
+	return newShardLoss(startWith(t, "", shortLogs, "us-east", "us-west", "ap-south"))
+}
+
+func newShardLoss(r *regions) *shardLoss {
 	c, err := client.New(client.Options{Endpoints: []string{"http://" + r.at[r.names[0]].http}, Transport: httpClient.Transport})
 	if err != nil {
-		t.Fatal(err)
+		r.t.Fatal(err)
 	}
 	return &shardLoss{regions: r, client: c}
 }
@@ -60,6 +67,21 @@ func (l *shardLoss) write() uint64 {
 		}
 	}
 	return l.viewAll(l.writes)
+}
+
+// writeFiller makes the log grow.
+func (l *shardLoss) writeFiller() {
+	l.must(l.names[0], "POST", "/items", fmt.Sprintf(`{"id":"filler","pad":[%s0]}`, strings.Repeat("0,", 10_000)), nil)
+}
+
+// compacted returns an error if any member still has index in its log.
+func (l *shardLoss) compacted(index uint64) error {
+	for name, d := range l.running {
+		if replica, err := d.member.Replica(); err != nil || replica.FirstIndex() <= index {
+			return fmt.Errorf("%s has index %d in its log", name, index)
+		}
+	}
+	return nil
 }
 
 func (l *shardLoss) itemsOfLostShard() (ids []string) {
@@ -169,14 +191,9 @@ func TestRestoreShard_BringsEveryAcknowledgedWriteBack(t *testing.T) {
 			l.agree()
 			l.untilCopies(archived)
 			l.until("all logs to be compacted", func() error {
-				l.must(l.names[0], "POST", "/items", fmt.Sprintf(`{"id":"filler","pad":[%s0]}`, strings.Repeat("0,", 10_000)), nil)
+				l.writeFiller()
 				stored = l.follow(store, b, stored)
-				for name, d := range l.running {
-					if replica, err := d.member.Replica(); err != nil || replica.FirstIndex() <= archived {
-						return fmt.Errorf("%s has index %d in its log", name, archived)
-					}
-				}
-				return nil
+				return l.compacted(archived)
 			})
 			index := l.write()
 			l.untilCopies(index)
@@ -260,4 +277,79 @@ func (l *shardLoss) savesTheRest(index uint64) {
 		})
 	}
 	restored.stops["eu-west"]()
+}
+
+// The only backup predates two recoveries, and the store's log has a write that the first one lost.
+func TestRestoreShard_ContinuesAnEarlierHistoryFromItsFork(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const copies = "shards: {copies: 2, deadline: 5s}\n"
+	l := newShardLoss(startWith(t, "", copies+shortLogs, "a", "b", "c", "d", "e"))
+	l.createItems()
+
+	// No log may have all of the shard's writes, or the members would rebuild it without a backup.
+	first := l.write()
+	l.until("all logs to be compacted", func() error {
+		l.writeFiller()
+		return l.compacted(first)
+	})
+	l.stop(l.names...)
+	l.settings = copies
+	l.start(l.names...)
+	l.agree()
+	l.untilCopies(l.write())
+
+	store := backup.Dir{Path: t.TempDir()}
+	b := l.saveAs(store, func(*api.Snapshot) {})
+	l.untilCopies(l.write())
+
+	l.stop("a", "b")
+	majority := &shardLoss{regions: new(*l.regions)}
+	majority.names = []string{"c", "d", "e"}
+	majority.viewAll(1000)
+	majority.follow(store, b, b.Index)
+	l.stop(majority.names...)
+
+	if err := os.RemoveAll(filepath.Join(l.dir, "a", "shards", fmt.Sprint(lostShard))); err != nil {
+		t.Fatal(err)
+	}
+	l.start("a", "b")
+	l.recoverRunning()
+	l.until("a write between the recoveries", func() error {
+		_, err := l.do("a", "POST", "/items", `{"id":"between"}`, nil)
+		return err
+	})
+	l.stop("b")
+	l.recoverRunning()
+
+	restored := 0
+	for number := 1; number <= 8; number++ {
+		l.until(fmt.Sprint("a copy of shard ", number), func() error {
+			err := RestoreShard(t.Context(), ShardRestore{Shard: number, From: store, DataDir: filepath.Join(l.dir, "a"), Say: func(string) {}})
+			if _, unfit := errors.AsType[*restore.UnfitError](err); unfit {
+				t.Fatal(err)
+			}
+			if err == nil {
+				restored++
+			} else if strings.Contains(err.Error(), "has an intact copy on a") {
+				return nil
+			}
+			return err
+		})
+	}
+	if restored == 0 {
+		t.Fatal("no shard was lost")
+	}
+
+	index := l.write()
+	for i := range viewed {
+		id := fmt.Sprint("f", i)
+		l.until(id, func() error {
+			item, err := l.signalsOf("a", id, index)
+			if err == nil && item.Signals["view"].Count != uint64(l.writes) {
+				t.Errorf("%s has %+v; want %d signals", id, item.Signals, l.writes)
+			}
+			return err
+		})
+	}
 }

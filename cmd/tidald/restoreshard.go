@@ -32,8 +32,8 @@ passes the result to the member. The member applies the remaining writes from th
 members then fetch the shard from it. You need enough disk space for the shard and the backup's replicated state.
 
 The exit code is 0 once the member has the shard, and 12 if a file in the store is corrupt. It is 6 if the restore
-is refused: a replica of the shard still responds, the store belongs to another cluster or history, or there is a
-gap between the store and the cluster's logs.`,
+is refused: a replica of the shard still responds, the store belongs to another cluster, every backup has writes that
+a recovery lost, or there is a gap between the store and the cluster's logs.`,
 		Example: `  sudo -u tidal tidald restore-shard 5 /backups/orders --data-dir /var/lib/tidal --dry-run
   sudo -u tidal tidald restore-shard 5 /backups/orders --data-dir /var/lib/tidal`,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(2)(cmd, args)) },

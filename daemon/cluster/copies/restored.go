@@ -123,7 +123,9 @@ func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error
 	view := r.View()
 	p, errPlacement := apply.Placement(view)
 	roster, errRoster := apply.Roster(view)
-	if err := errors.Join(errPlacement, errRoster, view.Close()); err != nil {
+	lost, errLost := apply.LostIndexes(view)
+	applied := view.Position().Applied
+	if err := errors.Join(errPlacement, errRoster, errLost, view.Close()); err != nil {
 		return shard.Loss{}, err
 	}
 	if n > len(p.Shards) {
@@ -136,8 +138,17 @@ func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error
 	if me, _ := roster.Member(m.opts.Self()); !me.MayHoldShards() {
 		return shard.Loss{}, errors.New("this member holds no copies: only voters do, and non-voters that were asked to")
 	}
+
 	base, err := m.LongestLog(ctx)
-	return shard.Loss{Number: n, Cluster: m.opts.Cluster().String(), History: roster.History.String(), Placement: p, LogAfter: base}, err
+	if err != nil {
+		return shard.Loss{}, err
+	}
+
+	loss := shard.Loss{Number: n, Cluster: m.opts.Cluster().String(), History: roster.History.String(), Placement: p, LogAfter: base}
+	if roster.History != (ident.History{}) {
+		loss.Lineage, err = m.opts.lineage(ctx, base, applied, lost)
+	}
+	return loss, err
 }
 
 // offered returns the reports that advertise this member's restored copies. They cannot be mistaken for live

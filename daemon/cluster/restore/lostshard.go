@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/replication/apply/feeder"
@@ -55,12 +57,15 @@ func OpenLostShard(ctx context.Context, from backup.Store, loss shard.Loss) (*Lo
 }
 
 // planLoss picks the newest usable backup. A backup is usable if it contains the shard as last created or
-// reset, or is old enough that the log after it contains all of the shard's writes.
+// reset, or is old enough that the log after it contains all of the shard's writes. If it predates a recovery, it
+// must also have no write that the recovery lost.
 func planLoss(backups []backup.Backup, segments []archive.Segment, loss shard.Loss) (archive.Plan, error) {
 	if len(backups) == 0 {
 		return archive.Plan{}, unfit("the store has no backups")
 	}
+
 	s, ours, reached := loss.Shard(), false, uint64(0)
+	var forked error // why the oldest backup that a recovery rules out is unusable
 	for _, b := range backups {
 		if b.ClusterID != loss.Cluster {
 			continue
@@ -69,26 +74,74 @@ func planLoss(backups []backup.Backup, segments []archive.Segment, loss shard.Lo
 		if b.Index > s.Begin().Index && (b.Index < s.First.Index || len(b.Part(shardPart(loss.Number))) == 0) {
 			continue
 		}
+		if err := checkFork(b, loss); err != nil {
+			forked = err
+			continue
+		}
+
 		p, _ := archive.Continue(b, segments)
 		reached = max(reached, p.Range.LastIndex)
 		if p.Range.LastIndex < loss.Needs() {
 			continue
 		}
+
 		needed := 0
 		for p.Range.LastIndex = b.Index; p.Range.LastIndex < loss.Needs(); needed++ {
 			p.Range.LastIndex = p.Segments[needed].Last
 		}
 		p.Segments = p.Segments[:needed]
+		if _, isEarlier := earlierHistory(b, loss); isEarlier {
+			// The last segment may go on with writes that the recovery lost.
+			p.Range.LastIndex = max(b.Index, loss.Needs())
+		}
 		return p, nil
 	}
+
 	switch {
 	case !ours:
 		return archive.Plan{}, unfit("the store has backups of cluster %s, and this is cluster %s", backups[0].ClusterID, loss.Cluster)
+	case reached == 0 && forked != nil:
+		return archive.Plan{}, forked
 	case reached == 0:
 		return archive.Plan{}, unfit("no backup in the store has shard %d as it began at index %d", loss.Number, s.First.Index)
 	}
 	return archive.Plan{}, unfit("there is a gap: the store has shard %d up to index %d, and the logs of the members that respond continue only a copy at index %d or later",
 		loss.Number, reached, loss.Needs())
+}
+
+// earlierHistory returns the history in b's description, and whether it differs from the cluster's. That description
+// has the cluster id, followed after a recovery by the epoch and the nonce. Backups of version 0.1.0 have none.
+func earlierHistory(b backup.Backup, loss shard.Loss) (h ident.History, isEarlier bool) {
+	suffix, isNamed := strings.CutPrefix(b.History, b.ClusterID)
+	if !isNamed {
+		return h, false
+	}
+
+	if suffix != "" {
+		if _, err := fmt.Sscanf(suffix, "%08x%016x", &h.Epoch, &h.Nonce); err != nil {
+			return ident.History{}, false // Create checks the history in the data itself.
+		}
+	}
+	return h, h.String() != loss.History
+}
+
+// checkFork returns an *UnfitError if b predates a recovery, and the members' logs cannot continue it.
+func checkFork(b backup.Backup, loss shard.Loss) error {
+	h, isEarlier := earlierHistory(b, loss)
+	if !isEarlier {
+		return nil
+	}
+
+	fork, ok := loss.Lineage.ForkFrom(h)
+	switch {
+	case !ok:
+		return unfit("backup %s is of history %s, and the members' logs do not lead from that to the cluster's history %s", b.Short(), h, loss.History)
+	case loss.Needs() > fork:
+		return unfit("backup %s predates the recovery at index %d, and shard %d needs a copy at index %d or later", b.Short(), fork, loss.Number, loss.Needs())
+	case b.Index >= loss.Needs() && !loss.Lineage.Continues(h, ident.EntryID{Term: b.Term, Index: b.Index}):
+		return unfit("backup %s has writes that the recovery at index %d lost, and the store has no suitable earlier backup", b.Short(), fork)
+	}
+	return nil
 }
 
 // Create durably builds the replica in o.Dir. It also restores the backup's replicated state into scratch,
@@ -114,9 +167,6 @@ func (l *LostShard) create(ctx context.Context, o state.Options, scratch string,
 		return err
 	}
 	defer closing.Into(&err, r.replicated)
-	if err := r.sameHistory(); err != nil {
-		return err
-	}
 	r.machine, err = apply.New(r.replicated)
 	if err != nil {
 		return err
@@ -146,6 +196,9 @@ func (l *LostShard) create(ctx context.Context, o state.Options, scratch string,
 	if err != nil {
 		return err
 	}
+	if err := r.isContinued(); err != nil {
+		return err
+	}
 	if err := r.sameShard(); err != nil {
 		return err
 	}
@@ -161,16 +214,18 @@ type lostReplay struct {
 	copy              feeder.Copy
 }
 
-// sameHistory rejects a state from before a recovery, because the same indexes then refer to different
-// entries.
-func (r *lostReplay) sameHistory() error {
+// isContinued returns an error unless the members' logs continue the replayed data. After a recovery, the same
+// indexes can refer to different entries.
+func (r *lostReplay) isContinued() error {
 	view := r.replicated.NewView()
 	roster, err := apply.Roster(view)
 	if err := errors.Join(err, view.Close()); err != nil {
 		return err
 	}
-	if was := roster.History.String(); was != r.loss.History {
-		return unfit("it is of history %s, and the cluster has history %s since it was recovered", was, r.loss.History)
+
+	last := r.store.Position().Applied
+	if roster.History.String() != r.loss.History && !r.loss.Lineage.Continues(roster.History, last) {
+		return unfit("it is of history %s, and the cluster's history %s does not continue its entry %s", roster.History, r.loss.History, last)
 	}
 	return nil
 }

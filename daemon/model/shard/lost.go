@@ -11,6 +11,8 @@ type Loss struct {
 	Placement Placement
 	// LogAfter is the entry just before the start of the longest log among the responding members.
 	LogAfter ident.EntryID
+	// Lineage is empty if the cluster has never been recovered.
+	Lineage Lineage
 }
 
 // Shard returns the lost shard's placement entry.
