@@ -279,7 +279,8 @@ func (l *shardLoss) savesTheRest(index uint64) {
 	restored.stops["eu-west"]()
 }
 
-// The only backup predates two recoveries, and the store's log has a write that the first one lost.
+// The only backup predates two recoveries, and the store's log has a write that the first one lost. That
+// recovery also repeats a user deletion that the survivors had missed.
 func TestRestoreShard_ContinuesAnEarlierHistoryFromItsFork(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -297,6 +298,13 @@ func TestRestoreShard_ContinuesAnEarlierHistoryFromItsFork(t *testing.T) {
 	l.settings = copies
 	l.start(l.names...)
 	l.agree()
+
+	var seen []string
+	for i := range 24 {
+		seen = append(seen, fmt.Sprint("seen", i))
+	}
+	l.act("a", "ada", seen...)
+	l.act("a", "bob", seen...)
 	l.untilCopies(l.write())
 
 	store := backup.Dir{Path: t.TempDir()}
@@ -307,6 +315,9 @@ func TestRestoreShard_ContinuesAnEarlierHistoryFromItsFork(t *testing.T) {
 	majority := &shardLoss{regions: new(*l.regions)}
 	majority.names = []string{"c", "d", "e"}
 	majority.viewAll(1000)
+	l.retry("c", "DELETE", "/users/ada?collection=*", "")
+	var deleted api.Erasures
+	l.read("c", "/cluster/erasures", &deleted)
 	majority.follow(store, b, b.Index)
 	l.stop(majority.names...)
 
@@ -314,11 +325,8 @@ func TestRestoreShard_ContinuesAnEarlierHistoryFromItsFork(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.start("a", "b")
-	l.recoverRunning()
-	l.until("a write between the recoveries", func() error {
-		_, err := l.do("a", "POST", "/items", `{"id":"between"}`, nil)
-		return err
-	})
+	l.recoverErasing(deleted.Users)
+	l.retry("a", "POST", "/items", `{"id":"between"}`)
 	l.stop("b")
 	l.recoverRunning()
 
@@ -340,6 +348,8 @@ func TestRestoreShard_ContinuesAnEarlierHistoryFromItsFork(t *testing.T) {
 	if restored == 0 {
 		t.Fatal("no shard was lost")
 	}
+	l.wantRows("ada", 0)
+	l.wantRows("bob", len(seen)+1)
 
 	index := l.write()
 	for i := range viewed {
