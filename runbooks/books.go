@@ -153,8 +153,8 @@ func recoverMajority() Runbook {
 		Goal: "Recover from permanent quorum loss by continuing with the surviving members.",
 		When: "Use this disaster recovery procedure only if a majority of the voters cannot be started with their data, because any writes that exist only on their disks will be lost. Make sure that their old processes stay stopped.\n\n" +
 			"If no surviving member has a replica of a shard, the shard is rebuilt automatically, provided that a member's log still goes back to the shard's creation. " +
-			"Otherwise, the shard rejects writes with 503 `shard_unavailable` until you reset it, and keeps only the writes that are still in the logs. " +
-			"The recovery plan lists both kinds of shard. If it lists any to reset, [restoring a backup](restore-a-backup.md) may lose less data.\n\n" +
+			"Otherwise, the shard rejects writes with 503 `shard_unavailable` until you [restore it](../docs/operate/shards.md#restore-the-shard) or reset it. A reset keeps only the writes that are still in the logs. " +
+			"The recovery plan lists both kinds of shard. If it lists any to reset and you have a backup, try to restore them first.\n\n" +
 			"The plan also reads the cluster's backup stores, so that [deleted users stay deleted](../docs/operate/recovery.md#what-the-plan-takes-from-backup-stores). " +
 			"If it names a store that it could not read, make it again with `--store` or `--identity`, or on a machine that has the store. " +
 			"You only have to repeat a deletion that reached no surviving member and no store.\n\n" +

@@ -115,7 +115,7 @@ var pagingSymptoms = []Symptom{
 		Steps: []string{
 			"tidalctl shards",
 			"start tidald on the members that hold it",
-			"if all their disks are lost, and a backup is newer than any recovery: tidald restore-shard NUMBER STORE",
+			"if all their disks are lost: tidald restore-shard NUMBER STORE",
 			"if there is no backup either: tidalctl shards reset NUMBER",
 		},
 		Alerts: []Alert{{

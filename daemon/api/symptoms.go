@@ -27,7 +27,7 @@ func symptomExplanations() []Explanation {
 			[]string{"tidalctl members show NAME", "free up space on that disk, or delete items or users; the member resumes automatically"}},
 		{"shard_unavailable", []string{AboutHealth}, "A shard is unavailable",
 			"None of the shard's replicas responds. Feeds and searches on sharded collections omit its items and report which shard is missing.",
-			[]string{"tidalctl shards", "start tidald on the members that hold it", "if all their disks are lost, and a backup is newer than any recovery: tidald restore-shard NUMBER STORE", "if there is no backup either: tidalctl shards reset NUMBER"}},
+			[]string{"tidalctl shards", "start tidald on the members that hold it", "if all their disks are lost: tidald restore-shard NUMBER STORE", "if there is no backup either: tidalctl shards reset NUMBER"}},
 		{"not_measured", []string{AboutWarning}, "Prometheus no longer scrapes any member",
 			"Prometheus scraped the cluster within the last day but has since stopped, so none of the cluster's other alerts can fire. The check passes with at most 5m0s.",
 			[]string{"check that Prometheus is running and can reach each member's metrics.bind address", "tidalctl doctor"}},

@@ -45,6 +45,7 @@ func ShardNotes(p api.RecoverPlan) (lines []string) {
 	}
 	if len(p.ShardsToReset) > 0 {
 		lines = append(lines, fmt.Sprintf("Shards without a replica that refuse writes (503 %s) until they are reset: %s. A reset keeps the writes that are still in the logs. "+
+			"If you have a backup, try \"tidald restore-shard NUMBER STORE\" first, which also keeps the earlier writes. "+
 			"Once the survivor is the leader, and before you add members, run:", api.CodeShardUnavailable, numbers(p.ShardsToReset)))
 	}
 	for _, n := range p.ShardsToReset {

@@ -69,7 +69,8 @@ recovery lifts the quarantine.
 
 The plan also lists shards that have no replica on any remaining member. Such a shard is
 rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
-until you run "tidalctl shards reset", and keeps only the writes that are still in the logs.
+until you restore it from a backup with "tidald restore-shard", or run "tidalctl shards
+reset", which keeps only the writes that are still in the logs.
 
 The command reads the cluster's backup stores, so that the recovery erases the users whose
 deletions only a store has. It reads the stores that backup commands have reported to the
@@ -113,9 +114,9 @@ log is committed, and the members that the plan gives up are removed. This canno
 
 The command fails without changing anything if one of those members responds, if any member
 has a leader, or if the cluster has changed since the plan was made. Applying the same plan
-twice is harmless. Afterwards, run "tidalctl shards reset" for each shard that the command
-lists, and add members with "tidalctl join". To reuse a removed member's name, join with an
-empty data directory and --rejoin.
+twice is harmless. Afterwards, restore or reset each shard that the command lists, and add
+members with "tidalctl join". To reuse a removed member's name, join with an empty data
+directory and --rejoin.
 
 A removed member stops as soon as it contacts the recovered cluster. Until then, split brain
 is possible: if a majority of the old members start up on their own, they can elect a leader

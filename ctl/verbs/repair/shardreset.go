@@ -72,7 +72,7 @@ old replica move it to shards/kept in their data directory, where it stays until
 
 // restoreInstead suggests restoring the shard from a backup, which loses no writes.
 func restoreInstead(number int) string {
-	return fmt.Sprintf("If a backup store has these writes, and a backup taken after any recovery, you can keep them all by running this on a voter's host instead: tidald restore-shard %d STORE", number)
+	return fmt.Sprintf("If a backup store has these writes, you can keep them all by running this on a voter's host instead: tidald restore-shard %d STORE", number)
 }
 
 // heldBy returns a clause that lists the members holding the shard's replicas, or "" if s does not include
