@@ -168,6 +168,20 @@ func TestRecoverPlan_NamesTheStoresThatItCannotUse(t *testing.T) {
 		elsewhere+" has. It was not read", "on a machine that has this directory", staging+" has. It was not read: it belongs to another cluster")
 }
 
+// A cluster that was restored from this one has the same salt, but its users are its own.
+func TestRecoverPlan_IgnoresTheDeletionsOfACloneThatUsedTheSameStore(t *testing.T) {
+	t.Parallel()
+	store := storeWithErasures(t, recoveredCluster, 95, lostDeletion)
+	ofClone := entity.Erasures{{Salt: entity.Salt{1}, User: entity.User{9}, Deletion: entity.Deletion{Stamp: 9}}}
+	covers := archive.Segment{History: strings.Repeat("ab", 16), Last: 99, Until: time.Now()}
+	if err := archive.PutErasures(t.Context(), backup.Dir{Path: store}, covers, ofClone); err != nil {
+		t.Fatal(err)
+	}
+
+	wantPlan(t, survivorWithStores(t, api.BackupRecord{}, true), []string{"--store", store}, entity.Erasures{lostDeletion},
+		"deletions up to 2026-12-25T14:00:00Z")
+}
+
 func TestRecoverPlan_ReadsAnEncryptedStoreOnlyWithItsIdentity(t *testing.T) {
 	t.Parallel()
 	survivor := survivorWithStores(t, api.BackupRecord{}, true)

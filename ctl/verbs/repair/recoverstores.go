@@ -210,14 +210,14 @@ func (r storeReader) readErasures(ctx context.Context, store backup.Store, histo
 	// Beyond its commit index, the survivor's log may have entries that a later leader replaced.
 	shared := r.survivor.CommitIndex
 
-	stored, err := archive.ReadErasures(ctx, store, history, shared, nil)
+	stored, err := archive.ReadClusterErasures(ctx, store, r.survivor.ClusterID, history, shared, nil)
 	if err != nil {
 		return err
 	}
 	report.users = stored.Users
 
 	if stored.Unreplayed {
-		stored, err = archive.ReadErasures(ctx, store, history, shared, local.Replay(r.f.Env, store))
+		stored, err = archive.ReadClusterErasures(ctx, store, r.survivor.ClusterID, history, shared, local.Replay(r.f.Env, store))
 		if err != nil {
 			return err
 		}

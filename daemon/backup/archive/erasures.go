@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zeebo/blake3"
@@ -121,10 +122,17 @@ func ComeBack(unread error) string {
 //
 // Corruption is not an error, because it may be the reason for restoring an earlier target.
 func ReadErasures(ctx context.Context, from backup.Store, history string, upto uint64, replay Replay) (StoredErasures, error) {
+	return ReadClusterErasures(ctx, from, "", history, upto, replay)
+}
+
+// ReadClusterErasures is like ReadErasures, but reads only the histories of the cluster with the given id, if any. That
+// leaves out the clusters that were restored from it, whose deletions have the same salt.
+func ReadClusterErasures(ctx context.Context, from backup.Store, cluster, history string, upto uint64, replay Replay) (StoredErasures, error) {
 	files, err := ListErasures(ctx, from)
 	if err != nil {
 		return StoredErasures{}, err
 	}
+	files = slices.DeleteFunc(files, func(f Segment) bool { return !strings.HasPrefix(f.History, cluster) })
 
 	var sets [][]entity.Erasure
 	files, damage, err := useErasures(files, func(f Segment) error {
@@ -141,7 +149,7 @@ func ReadErasures(ctx context.Context, from backup.Store, history string, upto u
 		return StoredErasures{}, err
 	}
 
-	tails, err := examineTails(ctx, from, files, history, upto, replay)
+	tails, err := examineTails(ctx, from, files, cluster, history, upto, replay)
 	if err != nil {
 		return StoredErasures{}, err
 	}
@@ -186,7 +194,7 @@ func CopyErasures(ctx context.Context, to, from backup.Store, history string, up
 	if err != nil {
 		return nil, err
 	}
-	tails, err := examineTails(ctx, from, present, history, upto, replay)
+	tails, err := examineTails(ctx, from, present, "", history, upto, replay)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/base/ident"
@@ -32,9 +33,9 @@ type tail struct {
 	unread     []error
 }
 
-// examineTails returns the tail of each history in a store. files has the erasure files that are in use. The entries up
-// to index upto in the given history need not be examined.
-func examineTails(ctx context.Context, from backup.Store, files []Segment, history string, upto uint64, replay Replay) ([]tail, error) {
+// examineTails returns the tail of each history of a cluster, or of all clusters if cluster is empty. files has the
+// erasure files that are in use. The entries up to index upto in the given history need not be examined.
+func examineTails(ctx context.Context, from backup.Store, files []Segment, cluster, history string, upto uint64, replay Replay) ([]tail, error) {
 	log, err := List(ctx, from)
 	if err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func examineTails(ctx context.Context, from backup.Store, files []Segment, histo
 		histories = append(histories, f.History)
 	}
 	for _, b := range catalog.All() {
-		if b.History != "" { // Backups without one predate tombstones.
+		if b.History != "" && strings.HasPrefix(b.History, cluster) { // Backups without a history predate tombstones.
 			histories = append(histories, b.History)
 		}
 	}
@@ -71,6 +72,46 @@ func examineTails(ctx context.Context, from backup.Store, files []Segment, histo
 		tails = append(tails, t)
 	}
 	return tails, nil
+}
+
+// HidesErasures reports whether a store has data after index upto of the base backup, in its history or a later one,
+// whose deletions are in no erasure file. It needs only names and descriptions, so it works on an encrypted store.
+func HidesErasures(ctx context.Context, from backup.Store, base backup.Backup, upto uint64) (bool, error) {
+	files, err := ListErasures(ctx, from)
+	if err != nil {
+		return false, err
+	}
+	log, err := List(ctx, from)
+	if err != nil {
+		return false, err
+	}
+	catalog, err := backup.Scan(ctx, from)
+	if err != nil {
+		return false, err
+	}
+
+	for _, b := range catalog.All() {
+		var known uint64
+		switch {
+		case b.History == base.History:
+			known = upto
+		case b.TakenAt.Before(base.TakenAt):
+			continue
+		}
+
+		// A follower that writes erasure files stores each of them before the log that has the deletion, so the log
+		// after the last file has none.
+		last := b.Index
+		if covered, _ := Covered(files, b.History, 0); covered == 0 {
+			p, _ := Continue(b, log)
+			last = max(last, p.Range.LastIndex)
+		}
+
+		if covered, _ := Covered(files, b.History, known); b.History != "" && last > covered {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // endsOf returns the plans that lead furthest in a history, best first: each backup with its log, and on its own.
