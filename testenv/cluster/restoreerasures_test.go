@@ -57,6 +57,14 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/offsite", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/offsite DIR/of-secret --identity DIR/identity", "")
 
+	// Without erasure files, the deletion is only in data that cannot be read without the identity.
+	if err := os.RemoveAll(filepath.Join(p.dir, "secret", "erasures")); err != nil {
+		t.Fatal(err)
+	}
+	p.tidalctlOn(p.old, exitcode.Refused, "backup copy DIR/secret@"+base.ID+" DIR/blind", "--identity")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/blind --override=unread_deletions", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret DIR/latest", "")
+
 	for _, store := range []string{"old", "of-old", "of-secret"} {
 		restored := Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", filepath.Join(p.dir, store) + "@" + base.ID}})
 		if restored.hasHistory("ada") || !restored.hasHistory("bob") {

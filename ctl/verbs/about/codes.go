@@ -129,6 +129,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"unknown_format", "There is no such output format", "tidalctl help formatting"},
 	{"unknown_key", "The cluster directory has no API key with this name", "tidalctl keys list"},
 	{"unknown_name", "The name is not in any certificate, or is a member's host name", "leave it out of --drop-name"},
+	{"unread_deletions", "The copy would lack user deletions that are only in the store's encrypted later data", "pass --identity; if the identity is elsewhere and no user was deleted since, --override=unread_deletions"},
 	{"unwritten_edit", "The credential was edited in the cluster directory, but no bundle includes the edit", "undo the edit, or run tidalctl bundle write and install the bundles"},
 	{"webhook_gone", "The webhook receiver asked for deliveries to stop; the feed still exists", "tidalctl feeds list"},
 	{"upgrade_path", "The cluster cannot be upgraded to this version one member at a time", "tidalctl upgrade status"},

@@ -44,8 +44,8 @@ The copy is refused if it would become the newest backup in another cluster's st
 		RunE:              o.run(notCopied, runBackupCopy),
 	}
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "if several histories have the index, use the newest without asking")
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
-	kit.FlagWords(cmd, "override", otherCluster)
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster+" or "+unreadDeletions)
+	kit.FlagWords(cmd, "override", otherCluster, unreadDeletions)
 	return f.WithPreview(o.Keys.AddIdentity(o.Keys.AddRecipients(cmd)), o.previewCopy)
 }
 
@@ -68,6 +68,9 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 		return output.Document{}, err
 	}
 	if err := o.confirmHistory(ctx); err != nil {
+		return output.Document{}, err
+	}
+	if err := o.checkErasuresReadable(ctx, from, p, t); err != nil {
 		return output.Document{}, err
 	}
 	o.supersedes, err = o.claimForCopy(ctx, to, from, o.ID, p.Backup)
@@ -143,6 +146,9 @@ func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.C
 		return nil, err
 	}
 	o.warnOfHistories()
+	if err := o.checkErasuresReadable(ctx, from, p, t); err != nil {
+		return nil, err
+	}
 	if _, err := o.claimForCopy(ctx, to, from, args[1], p.Backup); err != nil {
 		return nil, err
 	}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
@@ -25,6 +27,27 @@ func (o *backupOptions) saveErasures(ctx context.Context, c *client.Client, stor
 	}
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		o.note("the list of deleted users was not saved, so a restore of earlier data will read it from this backup: " + err.Error())
+	}
+}
+
+// unreadDeletions is the check that a copy gets all of the store's later deletions.
+const unreadDeletions = "unread_deletions"
+
+// checkErasuresReadable refuses a copy of an earlier target that would bring users back, because their deletion may be
+// only in later data that cannot be decrypted.
+func (o *backupOptions) checkErasuresReadable(ctx context.Context, from backup.Store, p archive.Plan, t archive.Target) error {
+	if t.Latest || slices.Contains(o.Override, unreadDeletions) || stores.CanRead(ctx, from) {
+		return nil
+	}
+
+	hidden, err := archive.HidesErasures(ctx, from, p.Backup, p.Includes(t))
+	if err != nil || !hidden {
+		return err
+	}
+	return &cmderr.RefusedError{
+		Code: unreadDeletions,
+		Detail: "the store's later data has no list of deleted users, so a restore from this copy could bring them back; " +
+			"pass --identity to find them, or copy the latest backup instead",
 	}
 }
 
@@ -57,7 +80,14 @@ type plannedErasures struct {
 // planErasures counts the deletions that follow the restore r.
 func planErasures(ctx context.Context, store backup.Store, r archive.Resolved) (plannedErasures, error) {
 	stored, err := archive.ReadErasures(ctx, store, r.Backup.History, r.Upto, nil)
-	later := stored.Users.Since(ident.MakeStamp(r.LastWrite.UnixMilli() + 1))
+
+	// A restored cluster begins with tombstones that are later than its last write, and its backups have them.
+	included := r.LastWrite
+	if r.Backup.Until.After(included) {
+		included = r.Backup.Until
+	}
+
+	later := stored.Users.Since(ident.MakeStamp(max(included.UnixMilli(), 0) + 1))
 	return plannedErasures{Users: later.Users(), KnownUntil: stored.Until, Counted: !stored.Unreplayed, unread: stored.Unread}, err
 }
 

@@ -1,0 +1,34 @@
+package backup
+
+import (
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+)
+
+// The tombstones that a restored cluster began with are later than its last write, but they are in its backups.
+func TestPlanErasures_CountsOnlyTheDeletionsAfterTheBackup(t *testing.T) {
+	t.Parallel()
+	noon := time.Date(2026, 12, 25, 12, 0, 0, 0, time.UTC)
+	deletedAt := func(user byte, at time.Time) entity.Erasure {
+		return entity.Erasure{User: entity.User{user}, Deletion: entity.Deletion{Stamp: ident.MakeStamp(at.UnixMilli())}}
+	}
+
+	store := backup.Dir{Path: t.TempDir()}
+	set := entity.Erasures{deletedAt(1, noon.Add(-time.Minute)), deletedAt(2, noon.Add(time.Minute))}
+	if err := archive.PutErasures(t.Context(), store, archive.Segment{History: "aaaaaaaa", Last: 9, Until: noon.Add(time.Hour)}, set); err != nil {
+		t.Fatal(err)
+	}
+
+	for name, lastWrite := range map[string]time.Time{"an earlier write": noon.Add(-time.Hour), "no write": {}} {
+		r := archive.Resolved{LastWrite: lastWrite}
+		r.Backup.Until = noon
+		if got, err := planErasures(t.Context(), store, r); err != nil || got.Users != 1 {
+			t.Errorf("with %s, the plan erases %d users, %v; want 1", name, got.Users, err)
+		}
+	}
+}
