@@ -169,8 +169,12 @@ func (x *crossing) describeAgents() string {
 // harmServingAgent injects a fault into the agent that serves a store, or into its whole machine.
 func (x *crossing) harmServingAgent(r *rand.Rand) {
 	s := x.pickStore(r)
-	a := x.servingAgent(s)
-	if a == nil {
+	var a *agent
+	isServed := within(settleTime, api.BackupOfferEvery, func() bool { // A new leader first has to receive the offers.
+		a = x.servingAgent(s)
+		return a != nil
+	})
+	if !isServed {
 		return
 	}
 
