@@ -110,6 +110,9 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 		change.Recipients = current.Recipients
 	}
 
+	// A first "backup enable" that fails leaves a policy without a schedule, which is no decision against the store.
+	hasSchedule := current.EveryMS != 0 || current.Follow
+
 	switch {
 	case change.IsByOperator():
 	case change.SetBy == api.SetBySave && current.Store == "":
@@ -120,7 +123,7 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 			current.Recipients = change.Recipients
 		}
 		return current
-	case change.SetBy == api.SetByAgent && current.SetBy == api.SetByOperator:
+	case change.SetBy == api.SetByAgent && current.SetBy == api.SetByOperator && hasSchedule:
 		return current
 	}
 
