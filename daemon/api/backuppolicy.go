@@ -204,6 +204,8 @@ type StoreOffer struct {
 	Version uint64 `json:"version"`
 	// Failure says why the agent cannot serve the store. It is empty if it can.
 	Failure string `json:"failure,omitempty"`
+	// AwaitsSecret is set along with Failure if the agent's Kubernetes Secret has not reached its pod.
+	AwaitsSecret bool `json:"awaits_secret,omitempty"`
 	// Empty is set for a directory without backups. An agent that sees the existing store is preferred.
 	Empty bool `json:"empty,omitempty"`
 	// Serving is set if the agent holds the lease. That is how a new leader learns of it.

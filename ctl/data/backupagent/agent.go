@@ -34,6 +34,8 @@ type Options struct {
 	Cluster func(context.Context) (Cluster, error)
 	// Declared is the policy from the agent's flags, or nil.
 	Declared *api.BackupPolicy
+	// Withdraws disables the policy that an agent with this name has declared earlier. It excludes Declared.
+	Withdraws bool
 
 	// Check returns an error if this host cannot serve the store now. It changes nothing.
 	Check func(context.Context, api.BackupStore) (isEmpty bool, _ error)
@@ -54,7 +56,7 @@ type agent struct {
 	running sync.WaitGroup
 
 	cluster    string // the id of the cluster that has last responded
-	isDeclared bool   // that cluster has received the declared policy
+	isDeclared bool   // that cluster has received the declared policy, or its withdrawal
 	failure    string // the last error that was logged
 }
 
@@ -106,6 +108,9 @@ func (a *agent) round(ctx context.Context) error {
 	if a.Declared != nil && !a.isDeclared {
 		return a.declare(ctx)
 	}
+	if a.Withdraws && !a.isDeclared {
+		return a.withdraw(ctx, leases.Stores)
+	}
 
 	a.assign(ctx, leases)
 	if a.Seen != nil {
@@ -144,6 +149,35 @@ func (a *agent) declare(ctx context.Context) error {
 	case policy.SetBy != api.SetByAgent:
 		a.Log("the settings for " + policy.Store + " are ignored, because an operator has set its policy with backup enable or disable")
 	}
+	a.isDeclared = true
+	beat.Wake(a.changed)
+	return nil
+}
+
+// withdraw disables the policies among stores that come from this agent's earlier flags. Like declare, it runs once for
+// each cluster.
+func (a *agent) withdraw(ctx context.Context, stores []api.BackupStore) error {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+
+	c, err := a.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, store := range stores {
+		policy := store.Policy
+		if policy.SetBy != api.SetByAgent || policy.Declarer != a.Name {
+			continue
+		}
+
+		policy.Enabled = false
+		if _, err := c.SetBackupPolicy(ctx, api.BackupPolicyChange{BackupPolicy: policy}); err != nil {
+			return err
+		}
+		a.Log("turned off backups to " + policy.Store)
+	}
+
 	a.isDeclared = true
 	beat.Wake(a.changed)
 	return nil

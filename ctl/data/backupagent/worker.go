@@ -2,6 +2,7 @@ package backupagent
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +22,9 @@ const (
 	maxFailureBytes = 1000
 )
 
+// ErrNoSecret is the error of Options.Check in a pod that has not received its Kubernetes Secret.
+var ErrNoSecret = errors.New("the Secret with the bucket's credentials is missing or empty")
+
 // worker checks and serves one version of one store's policy. It has its own goroutine, so that a hung file system
 // cannot hold up the other stores.
 type worker struct {
@@ -38,6 +42,7 @@ type worker struct {
 	isChecked bool
 	isEmpty   bool
 	failure   string
+	noSecret  bool // the failure is ErrNoSecret
 	hasLease  bool
 	endLease  context.CancelFunc // set while serving
 }
@@ -46,7 +51,10 @@ type worker struct {
 func (w *worker) offer() (api.StoreOffer, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return api.StoreOffer{Store: w.store.Policy.Store, Version: w.version, Failure: w.failure, Empty: w.isEmpty, Serving: w.hasLease}, w.isChecked
+	return api.StoreOffer{
+		Store: w.store.Policy.Store, Version: w.version,
+		Failure: w.failure, AwaitsSecret: w.noSecret, Empty: w.isEmpty, Serving: w.hasLease,
+	}, w.isChecked
 }
 
 // update takes the cluster's latest response.
@@ -104,6 +112,7 @@ func (w *worker) attempt(ctx context.Context) error {
 	w.isChecked = true
 	w.isEmpty = isEmpty && !serves
 	w.failure = ""
+	w.noSecret = false
 	w.endLease = endLease
 	w.mu.Unlock()
 
@@ -141,6 +150,7 @@ func (w *worker) fail(err error) {
 	name := w.store.Policy.Store
 	w.isChecked = true
 	w.failure = failure
+	w.noSecret = errors.Is(err, ErrNoSecret)
 	w.hasLease = false
 	w.mu.Unlock()
 

@@ -38,6 +38,8 @@ type agentOptions struct {
 	name        string
 	metricsAddr string
 	policy      policyFlags
+	noStore     bool
+	pod         podOptions
 
 	point recoveryPoint
 
@@ -59,7 +61,8 @@ follows the log, saves, verifies and prunes. If it fails, another agent takes ov
 minute. It runs until you stop it, and needs an API key with the backup role.
 
 With --store, the agent also turns on backups to that store, as the other flags describe. The
-policy follows those flags until an operator runs "backup enable" or "backup disable" for it.`,
+policy follows those flags until an operator runs "backup enable" or "backup disable" for it.
+With --no-store, the agent turns off the policy that its earlier flags have set.`,
 		Example:     "  tidalctl backup agent\n  tidalctl backup agent --store s3://backups/orders --keep-within 30d",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.NoArgs,
@@ -73,15 +76,23 @@ policy follows those flags until an operator runs "backup enable" or "backup dis
 	flags := cmd.Flags()
 	flags.StringVar(&o.name, "name", "", "the agent's `name` in the status; the default is that of this host's member, or the host name")
 	flags.StringVar(&o.Store, "store", "", "turn on backups to this `store`; the default is $"+envStore)
+	flags.BoolVar(&o.noStore, "no-store", false, "turn off the backups that an agent with this name has turned on with --store")
 	flags.StringVar(&o.metricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")
 	kit.FlagFiles(cmd, "store")
 	o.policy.addTo(cmd)
+	o.pod.addTo(cmd)
 	return f.WithPreview(o.Keys.AddRecipients(cmd), o.preview)
 }
 
 // prepare checks the flags, and returns the policy that they declare, or nil.
 func (o *agentOptions) prepare() (*api.BackupPolicy, error) {
 	if err := checkMetricsAddr(o.metricsAddr, "agent"); err != nil {
+		return nil, err
+	}
+	if o.noStore && o.Store != "" {
+		return nil, kit.BadArgument("--no-store cannot be combined with --store")
+	}
+	if err := o.pod.load(); err != nil {
 		return nil, err
 	}
 	if o.name == "" {
@@ -178,8 +189,19 @@ func (o *agentOptions) run(ctx context.Context) error {
 		beat.Sleep(ctx, min(keyReloadWithin-time.Since(info.ModTime()), keyReloadWithin))
 	}
 
+	ctx, stop := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer stop()
+	watching.Go(func() {
+		if o.pod.secretDir != "" && o.pod.awaitNewSecret(ctx) {
+			o.log("the Secret has changed; exiting to restart with its new variables")
+			stop()
+		}
+	})
+
 	backupagent.Run(client.WithBackupReports(ctx), backupagent.Options{
-		Name: o.name, Declared: declared, Check: o.check, Serve: o.serve, Seen: o.export, Log: o.log,
+		Name: o.name, Declared: declared, Withdraws: o.noStore, Check: o.check, Serve: o.serve, Seen: o.export, Log: o.log,
 		Cluster: func(ctx context.Context) (backupagent.Cluster, error) { return o.connect(ctx) },
 	})
 	return nil

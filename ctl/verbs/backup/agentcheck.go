@@ -34,6 +34,10 @@ func (o *agentOptions) check(ctx context.Context, s api.BackupStore) (isEmpty bo
 
 // examine opens a store, and returns an error unless this agent may serve it.
 func (o *agentOptions) examine(ctx context.Context, s api.BackupStore) (e examined, err error) {
+	if err := o.pod.mayServe(s.Policy, o.Store != ""); err != nil {
+		return e, err
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, checkWithin)
 	defer cancel()
 

@@ -25,6 +25,10 @@ const (
 	notEnabled = "backups were not turned on"
 	// agentsWithin is how long no agent may be serving a new policy before the command gives up.
 	agentsWithin = 20 * time.Second
+	// secretWithin is how long a new Kubernetes Secret may take to reach the agents. A kubelet syncs a pod every 60 to 90 seconds.
+	secretWithin = 2 * time.Minute
+	// restartWithin is how long the agents then take to restart with it.
+	restartWithin = 30 * time.Second
 	// enablePoll is how often the command asks whether the first backup has been saved.
 	enablePoll = 500 * time.Millisecond
 )
@@ -217,7 +221,8 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 	end := waits.Begin(ctx, "an agent to save the first backup")
 	defer end()
 
-	lastServed := time.Now()
+	began := time.Now()
+	lastServed := began
 	for {
 		s, _, err := c.Status(ctx)
 		if err != nil && ctx.Err() != nil {
@@ -234,12 +239,16 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 		}
 
 		isServed, failures := agentsOn(s.BackupAgents(), policy)
-		if isServed {
+		expectsSecret := awaitsSecret(s.BackupAgents(), policy) && time.Since(began) < secretWithin
+		switch {
+		case isServed:
 			lastServed = time.Now()
+		case expectsSecret:
+			lastServed = time.Now().Add(restartWithin)
 		}
 
 		// An agent that fails keeps trying, so it is the failure of all of them that ends the wait.
-		allFailed := len(failures) > 0 && len(failures) == len(s.BackupAgents())
+		allFailed := !expectsSecret && len(failures) > 0 && len(failures) == len(s.BackupAgents())
 		if allFailed || err == nil && time.Since(lastServed) > agentsWithin {
 			return store, unserved(policy, failures)
 		}
@@ -266,11 +275,19 @@ func agentsOn(agents []api.BackupOffer, policy api.BackupPolicy) (isServed bool,
 	return isServed, failures
 }
 
+// awaitsSecret reports whether an agent cannot serve policy because its pod has not received its Kubernetes Secret.
+func awaitsSecret(agents []api.BackupOffer, policy api.BackupPolicy) bool {
+	return slices.ContainsFunc(agents, func(a api.BackupOffer) bool {
+		return slices.ContainsFunc(a.Stores, func(s api.StoreOffer) bool { return s.Store == policy.Store && s.AwaitsSecret })
+	})
+}
+
 func unserved(policy api.BackupPolicy, failures []string) error {
 	if len(failures) == 0 {
 		return &cmderr.RefusedError{Code: "agents", Detail: noAgents, Try: []string{
 			"tidalctl keys issue backup --roles backup",
 			"sudo journalctl --unit " + agentUnit + "  # on a member's host",
+			"kubectl -n tidal logs deployment/tidal-backup  # on Kubernetes",
 		}}
 	}
 	return &cmderr.RefusedError{Code: "store", Detail: "no agent can serve the store: " + strings.Join(failures, "; "), Try: hostAdvice(policy)}
