@@ -8,8 +8,7 @@ resources:
   - services.yaml
   - statefulset.yaml
   - disruption.yaml
-  # - backup-cronjob.yaml   # needs a bucket
-  # - backup-follow.yaml    # needs it too, and a key with the backup role
+  - backup.yaml   # idle until you run tidalctl backup enable
 components:
   # - non-voters   # two more members that serve reads and do not vote
   # - monitoring   # needs the Prometheus Operator

@@ -1,6 +1,6 @@
 # Rendered from deploy/helm/tidal. Edit your own copy as you like; in the repository of Tidal, change the chart.
 # A patch for a new cluster that is restored from a backup in a bucket: each member copies the backup before it starts. Name
-# the backup after the bucket and in TIDAL_RESTORE, and follow docs/reference/chart.md. It uses the same Secret as backup-cronjob.yaml.
+# the backup after the bucket and in TIDAL_RESTORE, and follow docs/reference/chart.md. It uses the same Secret as backup.yaml.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

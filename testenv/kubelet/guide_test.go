@@ -15,7 +15,7 @@ func TestSoak_TheChartOnANode(t *testing.T) {
 	// The scenarios mostly wait, so they run at once, whatever -parallel says.
 	scenarios := map[string]func(*testing.T, *node){
 		"changes": changesUnderLoad, "stale": podReturnsAtANewAddress, "certificates": clientCertificatesComeAndGo, "cut": budgetFollowsTheLinks,
-		"overlap": rolloutOverlapsWithAnEviction,
+		"overlap": rolloutOverlapsWithAnEviction, "backups": agentsSaveToABucket,
 	}
 	done := make(chan struct{})
 	for name, play := range scenarios {

@@ -23,6 +23,7 @@ type release struct {
 const smallValues = `
 spread: preferred
 resources: {requests: {cpu: 20m}, limits: {memory: 512Mi}}
+backup: {resources: {requests: {cpu: 10m, memory: 32Mi}}}
 `
 
 // guideCommands returns the block of commands in the guide that has a text.
@@ -48,7 +49,7 @@ func install(t *testing.T, n *node, namespace, prepare, values string) *release 
 			state, _ := r.try("kubectl -n tidal get pods,jobs -o wide; kubectl -n tidal exec tidal-0 -- tidalctl status")
 			t.Log(state)
 		}
-		_, _ = r.try("kubectl -n tidal delete statefulsets --all") // The node ends anyway.
+		_, _ = r.try("kubectl -n tidal delete statefulsets,deployments --all") // The node ends anyway.
 	})
 
 	before, helm, _ := strings.Cut(guideCommands(t, "create namespace"), "helm -n")

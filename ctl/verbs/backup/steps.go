@@ -39,8 +39,8 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		each += " (" + strings.Join(r.Members, ", ") + ")"
 	}
 	source, bucket := r.Store+"@"+r.Target, place.IsBucket(r.Store)
-	quiet := "Stop tidalctl backup follow, and suspend the save and prune jobs. These steps restore " + r.Target +
-		" and no later writes; to minimize data loss, stop your applications first, and then print the steps again."
+	quiet := "Stop your applications. These steps restore " + r.Target +
+		" and no later writes; to minimize data loss, print the steps again once the applications have stopped."
 	healthy := connect("tidalctl wait --for=healthy")
 
 	platform = "systemd"
@@ -75,15 +75,17 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	add("Wait for the new cluster, and check its data:", healthy)
 	add("On each member, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
 	add("On each remaining member, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
-	add("Save the new cluster's first backup, and then restart the backup follower and the jobs:",
-		connect("tidalctl backup save")+" "+words.Quote(r.Store)+" --override="+otherCluster)
+	add("The backup agents resume automatically if a host has kept its old data. Check that they do, and otherwise run "+
+		"tidalctl backup enable "+words.Quote(r.Store)+" --override="+otherCluster+":", connect("tidalctl status"))
 
 	platform, number = "kubernetes", 0
 	add(quiet + " These steps are for the plain manifests; for Helm, see docs/operate/kubernetes.md.")
+	bucketStore := words.Quote(r.Store)
 	if !bucket {
 		const yours = "s3://BUCKET/PREFIX"
 		add("Copy the backup to a bucket that the pods can read:", "tidalctl backup copy "+words.Quote(source)+" "+yours)
 		source = yours + "@" + r.Target
+		bucketStore = yours
 	}
 	fetch, title := "/usr/bin/tidalctl, backup, copy, ", "Set these in deploy/kubernetes/restore.yaml"
 	if identity != "" {
@@ -91,11 +93,13 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	}
 	add(title+", and add that file to the patches in kustomization.yaml:",
 		"# command: ["+fetch+podString(source)+", /restore]", "# - {name: TIDAL_RESTORE, value: "+podString("/restore@"+r.Target)+"}")
-	add("Stop the voters, the non-voters and the backup follower, and delete the volumes. Take snapshots of them first if you may need the old data:",
+	add("Stop the cluster, and delete its volumes. Take snapshots of them first if you may need the old data:",
 		"kubectl delete -k deploy/kubernetes --ignore-not-found", "kubectl -n tidal delete pvc -l 'app.kubernetes.io/name in (tidal,tidal-non-voter)'")
-	add("Choose a different backup prefix for the new cluster, start it, and check its data:",
+	add("Start the new cluster, and check its data:",
 		"kubectl apply -k deploy/kubernetes", "kubectl -n tidal rollout status statefulset tidal", healthy)
 	add("Take the patch out of kustomization.yaml, and apply it again:", "kubectl apply -k deploy/kubernetes")
+	add("Backups are paused. If this cluster replaces the old one, let it take over the store; for a copy, such as staging, run tidalctl backup disable instead:",
+		connect("tidalctl backup enable")+" "+bucketStore+" --override="+otherCluster)
 	return steps
 }
 

@@ -62,20 +62,22 @@ nonVoters:
   tolerations: []
   affinity: {}         # By default, non-voters avoid the voters' nodes.
 
+# The backup agents are idle until you run "tidalctl backup enable", or enable cron or follower below.
 backup:
-  store: ""            # s3://BUCKET/PREFIX
+  agents: 2            # One agent serves each store, and the others stand by. 0 leaves out their Deployment.
+  store: ""            # s3://BUCKET/PREFIX, for cron and follower.
   credentialsSecret: ""   # A Secret with AWS_ACCESS_KEY_ID and related variables, also used for restores. Defaults to NAME-backup.
   caSecret: ""         # For a bucket with a private CA, a Secret with that CA under "ca.crt". Also used for restores.
   recipients: []       # age public keys to encrypt the backup store with.
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 512Mi}
-  cron:                # A CronJob that saves a backup, then verifies and prunes the store.
+  cron:                # Saves full backups on a schedule, then verifies and prunes the store.
     enabled: false
-    schedule: "0 2 * * *"
-    every: ""          # The longest gap between scheduled runs, such as 24h. If set, doctor fails after a missed backup.
+    schedule: "0 2 * * *"   # In UTC. The times must be evenly spaced, and the same every day.
+    every: ""          # If schedule is "", the interval between backups, such as 7d.
     keep: 14
-    key: backup.key    # The entry in keysSecret that holds the API key to use.
+    key: backup.key    # The entry in keysSecret that holds the agents' API key. With follower, it is always backup.key.
   follower:            # Copies the log continuously, for point-in-time recovery.
     enabled: false
 

@@ -106,7 +106,9 @@ func (c controlPlane) upgradesReleasedManifests(t *testing.T) {
 		before := c.run(t, "", "kubectl", "apply", "-k", withEverything(t, released, namespace), "-o=name")
 		after := c.run(t, "", "kubectl", "apply", "-k", withEverything(t, current, namespace), "-o=name", "--warnings-as-errors")
 		for _, object := range strings.Fields(before) {
-			if !slices.Contains(strings.Fields(after), object) && !strings.HasPrefix(object, "configmap/") { // Its name has a hash.
+			hasHashInName := strings.HasPrefix(object, "configmap/")
+			isDeletedByHand := strings.Contains(read(t, "../../../docs/reference/chart.md"), " "+object+" ")
+			if !slices.Contains(strings.Fields(after), object) && !hasHashInName && !isDeletedByHand {
 				t.Errorf("the upgrade from %s leaves %s behind", commit, object)
 			}
 		}

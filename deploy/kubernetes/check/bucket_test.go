@@ -5,19 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 )
 
-// bucketPods returns the pods that connect to a bucket: the CronJob's, the backup follower's and a restoring member's.
+// bucketPods returns the pods that connect to a bucket: a backup agent's and a restoring member's.
 func bucketPods(t *testing.T, setting string) []core.PodSpec {
 	t.Helper()
 	flags := []string{"--set=" + strings.Join([]string{options["cron"], options["follower"], options["restore"], setting}, ",")}
-	var cron batch.CronJob
-	decode(t, render(t, "tidal", append(flags, "--show-only=templates/backup-cronjob.yaml")...), &cron)
 	return []core.PodSpec{
-		cron.Spec.JobTemplate.Spec.Template.Spec,
-		podOf(t, "tidal-backup-follow", flags...).Spec,
+		podOf(t, "tidal-backup", flags...).Spec,
 		podOf(t, "tidal", flags...).Spec,
 	}
 }

@@ -216,7 +216,7 @@ func TestChart_LetsEnvReplaceTheMemoryLimit(t *testing.T) {
 
 // helm upgrade --reuse-values takes the defaults of the former chart, which lack the values that were added since.
 func TestChart_RendersWithoutLaterValues(t *testing.T) {
-	if render(t, "tidal", "--set=serviceAccountName=null,runAsUser=null,affinity=null,nonVoters.affinity=null") != render(t, "tidal") {
+	if render(t, "tidal", "--set=serviceAccountName=null,runAsUser=null,affinity=null,nonVoters.affinity=null,backup.agents=null") != render(t, "tidal") {
 		t.Error("the chart renders differently without the later values than with their defaults")
 	}
 }

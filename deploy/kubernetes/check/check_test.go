@@ -12,7 +12,6 @@ import (
 
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	apps "k8s.io/api/apps/v1"
-	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -27,8 +26,7 @@ type manifests struct {
 	configs    map[string]core.ConfigMap
 	members    apps.StatefulSet
 	disruption policy.PodDisruptionBudget
-	backup     batch.CronJob
-	follower   apps.Deployment
+	backup     apps.Deployment
 	monitor    monitoring.PodMonitor
 	rule       monitoring.PrometheusRule
 	network    networking.NetworkPolicy
@@ -77,7 +75,7 @@ func build(t *testing.T, all bool) manifests {
 		into := map[string]any{
 			"v1 Service": &service, "v1 ConfigMap": &config,
 			"apps/v1 StatefulSet": &m.members, "policy/v1 PodDisruptionBudget": &m.disruption,
-			"batch/v1 CronJob": &m.backup, "apps/v1 Deployment": &m.follower, "networking.k8s.io/v1 NetworkPolicy": &m.network,
+			"apps/v1 Deployment": &m.backup, "networking.k8s.io/v1 NetworkPolicy": &m.network,
 			"monitoring.coreos.com/v1 PodMonitor": &m.monitor, "monitoring.coreos.com/v1 PrometheusRule": &m.rule,
 		}[o.GetApiVersion()+" "+o.GetKind()]
 		if o.GetName() == "tidal-non-voter" && o.GetKind() != "Service" {
@@ -99,8 +97,8 @@ func build(t *testing.T, all bool) manifests {
 
 // Objects refer to each other by names and labels, which no type checks.
 func TestManifests_FitTogether(t *testing.T) {
-	if plain := build(t, false); len(plain.members.Spec.Template.Spec.InitContainers) > 0 || plain.backup.Name != "" || plain.follower.Name != "" {
-		t.Error("members restore a backup, or save one, although nothing was added")
+	if plain := build(t, false); len(plain.members.Spec.Template.Spec.InitContainers) > 0 || plain.backup.Name == "" {
+		t.Error("by default, the members restore a backup, or the backup agents are missing")
 	}
 	m := build(t, true)
 	pod := m.members.Spec.Template
@@ -157,23 +155,14 @@ func TestManifests_FitTogether(t *testing.T) {
 			}
 		}
 	}
-	job := m.backup.Spec.JobTemplate.Spec.Template
+	agents := m.backup.Spec.Template
 	for k, v := range m.members.Spec.Selector.MatchLabels {
-		if job.Labels[k] == v || m.follower.Spec.Template.Labels[k] == v {
-			t.Errorf("the Services and the disruption budget select the pods of the backup: %s=%s", k, v)
+		if agents.Labels[k] == v {
+			t.Errorf("the Services and the disruption budget select the backup agents: %s=%s", k, v)
 		}
 	}
-	commands, store := "", job.Spec.InitContainers[0].Command[3]
-	for _, c := range append(append(job.Spec.InitContainers, job.Spec.Containers...), m.follower.Spec.Template.Spec.Containers...) {
-		if commands += c.Command[2] + " "; c.Command[3] != store {
-			t.Errorf("%s uses the store %s, want %s", c.Name, c.Command[3], store)
-		}
-		if c.Image != tidald.Image || len(c.VolumeMounts) != 1 {
-			t.Errorf("the backup: %s runs image %s with %d volumes, want %s and the keys", c.Name, c.Image, len(c.VolumeMounts), tidald.Image)
-		}
-	}
-	if want := "save verify prune follow "; commands != want {
-		t.Errorf("the job and the follower run %q, want %q", commands, want)
+	if image := agents.Spec.Containers[0].Image; image != tidald.Image {
+		t.Errorf("the backup agents run image %s, want %s", image, tidald.Image)
 	}
 	if !strings.Contains(tidald.Image, ":") || strings.HasSuffix(tidald.Image, ":latest") {
 		t.Errorf("image %s has no version", tidald.Image)

@@ -25,7 +25,7 @@ func (m manifests) selected(t *testing.T, selector *meta.LabelSelector) (names [
 	}
 	for name, pod := range map[string]core.PodTemplateSpec{
 		m.members.Name: m.members.Spec.Template, m.nonVoters.Name: m.nonVoters.Spec.Template,
-		m.backup.Name: m.backup.Spec.JobTemplate.Spec.Template, m.follower.Name: m.follower.Spec.Template,
+		m.backup.Name: m.backup.Spec.Template,
 	} {
 		if s.Matches(labels.Set(pod.Labels)) {
 			names = append(names, name)

@@ -11,7 +11,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     # The API requires a key, so it is open to every client. If you add "from", include the members, which join through this
-    # port, and the pods of the backups and the hooks.
+    # port, the backup agents and the hooks.
     - ports: [{port: http, protocol: TCP}]
     - ports: [{port: grpc, protocol: TCP}]
       from:

@@ -1,6 +1,6 @@
 # Rendered from deploy/helm/tidal. Edit your own copy as you like; in the repository of Tidal, change the chart.
 # Prometheus scrapes every member, ready or not. The job is NAMESPACE/tidal, so each cluster is one job, as the alerts
-# expect.
+# expect. The members also export the state of the backups, so the agents need no scraping.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -39,30 +39,6 @@ root, key, path, and optional for a pod that must start before the Secrets exist
 {{- end }}
 {{- end }}
 
-{{/* A container that runs "tidalctl backup VERB" on the store. Takes a dict with root, verb, flags and key. */}}
-{{- define "tidal.backupContainer" -}}
-{{- $name := include "tidal.name" .root }}
-{{- $scheme := include "tidal.scheme" .root }}
-{{- $backup := .root.Values.backup }}
-{{- $flags := .flags }}
-{{- if has .verb (list "save" "follow") }}
-{{- range $backup.recipients }}{{ $flags = append $flags (printf "--recipient=%s" .) }}{{ end }}
-{{- end -}}
-- name: {{ .verb }}
-  image: {{ include "tidal.image" .root }}
-  command: [/usr/bin/tidalctl, backup, {{ .verb }}, {{ include "tidal.literal" $backup.store }}{{ range $flags }}, {{ . }}{{ end }}]
-  envFrom:
-    - secretRef: {name: {{ include "tidal.backupSecret" .root | quote }}}
-  env:   # The second endpoint still responds without a majority.
-    {{- include "tidal.ctlEnv" (dict "root" .root "key" .key "endpoints" (printf "%s://%s:9500,%s://%s-reads:9500" $scheme $name $scheme $name)) | nindent 4 }}
-    {{- if .root.Values.backup.caSecret }}{{ include "tidal.bucketCAEnv" .root | nindent 4 }}{{ end }}
-  resources: {{- include "tidal.resources" $backup.resources | nindent 4 }}
-  {{- include "tidal.containerSecurity" . | nindent 2 }}
-  volumeMounts:
-    {{- include "tidal.secretMounts" .root | nindent 4 }}
-    {{- if .root.Values.backup.caSecret }}{{ include "tidal.bucketCAMount" .root | nindent 4 }}{{ end }}
-{{- end }}
-
 {{/*
 The values for TLS and keys, as JSON, with which tidalctl reaches the members that run. They are those of the first pod, which a rollout
 changes last. The argument is the root. Without a cluster to look into, they are the new ones.

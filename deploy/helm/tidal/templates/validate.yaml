@@ -49,6 +49,9 @@
 {{- if and $saves (not .backup.store) }}
 {{- fail "backup.store is empty, but backup.cron and backup.follower need a bucket, such as s3://backups/orders" }}
 {{- end }}
+{{- if and $saves (eq (include "tidal.backupAgents" $) "0") }}
+{{- fail "backup.agents is 0, but backup.cron and backup.follower need an agent" }}
+{{- end }}
 {{- with .backup.cron.every }}
 {{- $hours := mul (trimAll "hd" . | int) (hasSuffix "d" . | ternary 24 1) }}
 {{- if gt $hours (mul 366 24) }}

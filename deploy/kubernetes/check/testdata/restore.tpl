@@ -1,7 +1,7 @@
 {{- /* The parts of the chart for a restore, as a patch for kustomize. */ -}}
 {{- $root := dict "Chart" .Chart "Release" .Release "Values" (set (deepCopy .Values) "restore" (dict "from" "s3://your-bucket/tidal@7c1f20aa")) -}}
 # A patch for a new cluster that is restored from a backup in a bucket: each member copies the backup before it starts. Name
-# the backup after the bucket and in TIDAL_RESTORE, and follow docs/reference/chart.md. It uses the same Secret as backup-cronjob.yaml.
+# the backup after the bucket and in TIDAL_RESTORE, and follow docs/reference/chart.md. It uses the same Secret as backup.yaml.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

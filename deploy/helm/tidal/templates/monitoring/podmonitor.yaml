@@ -1,6 +1,6 @@
 {{- if .Values.monitoring.enabled -}}
 # Prometheus scrapes every member, ready or not. The job is NAMESPACE/{{ include "tidal.name" . }}, so each cluster is one job, as the alerts
-# expect.
+# expect. The members also export the state of the backups, so the agents need no scraping.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
