@@ -100,7 +100,7 @@ func (o *agentOptions) prepare() (*api.BackupPolicy, error) {
 	}
 
 	o.Store = cmp.Or(o.Store, o.f.Env(envStore))
-	if o.Store == "" {
+	if o.Store == "" || o.noStore {
 		return nil, nil
 	}
 

@@ -34,7 +34,7 @@ func (o *agentOptions) check(ctx context.Context, s api.BackupStore) (isEmpty bo
 
 // examine opens a store, and returns an error unless this agent may serve it.
 func (o *agentOptions) examine(ctx context.Context, s api.BackupStore) (e examined, err error) {
-	if err := o.pod.mayServe(s.Policy, o.Store != ""); err != nil {
+	if err := o.pod.mayServe(s.Policy, o.Store != "" && !o.noStore); err != nil {
 		return e, err
 	}
 
