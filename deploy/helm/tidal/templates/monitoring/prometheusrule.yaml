@@ -9,5 +9,5 @@ metadata:
   {{- end }}
 spec:
   {{- /* Some alerts select the workloads and the members by their names. */}}
-  {{- regexReplaceAll "((?:cronjob|deployment|statefulset|peer_name)=~?\")tidal" (.Files.Get "files/rules.yaml") (printf "${1}%s" $name) | trim | nindent 2 }}
+  {{- regexReplaceAll "((?:statefulset|peer_name)=~?\")tidal" (.Files.Get "files/rules.yaml") (printf "${1}%s" $name) | trim | nindent 2 }}
 {{- end }}
