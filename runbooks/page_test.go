@@ -59,7 +59,7 @@ func onPages() Args {
 		RestartWaits: true,
 		Start:        byBundle,
 		Stop: func(name string) string {
-			return "ssh -t " + name + ".example sudo systemctl disable --now tidald"
+			return "ssh -t " + name + ".example sudo systemctl disable --now tidald tidal-backup"
 		},
 		New: []string{"eu-west", "eu-north", "sa-east"},
 	}

@@ -50,7 +50,7 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", exitcode.Refused, "would add the API key contractor")
 	o.refused("ssh db4.example sudo tidalctl join --yes", exitcode.Refused, "it still has the API key contractor")
 	o.run("tidalctl hosts start db4", "ssh db4.example sudo tidalctl join --dry-run")
-	o.run("ssh db4.example sudo systemctl disable --now tidald", "tidalctl bundle remove db4")
+	o.run("ssh db4.example sudo systemctl disable --now tidald tidal-backup", "tidalctl bundle remove db4")
 
 	// The timer renews from that outdated directory, and keeps a name that was added since.
 	o.run(section(t, certificatesPage, "Use one host name for all members")[0] + " --yes")
