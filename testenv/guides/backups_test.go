@@ -106,6 +106,36 @@ func TestBackups_ResumeAfterARestoreWithAReboot(t *testing.T) {
 	o.RunAsRoot("db1", "tidalctl backup save "+store)
 }
 
+func TestBackups_AgentsGetTheirSettings(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1"))
+	if o == nil {
+		return
+	}
+
+	o.run("tidalctl init prod db1", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl keys issue backup --roles backup")
+
+	// Only an agent that has been restarted knows the endpoint, at which nothing listens.
+	o.RunAsRoot("db1", `printf '%s\n' AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b AWS_ENDPOINT_URL=http://127.0.0.1:1 > /etc/tidal/backup.env`)
+	o.refused("tidalctl backup enable s3://backups/orders", exitcode.Refused, "127.0.0.1:1")
+
+	// Without the cluster directory, the command cannot reach the hosts to create a directory.
+	o.run("cp prod/clients.pem ca.pem")
+	o.refused("TIDALCTL_ENDPOINTS=https://db1:9500 TIDALCTL_CA_FILE=ca.pem TIDALCTL_TOKEN_FILE=prod/operator.key tidalctl backup enable /srv/orders",
+		exitcode.Refused, "sudo tidalctl backup enable /srv/orders")
+
+	// A host without a bundle has hand-written files, which can also declare a policy.
+	o.RunAsRoot("db1", `cd /etc/tidal
+		grep ^TIDALCTL backup-agent.env > backup.env
+		echo BACKUP_STORE=/backups/orders >> backup.env
+		rm backup-agent.env
+		install -d -o tidal /backups/orders
+		systemctl restart tidal-backup`)
+	o.until("ssh db1 sudo tidalctl backup restore /backups/orders && echo saved", "saved\n")
+	o.expectArchived("db1", "/backups/orders")
+}
+
 // servingAgent returns the member whose agent is serving store, which must be the cluster's only one.
 func (o *operator) servingAgent(store string) string {
 	o.t.Helper()

@@ -42,7 +42,8 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 
 	// The colleague's terminal dies as soon as the members have started. The hosts do the rest.
 	const restore = "tidalctl hosts restore " + store + " --confirm=prod"
-	o.RunAsRoot("db4", "systemctl stop tidal-backup-follow")
+	const stopAgents = "for host in db4 db5 db6; do ssh $host sudo systemctl stop tidal-backup; done"
+	o.run(stopAgents)
 	o.writeBook("lost")
 	o.refused(asColleague+"KILL_AFTER=start "+restore+" || exit", 137, "")
 	o.until(restore+" --dry-run", "already finished")
@@ -53,7 +54,7 @@ func TestHistory_TwoOperatorsOutliveEveryMachine(t *testing.T) {
 	// The next restore is not mistaken for the rest of that one.
 	o.writeBook("third")
 	o.RunAsRoot("db4", "tidalctl backup save "+store)
-	o.RunAsRoot("db4", "systemctl stop tidal-backup-follow")
+	o.run(stopAgents)
 	o.writeBook("mistake")
 	o.refused(restore, exitcode.Refused, "no data was discarded")
 	refusal, _ := o.Try(restore) // Only its advice is needed.
