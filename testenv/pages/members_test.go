@@ -62,6 +62,9 @@ func restoreABackup(o *operator) {
 	kept, _ := o.writeMarker()
 	o.Run("ssh us-east.example sudo tidalctl backup save /backups/orders")
 	o.startFollower()
+
+	// The deletion must not reach the store. The agents start again with their members.
+	o.Run("for host in us-east us-west ap-south; do ssh $host.example sudo systemctl stop tidal-backup; done")
 	o.Run("tidalctl items delete " + kept + " --confirm=default")
 	before := o.Run(clusterID)
 
