@@ -119,7 +119,14 @@ func TestRecover_ErasesTheUsersInThePlan(t *testing.T) {
 		t.Fatalf("without a leader, the survivor lists %v with the salt %x, %v; want only eve", users, known.Salt, err)
 	}
 
+	// Even a read that waits for nothing must not find ada once the recovery has responded.
 	r.recoverErasing(stored.Users)
+	var history api.UserHistory
+	r.must("a", "GET", "/users/ada?collection=default", "", &history)
+	if len(history.Interactions) > 0 {
+		t.Errorf("right after the recovery, ada has %v", history.Interactions)
+	}
+
 	r.writeMug("a", "recovered")
 	r.wantRows("ada", 0)
 	r.wantRows("bob", len(items)+1)

@@ -63,6 +63,8 @@ type Replica interface {
 	// TransferLeader transfers the leadership and returns the outcome.
 	TransferLeader(ctx context.Context, to ident.MemberID, why api.Succession) (replica.Transferred, error)
 	Campaign() // never blocks
+	// WaitApplied returns once every View has the entries up to index.
+	WaitApplied(ctx context.Context, index uint64) error
 }
 
 // Remote runs requests on other members, at the addresses at which their peers reach them. *proxy.Client implements it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
@@ -59,11 +60,25 @@ func (o Repair) Recover(ctx context.Context, p api.RecoverPlan) (api.RecoverAnsw
 		return api.RecoverAnswer{}, err
 	}
 
+	o.awaitRecovered(ctx, r.Index)
+
 	answer := api.RecoverAnswer{
 		Member: o.name, History: r.History.String(), Last: api.EntryRef{Term: r.Last.Term, Index: r.Last.Index}, Index: r.Index, Already: r.Already,
 	}
 	ended(outcome{result: answer, unchanged: r.Unchanged}, nil)
 	return answer, nil
+}
+
+// awaitRecovered waits until the recovery's entries are applied, so that a read after the response does not find the
+// users that they erase. The recovery has succeeded either way, so a slow member is no error.
+func (o Repair) awaitRecovered(ctx context.Context, index uint64) {
+	const limit = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	if r, err := o.opts.Replica(); err == nil {
+		_ = r.WaitApplied(ctx, index)
+	}
 }
 
 // planOf reads a plan.
