@@ -57,8 +57,17 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/offsite", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/offsite DIR/of-secret --identity DIR/identity", "")
 
-	// Without erasure files, the deletion is only in data that cannot be read without the identity.
-	if err := os.RemoveAll(filepath.Join(p.dir, "secret", "erasures")); err != nil {
+	// If the erasure files are corrupt or missing, the deletion is only in data that cannot be read without the identity.
+	files, err := filepath.Glob(filepath.Join(p.dir, "secret", "*", "erasures", "*", "*"))
+	if err != nil || len(files) == 0 {
+		t.Fatal(files, err)
+	}
+	for _, file := range files {
+		flipLastByte(t, file)
+	}
+	p.tidalctlOn(p.old, exitcode.Refused, "backup copy DIR/secret@"+base.ID+" DIR/blind", "--identity")
+
+	if err := os.RemoveAll(filepath.Dir(filepath.Dir(files[0]))); err != nil {
 		t.Fatal(err)
 	}
 	p.tidalctlOn(p.old, exitcode.Refused, "backup copy DIR/secret@"+base.ID+" DIR/blind", "--identity")
@@ -72,4 +81,43 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 		}
 		restored.Stop()
 	}
+}
+
+func flipLastByte(t *testing.T, file string) {
+	t.Helper()
+	content, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	content[len(content)-1] ^= 1
+	if err := os.WriteFile(file, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRestoreCollection_IgnoresTheDeletionsOfAClone(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
+	p.must(p.old, http.MethodPost, "/items", `{"collection":"films","id":"dune"}`)
+	p.userViews(p.old, "films", "ada", "dune")
+	p.userViews(p.old, "films", "bob", "dune")
+
+	store := filepath.Join(p.dir, "store")
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/store", "")
+	base, err := backup.Find(t.Context(), backup.Dir{Path: store}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	clone := Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", store}})
+	p.tidalctlOn(clone, exitcode.OK, "users delete bob --all-collections --confirm=bob", "")
+	p.tidalctlOn(clone, exitcode.OK, "backup save DIR/store --override=other_cluster", "")
+	clone.Stop()
+
+	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --all-collections --confirm=ada", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup restore DIR/store@"+base.ID+" --collection films --as again --yes", "")
+	p.wantUser(p.old, "again", "ada")
+	p.wantUser(p.old, "again", "bob", "viewed dune")
 }

@@ -112,7 +112,8 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err != nil {
 		return err
 	}
-	if _, _, err := c.Members(ctx); err != nil { // A wrong endpoint is reported at once; later failures are retried.
+	members, _, err := c.Members(ctx) // A wrong endpoint is reported at once; later failures are retried.
+	if err != nil {
 		return err
 	}
 	r.cluster = &transfer.Cluster{Client: c, Patience: r.f.Timeout(0), Lost: func(err error) {
@@ -125,6 +126,7 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err := r.locate(ctx, store, asked); err != nil {
 		return err
 	}
+	r.data.ErasedBy = erasingClusters(catalog, r.from.Cluster, members.ClusterID)
 	if err := r.to.Accepts(r.from); err != nil {
 		return err
 	}

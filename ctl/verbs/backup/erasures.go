@@ -41,13 +41,18 @@ func (o *backupOptions) checkErasuresReadable(ctx context.Context, from backup.S
 	}
 
 	hidden, err := archive.HidesErasures(ctx, from, p.Backup, p.Includes(t))
-	if err != nil || !hidden {
+	if err != nil {
 		return err
 	}
+	damaged, err := archive.VerifyErasures(ctx, from)
+	if err != nil || !hidden && len(damaged) == 0 {
+		return err
+	}
+
 	return &cmderr.RefusedError{
 		Code: unreadDeletions,
-		Detail: "the store's later data has no list of deleted users, so a restore from this copy could bring them back; " +
-			"pass --identity to find them, or copy the latest backup instead",
+		Detail: "the store's list of deleted users is incomplete or corrupt, so a restore from this copy could bring them back; " +
+			"pass --identity to find them in the later data",
 	}
 }
 
@@ -58,11 +63,21 @@ func (o *backupOptions) copyErasures(ctx context.Context, to, from backup.Store,
 		replay = local.Replay(o.f.Env, from)
 	}
 
-	unread, err := archive.CopyErasures(ctx, to, from, p.Backup.History, p.Includes(t), replay)
+	unread, err := archive.CopyErasures(ctx, to, from, archive.Scope{History: p.Backup.History, Upto: p.Includes(t)}, replay)
 	for _, err := range unread {
 		o.f.Caution("erasures_unread", archive.ComeBack(err))
 	}
 	return err
+}
+
+// erasingClusters returns the clusters whose deletions apply when a collection from source is restored into destination,
+// or nil for all of them. A destination that has used the store already has the deletions of its predecessors, so any
+// other cluster in the store is a clone.
+func erasingClusters(catalog backup.Catalog, source, destination string) []string {
+	if slices.ContainsFunc(catalog.All(), func(b backup.Backup) bool { return b.ClusterID == destination }) {
+		return []string{source, destination}
+	}
+	return nil
 }
 
 // plannedErasures describes the user deletions that a restore repeats.
@@ -79,7 +94,7 @@ type plannedErasures struct {
 
 // planErasures counts the deletions that follow the restore r.
 func planErasures(ctx context.Context, store backup.Store, r archive.Resolved) (plannedErasures, error) {
-	stored, err := archive.ReadErasures(ctx, store, r.Backup.History, r.Upto, nil)
+	stored, err := archive.ReadErasures(ctx, store, archive.Scope{History: r.Backup.History, Upto: r.Upto}, nil)
 
 	// A restored cluster begins with tombstones that are later than its last write, and its backups have them.
 	included := r.LastWrite

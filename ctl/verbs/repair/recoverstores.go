@@ -216,16 +216,16 @@ func (r storeReader) decrypted(ctx context.Context, place string, store backup.S
 // readErasures reads the erasure files first, so that a replay that fails or takes too long does not cost their deletions.
 func (r storeReader) readErasures(ctx context.Context, store backup.Store, history string, report *storeReport) error {
 	// Beyond its commit index, the survivor's log may have entries that a later leader replaced.
-	shared := r.survivor.CommitIndex
+	scope := archive.Scope{History: history, Upto: r.survivor.CommitIndex, Clusters: []string{r.survivor.ClusterID}}
 
-	stored, err := archive.ReadClusterErasures(ctx, store, r.survivor.ClusterID, history, shared, nil)
+	stored, err := archive.ReadErasures(ctx, store, scope, nil)
 	if err != nil {
 		return err
 	}
 	report.users = stored.Users
 
 	if stored.Unreplayed {
-		stored, err = archive.ReadClusterErasures(ctx, store, r.survivor.ClusterID, history, shared, local.Replay(r.f.Env, store))
+		stored, err = archive.ReadErasures(ctx, store, scope, local.Replay(r.f.Env, store))
 		if err != nil {
 			return err
 		}

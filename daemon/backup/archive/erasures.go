@@ -117,22 +117,52 @@ func ComeBack(unread error) string {
 	return "users come back if only this part of the store has their deletion: " + unread.Error()
 }
 
-// ReadErasures returns the deletions in all of a store's histories, for a restore to index upto in the given history.
-// It may omit those that the restored data has anyway. replay may be nil.
-//
-// Corruption is not an error, because it may be the reason for restoring an earlier target.
-func ReadErasures(ctx context.Context, from backup.Store, history string, upto uint64, replay Replay) (StoredErasures, error) {
-	return ReadClusterErasures(ctx, from, "", history, upto, replay)
+// Scope describes the data that a store's deletions are wanted for.
+type Scope struct {
+	// The data has the entries of History up to index Upto, so their deletions may be omitted.
+	History string
+	Upto    uint64
+	// Clusters, if not empty, has the ids of the only clusters whose deletions count. A running cluster must not take
+	// them from a clone that has used its store, although the clone has the same salt.
+	Clusters []string
 }
 
-// ReadClusterErasures is like ReadErasures, but reads only the histories of the cluster with the given id, if any. That
-// leaves out the clusters that were restored from it, whose deletions have the same salt.
-func ReadClusterErasures(ctx context.Context, from backup.Store, cluster, history string, upto uint64, replay Replay) (StoredErasures, error) {
+// includes reports whether the deletions of a history count.
+func (s Scope) includes(history string) bool {
+	return len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(id string) bool { return strings.HasPrefix(history, id) })
+}
+
+// erasureFiles is ListErasures for the histories that s includes.
+func (s Scope) erasureFiles(ctx context.Context, from backup.Store) ([]Segment, error) {
 	files, err := ListErasures(ctx, from)
+	return slices.DeleteFunc(files, func(f Segment) bool { return !s.includes(f.History) }), err
+}
+
+// Excludes reports whether a store has a history whose deletions do not count.
+func (s Scope) Excludes(ctx context.Context, from backup.Store) (bool, error) {
+	if len(s.Clusters) == 0 {
+		return false, nil
+	}
+
+	files, err := ListErasures(ctx, from)
+	if err != nil {
+		return false, err
+	}
+	catalog, err := backup.Scan(ctx, from)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(historiesOf(files, catalog), func(h string) bool { return !s.includes(h) }), nil
+}
+
+// ReadErasures returns the deletions in a store's histories. replay may be nil.
+//
+// Corruption is not an error, because it may be the reason for restoring an earlier target.
+func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Replay) (StoredErasures, error) {
+	files, err := scope.erasureFiles(ctx, from)
 	if err != nil {
 		return StoredErasures{}, err
 	}
-	files = slices.DeleteFunc(files, func(f Segment) bool { return !strings.HasPrefix(f.History, cluster) })
 
 	var sets [][]entity.Erasure
 	files, damage, err := useErasures(files, func(f Segment) error {
@@ -149,7 +179,7 @@ func ReadClusterErasures(ctx context.Context, from backup.Store, cluster, histor
 		return StoredErasures{}, err
 	}
 
-	tails, err := examineTails(ctx, from, files, cluster, history, upto, replay)
+	tails, err := examineTails(ctx, from, files, scope, replay)
 	if err != nil {
 		return StoredErasures{}, err
 	}
@@ -165,11 +195,10 @@ func ReadClusterErasures(ctx context.Context, from backup.Store, cluster, histor
 	return stored, nil
 }
 
-// CopyErasures gives another store the deletions that a restore to index upto in the given history would find in this
-// one. If replay is nil, as it must be for a store that cannot be decrypted, it copies only the erasure files. unread
-// is as in StoredErasures.
-func CopyErasures(ctx context.Context, to, from backup.Store, history string, upto uint64, replay Replay) (unread []error, _ error) {
-	files, err := ListErasures(ctx, from)
+// CopyErasures gives another store the deletions that ReadErasures would find in this one. If replay is nil, as it must
+// be for a store that cannot be decrypted, it copies only the erasure files. unread is as in StoredErasures.
+func CopyErasures(ctx context.Context, to, from backup.Store, scope Scope, replay Replay) (unread []error, _ error) {
+	files, err := scope.erasureFiles(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +223,7 @@ func CopyErasures(ctx context.Context, to, from backup.Store, history string, up
 	if err != nil {
 		return nil, err
 	}
-	tails, err := examineTails(ctx, from, present, "", history, upto, replay)
+	tails, err := examineTails(ctx, from, present, scope, replay)
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func erasureFiles(t *testing.T, store backup.Dir) []archive.Segment {
 
 func storedErasures(t *testing.T, store backup.Dir) archive.StoredErasures {
 	t.Helper()
-	stored, err := archive.ReadErasures(t.Context(), store, "", 0, nil)
+	stored, err := archive.ReadErasures(t.Context(), store, archive.Scope{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestErasures_SurviveCorruptFiles(t *testing.T) {
 	}
 
 	copied := backup.Dir{Path: t.TempDir()}
-	unread, err := archive.CopyErasures(t.Context(), copied, store, "", 0, nil)
+	unread, err := archive.CopyErasures(t.Context(), copied, store, archive.Scope{}, nil)
 	if got := storedErasures(t, copied).Users; err != nil || len(unread) != 2 || !slices.Equal(got, all[:8]) {
 		t.Errorf("the copy has %d deletions; unread: %v; error: %v", len(got), unread, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/base/ident"
@@ -33,9 +32,8 @@ type tail struct {
 	unread     []error
 }
 
-// examineTails returns the tail of each history of a cluster, or of all clusters if cluster is empty. files has the
-// erasure files that are in use. The entries up to index upto in the given history need not be examined.
-func examineTails(ctx context.Context, from backup.Store, files []Segment, cluster, history string, upto uint64, replay Replay) ([]tail, error) {
+// examineTails returns the tail of each history that scope includes. files has the erasure files that are in use.
+func examineTails(ctx context.Context, from backup.Store, files []Segment, scope Scope, replay Replay) ([]tail, error) {
 	log, err := List(ctx, from)
 	if err != nil {
 		return nil, err
@@ -45,22 +43,15 @@ func examineTails(ctx context.Context, from backup.Store, files []Segment, clust
 		return nil, err
 	}
 
-	var histories []string
-	for _, f := range files {
-		histories = append(histories, f.History)
-	}
-	for _, b := range catalog.All() {
-		if b.History != "" && strings.HasPrefix(b.History, cluster) { // Backups without a history predate tombstones.
-			histories = append(histories, b.History)
-		}
-	}
-	slices.Sort(histories)
-
 	var tails []tail
-	for _, h := range slices.Compact(histories) {
+	for _, h := range historiesOf(files, catalog) {
+		if !scope.includes(h) {
+			continue
+		}
+
 		var known uint64
-		if h == history {
-			known = upto
+		if h == scope.History {
+			known = scope.Upto
 		}
 
 		t := tail{Segment: Segment{History: h}}
@@ -72,6 +63,21 @@ func examineTails(ctx context.Context, from backup.Store, files []Segment, clust
 		tails = append(tails, t)
 	}
 	return tails, nil
+}
+
+// historiesOf returns the histories that have erasure files or backups, in order.
+func historiesOf(files []Segment, catalog backup.Catalog) (histories []string) {
+	for _, f := range files {
+		histories = append(histories, f.History)
+	}
+	for _, b := range catalog.All() {
+		if b.History != "" { // Backups without one predate tombstones.
+			histories = append(histories, b.History)
+		}
+	}
+
+	slices.Sort(histories)
+	return slices.Compact(histories)
 }
 
 // HidesErasures reports whether a store has data after index upto of the base backup, in its history or a later one,

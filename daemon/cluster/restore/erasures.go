@@ -41,7 +41,7 @@ func (e *erasures) set(users entity.Erasures) {
 // ReadErasures finds the user deletions that Create must repeat. If the store has some only in its later data, it
 // restores that into scratch.Dir, which it removes again.
 func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error {
-	stored, err := archive.ReadErasures(ctx, b.from, b.History, b.Upto, func(ctx context.Context, p archive.Plan) (entity.Erasures, error) {
+	stored, err := archive.ReadErasures(ctx, b.from, archive.Scope{History: b.History, Upto: b.Upto}, func(ctx context.Context, p archive.Plan) (entity.Erasures, error) {
 		scratch.Logger.Info("restore is looking for deleted users in later data", "backup", p.Backup.Short(), "index", p.Range.LastIndex)
 		found, err := replay(ctx, b.from, p, scratch)
 		return found.users, err

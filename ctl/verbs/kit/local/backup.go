@@ -20,6 +20,8 @@ type Backup struct {
 	Plan  archive.Plan
 	// Target must be pinned, so that it refers to the same data even as the store grows.
 	Target archive.Target
+	// ErasedBy, if not empty, has the ids of the only clusters whose later user deletions apply.
+	ErasedBy []string
 
 	// Within is the startup timeout, not counting the download. Zero means RestoreWithin.
 	Within time.Duration
@@ -30,12 +32,16 @@ type Backup struct {
 	isReplay bool // the member only serves Replay, so a copy needs no later deletions
 }
 
-// plainDir returns an unencrypted directory that a member can restore from. If the store is not one already,
-// plainDir creates spare and copies the data there.
+// plainDir returns an unencrypted directory that a member can restore from. If the store is not one already, or has
+// deletions that must not apply, plainDir creates spare and copies the data there.
 func (b Backup) plainDir(ctx context.Context, spare string, env func(string) string) (backup.Dir, error) {
+	scope := archive.Scope{History: b.Plan.Backup.History, Upto: b.Plan.Includes(b.Target), Clusters: b.ErasedBy}
 	if dir, ok := stores.PlainDir(ctx, b.Store); ok {
-		return dir, nil
+		if excludes, err := scope.Excludes(ctx, dir); err != nil || !excludes {
+			return dir, err
+		}
 	}
+
 	dir := backup.Dir{Path: spare}
 	if err := os.Mkdir(spare, 0o700); err != nil {
 		return dir, err
@@ -53,6 +59,6 @@ func (b Backup) plainDir(ctx context.Context, spare string, env func(string) str
 	}
 
 	// If the store is partly corrupt, the caller's plan has said so.
-	_, err = archive.CopyErasures(ctx, dir, b.Store, b.Plan.Backup.History, b.Plan.Includes(b.Target), Replay(env, b.Store))
+	_, err = archive.CopyErasures(ctx, dir, b.Store, scope, Replay(env, b.Store))
 	return dir, err
 }

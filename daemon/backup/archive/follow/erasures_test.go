@@ -99,7 +99,7 @@ func TestKeepErasures_StoresEveryDeletion(t *testing.T) {
 				t.Fatalf("seed %d, round %d: got error %v, want %v", seed, round, err, cluster.err)
 			}
 
-			stored := must(archive.ReadErasures(t.Context(), store, "", 0, nil))
+			stored := must(archive.ReadErasures(t.Context(), store, archive.Scope{}, nil))
 			if cluster.err == nil && !slices.Equal(stored.Users, cluster.users) {
 				t.Fatalf("seed %d, round %d: the store has %d of %d deletions", seed, round, len(stored.Users), len(cluster.users))
 			}
