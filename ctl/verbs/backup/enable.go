@@ -181,7 +181,7 @@ func (o *enableOptions) run(ctx context.Context, store string) error {
 
 	ctx, cancel := o.f.Within(ctx, 0)
 	defer cancel()
-	served, err := awaitFirstBackup(ctx, p.client, policy)
+	served, err := awaitFirstBackup(ctx, p.client, policy, p.host.agents())
 	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
 		return o.withdraw(ctx, p, policy, refused)
 	}
@@ -217,7 +217,8 @@ func (o *enableOptions) withdraw(ctx context.Context, p enablePlan, failed api.B
 }
 
 // awaitFirstBackup waits until an agent has saved a backup under policy. It returns a *cmderr.RefusedError if none can.
-func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPolicy) (api.BackupStore, error) {
+// expected names the agents that may still be starting.
+func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPolicy, expected []string) (api.BackupStore, error) {
 	end := waits.Begin(ctx, "an agent to save the first backup")
 	defer end()
 
@@ -248,7 +249,8 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 		}
 
 		// An agent that fails keeps trying, so it is the failure of all of them that ends the wait.
-		allFailed := !expectsSecret && len(failures) > 0 && len(failures) == len(s.BackupAgents())
+		isStarting := slices.ContainsFunc(expected, func(agent string) bool { return !isRunning(s, agent) })
+		allFailed := !expectsSecret && !isStarting && len(failures) > 0 && len(failures) == len(s.BackupAgents())
 		if allFailed || err == nil && time.Since(lastServed) > agentsWithin {
 			return store, unserved(policy, failures)
 		}

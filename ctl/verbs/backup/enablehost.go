@@ -198,6 +198,17 @@ func (h *hostSetup) apply(ctx context.Context, f *kit.Factory) error {
 	return err
 }
 
+// agents returns the names of the agents that h starts. h may be nil.
+func (h *hostSetup) agents() []string {
+	switch {
+	case h == nil:
+		return nil
+	case h.member != "":
+		return []string{h.member}
+	}
+	return kit.NamesOf(h.members, func(m bundle.Member) string { return m.Name })
+}
+
 // hostAdvice returns the commands that make up for a setup that the operator's machine could not do.
 func hostAdvice(p api.BackupPolicy) []string {
 	if p.IsDirectory() {
