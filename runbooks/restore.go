@@ -43,8 +43,9 @@ func restoreByHand(s api.Status, a Args) ([]Step, error) {
 			"If no host has survived, first delete any revoked keys from `prod/api.keys`",
 		Command: "tidalctl hosts sync\ntidalctl hosts start", Within: time.Minute,
 	}, {
-		Name:    "stop every member, including non-voters, and move its data aside. Finish this on all members before you start any of them",
-		Command: onHosts(s.Regions, "'sudo systemctl stop tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
+		Name: "stop every member, including non-voters, and move its data aside. Stop the backup agents and any backup jobs of your own too, " +
+			"so that all voters read the same store. Finish this on all members before you start any of them",
+		Command: onHosts(s.Regions, "'sudo systemctl stop tidal-backup tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
 	}}
 
 	var voters []api.Region

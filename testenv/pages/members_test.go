@@ -62,15 +62,14 @@ func restoreABackup(o *operator) {
 	kept, _ := o.writeMarker()
 	o.Run("ssh us-east.example sudo tidalctl backup save /backups/orders")
 	o.startFollower()
-
-	// The deletion must not reach the store. The agents start again with their members.
-	o.Run("for host in us-east us-west ap-south; do ssh $host.example sudo systemctl stop tidal-backup; done")
-	o.Run("tidalctl items delete " + kept + " --confirm=default")
+	followed, _ := o.writeMarker() // Only the store's log has it.
+	o.expectFollowing()
 	before := o.Run(clusterID)
 
 	o.byHand()
 	o.expectMembers(firstMembers)
 	o.expectItems(kept)
+	o.expectItems(followed)
 	if o.Run(clusterID) == before {
 		o.t.Error("the restored cluster has the id of the old one")
 	}
