@@ -34,7 +34,7 @@ type BackupPolicy struct {
 	Recipients []string `json:"recipients,omitempty"`
 
 	// EveryMS is the interval between full backups, or 0 if none are scheduled. They are due at the multiples of that
-	// interval after the time of day AtMS, in UTC.
+	// interval after AtMS, which is a Unix time in the first week of 1970.
 	EveryMS int64 `json:"every_ms,omitempty"`
 	AtMS    int64 `json:"at_ms,omitempty"`
 	// Follow turns on continuous backup of the log.

@@ -26,7 +26,9 @@ schedule() {
 	interval=$(echo "$runs" | awk 'NR > 1 { print $1 - last } { last = $1 }' | sort -n | sed -n 8p)
 
 	if [ -n "$interval" ]; then
-		echo "--every=${interval}s --at=$(date -u -d "@$(echo "$runs" | head -n 1)" +%H:%M)"
+		format=%H:%M
+		[ $((interval % 604800)) != 0 ] || format=%a,%H:%M # A weekly timer keeps its weekday.
+		echo "--every=${interval}s --at=$(LC_ALL=C date -u -d "@$(echo "$runs" | head -n 1)" +$format)"
 	elif grep -Eq "^BACKUP_EVERY=[\"']?0[\"']?$" /etc/tidal/backup.env; then
 		echo --every=24h
 	fi

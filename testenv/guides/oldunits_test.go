@@ -128,7 +128,7 @@ func TestUpgrade_TurnsTheOldBackupUnitsIntoPolicies(t *testing.T) {
 	}
 
 	weekly := stores[1].Policy
-	hasSchedule := weekly.EveryMS == (7*day).Milliseconds() && weekly.AtMS == (3*time.Hour+30*time.Minute).Milliseconds()
+	hasSchedule := weekly.EveryMS == (7*day).Milliseconds() && time.UnixMilli(weekly.AtMS).UTC().Format("Mon 15:04") == "Sun 03:30"
 	keepsAll := weekly.Keep == 0 && weekly.KeepWithinMS == 0
 	if weekly.Store != secret || weekly.Follow || !hasSchedule || !keepsAll || !slices.Equal(weekly.Recipients, []string{recipient}) {
 		t.Errorf("db2's policy is %+v", weekly)

@@ -19,6 +19,8 @@ const (
 	defaultKeep  = 14
 )
 
+const week = 7 * 24 * time.Hour
+
 // policyFlags holds the flags with which "backup enable" and "backup agent" describe a policy.
 type policyFlags struct {
 	every      string
@@ -33,7 +35,7 @@ type policyFlags struct {
 func (p *policyFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&p.every, "every", defaultEvery, "the `period` between full backups, such as 12h or 7d; 0 means no schedule")
-	flags.StringVar(&p.at, "at", defaultAt, "the `time` of day, in UTC, from which that period is counted")
+	flags.StringVar(&p.at, "at", defaultAt, "the `time` in UTC from which that period is counted, such as 23:30 or Sun,02:00")
 	flags.IntVar(&p.keep, "keep", defaultKeep, "the `number` of backups to keep; 0 means that only --keep-within applies, or that nothing is pruned")
 	flags.StringVar(&p.keepWithin, "keep-within", "", "keep everything needed to restore to any time in this `period`, such as 30d")
 	flags.BoolVar(&p.follow, "follow", true, "archive the log continuously, for point-in-time recovery")
@@ -56,11 +58,11 @@ func (p *policyFlags) applyTo(current api.BackupPolicy) (api.BackupPolicy, error
 	}
 
 	if sets("at") {
-		at, err := time.Parse("15:04", p.at)
-		if err != nil {
-			return next, kit.BadArgument(fmt.Sprintf("--at is %q; expected a time of day in UTC, from 00:00 to 23:59", p.at))
+		at, isValid := parseAt(p.at)
+		if !isValid {
+			return next, kit.BadArgument(fmt.Sprintf("--at is %q; expected a time in UTC from 00:00 to 23:59, or a weekday and a time, such as Sun,02:00", p.at))
 		}
-		next.AtMS = (time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute).Milliseconds()
+		next.AtMS = at.Milliseconds()
 	}
 
 	if p.keep < 0 {
@@ -87,6 +89,26 @@ func (p *policyFlags) applyTo(current api.BackupPolicy) (api.BackupPolicy, error
 	return next, nil
 }
 
+// parseAt returns the first time after the Unix epoch that matches a time of day, with an optional weekday before it.
+func parseAt(text string) (time.Duration, bool) {
+	weekday, clock, hasWeekday := strings.Cut(text, ",")
+	if !hasWeekday {
+		clock = text
+	}
+	parsed, err := time.Parse("15:04", clock)
+	if err != nil {
+		return 0, false
+	}
+
+	for day := range 7 {
+		at := time.Date(1970, time.January, 1+day, parsed.Hour(), parsed.Minute(), 0, 0, time.UTC)
+		if !hasWeekday || strings.EqualFold(weekday, at.Format("Mon")) {
+			return at.Sub(time.Unix(0, 0)), true
+		}
+	}
+	return 0, false
+}
+
 // describePolicy returns a policy's schedule, retention and encryption in words.
 func describePolicy(p api.BackupPolicy) string {
 	var parts []string
@@ -94,7 +116,11 @@ func describePolicy(p api.BackupPolicy) string {
 		parts = append(parts, "the log continuously")
 	}
 	if p.EveryMS > 0 {
-		at := time.UnixMilli(p.AtMS).UTC().Format("15:04")
+		layout := "15:04"
+		if p.EveryMS%week.Milliseconds() == 0 {
+			layout = "Mon,15:04"
+		}
+		at := time.UnixMilli(p.AtMS).UTC().Format(layout)
 		parts = append(parts, fmt.Sprintf("a full backup every %s from %s UTC", periodText(p.EveryMS), at))
 	}
 

@@ -26,10 +26,10 @@ func TestPolicyFlags_KeepTheSettingsThatTheyDoNotName(t *testing.T) {
 	var policy api.BackupPolicy
 	for _, step := range []struct{ line, want string }{
 		{"--keep-within 30d", "the log continuously and a full backup every 24h from 02:00 UTC; keeps the last 30d; not encrypted"},
-		{"--every 7d --at 23:30", "the log continuously and a full backup every 7d from 23:30 UTC; keeps the last 30d; not encrypted"},
-		{"--follow=false --keep 3", "a full backup every 7d from 23:30 UTC; keeps 3 backups and the last 30d; not encrypted"},
-		{"", "a full backup every 7d from 23:30 UTC; keeps 3 backups and the last 30d; not encrypted"},
-		{"--keep 0 --keep-within 0", "a full backup every 7d from 23:30 UTC; keeps everything; not encrypted"},
+		{"--every 7d --at sun,23:30", "the log continuously and a full backup every 7d from Sun,23:30 UTC; keeps the last 30d; not encrypted"},
+		{"--follow=false --keep 3", "a full backup every 7d from Sun,23:30 UTC; keeps 3 backups and the last 30d; not encrypted"},
+		{"", "a full backup every 7d from Sun,23:30 UTC; keeps 3 backups and the last 30d; not encrypted"},
+		{"--keep 0 --keep-within 0", "a full backup every 7d from Sun,23:30 UTC; keeps everything; not encrypted"},
 	} {
 		var err error
 		policy, err = withFlags(t, policy, step.line)
@@ -41,7 +41,7 @@ func TestPolicyFlags_KeepTheSettingsThatTheyDoNotName(t *testing.T) {
 
 func TestPolicyFlags_RefuseBadValues(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"--every 5", "--at 25:00", "--keep -1", "--keep-within soon", "--every 0 --follow=false"} {
+	for _, line := range []string{"--every 5", "--at 25:00", "--at Sunny,02:00", "--at ,02:00", "--keep -1", "--keep-within soon", "--every 0 --follow=false"} {
 		if _, err := withFlags(t, api.BackupPolicy{}, line); err == nil || !strings.Contains(err.Error(), strings.Fields(line)[0]) {
 			t.Errorf("%s: got %v", line, err)
 		}

@@ -32,7 +32,7 @@ type occasion struct {
 
 // check returns an error for a change that is invalid whatever the current policies are.
 func check(c api.BackupPolicyChange) error {
-	const day = 24 * time.Hour
+	const week = 7 * 24 * time.Hour
 	isLocation := path.IsAbs(c.Store) || strings.HasPrefix(c.Store, "s3://")
 	isAuthority := c.SetBy == api.SetBySave || c.SetBy == api.SetByAgent || c.SetBy == api.SetByOperator
 	longest := api.MaxBackupPeriod.Milliseconds()
@@ -44,8 +44,8 @@ func check(c api.BackupPolicyChange) error {
 		return api.BadField("set_by", "is %q; expected operator, agent or save", api.Shortened(c.SetBy))
 	case c.EveryMS != 0 && (c.EveryMS < time.Second.Milliseconds() || c.EveryMS > longest):
 		return api.BadField("every_ms", "is %d; expected 0, or 1000 to %d", c.EveryMS, longest)
-	case c.AtMS < 0 || c.AtMS >= day.Milliseconds():
-		return api.BadField("at_ms", "is %d; expected 0 to %d", c.AtMS, day.Milliseconds()-1)
+	case c.AtMS < 0 || c.AtMS >= week.Milliseconds():
+		return api.BadField("at_ms", "is %d; expected 0 to %d", c.AtMS, week.Milliseconds()-1)
 	case c.Keep < 0:
 		return api.BadField("keep", "is %d; expected at least 0", c.Keep)
 	case c.KeepWithinMS < 0 || c.KeepWithinMS > (1<<63-1)/int64(time.Millisecond):

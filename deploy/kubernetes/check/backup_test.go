@@ -55,7 +55,9 @@ func TestBackup_ConvertsEvenSchedules(t *testing.T) {
 		"0 14,2 * * *":      "--every=12h --at=02:00",
 		"30 1-23/4 */1 * *": "--every=4h --at=01:30",
 		"5/20 * * * *":      "--every=20m --at=00:05",
-		"0 3 * * THU":       "--every=7d --at=03:00",
+		"0 3 * * THU":       "--every=7d --at=thu,03:00",
+		"0 2 * * 0":         "--every=7d --at=sun,02:00",
+		"@weekly":           "--every=7d --at=sun,00:00",
 	} {
 		if got := policyFlags(t, scheduled(schedule)...); !strings.Contains(got, want) {
 			t.Errorf("with the schedule %q, the agents have %q, want %q", schedule, got, want)
@@ -65,7 +67,7 @@ func TestBackup_ConvertsEvenSchedules(t *testing.T) {
 
 func TestBackup_RefusesOtherSchedules(t *testing.T) {
 	for _, schedule := range []string{
-		"0 2 * * 0", "0 2 * * 1-5", "0 2 1 * *", "0 2 */2 * *", "0 2 * 6 *", "@weekly", "0 */5 * * *", "0 2,12 * * *", "0 9-16 * * *",
+		"0 2 * * 0,3", "0 2 * * 1-5", "0 2 1 * *", "0 2 */2 * *", "0 2 * 6 *", "@monthly", "0 */5 * * *", "0 2,12 * * *", "0 9-16 * * *",
 		"*/45 * * * *", "0,30 2 * * *", "0 */12 * * 4", "60 2 * * *", "0 24 * * *", "*/0 * * * *", "x 2 * * *", "0 2 * *", "TZ=UTC 0 2 * * *",
 	} {
 		out, err := offline(t, append([]string{"template", "tidal", chart}, scheduled(schedule)...)...)

@@ -23,7 +23,7 @@
 
 {{/* Converts a cron schedule to the flags --every and --at, as list items. It fails unless they select the same times. */}}
 {{- define "tidal.cronFlags" -}}
-{{- $macros := dict "@hourly" "0 * * * *" "@daily" "0 0 * * *" "@midnight" "0 0 * * *" -}}
+{{- $macros := dict "@hourly" "0 * * * *" "@daily" "0 0 * * *" "@midnight" "0 0 * * *" "@weekly" "0 0 * * 0" -}}
 {{- $fields := regexSplit "\\s+" (get $macros (trim .) | default (trim .) | replace "?" "*") -1 -}}
 {{- $every := "" -}}
 {{- $at := "" -}}
@@ -34,21 +34,23 @@
   {{- $days := slice $fields 2 | join " " | lower -}}
   {{- $isHourly := eq (int $minutes.step) 60 -}}
   {{- $isEveryDay := regexMatch "^\\*(/1)? \\*(/1)? (\\*(/1)?|0-6)$" $days -}}
-  {{- /* Intervals are counted from 1 January 1970, which was a Thursday. */ -}}
-  {{- $isThursday := regexMatch "^\\* \\* (4|thu)$" $days -}}
+  {{- $isWeekly := regexMatch "^\\* \\* ([0-6]|sun|mon|tue|wed|thu|fri|sat)$" $days -}}
+  {{- $at = printf "%02d:%02d" (int $hours.first) (int $minutes.first) -}}
 
   {{- if and $isEveryDay $isHourly $hours.step -}}
     {{- $every = printf "%dh" (int $hours.step) -}}
   {{- else if and $isEveryDay $minutes.step (eq (int $hours.step) 1) -}}
     {{- $every = printf "%dm" (int $minutes.step) -}}
-  {{- else if and $isThursday $isHourly (eq (int $hours.step) 24) -}}
+  {{- else if and $isWeekly $isHourly (eq (int $hours.step) 24) -}}
+    {{- $names := dict "0" "sun" "1" "mon" "2" "tue" "3" "wed" "4" "thu" "5" "fri" "6" "sat" -}}
+    {{- $weekday := last $fields | lower -}}
     {{- $every = "7d" -}}
+    {{- $at = printf "%s,%s" (get $names $weekday | default $weekday) $at -}}
   {{- end -}}
-  {{- $at = printf "%02d:%02d" (int $hours.first) (int $minutes.first) -}}
 {{- end -}}
 
 {{- if not $every -}}
-{{- fail (printf "backup.cron.schedule is %q, which the backup agents cannot follow exactly; use evenly spaced times that are the same every day, such as \"0 */6 * * *\", or set it to \"\" and backup.cron.every to an interval, such as 7d" .) -}}
+{{- fail (printf "backup.cron.schedule is %q, which the backup agents cannot follow exactly; use evenly spaced times, such as \"0 */6 * * *\" or \"0 2 * * 0\", or set it to \"\" and backup.cron.every to an interval, such as 7d" .) -}}
 {{- end -}}
 - --every={{ $every }}
 - --at={{ $at }}
