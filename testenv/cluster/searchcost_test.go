@@ -184,7 +184,10 @@ func BenchmarkCostOfSettings(b *testing.B) {
 		search := map[string]any{"fields": map[string]int{"title": 3, field: 1}}
 		send(http.MethodPut, "/collections/default", map[string]any{"half_life": collection["half_life"], "signals": collection["signals"], "search": search})
 	}
-	c.Until("the search", func() error { _, err := c.Do(http.MethodDelete, m, "/users/none?collection=default", nil, nil); return err })
+	c.Until("the search", func() error {
+		_, err := c.Do(http.MethodDelete, m, "/users/none?collection=default", nil, nil)
+		return err
+	})
 	searchIn("director")
 	start, films := time.Now(), newFilms(1)
 	for range items / batch {

@@ -109,7 +109,7 @@ func (f *frame) top() []string {
 		if w < barHasAll {
 			clock = f.Dim.Render(f.Dot) + f.clock()
 		}
-		origin = f.recovery(w-textWidth(leader+clock)-3)
+		origin = f.recovery(w - textWidth(leader+clock) - 3)
 		if textWidth(f.leader()+origin+clock)+3 <= w {
 			origin += clock
 		}
