@@ -24,6 +24,6 @@ func AddLostIndexes(view *state.View, batch *state.Batch, added entity.IndexRang
 // reserve records count indexes as lost, beginning with first. It reads the store, so its entry must be the first of the batch.
 func (t *txn) reserve(first, count uint64) error {
 	view := t.m.store.NewView()
-	defer view.Close()
+	defer func() { _ = view.Close() }()
 	return AddLostIndexes(view, t.batch, entity.IndexRange{After: first - 1, Before: first + count})
 }

@@ -26,7 +26,7 @@ func (s *Source) DeletedIDs(ctx context.Context, deletions entity.Erasures) (ids
 	if err != nil {
 		return nil, false, err
 	}
-	defer l.view.Close()
+	defer func() { _ = l.view.Close() }()
 
 	ids = map[entity.User]string{}
 	copied := map[string]bool{} // by hash, in hexadecimal
