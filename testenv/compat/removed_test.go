@@ -26,6 +26,7 @@ var removals = []removal{
 	{"ErrLogUnsupported", `^ctl/client: Err(LogUnsupported|NoBackupRecord|NoSetup|NotKept): removed`},
 	{"Tombstone.Told", `^daemon/api: .*Tombstone\)?\.(Told|MarshalJSON|UnmarshalJSON): removed`},
 	{"HeaderInternal", `^daemon/api: (Exchange|MaxAddrBytes|Header(From|Internal|KeyName)): removed`},
+	{"MaxRecoverPlanBytes", `^daemon/api: MaxRecoverPlanBytes: value changed from 1048576 to 16777216$`},
 	{"LimitKeys", `^daemon/api: Limit(Keys|Sources): removed`},
 }
 
