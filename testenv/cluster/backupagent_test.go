@@ -147,6 +147,15 @@ func TestBackupSave_EncryptsALostStoreAgain(t *testing.T) {
 	}
 
 	loseStore()
+	if err := os.Symlink(p.dir, filepath.Join(p.dir, "link")); err != nil {
+		t.Fatal(err)
+	}
+	p.tidalctlOn(c, exitcode.OK, "backup save DIR/link/store", "")
+	if !isEncrypted(t, store) {
+		t.Fatal("a save through a symbolic link has written plaintext")
+	}
+
+	loseStore()
 	stop := c.startAgent("db1", "--store", store)
 	c.untilBackups("the agent's backup", func(s api.Status) bool {
 		return len(s.BackupStores()) == 1 && !s.BackupStores()[0].Progress.SavedAt.IsZero()

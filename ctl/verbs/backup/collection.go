@@ -126,6 +126,9 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err := r.locate(ctx, store, asked); err != nil {
 		return err
 	}
+	if r.from.Cluster != members.ClusterID {
+		r.f.Note(fmt.Sprintf("backup %s is from cluster %.8s, not from this one (%.8s)", r.data.Plan.Backup.Short(), r.from.Cluster, members.ClusterID))
+	}
 	r.data.ErasedBy = erasingClusters(catalog, r.from.Cluster, members.ClusterID)
 	if err := r.to.Accepts(r.from); err != nil {
 		return err

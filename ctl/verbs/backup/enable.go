@@ -112,6 +112,7 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 	next.Declarer = ""
 	next.ClusterID = "" // This resumes a policy that was inherited from a backup.
 	next.TakesOver = slices.Contains(o.Override, otherCluster)
+	next.Recipients = recordedPolicy(p.status.BackupPolicies(), next.Store).Recipients
 	if len(named) > 0 || o.NoEncryption {
 		next.Recipients = named
 	}
@@ -183,10 +184,17 @@ func (o *enableOptions) run(ctx context.Context, store string) error {
 	defer cancel()
 	served, err := awaitFirstBackup(ctx, p.client, policy, p.host.agents())
 	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
+		if refused.Code == storeUnserved {
+			refused.Try = hostAdvice(policy, o.policy.arguments())
+		}
 		return o.withdraw(ctx, p, policy, refused)
 	}
 	if err != nil {
 		return kit.Halfway("the first backup has not been saved yet", err, "backups are on, and the agents keep trying; see tidalctl status")
+	}
+
+	if o.NoEncryption && len(served.Policy.Recipients) > 0 {
+		o.f.Note("the store stays encrypted, because --no-encryption applies only to an empty store")
 	}
 
 	jobs.Policy = &served.Policy
@@ -252,7 +260,7 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 		isStarting := slices.ContainsFunc(expected, func(agent string) bool { return !isRunning(s, agent) })
 		allFailed := !expectsSecret && !isStarting && len(failures) > 0 && len(failures) == len(s.BackupAgents())
 		if allFailed || err == nil && time.Since(lastServed) > agentsWithin {
-			return store, unserved(policy, failures)
+			return store, unserved(failures)
 		}
 		if err := client.Sleep(ctx, enablePoll); err != nil {
 			return store, err
@@ -284,15 +292,19 @@ func awaitsSecret(agents []api.BackupOffer, policy api.BackupPolicy) bool {
 	})
 }
 
-func unserved(policy api.BackupPolicy, failures []string) error {
+// storeUnserved is the refusal's code if agents are running, but none can serve the store.
+const storeUnserved = "store"
+
+func unserved(failures []string) error {
 	if len(failures) == 0 {
 		return &cmderr.RefusedError{Code: "agents", Detail: noAgents, Try: []string{
 			"tidalctl keys issue backup --roles backup",
 			"sudo journalctl --unit " + agentUnit + "  # on a member's host",
 			"kubectl -n tidal logs deployment/tidal-backup  # on Kubernetes",
+			"tidalctl backup agent  # anywhere else, as a service",
 		}}
 	}
-	return &cmderr.RefusedError{Code: "store", Detail: "no agent can serve the store: " + strings.Join(failures, "; "), Try: hostAdvice(policy)}
+	return &cmderr.RefusedError{Code: storeUnserved, Detail: "no agent can serve the store: " + strings.Join(failures, "; ")}
 }
 
 // backupJobs is the output of "backup enable" and "backup disable".

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
@@ -209,10 +210,18 @@ func (h *hostSetup) agents() []string {
 	return kit.NamesOf(h.members, func(m bundle.Member) string { return m.Name })
 }
 
-// hostAdvice returns the commands that make up for a setup that the operator's machine could not do.
-func hostAdvice(p api.BackupPolicy) []string {
+// hostAdvice returns the commands that make up for a setup that the operator's machine could not do. The policy p has been
+// withdrawn, so they repeat its recipients and the other flags.
+func hostAdvice(p api.BackupPolicy, flags []string) []string {
 	if p.IsDirectory() {
-		return []string{"sudo tidalctl backup enable " + words.Quote(p.Store) + "  # on a member's host; it creates the directory for the tidal user"}
+		command := slices.Concat([]string{"sudo tidalctl backup enable", words.Quote(p.Store)}, flags)
+		for _, recipient := range p.Recipients {
+			command = append(command, "--recipient="+words.Quote(recipient))
+		}
+		if p.TakesOver {
+			command = append(command, "--override="+otherCluster)
+		}
+		return []string{strings.Join(command, " ") + "  # on a member's host, if the tidal user cannot create or write the directory"}
 	}
 	return []string{"sudo systemctl restart tidal-backup  # on each host, after adding credentials to " + hostDir + "/" + bundle.AgentOwnEnvFile}
 }

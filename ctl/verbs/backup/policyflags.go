@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,6 +88,18 @@ func (p *policyFlags) applyTo(current api.BackupPolicy) (api.BackupPolicy, error
 		return next, kit.BadArgument("with --every=0 and --follow=false, nothing would be backed up")
 	}
 	return next, nil
+}
+
+// arguments returns the flags that were given, quoted for a shell.
+func (p *policyFlags) arguments() (given []string) {
+	for _, flag := range []struct{ name, value string }{
+		{"every", p.every}, {"at", p.at}, {"keep", strconv.Itoa(p.keep)}, {"keep-within", p.keepWithin}, {"follow", strconv.FormatBool(p.follow)},
+	} {
+		if p.given(flag.name) {
+			given = append(given, "--"+flag.name+"="+words.Quote(flag.value))
+		}
+	}
+	return given
 }
 
 // parseAt returns the first time after the Unix epoch that matches a time of day, with an optional weekday before it.

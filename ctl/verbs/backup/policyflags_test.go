@@ -48,6 +48,17 @@ func TestPolicyFlags_RefuseBadValues(t *testing.T) {
 	}
 }
 
+func TestHostAdvice_RepeatsTheEncryptionAndTheFlags(t *testing.T) {
+	t.Parallel()
+	flags := policyFlags{keep: 3, given: func(flag string) bool { return flag == "keep" }}
+	policy := api.BackupPolicy{Store: "/backups", Recipients: []string{"age1x"}}
+
+	const want = "sudo tidalctl backup enable /backups --keep=3 --recipient=age1x  #"
+	if got := hostAdvice(policy, flags.arguments()); !strings.HasPrefix(got[0], want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestChooseRecipients(t *testing.T) {
 	t.Parallel()
 	recorded := []string{"age1recorded"}

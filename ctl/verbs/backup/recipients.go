@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
 // The cluster records each encrypted store's recipients, because the store's own list is gone once the store is lost.
@@ -58,7 +60,7 @@ func (o *backupOptions) openForSaving(ctx context.Context, c *client.Client) (ba
 		o.mustAskRecipients = true
 	}
 
-	o.recorded, _ = s.BackupPolicies().Find(stores.Name(o.Store))
+	o.recorded = recordedPolicy(s.BackupPolicies(), stores.Name(o.Store))
 	recipients, err := chooseRecipients(o.recorded, named, o.NoEncryption)
 	if err != nil {
 		return nil, destination, err
@@ -66,6 +68,22 @@ func (o *backupOptions) openForSaving(ctx context.Context, c *client.Client) (ba
 	o.usesRecorded = len(named) == 0 && len(recipients) > 0
 	store, err := o.Keys.OpenFor(o.f, o.Store, recipients)
 	return store, destination, err
+}
+
+// recordedPolicy returns the policy that decides how a store is encrypted, or the zero value. For a directory without a
+// policy of its own, that may be one that names the same directory through a symbolic link.
+func recordedPolicy(all api.BackupPolicies, store string) api.BackupPolicy {
+	if policy, found := all.Find(store); found || !filepath.IsAbs(store) {
+		return policy
+	}
+
+	dir := place.RealPath(store)
+	for _, policy := range all.Stores {
+		if len(policy.Recipients) > 0 && policy.IsDirectory() && place.RealPath(policy.Store) == dir {
+			return policy
+		}
+	}
+	return api.BackupPolicy{}
 }
 
 // explainRecipients adds to a conflict between recipients where the unexpected ones came from.
@@ -103,7 +121,7 @@ func (o *backupOptions) confirmPlaintext(ctx context.Context, c *client.Client, 
 	if err != nil {
 		return err
 	}
-	if policy, _ := s.BackupPolicies().Find(stores.Name(o.Store)); len(policy.Recipients) > 0 {
+	if policy := recordedPolicy(s.BackupPolicies(), stores.Name(o.Store)); len(policy.Recipients) > 0 {
 		return &cmderr.RefusedError{Code: "recipients", Detail: "the store is not encrypted, but the cluster has recorded recipients for it; run the command again"}
 	}
 	return nil
