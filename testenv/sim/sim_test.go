@@ -29,7 +29,7 @@ var (
 	aloneFlag    = flag.Bool("alone", false, "with -repeat: in this process")
 	seedsFlag    = flag.Uint64("seeds", seedCount(1, 10), "play this many seeds")
 	firstFlag    = flag.Uint64("first", 1, "the first of them")
-	shardedFlag  = flag.Uint64("sharded", seedCount(0, 6), "play this many seeds with a sharded collection")
+	shardedFlag  = flag.Uint64("sharded", seedCount(0, 10), "play this many seeds with a sharded collection")
 	restoredFlag = flag.Uint64("restored", seedCount(0, 6), "play this many seeds that begin with a backup")
 	repeatFlag   = flag.Uint64("repeat", seedCount(1, 3), "play this many seeds twice")
 	soakFlag     = flag.Duration("soak", 0, "likewise, for this long, seeds of the present time")
