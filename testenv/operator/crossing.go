@@ -197,8 +197,12 @@ func (x *crossing) roster() (newest api.Members) {
 			continue
 		}
 
+		// A member that is cut off has the same list, but does not know the leader.
+		isSame := roster.Term == newest.Term && roster.Version == newest.Version
+		knowsLess := isSame && roster.Leader == nil && newest.Leader != nil
+
 		isNewer := roster.Term > newest.Term || roster.Term == newest.Term && roster.Version >= newest.Version
-		if isNewer && len(roster.Members) > 0 {
+		if isNewer && !knowsLess && len(roster.Members) > 0 {
 			newest = roster
 		}
 	}
