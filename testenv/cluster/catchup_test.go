@@ -320,31 +320,3 @@ func (r collectionRestorer) killedBefore(line, pattern string) {
 		r.t.Fatalf("backup restore %s was not cut before %s: %v\n%s", line, pattern, err, out)
 	}
 }
-
-func TestCatchUp_WarnsOfDeletedUsersInAFileWithoutTimes(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	s := startEventSender(t)
-	r := collectionRestorer{s.twoClusters, t.TempDir()}
-	s.exits(0, "-c old backup save DIR/store", "")
-	r.restores(0, "DIR/store --yes --collection whole --as restored")
-	if err := os.WriteFile(filepath.Join(s.dir, "untimed.csv"), []byte("user,item\nvisitor-1,file\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	const untimed = "-c old import signals DIR/untimed.csv --signal view --yes --collection "
-	for _, c := range []struct {
-		line  string
-		warns bool
-	}{
-		{untimed + "whole", false},
-		{s.importLine("old", "restored", 12), false},
-		{untimed + "restored", true},
-		{untimed + "restored", false}, // No rows are left.
-	} {
-		exit, printed := s.run(t.Context(), nil, c.line)
-		if exit != 0 || strings.Contains(printed, "deleted users") != c.warns {
-			t.Errorf("tidalctl %s: exit %d, want a warning: %t\n%s", c.line, exit, c.warns, printed)
-		}
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	encryption "filippo.io/age"
@@ -47,13 +48,7 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// This copy starts a temporary member, so it must find tidald.
-	copying := exec.CommandContext(t.Context(), Ctl(t), "backup", "copy", "old@"+base.ID, "of-old")
-	copying.Dir = p.dir
-	copying.Env = []string{"PATH=" + filepath.Dir(Binary(t)), "HOME=" + p.dir, "TMPDIR=" + p.dir}
-	if said, err := copying.CombinedOutput(); err != nil {
-		t.Fatalf("backup copy: %v\n%s", err, said)
-	}
+	p.withTidald("backup copy old@" + base.ID + " of-old")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/secret@"+base.ID+" DIR/offsite", "")
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/offsite DIR/of-secret --identity DIR/identity", "")
 
@@ -83,6 +78,17 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	}
 }
 
+// withTidald runs a command that starts a temporary member, and so must find tidald. Paths are relative to p.dir.
+func (p *twoClusters) withTidald(line string) {
+	p.t.Helper()
+	cmd := exec.CommandContext(p.t.Context(), Ctl(p.t), strings.Fields(line)...)
+	cmd.Dir = p.dir
+	cmd.Env = []string{"PATH=" + filepath.Dir(Binary(p.t)), "HOME=" + p.dir, "TMPDIR=" + p.dir}
+	if said, err := cmd.CombinedOutput(); err != nil {
+		p.t.Fatalf("tidalctl %s: %v\n%s", line, err, said)
+	}
+}
+
 func flipLastByte(t *testing.T, file string) {
 	t.Helper()
 	content, err := os.ReadFile(file)
@@ -100,6 +106,7 @@ func TestRestoreCollection_IgnoresTheDeletionsOfAClone(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
+	p.must(p.old, http.MethodPut, "/collections/films", `{}`)
 	p.must(p.old, http.MethodPost, "/items", `{"collection":"films","id":"dune"}`)
 	p.userViews(p.old, "films", "ada", "dune")
 	p.userViews(p.old, "films", "bob", "dune")
@@ -117,7 +124,7 @@ func TestRestoreCollection_IgnoresTheDeletionsOfAClone(t *testing.T) {
 	clone.Stop()
 
 	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --all-collections --confirm=ada", "")
-	p.tidalctlOn(p.old, exitcode.OK, "backup restore DIR/store@"+base.ID+" --collection films --as again --yes", "")
+	p.withTidald("--endpoint " + p.old.Members[0].HTTP + " backup restore store@" + base.ID + " --collection films --as again --yes")
 	p.wantUser(p.old, "again", "ada")
 	p.wantUser(p.old, "again", "bob", "viewed dune")
 }
