@@ -28,7 +28,7 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	u.OverdueErasures = d.member.OverdueErasures()
 	u.Feeds = d.feedRounds.Summary()
 	u.Backups = new(d.backups.Record())
-	if policies, err := d.policies.Policies(); err == nil && policies.Revision > 0 {
+	if policies := d.policies.Recent(); policies.Revision > 0 {
 		u.BackupPolicies = &policies
 	}
 	u.BackupAgents = d.policies.Agents()

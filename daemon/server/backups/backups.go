@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -43,10 +44,17 @@ type Service struct {
 	opts     Options
 	changing chan struct{} // held during a read-modify-write of the policies
 	leases   leases
+
+	reading chan struct{} // held during Recent's read of the state
+	recent  atomic.Pointer[api.BackupPolicies]
 }
 
 // New returns a Service.
-func New(o Options) *Service { return &Service{opts: o, changing: make(chan struct{}, 1)} }
+func New(o Options) *Service {
+	s := &Service{opts: o, changing: make(chan struct{}, 1), reading: make(chan struct{}, 1)}
+	s.recent.Store(&api.BackupPolicies{})
+	return s
+}
 
 // Policies returns the policies in this member's state.
 func (s *Service) Policies() (all api.BackupPolicies, err error) {
@@ -76,10 +84,37 @@ func (s *Service) Policies() (all api.BackupPolicies, err error) {
 	return all, json.Unmarshal(item.Attrs, &all)
 }
 
-// Stores returns the enabled policies with their progress. It returns none while the state is closed.
+// Recent is like Policies, but returns the previous result if the state cannot be read promptly. A member whose disk
+// hangs must still report its status. At most one read is outstanding.
+func (s *Service) Recent() api.BackupPolicies {
+	const patience = 100 * time.Millisecond
+	timeout := time.After(patience)
+
+	select {
+	case s.reading <- struct{}{}:
+	case <-timeout:
+		return *s.recent.Load()
+	}
+
+	done := make(chan struct{})
+	go func() {
+		if all, err := s.Policies(); err == nil {
+			s.recent.Store(&all)
+		}
+		<-s.reading
+		close(done)
+	}()
+
+	select {
+	case <-done:
+	case <-timeout:
+	}
+	return *s.recent.Load()
+}
+
+// Stores returns the enabled policies of Recent, with their progress.
 func (s *Service) Stores() []api.BackupStore {
-	all, _ := s.Policies()
-	return all.With(s.opts.Record(), s.opts.Cluster())
+	return s.Recent().With(s.opts.Record(), s.opts.Cluster())
 }
 
 // Agents returns the offers that this member has recently received as the leader.
