@@ -99,6 +99,9 @@ type Machine struct {
 	// spareUsers is the memory of the last txn.users. Growing that again in each batch was a quarter of the garbage of a signal.
 	spareUsers overlay[userKey, userItems]
 
+	// recentUsers has the seen users that the store or the current batch is known to have.
+	recentUsers recentUsers
+
 	receiptFilters map[uint32]*hashFilter // by period
 	deletedUsers   deletedUsers
 

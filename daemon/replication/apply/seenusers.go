@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
@@ -19,6 +20,28 @@ type seenUser struct {
 	fingerprint entity.UserFingerprint
 }
 
+// recentUsers is a direct-mapped cache of the fingerprints that a Machine has written, which saves a write for each
+// signal of an active user. A miss only repeats a write, so the stored sets do not depend on it.
+type recentUsers []recentUser
+
+type recentUser struct {
+	seenUser
+	isSet bool
+}
+
+// add caches u, and reports whether it was not cached already.
+func (r *recentUsers) add(u seenUser) bool {
+	const slots = 1 << 16
+	if *r == nil {
+		*r = make(recentUsers, slots)
+	}
+
+	slot := &(*r)[(binary.BigEndian.Uint32(u.fingerprint[:])^uint32(u.collection))%slots]
+	isNew := *slot != recentUser{u, true}
+	*slot = recentUser{u, true}
+	return isNew
+}
+
 // trackUsers starts an empty set of seen users. REQUIRES: c has had no users except those in its hard negatives.
 func (t *txn) trackUsers(c *entity.Collection) {
 	if t.m.features.Has(ident.CapDated) {
@@ -32,6 +55,7 @@ func (t *txn) untrackUsers(c entity.CollectionID) {
 	if t.m.features.Has(ident.CapDated) {
 		t.batch.DeleteRange(entity.SeenUsersBounds(c))
 		t.tracked.set(c, false)
+		clear(t.m.recentUsers)
 	}
 }
 
@@ -73,7 +97,7 @@ func (t *txn) noteUser(c *entity.Collection, user string) error {
 	}
 
 	seen := seenUser{c.ID, t.m.interactions.salt.User(user).Fingerprint()}
-	if !t.seenUsers.has(seen) {
+	if t.m.recentUsers.add(seen) {
 		t.seenUsers.set(seen, struct{}{})
 		t.key = entity.AppendSeenUserKey(t.key[:0], c.ID, seen.fingerprint)
 		t.batch.Set(t.key, nil)
