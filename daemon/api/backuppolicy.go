@@ -200,7 +200,7 @@ type BackupOffer struct {
 // StoreOffer is what an agent has found at one store.
 type StoreOffer struct {
 	Store string `json:"store"`
-	// Version is that of the policy that the agent has checked.
+	// Version is the policy version that the agent has checked.
 	Version uint64 `json:"version"`
 	// Failure says why the agent cannot serve the store. It is empty if it can.
 	Failure string `json:"failure,omitempty"`

@@ -74,7 +74,7 @@ With --no-store, the agent turns off the policy that its earlier flags have set.
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.name, "name", "", "the agent's `name` in the status; the default is that of this host's member, or the host name")
+	flags.StringVar(&o.name, "name", "", "the agent's `name` in the status; defaults to the local member's name, or else the host name")
 	flags.StringVar(&o.Store, "store", "", "turn on backups to this `store`; the default is $"+envStore)
 	flags.BoolVar(&o.noStore, "no-store", false, "turn off the backups that an agent with this name has turned on with --store")
 	flags.StringVar(&o.metricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")

@@ -112,7 +112,7 @@ func (p *Pruner) Apply(ctx context.Context) (Pruned, error) {
 	for last := all; errors.Is(err, backup.ErrLockLost) && len(last.Backups)+last.Files > 0; {
 		last, _, err = p.run(ctx, false, p.audit.isIntact)
 
-		// The segments and ranges are those of the first attempt, whose plan covers all the work.
+		// Report the first attempt's segments and ranges, because its plan covers all the work.
 		all.Backups = append(all.Backups, last.Backups...)
 		all.Files += last.Files
 		all.Bytes += last.Bytes

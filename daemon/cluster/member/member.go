@@ -125,7 +125,7 @@ type Options struct {
 	ManualReseed bool
 	ReseedWindow time.Duration
 
-	// ReservedIndexes is that of recovery.Options. It may be zero.
+	// ReservedIndexes is how many log indexes a recovery skips; see recovery.Options. It may be zero.
 	ReservedIndexes uint64
 
 	// MaxDrift is how far the clock of a peer may be from this member's before an event reports it, and how far the

@@ -368,8 +368,8 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 }
 
 // read waits for the state that how asks for and calls from with a view of it and the time of the log in Unix
-// milliseconds. Errors: those of readTimeout and lostIndex, *IndexTimeoutError, those of awaitFresh, of the replica
-// and of from.
+// milliseconds. It may return an *IndexTimeoutError, or any error from readTimeout, lostIndex, awaitFresh, the
+// replica or from.
 func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, now int64) error) (Reflected, error) {
 	now := d.opts.Now()
 	r, err := d.opts.Replica()
