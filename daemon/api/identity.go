@@ -36,3 +36,14 @@ type OtherCluster struct {
 	// by mistake.
 	Original bool `json:"original,omitempty"`
 }
+
+// These name the files with which an operator prepares an empty data directory for a restore.
+const (
+	// StagedBackupDir is a backup store inside the data directory. The member that finds it creates a new cluster from it,
+	// and then removes it. It appears by a rename, so it is either complete or absent.
+	StagedBackupDir = "restore"
+	// StagedTargetFile, in StagedBackupDir, holds the TARGET of STORE@TARGET.
+	StagedTargetFile = "target"
+	// RestoreIDFile holds the id of the "tidalctl hosts restore" that has emptied the data directory. Members ignore it.
+	RestoreIDFile = "restore-id"
+)

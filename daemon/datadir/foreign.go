@@ -24,7 +24,8 @@ func ownNames() map[string]ownName {
 		// What a member that died in its first start may leave, and what outlives a member file.
 		lockName: {}, memberName + durable.TempSuffix: {}, votesName + durable.TempSuffix: {},
 		witnessName: {}, operationsName: {}, removedName: {}, rosterName: {}, seedsName: {}, awaitedName: {}, outboxName: {isDir: true},
-		api.NewClusterFile: {}, backupRecordName: {}, EventsName: {}, OldEventsName: {}, CheckpointName: {},
+		api.NewClusterFile: {}, api.StagedBackupDir: {}, api.RestoreIDFile: {},
+		backupRecordName: {}, EventsName: {}, OldEventsName: {}, CheckpointName: {},
 		// A data directory may be a mount root, and a fresh file system has this one.
 		"lost+found": {isDir: true},
 	}
