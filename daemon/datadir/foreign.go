@@ -24,7 +24,7 @@ func ownNames() map[string]ownName {
 		// What a member that died in its first start may leave, and what outlives a member file.
 		lockName: {}, memberName + durable.TempSuffix: {}, votesName + durable.TempSuffix: {},
 		witnessName: {}, operationsName: {}, removedName: {}, rosterName: {}, seedsName: {}, awaitedName: {}, outboxName: {isDir: true},
-		api.NewClusterFile: {}, api.StagedBackupDir: {}, api.RestoreIDFile: {},
+		api.NewClusterFile: {}, api.StagedBackupDir: {isDir: true}, api.RestoreIDFile: {},
 		backupRecordName: {}, EventsName: {}, OldEventsName: {}, CheckpointName: {},
 		// A data directory may be a mount root, and a fresh file system has this one.
 		"lost+found": {isDir: true},
