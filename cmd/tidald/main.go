@@ -80,7 +80,7 @@ func newRoot() *cobra.Command {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
 	root.SetHelpFunc(printHelp)
-	root.AddCommand(newServe(), newDev(), newReady(), newConfig(), newWAL(), newInspect(), newAdopt(), newRestoreShard(), newVersion(), newDocs())
+	root.AddCommand(newServe(), newDev(), newReady(), newConfig(), newWAL(), newInspect(), newAdopt(), newRestoreShard(), newVersion(), newDocs(), newErasures())
 	return root
 }
 

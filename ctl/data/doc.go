@@ -6,5 +6,7 @@
 // Package transfer copies collections between clusters and export files. Package evaluate measures recommendation
 // quality, and backuplog finds deletions and settings changes in an archived log.
 //
+// Package staging prepares the copy of a backup from which a member restores, and bucket opens backup stores in S3.
+//
 // The import, export, copy and evaluate commands are in ctl/verbs/move.
 package data

@@ -91,7 +91,8 @@ type Source interface {
 	Open(ctx context.Context, f api.SnapshotFile) (io.ReadCloser, error)
 }
 
-func objectName(sum string) string { return path.Join(objects, sum[:2], sum) }
+// ObjectName returns the name under which a store keeps the file with the given checksum.
+func ObjectName(sum string) string { return path.Join(objects, sum[:2], sum) }
 
 func descriptionName(id string) string { return path.Join(backups, id+suffix) }
 
@@ -116,7 +117,7 @@ func contents(ctx context.Context, s Store) (map[string]Entry, error) {
 	}
 	has := make(map[string]Entry, len(all))
 	for _, e := range all {
-		if sum := path.Base(e.Name); sumPattern.FindString(sum) == sum && e.Name == objectName(sum) {
+		if sum := path.Base(e.Name); sumPattern.FindString(sum) == sum && e.Name == ObjectName(sum) {
 			has[sum] = e
 		}
 	}
@@ -389,7 +390,7 @@ func Verify(ctx context.Context, s Store, all []Backup, progress func(Progress))
 			delete(files, f.Sum)
 			err := Read(ctx, s, f, io.Discard)
 			if damage, ok := errors.AsType[*DamagedError](err); ok {
-				damaged = append(damaged, DamagedError{objectName(f.Sum), fmt.Sprintf("%s of backup %s: %s", f.Name, b.Short(), damage.Detail)})
+				damaged = append(damaged, DamagedError{ObjectName(f.Sum), fmt.Sprintf("%s of backup %s: %s", f.Name, b.Short(), damage.Detail)})
 			} else if err != nil {
 				return damaged, err
 			}
@@ -403,7 +404,7 @@ func Verify(ctx context.Context, s Store, all []Backup, progress func(Progress))
 // Spoils returns the ids of the backups among all that contain the file, which Verify has reported.
 func (e *DamagedError) Spoils(all []Backup) (ids []string) {
 	for _, b := range all {
-		if slices.ContainsFunc(b.Files, func(f api.SnapshotFile) bool { return objectName(f.Sum) == e.Name }) {
+		if slices.ContainsFunc(b.Files, func(f api.SnapshotFile) bool { return ObjectName(f.Sum) == e.Name }) {
 			ids = append(ids, b.ID)
 		}
 	}
@@ -416,7 +417,7 @@ func Read(ctx context.Context, s Store, f api.SnapshotFile, w io.Writer) error {
 	if f.Bytes == 0 { // the store has no file for it
 		return nil
 	}
-	return ReadFile(ctx, s, objectName(f.Sum), f, w)
+	return ReadFile(ctx, s, ObjectName(f.Sum), f, w)
 }
 
 // copyBuffers are shared by all copies, because many files are much smaller than a buffer.
@@ -444,7 +445,7 @@ func (s stored) Open(ctx context.Context, f api.SnapshotFile) (io.ReadCloser, er
 	if f.Bytes == 0 { // the store has no file for it
 		return io.NopCloser(bytes.NewReader(nil)), nil
 	}
-	r, err := s.from.Open(ctx, objectName(f.Sum))
+	r, err := s.from.Open(ctx, ObjectName(f.Sum))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &DamagedError{f.Name, "it is missing"}
 	}

@@ -111,11 +111,11 @@ func TestVerify_NamesDamage(t *testing.T) {
 	if damaged, err := Verify(t.Context(), store, []Backup{b, b}, quiet); err != nil || len(damaged) > 0 {
 		t.Fatalf("a sound store: %+v, %v", damaged, err)
 	}
-	if err := errors.Join(os.WriteFile(store.file(objectName(b.Files[0].Sum)), []byte("One"), 0o600), os.Remove(store.file(objectName(b.Files[1].Sum)))); err != nil {
+	if err := errors.Join(os.WriteFile(store.file(ObjectName(b.Files[0].Sum)), []byte("One"), 0o600), os.Remove(store.file(ObjectName(b.Files[1].Sum)))); err != nil {
 		t.Fatal(err)
 	}
 	damaged, err := Verify(t.Context(), store, []Backup{b}, quiet)
-	if err != nil || len(damaged) != 2 || damaged[0].Name != objectName(b.Files[0].Sum) || damaged[1].Name != objectName(b.Files[1].Sum) {
+	if err != nil || len(damaged) != 2 || damaged[0].Name != ObjectName(b.Files[0].Sum) || damaged[1].Name != ObjectName(b.Files[1].Sum) {
 		t.Errorf("%+v, %v", damaged, err)
 	}
 }

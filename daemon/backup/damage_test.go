@@ -29,7 +29,7 @@ func TestSave_RepairsWhatItWouldReuse(t *testing.T) {
 	t.Parallel()
 	store, f := Dir{Path: t.TempDir()}, files{"1.sst": "one"}
 	first := mustSave(t, store, 1, f, "1.sst")
-	mustPut(t, store, objectName(first.Files[0].Sum), "onE")
+	mustPut(t, store, ObjectName(first.Files[0].Sum), "onE")
 	if _, err := Save(t.Context(), store, snapshotOf(2, f, "1.sst"), files{}, day, quiet); err == nil {
 		t.Error("a backup was saved with a file that is damaged and cannot be repaired")
 	}
@@ -97,7 +97,7 @@ func TestPrune_DoesNotCountABackupThatLacksFiles(t *testing.T) {
 	t.Parallel()
 	store, f := Dir{Path: t.TempDir()}, files{"1.sst": "one", "2.sst": "two"}
 	mustSave(t, store, 1, f, "1.sst")
-	if err := store.Remove(t.Context(), objectName(mustSave(t, store, 2, f, "2.sst").Files[0].Sum)); err != nil {
+	if err := store.Remove(t.Context(), ObjectName(mustSave(t, store, 2, f, "2.sst").Files[0].Sum)); err != nil {
 		t.Fatal(err)
 	}
 	if p, err := (&Pruner{Store: store, Keep: 1}).Prune(t.Context(), time.Now()); err != nil || len(p.Backups) > 0 {

@@ -208,7 +208,7 @@ func Interleave(t *testing.T, seed uint64, prefix string, open func(Store) Store
 	for _, b := range all {
 		delete(m.files, prefix+"backups/"+b.ID+".json")
 		for _, f := range b.Files {
-			delete(m.files, prefix+objectName(f.Sum))
+			delete(m.files, prefix+ObjectName(f.Sum))
 		}
 	}
 	maps.DeleteFunc(m.files, func(name string, _ memoryFile) bool {

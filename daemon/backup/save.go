@@ -70,7 +70,7 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 	for _, f := range s.Files {
 		if f.Bytes > 0 && !seen[f.Sum] {
 			seen[f.Sum] = true
-			files, names, sums = append(files, f), append(names, objectName(f.Sum)), append(sums, f.Sum+"\n"...)
+			files, names, sums = append(files, f), append(names, ObjectName(f.Sum)), append(sums, f.Sum+"\n"...)
 			v.done.Bytes -= f.Bytes
 		}
 	}
@@ -199,7 +199,7 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if v.unusable[f.Sum] {
-			out.Repaired = append(out.Repaired, objectName(f.Sum))
+			out.Repaired = append(out.Repaired, ObjectName(f.Sum))
 		}
 		delete(v.unusable, f.Sum)
 		out.NewBytes += f.Bytes
@@ -208,7 +208,7 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 	}
 	if source, ok := from.(stored); ok {
 		for len(files) > 0 {
-			adopted, err := Adopt(ctx, v.To, source.from, objectName(files[0].Sum), files[0].Bytes)
+			adopted, err := Adopt(ctx, v.To, source.from, ObjectName(files[0].Sum), files[0].Bytes)
 			if err != nil {
 				return fmt.Errorf("copy %s: %w", files[0].Name, err)
 			}
@@ -220,7 +220,7 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 		}
 	}
 	return Transfer(ctx, from, files, func(ctx context.Context, f api.SnapshotFile, r io.Reader) error {
-		if err := v.To.Put(ctx, objectName(f.Sum), r, f.Bytes); err != nil {
+		if err := v.To.Put(ctx, ObjectName(f.Sum), r, f.Bytes); err != nil {
 			return err
 		}
 		copied(f)

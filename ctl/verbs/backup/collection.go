@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
@@ -136,7 +137,7 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err := r.to.MayWrite(ctx); err != nil {
 		return err
 	}
-	_, err = local.FindTidald()
+	_, err = staging.FindTidald()
 	return err
 }
 
@@ -154,7 +155,7 @@ func (r *collectionRestore) locate(ctx context.Context, store backup.Store, aske
 		return restoreError(r.notRestored(), r.Store, err)
 	}
 	r.warnOfHistories()
-	t, err = pinTarget(ctx, store, p, t)
+	t, err = staging.Pin(ctx, store, p, t)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -77,24 +77,13 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
-	return o.copyAroundDamage(ctx, to, from, p, t, start)
-}
 
-// copyAroundDamage is like copyPlan, but switches to another plan for t if a file turns out to be corrupt.
-func (o *backupOptions) copyAroundDamage(ctx context.Context, to, from backup.Store, p archive.Plan, t archive.Target, start time.Time) (output.Document, error) {
-	for other := newDetour(from, p, t); ; {
-		d, err := o.copyPlan(ctx, to, from, p, t, start)
-		damage, damaged := errors.AsType[*backup.DamagedError](err)
-		if !damaged {
-			return d, err
-		}
-		next, ok := other.around(ctx, p, damage.Name)
-		if !ok {
-			return d, err
-		}
-		o.f.Note(fmt.Sprintf("the copy skips %s: %s", damage.Name, damage.Detail))
-		p = next
-	}
+	var copied output.Document
+	err = staging.CopyAroundDamage(ctx, from, p, t, o.f.Note, func(p archive.Plan) (err error) {
+		copied, err = o.copyPlan(ctx, to, from, p, t, start)
+		return err
+	})
+	return copied, err
 }
 
 // copyPlan copies the backup and the log of p. start is when the command began.

@@ -3,19 +3,16 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
-	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
-	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // saveErasures adds the cluster's user tombstones to a store that has just received the backup b. The backup has them
@@ -78,47 +75,4 @@ func erasingClusters(catalog backup.Catalog, source, destination string) []strin
 		return []string{source, destination}
 	}
 	return nil
-}
-
-// plannedErasures describes the user deletions that a restore repeats.
-type plannedErasures struct {
-	// Users is the number of users who were deleted after the target, as far as the store's erasure files tell.
-	Users int `json:"users"`
-	// KnownUntil is the time up to which the store knows of deletions.
-	KnownUntil time.Time `json:"known_until,omitzero"`
-	// Counted is false if the restore may erase more users than that, because the store was not read in full.
-	Counted bool `json:"counted"`
-
-	unread []error
-}
-
-// planErasures counts the deletions that follow the restore r.
-func planErasures(ctx context.Context, store backup.Store, r archive.Resolved) (plannedErasures, error) {
-	stored, err := archive.ReadErasures(ctx, store, archive.Scope{History: r.Backup.History, Upto: r.Upto}, nil)
-
-	// A restored cluster begins with tombstones that are later than its last write, and its backups have them.
-	included := r.LastWrite
-	if r.Backup.Until.After(included) {
-		included = r.Backup.Until
-	}
-
-	later := stored.Users.Since(ident.MakeStamp(max(included.UnixMilli(), 0) + 1))
-	return plannedErasures{Users: later.Users(), KnownUntil: stored.Until, Counted: !stored.Unreplayed, unread: stored.Unread}, err
-}
-
-// lines returns what the operator should know before the restore.
-func (e plannedErasures) lines() []string {
-	line := "users who were deleted after this point are erased again, as far as the store knows of them"
-	if e.Counted {
-		line = fmt.Sprintf("the restore erases %s deleted after this point", words.Plural(e.Users, "user"))
-	}
-	if e.Counted && !e.KnownUntil.IsZero() {
-		line += "; the store knows of deletions up to " + e.KnownUntil.UTC().Format(time.RFC3339)
-	}
-
-	lines := []string{line}
-	for _, err := range e.unread {
-		lines = append(lines, archive.ComeBack(err))
-	}
-	return lines
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -64,7 +65,7 @@ func backupsDocument(all []backup.Backup, ranges []archive.Range) output.Documen
 		for _, b := range all {
 			kit.AddRow(&t, b.Short(), b.TakenAt.Truncate(time.Second).Format(time.RFC3339), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), b.Version)
 		}
-		v := output.View{Sections: []output.Section{t}, Notes: partialNotes(all)}
+		v := output.View{Sections: []output.Section{t}, Notes: staging.PartialNotes(all)}
 		if len(ranges) > 0 {
 			v.Sections = append(v.Sections, rangesTable("Moments that can be restored", ranges))
 		}

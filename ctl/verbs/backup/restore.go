@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -79,7 +80,7 @@ type restorePlan struct {
 	Read      bool   `json:"read"`  // the files' checksums were verified
 
 	// Erases describes the users who were deleted after the target, and whom the restore erases again.
-	Erases plannedErasures `json:"erases"`
+	Erases staging.Erasures `json:"erases"`
 
 	Members  []string      `json:"members"` // the current cluster's members; empty if it is unreachable
 	Warnings []string      `json:"warnings"`
@@ -102,7 +103,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		return output.Document{}, restoreError(noSteps, place, err)
 	}
 	o.noteDamage(c)
-	t, err = pinTarget(ctx, store, p, t)
+	t, err = staging.Pin(ctx, store, p, t)
 	if err != nil {
 		return output.Document{}, err
 	}
@@ -113,8 +114,8 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	place = parsed.String() // Make the path absolute, since the members have a different working directory.
 	damaged, err := o.checkRestore(ctx, store, p, t, read)
 	warnings := []string{}
-	for other := newDetour(store, p, t); err == nil && len(damaged) > 0; {
-		next, ok := other.around(ctx, p, damaged[0].File)
+	for other := staging.NewDetour(store, p, t); err == nil && len(damaged) > 0; {
+		next, ok := other.Around(ctx, p, damaged[0].File)
 		if !ok {
 			break
 		}
@@ -134,14 +135,14 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		}
 		return restoreDocument(out), nil
 	}
-	out.Warnings = append(out.Warnings, partialNotes([]backup.Backup{p.Backup})...)
+	out.Warnings = append(out.Warnings, staging.PartialNotes([]backup.Backup{p.Backup})...)
 	if o.ambiguity != "" {
 		out.Warnings = append(out.Warnings, o.ambiguity)
 	}
 	if read && stores.CanRead(ctx, store) {
 		resolved, err := archive.Resolve(ctx, store, t)
 		if err == nil {
-			out.Erases, err = planErasures(ctx, store, resolved)
+			out.Erases, err = staging.PlanErasures(ctx, store, resolved)
 		}
 		if err != nil {
 			return output.Document{}, err
@@ -163,19 +164,6 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	}
 	out.Steps = restoreSteps(out, identity, o.f.Commands)
 	return restoreDocument(out), nil
-}
-
-// pinTarget returns a target that keeps referring to the end of p even after the store has grown.
-func pinTarget(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Target, error) {
-	switch {
-	case !t.NeedsLog(), t.Latest && len(p.Segments) == 0:
-		return archive.Target{ID: p.Backup.ID}, nil
-	case !t.Moment.IsZero():
-		return t, nil
-	}
-
-	catalog, err := backup.Scan(ctx, store)
-	return archive.Pinned(cmp.Or(t.Index, p.Range.LastIndex), p.Backup.History, catalog.All()), err
 }
 
 // checkRestore returns the corrupt or missing files in p. Unless read is set, it does not verify their
@@ -234,7 +222,7 @@ func restoreDocument(r restorePlan) output.Document {
 		}
 		v := output.View{
 			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, words.Plural(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
-			Notes:    slices.Concat([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Erases.lines(), r.Warnings),
+			Notes:    slices.Concat([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Erases.Lines(), r.Warnings),
 		}
 		v.Notes = append(v.Notes, "for a cluster created by init, one command does all of this: tidalctl hosts restore "+words.Quote(r.Store+"@"+r.Target))
 		for _, s := range r.Steps {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -83,7 +84,7 @@ func (hostBackups) Locate(ctx context.Context, source string, identity []string)
 	if err != nil {
 		return p, nil, err
 	}
-	pinned, err := pinTarget(ctx, store, r.Plan, r.Target)
+	pinned, err := staging.Pin(ctx, store, r.Plan, r.Target)
 	if err != nil {
 		return p, nil, err
 	}
@@ -108,15 +109,15 @@ func (hostBackups) Locate(ctx context.Context, source string, identity []string)
 		p.Time = r.Range.To
 	}
 
-	warnings = partialNotes([]backup.Backup{r.Backup})
+	warnings = staging.PartialNotes([]backup.Backup{r.Backup})
 	if ambiguity := r.Ambiguity(); ambiguity != "" {
 		warnings = append(warnings, ambiguity)
 	}
-	erases, err := planErasures(ctx, store, r)
+	erases, err := staging.PlanErasures(ctx, store, r)
 	if err != nil {
 		return p, nil, err
 	}
-	return p, append(warnings, erases.lines()...), nil
+	return p, append(warnings, erases.Lines()...), nil
 }
 
 func (h hostBackups) Copy(ctx context.Context, source string, identity []string, dir string) error {
@@ -130,8 +131,10 @@ func (h hostBackups) Copy(ctx context.Context, source string, identity []string,
 	}
 
 	o := &backupOptions{f: h.f}
-	_, err = o.copyAroundDamage(ctx, to, from, r.Plan, r.Target, time.Now())
-	return err
+	return staging.CopyAroundDamage(ctx, from, r.Plan, r.Target, h.f.Note, func(p archive.Plan) error {
+		_, err := o.copyPlan(ctx, to, from, p, r.Target, time.Now())
+		return err
+	})
 }
 
 func (hostBackups) Verify(ctx context.Context, dir string, p restoration.Point) error {

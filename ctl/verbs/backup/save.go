@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -178,28 +177,6 @@ func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client
 	}
 }
 
-// lacks describes the shards missing from b, or returns "" if b is complete.
-func lacks(b backup.Backup) string {
-	if len(b.MissingShards) == 0 {
-		return ""
-	}
-	what := "PARTIAL: without shard "
-	if len(b.MissingShards) > 1 {
-		what = "PARTIAL: without shards "
-	}
-	return what + strings.Join(kit.NamesOf(b.MissingShards, strconv.Itoa), ", ")
-}
-
-// partialNotes returns a note for each partial backup in all.
-func partialNotes(all []backup.Backup) (notes []string) {
-	for _, b := range all {
-		if what := lacks(b); what != "" {
-			notes = append(notes, b.Short()+" is "+what)
-		}
-	}
-	return notes
-}
-
 // otherCluster is the name of the check that a store's newest backup belongs to this cluster.
 const otherCluster = "other_cluster"
 
@@ -253,7 +230,7 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 			checked += "; " + words.Plural(len(b.Repaired), "corrupt file") + " repaired"
 		}
 		if len(b.MissingShards) > 0 {
-			checked += "; " + lacks(b.Backup)
+			checked += "; " + staging.Lacks(b.Backup)
 		}
 		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  %s", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), kit.Age(b.TookMS), checked)}
 	}}

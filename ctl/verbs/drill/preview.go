@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
@@ -62,7 +62,7 @@ func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
 			}
 			does = kit.Effect("a member would be started on this machine with the backup %s, and removed afterwards", data)
 		}
-		exe, err := local.FindTidald()
+		exe, err := staging.FindTidald()
 		checks := []api.Check{kit.Passed("tidald", "the program is %s", exe)}
 		if o.Local {
 			left := o.findRemains(ctx, nil)

@@ -12,10 +12,10 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/output"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -87,7 +87,7 @@ func (o *hostOptions) nextStart(ctx context.Context, in *bundle.Installation) *l
 
 	hasRun := !in.Fresh && (l.unit != nil || bundle.StartedWith(in.Dir) != "")
 	if hasRun && len(in.Changed) > 0 && o.chooseEnvironment(l) == nil {
-		found, _ := local.FindTidald() // Only a start needs the program.
+		found, _ := staging.FindTidald() // Only a start needs the program.
 		l.tidald = cmp.Or(programOf(l.unit), found)
 	}
 	return l

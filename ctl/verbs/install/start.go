@@ -14,10 +14,10 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/contexts"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -192,7 +192,7 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 		l.unpack = l.unpack || len(l.Changed) > 0 || joined != l.Bundle.Joins
 	}
 
-	l.tidald, err = local.FindTidald()
+	l.tidald, err = staging.FindTidald()
 	if err != nil {
 		return nil, err
 	}

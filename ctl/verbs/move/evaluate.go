@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/evaluate"
 	"github.com/tidaldb/tidal/ctl/data/importer"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -93,7 +94,7 @@ func (e *evaluation) run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := local.FindTidald(); err != nil {
+	if _, err := staging.FindTidald(); err != nil {
 		return err
 	}
 

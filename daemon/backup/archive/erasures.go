@@ -17,14 +17,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
-// A store keeps the user tombstones of all its histories apart from its backups, so that a restore can repeat the
+// ErasuresDirectory holds the user tombstones of all histories apart from the backups, so that a restore can repeat the
 // deletions that came after its target.
 //
 //	erasures/HISTORY/AFTER-LAST-UNTIL-BLAKE3   an entity.Erasures with the tombstones that entries (AFTER, LAST] left
 //
 // A full backup comes with a complete set, whose AFTER is 0, and the follower adds the tombstones that are new. The
 // files are named, checksummed and copied like log segments, so a Segment describes them too.
-const erasuresDirectory = "erasures"
+const ErasuresDirectory = "erasures"
 
 // PutErasures durably stores set, which has at least the tombstones that the entries in covers have left.
 func PutErasures(ctx context.Context, to backup.Store, covers Segment, set entity.Erasures) error {
@@ -39,7 +39,7 @@ func PutErasures(ctx context.Context, to backup.Store, covers Segment, set entit
 
 // ListErasures returns a store's erasure files, in the same order as List.
 func ListErasures(ctx context.Context, from backup.Store) ([]Segment, error) {
-	return list(ctx, from, erasuresDirectory)
+	return list(ctx, from, ErasuresDirectory)
 }
 
 // Covered returns the index up to which erasure files have all the tombstones of a history, and the time up to which

@@ -21,6 +21,8 @@ type LogReader struct {
 	Segments []Segment // in the order of List; they are listed again if one cannot be read
 	// damaged lists the segments that could not be read, in the order they were tried.
 	damaged []damagedSegment
+	// activations lists the entries read so far that activate capabilities.
+	activations []activation
 }
 
 type damagedSegment struct {
@@ -59,6 +61,7 @@ func (l *LogReader) Read(ctx context.Context, after, upto uint64, each func([]En
 			return context.Cause(ctx)
 		}
 		last := entries[len(entries)-1].Index
+		l.activations = append(l.activations, activationsIn(entries)...)
 		if err := each(entries); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 )
 
 // Resolved is a Location whose log was read up to the target.
@@ -19,6 +20,34 @@ type Resolved struct {
 	LastWrite time.Time
 	// Unread holds the errors for corrupt segments whose entries were available from other segments.
 	Unread []error
+
+	activated ident.Capabilities // by the log between the full backup and Upto
+}
+
+// Capabilities returns the names of the capabilities that the restored data uses, as far as the store records them.
+func (r Resolved) Capabilities() []string {
+	return r.activated.Names()
+}
+
+// activation is a log entry that activates capabilities.
+type activation struct {
+	index        uint64
+	capabilities ident.Capabilities
+}
+
+// activationsIn returns the activations among entries.
+func activationsIn(entries []Entry) (found []activation) {
+	for _, e := range entries {
+		if e.Type != 0 || len(e.Data) == 0 || command.Kind(e.Data[0]) != command.KindFeature {
+			continue
+		}
+
+		// The member that applies an invalid entry reports it.
+		if decoded, err := command.Decode(e.Data); err == nil {
+			found = append(found, activation{e.Index, decoded.Features})
+		}
+	}
+	return found
 }
 
 // Resolve determines which entries a restore to t includes. It calls Locate, then reads and verifies the log
@@ -52,6 +81,11 @@ func Resolve(ctx context.Context, from backup.Store, t Target) (Resolved, error)
 	} else {
 		r.LastWrite = l.Target.Moment
 		r.Upto, err = log.indexAt(ctx, l.Target.Moment, l.Range.LastIndex)
+	}
+	for _, a := range log.activations {
+		if a.index <= r.Upto { // The search for a timestamp reads further.
+			r.activated |= a.capabilities
+		}
 	}
 	r.Log = log.Segments
 	for _, d := range log.damaged {

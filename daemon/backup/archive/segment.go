@@ -44,7 +44,7 @@ type Segment struct {
 func (s Segment) Name() string {
 	dir := directory
 	if s.ofErasures {
-		dir = erasuresDirectory
+		dir = ErasuresDirectory
 	}
 	return fmt.Sprintf("%s/%s/%020d-%020d-%013d-%s", dir, s.History, s.After, s.Last, s.Until.UnixMilli(), s.Sum)
 }
@@ -65,7 +65,7 @@ func parseName(name string) (Segment, bool) {
 	last, errLast := strconv.ParseUint(m[3], 10, 64)
 	until, errUntil := strconv.ParseInt(m[4], 10, 64)
 	s := Segment{History: m[1], After: after, Last: last, Until: time.UnixMilli(until).UTC(), Sum: m[5]}
-	s.ofErasures = strings.HasPrefix(name, erasuresDirectory)
+	s.ofErasures = strings.HasPrefix(name, ErasuresDirectory)
 	return s, errors.Join(errAfter, errLast, errUntil) == nil && after <= last
 }
 

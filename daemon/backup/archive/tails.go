@@ -186,7 +186,7 @@ func (t *tail) replay(ctx context.Context, ends []Plan, replay Replay) error {
 		}
 
 		err = fmt.Errorf("find the deleted users in backup %s, up to index %d: %w", p.Backup.Short(), p.Range.LastIndex, err)
-		if !isUnusable(err) {
+		if !IsUnusable(err) {
 			return err
 		}
 		t.unread = append(t.unread, err)
@@ -194,8 +194,8 @@ func (t *tail) replay(ctx context.Context, ends []Plan, replay Replay) error {
 	return nil
 }
 
-// isUnusable reports whether err means that a store's data is corrupt or too new, so that trying again would not help.
-func isUnusable(err error) bool {
+// IsUnusable reports whether err means that a store's data is corrupt or too new, so that trying again would not help.
+func IsUnusable(err error) bool {
 	_, damaged := errors.AsType[*backup.DamagedError](err)
 	_, unreadable := errors.AsType[*UnreadableError](err)
 	_, tooNew := errors.AsType[*command.UnknownKindError](err)

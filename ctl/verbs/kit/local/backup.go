@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
@@ -28,15 +28,13 @@ type Backup struct {
 	// Downloading, if not nil, receives download progress for the full backup and then for the log. It is not
 	// called if the member can read the store directly.
 	Downloading func(backup.Progress)
-
-	isReplay bool // the member only serves Replay, so a copy needs no later deletions
 }
 
 // plainDir returns an unencrypted directory that a member can restore from. If the store is not one already, or has
 // deletions that must not apply, plainDir creates spare and copies the data there.
 func (b Backup) plainDir(ctx context.Context, spare string, env func(string) string) (backup.Dir, error) {
 	scope := archive.Scope{History: b.Plan.Backup.History, Upto: b.Plan.Includes(b.Target), Clusters: b.ErasedBy}
-	if dir, ok := stores.PlainDir(ctx, b.Store); ok {
+	if dir, ok := staging.PlainDir(ctx, b.Store); ok {
 		if excludes, err := scope.Excludes(ctx, dir); err != nil || !excludes {
 			return dir, err
 		}
@@ -54,7 +52,7 @@ func (b Backup) plainDir(ctx context.Context, spare string, env func(string) str
 		return dir, err
 	}
 	_, err := archive.CopyLog(ctx, dir, b.Store, b.Plan, b.Target, func(string) {}, progress)
-	if err != nil || b.isReplay {
+	if err != nil {
 		return dir, err
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/waits"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/supervise"
 	"github.com/tidaldb/tidal/runbooks"
@@ -85,7 +86,7 @@ type clusterMember struct {
 // StartCluster starts a cluster in a new directory under $TMPDIR and waits until all members are ready. On
 // error, it cleans up all processes and files.
 func StartCluster(ctx context.Context, spec Spec) (*Cluster, error) {
-	if _, err := FindTidald(); err != nil { // Fail before starting a long download.
+	if _, err := staging.FindTidald(); err != nil { // Fail before starting a long download.
 		return nil, err
 	}
 	s, err := newScratch(spec.Env("TMPDIR"), "tidal-local-")

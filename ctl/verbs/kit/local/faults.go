@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -225,7 +226,7 @@ func (c *Cluster) spawn(m *clusterMember, flags ...string) error {
 	m.crashed = false
 	m.starver.Stop() // The starver refers to the previous process.
 
-	exe, err := FindTidald()
+	exe, err := staging.FindTidald()
 	if err != nil {
 		return err
 	}

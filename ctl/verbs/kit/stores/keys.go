@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tidaldb/tidal/ctl/data/bucket"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
@@ -88,7 +89,7 @@ func (k *Keys) open(place string, keys crypt.Keys) (backup.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b, isBucket := root.(bucket); isBucket && b.Warning() != "" && keys.Warn != nil {
+	if b, isBucket := root.(bucket.Store); isBucket && b.Warning() != "" && keys.Warn != nil {
 		keys.Warn("warning: " + b.Warning())
 	}
 
@@ -176,17 +177,6 @@ func RecipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, e
 func CanRead(ctx context.Context, store backup.Store) bool {
 	s, mayBeEncrypted := store.(*crypt.Store)
 	return !mayBeEncrypted || s.CanRead(ctx)
-}
-
-// PlainDir returns store as a backup.Dir if it is an unencrypted directory, which is what members restore
-// from.
-func PlainDir(ctx context.Context, store backup.Store) (backup.Dir, bool) {
-	if r, err := RecipientsOf(ctx, store); r != nil || err != nil {
-		return backup.Dir{}, false
-	}
-	kept, _ := backup.Beneath(ctx, store) // This cannot fail once RecipientsOf has succeeded.
-	dir, ok := kept.(backup.Dir)
-	return dir, ok
 }
 
 // MustDecrypt returns an error listing the recipients if store is encrypted and no identity was given.

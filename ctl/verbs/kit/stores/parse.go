@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/data/bucket"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
@@ -34,7 +35,7 @@ func OpenRoot(text string) (backup.Store, error) {
 	case err != nil:
 		return nil, err
 	case p.Bucket != "":
-		return openBucket(p.Bucket)
+		return bucket.Open(p.Bucket)
 	}
 	return backup.Dir{Path: p.Dir}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client/resume"
+	"github.com/tidaldb/tidal/ctl/data/bucket"
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
@@ -56,8 +57,8 @@ func Probe(ctx context.Context, place string, store backup.Store, access Access)
 			dir = path.Join("encrypted", dir)
 		}
 		switch root := root.(type) {
-		case bucket:
-			err = root.probe(ctx, path.Join(dir, probeName()), write, access == RemoveFiles)
+		case bucket.Store:
+			err = probeBucket(ctx, root, path.Join(dir, probeName()), write, access == RemoveFiles)
 		case backup.Dir:
 			err = probeDir(ctx, filepath.Join(root.Path, dir), write, text)
 		}
@@ -71,10 +72,10 @@ func Probe(ctx context.Context, place string, store backup.Store, access Access)
 // probeName returns a name that cannot be mistaken for one of the store's files.
 func probeName() string { return ".probe-" + rand.Text() }
 
-// probe tests write and delete permissions on name, which must not exist. A bucket with Object Lock would
+// probeBucket tests write and delete permissions on name, which must not exist. A bucket with Object Lock would
 // retain a test object, so the upload deliberately has a bad checksum: S3 checks permissions first, and then
 // discards the body.
-func (b bucket) probe(ctx context.Context, name string, write, remove bool) error {
+func probeBucket(ctx context.Context, b bucket.Store, name string, write, remove bool) error {
 	if write {
 		err := resume.Call(ctx, func(ctx context.Context) error { return b.PutDamaged(ctx, name) })
 		if err == nil { // This bucket does not compare checksums.
@@ -82,7 +83,7 @@ func (b bucket) probe(ctx context.Context, name string, write, remove bool) erro
 			defer cancel()
 			return b.Remove(ctx, name)
 		}
-		if code, _ := refusal(err); code != "BadDigest" && code != "InvalidDigest" {
+		if code, _ := bucket.Refusal(err); code != "BadDigest" && code != "InvalidDigest" {
 			return err
 		}
 	}

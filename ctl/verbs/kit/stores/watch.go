@@ -13,6 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/tidaldb/tidal/ctl/data/bucket"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -151,7 +152,7 @@ func (w *Watch) look(ctx context.Context) ([]string, error) {
 		return nil, &follow.FatalError{Err: err}
 	}
 	names, err := w.list(ctx)
-	if code, _ := refusal(err); !w.looked.IsZero() && (code == minio.NoSuchBucket || errors.Is(err, syscall.ENOTDIR)) {
+	if code, _ := bucket.Refusal(err); !w.looked.IsZero() && (code == minio.NoSuchBucket || errors.Is(err, syscall.ENOTDIR)) {
 		return nil, &follow.FatalError{Err: fmt.Errorf("%w: %w", errReplaced, err)}
 	}
 	if err != nil {

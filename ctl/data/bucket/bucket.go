@@ -1,4 +1,5 @@
-package stores
+// Package bucket opens backup stores in S3 buckets, with transfers that survive an unreliable network.
+package bucket
 
 import (
 	"bytes"
@@ -17,11 +18,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/s3"
 )
 
-// bucket is an S3 store that resumes stalled or broken transfers. The S3 client retries failed requests, so
+// Store is an S3 store that resumes stalled or broken transfers. The S3 client retries failed requests, so
 // an upload resumes at the same part and a listing at the same page.
-type bucket struct{ *s3.Store }
+type Store struct{ *s3.Store }
 
-func openBucket(place string) (backup.Store, error) {
+// Open opens the bucket at place, which is s3://BUCKET/PREFIX, with the credentials in the environment.
+func Open(place string) (backup.Store, error) {
 	s, err := s3.OpenThrough(place, func(t *http.Transport) http.RoundTripper {
 		t.ResponseHeaderTimeout = 0
 		return waits.TransportTo("the backup store "+place, resume.Transport{Next: t})
@@ -29,18 +31,18 @@ func openBucket(place string) (backup.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return bucket{s}, nil
+	return Store{s}, nil
 }
 
 // Open implements backup.Store.
-func (b bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+func (b Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return resume.Download{Request: func(ctx context.Context, offset int64) (io.ReadCloser, int64, error) {
 		return b.OpenAt(ctx, name, offset)
 	}}.Open(ctx)
 }
 
 // List implements backup.Store.
-func (b bucket) List(ctx context.Context, prefix string) (all []backup.Entry, err error) {
+func (b Store) List(ctx context.Context, prefix string) (all []backup.Entry, err error) {
 	err = resume.Call(ctx, func(ctx context.Context) (err error) {
 		all, err = b.Store.List(ctx, prefix)
 		return err
@@ -49,7 +51,7 @@ func (b bucket) List(ctx context.Context, prefix string) (all []backup.Entry, er
 }
 
 // Remove implements backup.Store.
-func (b bucket) Remove(ctx context.Context, name string) error {
+func (b Store) Remove(ctx context.Context, name string) error {
 	return resume.Call(ctx, func(ctx context.Context) error { return b.Store.Remove(ctx, name) })
 }
 
@@ -58,18 +60,18 @@ func (b bucket) Remove(ctx context.Context, name string) error {
 // If a request succeeds but its response is lost, the retry may be rejected, either because the multipart
 // upload is already complete or because the bucket forbids overwrites. Put therefore treats a rejection as
 // success if the bucket holds exactly these bytes.
-func (b bucket) Put(ctx context.Context, name string, r io.Reader, size int64) error {
+func (b Store) Put(ctx context.Context, name string, r io.Reader, size int64) error {
 	sent := &summedReader{r: r, sum: blake3.New()}
 	err := resume.Call(ctx, func(ctx context.Context) error { return b.Store.Put(ctx, name, sent, size) })
 	// A prune lock is rewritten to refresh its timestamp, so matching contents prove nothing.
-	if _, refused := refusal(err); refused && sent.whole && !strings.Contains(name, "locks/prune-") && b.has(ctx, name, sent.sum.Sum(nil)) {
+	if _, refused := Refusal(err); refused && sent.whole && !strings.Contains(name, "locks/prune-") && b.has(ctx, name, sent.sum.Sum(nil)) {
 		return nil
 	}
 	return err
 }
 
 // has reports whether the named file is readable and its BLAKE3 hash equals sum.
-func (b bucket) has(ctx context.Context, name string, sum []byte) bool {
+func (b Store) has(ctx context.Context, name string, sum []byte) bool {
 	r, err := b.Open(ctx, name)
 	if err != nil {
 		return false
@@ -92,8 +94,8 @@ func (s *summedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// refusal returns the S3 error code in err. ok is false if err is not an S3 error response.
-func refusal(err error) (code string, ok bool) {
+// Refusal returns the S3 error code in err. ok is false if err is not an S3 error response.
+func Refusal(err error) (code string, ok bool) {
 	r, ok := errors.AsType[minio.ErrorResponse](err)
 	return r.Code, ok
 }

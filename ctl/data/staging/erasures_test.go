@@ -1,4 +1,4 @@
-package backup
+package staging
 
 import (
 	"testing"
@@ -27,7 +27,7 @@ func TestPlanErasures_CountsOnlyTheDeletionsAfterTheBackup(t *testing.T) {
 	for name, lastWrite := range map[string]time.Time{"an earlier write": noon.Add(-time.Hour), "no write": {}} {
 		r := archive.Resolved{LastWrite: lastWrite}
 		r.Backup.Until = noon
-		if got, err := planErasures(t.Context(), store, r); err != nil || got.Users != 1 {
+		if got, err := PlanErasures(t.Context(), store, r); err != nil || got.Users != 1 {
 			t.Errorf("with %s, the plan erases %d users, %v; want 1", name, got.Users, err)
 		}
 	}

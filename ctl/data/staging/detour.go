@@ -1,32 +1,34 @@
-package backup
+package staging
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
-// detour finds an alternative restore plan when files turn out to be corrupt. Like a restoring member, it can
+// Detour finds an alternative restore plan when files turn out to be corrupt. Like a restoring member, it can
 // use overlapping segments, start from an earlier full backup, or drop the segments after the target time.
-type detour struct {
+type Detour struct {
 	store   backup.Store
 	target  archive.Target
 	avoided map[string]bool // segment names and backup ids
 }
 
-// newDetour returns the detour for the plan p, which leads to t.
-func newDetour(store backup.Store, p archive.Plan, t archive.Target) *detour {
+// NewDetour returns the detour for the plan p, which leads to t.
+func NewDetour(store backup.Store, p archive.Plan, t archive.Target) *Detour {
 	if t.Latest { // Pin the index, or "latest" would come to mean the last entry before the corruption.
 		t = archive.InHistory(p.Range.LastIndex, p.Backup.History)
 	}
-	return &detour{store: store, target: t, avoided: map[string]bool{}}
+	return &Detour{store: store, target: t, avoided: map[string]bool{}}
 }
 
-// around returns a replacement for p that avoids file and every file previously reported as corrupt. It
+// Around returns a replacement for p that avoids file and every file previously reported as corrupt. It
 // returns false if there is none.
-func (d *detour) around(ctx context.Context, p archive.Plan, file string) (archive.Plan, bool) {
+func (d *Detour) Around(ctx context.Context, p archive.Plan, file string) (archive.Plan, bool) {
 	// Without a history, another backup with the same index may have different data.
 	if !d.target.NeedsLog() || p.Backup.History == "" {
 		return p, false
@@ -46,4 +48,24 @@ func (d *detour) around(ctx context.Context, p archive.Plan, file string) (archi
 		return p, false
 	}
 	return other.To(d.target), true
+}
+
+// CopyAroundDamage calls copyPlan with p, which leads to t in the store from. Whenever that fails because of a corrupt
+// file, it calls note, and tries again with a plan that avoids the file.
+func CopyAroundDamage(ctx context.Context, from backup.Store, p archive.Plan, t archive.Target, note func(string), copyPlan func(archive.Plan) error) error {
+	detour := NewDetour(from, p, t)
+	for {
+		err := copyPlan(p)
+		damage, damaged := errors.AsType[*backup.DamagedError](err)
+		if !damaged {
+			return err
+		}
+
+		next, ok := detour.Around(ctx, p, damage.Name)
+		if !ok {
+			return err
+		}
+		note(fmt.Sprintf("the copy skips %s: %s", damage.Name, damage.Detail))
+		p = next
+	}
 }
