@@ -93,6 +93,7 @@ func (r *Runner) connect(ctx context.Context, c call, host hostState, password s
 		}
 	}
 	e, err := execute(limited, localCommand(c, host, password != ""), stdin, onLogin)
+	r.Connections.keepAlive(c.via)
 
 	late := func(what string, limit time.Duration) string {
 		return strings.TrimSuffix(fmt.Sprintf("%s did not finish within %s: %s", what, limit, lastLines(e.Stderr)), ": ")

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -13,7 +14,8 @@ import (
 )
 
 const (
-	// sharedIdle is how long a shared connection outlives a tidalctl that was killed.
+	// sharedIdle is how long a master waits after its last client has gone, and so how long a shared connection
+	// outlives a tidalctl that was killed.
 	sharedIdle = "60s"
 	// localSSHTimeout limits an ssh invocation that makes no connection.
 	localSSHTimeout = 5 * time.Second
@@ -23,18 +25,35 @@ const (
 
 // Connections multiplexes all commands for a host over one SSH connection, using OpenSSH's ControlMaster. A
 // firewall may allow only a few logins a minute, and each one may need a password or a touch of a security key.
+// A connection stays open until Close is called, however long it is idle.
 //
 // The zero value is ready to use, and safe for concurrent use. A nil *Connections shares nothing.
 type Connections struct {
 	mu  sync.Mutex
 	dir string // holds the control sockets; empty until the first one is needed
-	// logins holds the ssh options for each login, keyed by its quoted words. They are empty if it is not shared.
-	logins map[string]sharedLogin
+	// logins holds the state of each login, keyed by its quoted words. It is nil for one that is not shared.
+	logins map[string]*sharedLogin
 }
 
+// sharedLogin is one SSH connection, which an ssh master process in the background owns.
 type sharedLogin struct {
-	words   []string // ssh, its options and the destination
-	options []string
+	words  []string // ssh, its options and the destination
+	socket string   // the path of the master's control socket
+	// idleClient, if not nil, is the connection to socket that keeps the master running.
+	idleClient net.Conn
+}
+
+// options returns the ssh options that use l's master, and start it if necessary.
+func (l *sharedLogin) options() []string {
+	return []string{"-o", "ControlMaster=auto", "-o", "ControlPath=" + l.socket, "-o", "ControlPersist=" + sharedIdle}
+}
+
+// release lets l's master expire.
+func (l *sharedLogin) release() {
+	if l.idleClient != nil {
+		_ = l.idleClient.Close()
+		l.idleClient = nil
+	}
 }
 
 // share adds the options for a shared connection to the ssh command prefix in via. It returns via unchanged for
@@ -50,16 +69,46 @@ func (c *Connections) share(ctx context.Context, via []string) []string {
 	defer c.mu.Unlock()
 	login, known := c.logins[key]
 	if !known {
-		login.words = words
 		if !hasOwnSharing(ctx, words) {
-			login.options = c.newOptions()
+			login = c.newLogin(words)
 		}
 		if c.logins == nil {
-			c.logins = map[string]sharedLogin{}
+			c.logins = map[string]*sharedLogin{}
 		}
 		c.logins[key] = login
 	}
-	return slices.Concat(via[:1], login.options, via[1:])
+	if login == nil {
+		return via
+	}
+	return slices.Concat(via[:1], login.options(), via[1:])
+}
+
+// keepAlive keeps the shared connection that via uses, if any, from expiring. via is a result of share. Call it
+// after each ssh invocation, because any of them may have started a new master.
+//
+// ControlPersist only counts the time in which the control socket has no client, so keepAlive connects as a client
+// that sends nothing. Unlike an idle session, this runs nothing on the host and does not count towards sshd's
+// MaxSessions. Unlike a timer, it also works while tidalctl is suspended. If tidalctl is killed, the kernel closes
+// the client's socket.
+func (c *Connections) keepAlive(via []string) {
+	if c == nil {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, login := range c.logins {
+		if login == nil || !slices.Contains(via, "ControlPath="+login.socket) {
+			continue
+		}
+
+		// This fails if the login failed or the connection broke. The next command then logs in again.
+		client, err := net.DialTimeout("unix", login.socket, localSSHTimeout)
+		if err == nil {
+			login.release()
+			login.idleClient = client
+		}
+	}
 }
 
 // hasOwnSharing reports whether the command line or ssh's configuration says anything about sharing, or whether that
@@ -78,9 +127,9 @@ func hasOwnSharing(ctx context.Context, words []string) bool {
 	return err != nil || !strings.Contains(settings, "\ncontrolmaster false") || strings.Contains(settings, "\ncontrolpath ")
 }
 
-// newOptions returns the ssh options for another control socket, or nil if there is no place for one.
+// newLogin returns a login for words with its own control socket, or nil if there is no place for one.
 // REQUIRES: c.mu held.
-func (c *Connections) newOptions() []string {
+func (c *Connections) newLogin(words []string) *sharedLogin {
 	if c.dir == "" {
 		c.dir, _ = os.MkdirTemp(socketParent(), "tidalctl-ssh-") // Only the operator can enter it.
 	}
@@ -88,8 +137,7 @@ func (c *Connections) newOptions() []string {
 		return nil
 	}
 
-	socket := filepath.Join(c.dir, strconv.Itoa(len(c.logins)))
-	return []string{"-o", "ControlMaster=auto", "-o", "ControlPath=" + socket, "-o", "ControlPersist=" + sharedIdle}
+	return &sharedLogin{words: words, socket: filepath.Join(c.dir, strconv.Itoa(len(c.logins)))}
 }
 
 // socketParent returns a temporary directory whose path ssh accepts for a socket.
@@ -113,8 +161,9 @@ func (c *Connections) Close() {
 	defer cancel()
 	var closing sync.WaitGroup
 	for _, login := range c.logins {
-		if login.options != nil {
-			stop := slices.Concat(login.words[:1], login.options, []string{"-O", "exit"}, login.words[1:])
+		if login != nil {
+			login.release()
+			stop := slices.Concat(login.words[:1], login.options(), []string{"-O", "exit"}, login.words[1:])
 			closing.Go(func() { _, _ = execute(ctx, stop, nil, nil) })
 		}
 	}

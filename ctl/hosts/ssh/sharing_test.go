@@ -1,11 +1,16 @@
 package ssh
 
 import (
+	"context"
+	"errors"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -54,6 +59,100 @@ func TestConnections_ShareUnlessTheOperatorHasSettings(t *testing.T) {
 	c.Close()
 	if _, err := os.Stat(filepath.Dir(first)); err == nil {
 		t.Error("the sockets' directory remains")
+	}
+}
+
+// fakeMaster is the control socket of an ssh master, which keeps running for as long as it has a client.
+type fakeMaster struct {
+	t        *testing.T
+	listener *net.UnixListener
+}
+
+// startMaster gives f shared connections if it has none, and listens on the control socket for host.
+func (f fakeHosts) startMaster(host string) fakeMaster {
+	f.t.Helper()
+	if f.Connections == nil {
+		f.Connections = &Connections{}
+		f.t.Cleanup(f.Connections.Close)
+	}
+
+	socket := controlPathIn(f.Connections.share(f.t.Context(), []string{"testdata/ssh", host}))
+	listener, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: socket})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.t.Cleanup(func() { _ = listener.Close() })
+	return fakeMaster{t: f.t, listener: listener}
+}
+
+// accept returns the master's next client.
+func (m fakeMaster) accept() *net.UnixConn {
+	m.t.Helper()
+	if err := m.listener.SetDeadline(time.Now().Add(testenv.Budget())); err != nil {
+		m.t.Fatal(err)
+	}
+	client, err := m.listener.AcceptUnix()
+	if err != nil {
+		m.t.Fatalf("the master has no client, so it would expire: %v", err)
+	}
+	m.t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
+// isConnected reports whether the other end of client is open, by sending it a byte as a master's greeting would.
+func isConnected(t *testing.T, client io.Writer) bool {
+	t.Helper()
+	_, err := client.Write([]byte{0})
+	if err != nil && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
+		t.Fatal(err)
+	}
+	return err == nil
+}
+
+func TestRunner_KeepsTheMasterRunningUntilClose(t *testing.T) {
+	f := newFakeHosts(t)
+	f.Ways.Via = "testdata/ssh {name}"
+	master := f.startMaster("db1")
+
+	f.expectEcho("db1", "cat")
+	first := master.accept()
+	f.expectEcho("db2", "cat")
+	if !isConnected(t, first) {
+		t.Error("the master has no client between two commands")
+	}
+
+	// The connection breaks, and the next command starts another master.
+	if err := master.listener.Close(); err != nil {
+		t.Fatal(err)
+	}
+	master = f.startMaster("db1")
+	f.expectEcho("db1", "cat")
+	second := master.accept()
+	if isConnected(t, first) {
+		t.Error("the former master's client is leaked")
+	}
+	if !isConnected(t, second) {
+		t.Error("the new master has no client")
+	}
+
+	f.Connections.Close()
+	if isConnected(t, second) {
+		t.Error("the master still has a client after Close")
+	}
+}
+
+func TestRunner_KeepsTheMasterRunningAtTheSudoPrompt(t *testing.T) {
+	f := newFakeHosts(t)
+	master := f.startMaster("db1")
+
+	heldAtPrompt := false
+	f.AskPassword = func(context.Context, bundle.Member) (string, error) {
+		heldAtPrompt = isConnected(t, master.accept())
+		return rightPassword, nil
+	}
+	f.expectEcho("db1", "cat")
+	if !heldAtPrompt {
+		t.Error("the master has no client while the operator types the password")
 	}
 }
 

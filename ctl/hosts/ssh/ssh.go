@@ -26,6 +26,7 @@ func withSSHOptions(words []string, attended bool) []string {
 		return words
 	}
 
+	// The keepalives also stop a firewall or NAT gateway from dropping a shared connection that is idle.
 	options := []string{"ConnectTimeout=10", "ServerAliveInterval=10", "RequestTTY=no"}
 	if !attended {
 		options = append(options, "BatchMode=yes")
