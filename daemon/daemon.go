@@ -107,8 +107,7 @@ type Daemon struct {
 	upkeep   upkeep.Monitor
 	backups  *upkeep.Backups
 	policies *backups.Service
-	replaced []string          // see replacedClusters
-	restores *api.RestorePoint // set if this member starts from a backup
+	replaced []string // see replacedClusters
 	cluster  *status.Cluster
 	data     *data.Data
 	ops      *ops.Ops

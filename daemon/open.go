@@ -28,7 +28,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
-	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
@@ -44,7 +43,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/server/status"
 	"github.com/tidaldb/tidal/daemon/server/status/upkeep"
 	"github.com/tidaldb/tidal/daemon/server/throttle"
-	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed/round"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed/scan"
@@ -170,6 +168,9 @@ func (d *Daemon) openDirectory() (err error) {
 		return fmt.Errorf("data directory (%s): %w", dataDirKeys, err)
 	}
 	d.onStop("data directory", func(context.Context) error { return d.dir.Close() })
+	if err := d.dir.DiscardUnfinished(); err != nil {
+		return err
+	}
 	return canJoin(c, d.dir.Member().ID != 0 || len(d.dir.Seeds()) > 0)
 }
 
@@ -180,61 +181,11 @@ func (e *NothingToJoinError) Error() string {
 	return fmt.Sprintf("%s is empty and %s declares no member %q: point it at a member of the cluster to join with --seed http://HOST:PORT, or let it wait for seeds with --await-join", e.DataDir, e.File, e.Name)
 }
 
-// RestoreError refuses to start a member whose backup cannot be read.
-type RestoreError struct {
-	Place string
-	Err   error
-}
-
-func (e *RestoreError) Error() string {
-	return fmt.Sprintf("restore from %s (--restore, TIDAL_RESTORE): %v", e.Place, e.Err)
-}
-
-// Unwrap returns the cause.
-func (e *RestoreError) Unwrap() error { return e.Err }
-
-// openBackup finds the backup that this member is to begin with; nil: it begins without, or has data already.
-func (d *Daemon) openBackup() (*restore.Backup, error) {
-	place := d.opts.Config.Restore
-	if place == "" {
-		return nil, nil
-	}
-	if d.opts.Config.Join.NonVoter {
-		d.log.Info("--restore is ignored because a non-voter gets its data from the voters", "backup", place)
-		return nil, nil
-	}
-	if len(d.dir.Member().Groups) > 0 {
-		d.log.Warn("--restore is ignored because the data directory has data; remove the flag, or to restore, start every member with an empty directory",
-			"backup", place, "data_dir", d.opts.Config.DataDir)
-		return nil, nil
-	}
-	b, err := restore.Open(context.Background(), place)
-	if err != nil {
-		return nil, &RestoreError{Place: place, Err: err}
-	}
-	scratch := state.Options{FS: d.opts.FS, Dir: d.opts.FS.PathJoin(d.opts.Config.DataDir, "restore.tmp"), Logger: d.log}
-	if err := b.ReadErasures(context.Background(), scratch); err != nil {
-		return nil, &RestoreError{Place: place, Err: err}
-	}
-	b.AddOldErasures(context.Background(), d.findAsides(), scratch)
-	if len(b.MissingShards) > 0 {
-		d.log.Warn("the backup is PARTIAL: the shards that it lacks begin EMPTY, and their items must be written again", "backup", place, "missing_shards", b.MissingShards)
-	}
-	d.restores = &api.RestorePoint{ClusterID: b.ClusterID, History: b.History, Index: b.Upto}
-	b.ShardCopies = d.opts.Config.Shards.Copies
-	b.Announce(d.log)
-	return b, nil
-}
-
 // findAsides returns the directories that restores have left on this host.
 func (d *Daemon) findAsides() []aside.Dir { return aside.Find(d.opts.Config.DataDir) }
 
 func (d *Daemon) makeMember() error {
 	c := d.opts.Config
-	from, err := d.openBackup()
-	if err != nil {
-		return err
-	}
 	d.journal = journal.New(journal.Options{Boot: d.dir.Member().BootEpoch, Now: d.opts.Now, Logger: d.log, Metrics: d.registry})
 	d.history = history.New(history.Options{
 		FS: d.opts.FS, Dir: c.DataDir, Member: c.Name, Journal: d.journal, Beat: d.beat, Logger: d.log,
@@ -246,7 +197,7 @@ func (d *Daemon) makeMember() error {
 	d.member = member.New(member.Options{
 		Reads: d.reads, Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
-		Declared: declared(c), Topology: c.Topology, Restore: from, Asides: d.findAsides, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
+		Declared: declared(c), Topology: c.Topology, Restore: d.restoreOptions(), Asides: d.findAsides, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		ManualBootstrap: c.Membership.Bootstrap == "manual",
 		ReservedIndexes: cmp.Or(d.opts.ReservedIndexes, recovery.DefaultReservedIndexes),
 		Join: member.JoinOptions{
@@ -406,9 +357,6 @@ func (d *Daemon) makeSurface() error {
 	d.backups = upkeep.NewBackups(d.dir, d.opts.Now, d.log)
 	d.policies = d.newBackupPolicies()
 	d.replaced = d.replacedClusters()
-	if d.restores != nil {
-		d.backups.Restored(*d.restores)
-	}
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
 		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare, Upkeep: d.reportUpkeep,
@@ -428,6 +376,7 @@ func (d *Daemon) makeSurface() error {
 		Disk:          d.member.Disk,
 		Reads:         d.reads,
 		KeepLog:       d.member.KeepLog,
+		CheckFormed:   d.member.CheckFormed,
 		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift, AwaitCapabilities: d.member.AwaitCapabilities,
 		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) }, TimeReached: d.member.TimeReached, Metrics: d.registry,
 	})

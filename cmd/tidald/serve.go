@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/base/reach"
+	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
@@ -141,6 +142,7 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	if err == nil {
 		select {
 		case err = <-d.Failed():
+			err = withRestoreCode(err)
 		case <-ctx.Done():
 			drain(d, c.HTTP.Drain)
 		}
@@ -148,6 +150,17 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	stopCtx, cancel := context.WithTimeout(context.Background(), stopWithin)
 	defer cancel()
 	return errors.Join(err, d.Stop(stopCtx))
+}
+
+// withRestoreCode marks the failure of a running member as one that an operator must resolve, if its backup is the cause.
+func withRestoreCode(err error) error {
+	if unreadable, ok := errors.AsType[*daemon.RestoreError](err); ok {
+		return &exitError{exitConfig, unreadable}
+	}
+	if tooNew, ok := errors.AsType[*restore.TooNewError](err); ok {
+		return &exitError{exitConfig, tooNew}
+	}
+	return err
 }
 
 // withCode separates the refusals that an operator must resolve, because of the disk, an address or a file with
@@ -164,10 +177,9 @@ func withCode(err error) error {
 	_, lost := errors.AsType[*datadir.LostGroupError](err)
 	_, secret := errors.AsType[*auth.FileError](err)
 	_, nothing := errors.AsType[*daemon.NothingToJoinError](err)
-	_, unrestored := errors.AsType[*daemon.RestoreError](err)
 	listen, ok := errors.AsType[*reach.ListenError](err)
 	address := ok && !listen.Taken()
-	if invalid || file || errors.Is(err, fs.ErrPermission) || address || nothing || foreign || named || cluster || copied || corrupt || newer || lost || secret || unrestored {
+	if invalid || file || errors.Is(err, fs.ErrPermission) || address || nothing || foreign || named || cluster || copied || corrupt || newer || lost || secret {
 		return &exitError{exitConfig, err}
 	}
 	return err

@@ -22,7 +22,19 @@ type Identity struct {
 	// Others lists the members of other clusters that share the peer key and were recently found at a roster
 	// address.
 	Others []OtherCluster `json:"other_clusters,omitempty"`
+	// Restorer is the member that restores a backup for a new cluster, and RestoreStage is this member's part in that.
+	// Both are empty once this member has its data.
+	Restorer     string `json:"restorer,omitempty"`
+	RestoreStage string `json:"restore_stage,omitempty"`
 }
+
+// Values of Identity.RestoreStage.
+const (
+	RestoreWaiting  = "waiting"  // for the other voters to respond, or for the restorer to finish
+	RestoreLoading  = "loading"  // this member is the restorer, and is reading the backup
+	RestoreFetching = "fetching" // the restored data is coming from another member
+	RestoreStalled  = "stalled"  // no member that has the restored data responds
+)
 
 // AwaitsCluster reports whether the member has an empty disk and will only join a cluster, not bootstrap one.
 func (i *Identity) AwaitsCluster() bool { return i.Awaited != "" || i.JoinsOnly }

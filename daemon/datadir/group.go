@@ -19,6 +19,8 @@ import (
 // file is atomic.
 const markerName = "current"
 
+var errNoCluster = errors.New("the member belongs to no cluster")
+
 // Generation names a log and a state that belong together. An install replaces the state, or both.
 type Generation struct {
 	Log, State uint64 // from 1
@@ -107,11 +109,39 @@ func (g *Group) read() (Generation, error) {
 //
 // The group exists, and may be opened, once AddGroup has returned.
 func (g *Group) Create(build func(logDir, stateDir string) error) (Generation, error) {
+	if g.d.Member().ID == 0 {
+		return Generation{}, fmt.Errorf("create group %s: %w", g.id, errNoCluster)
+	}
+	return g.CreateAhead(build)
+}
+
+// CreateAhead is Create for a member that has not been admitted yet. Until it is, Dir.DiscardUnfinished removes the result.
+func (g *Group) CreateAhead(build func(logDir, stateDir string) error) (Generation, error) {
 	gen := Generation{Log: 1, State: 1}
 	if err := g.create(gen, build); err != nil {
 		return Generation{}, fmt.Errorf("create group %s: %w", g.id, err)
 	}
 	return gen, nil
+}
+
+// DiscardUnfinished removes the data that a member has restored for a cluster that it then did not create. It does
+// nothing if the member belongs to a cluster.
+func (d *Dir) DiscardUnfinished() error {
+	if d.Member().ID != 0 {
+		return nil
+	}
+	fs := d.opts.FS
+	if _, err := fs.Stat(d.path.of(groupsName)); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+
+	// The groups go last, so that the next call finds them if this one is interrupted.
+	for _, name := range []string{shardsName, backupRecordName, groupsName} {
+		if err := errors.Join(fs.RemoveAll(d.path.of(name)), durable.SyncDir(fs, d.opts.Path)); err != nil {
+			return fmt.Errorf("remove an unfinished restore: %w", err)
+		}
+	}
+	return nil
 }
 
 func (g *Group) create(gen Generation, build func(logDir, stateDir string) error) error {
@@ -133,9 +163,6 @@ func (g *Group) create(gen Generation, build func(logDir, stateDir string) error
 // empty creates the empty directory of a group that was never added.
 func (g *Group) empty() error {
 	fs := g.d.opts.FS
-	if g.d.Member().ID == 0 {
-		return errors.New("the member belongs to no cluster")
-	}
 	if g.added() {
 		return errors.New("it exists already")
 	}

@@ -26,6 +26,9 @@ func (g *Group) ArtifactsDir() string { return g.path(artifactsName) }
 // PrepareCreate empties the directory of a group that was never added, so that an artifact can be fetched into it.
 // The group exists once Install and then AddGroup have returned.
 func (g *Group) PrepareCreate() error {
+	if g.d.Member().ID == 0 {
+		return fmt.Errorf("prepare to create group %s: %w", g.id, errNoCluster)
+	}
 	if err := g.empty(); err != nil {
 		return fmt.Errorf("prepare to create group %s: %w", g.id, err)
 	}

@@ -134,8 +134,6 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 
-	o.Restore = pinRestore(ctx, o.Restore, o.Err)
-
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	family := newFamily(o, file, members, metrics, cancel)

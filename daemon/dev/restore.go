@@ -1,35 +1,10 @@
 package dev
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"regexp"
-
-	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
-
-// pinRestore returns the --restore value to pass to the members. It resolves "latest" to a fixed index,
-// because a backup follower may add to the store while they start. Errors are left to the members, because
-// those that have data ignore the flag.
-func pinRestore(ctx context.Context, place string, notes io.Writer) string {
-	dir, target, err := archive.Split(place)
-	if place == "" || err != nil || !target.Latest {
-		return place
-	}
-	store, err := backup.Open(dir)
-	if err != nil {
-		return place
-	}
-	l, err := archive.Locate(ctx, store, target)
-	if err != nil || len(l.Segments) == 0 {
-		return place
-	}
-
-	_, _ = fmt.Fprintf(notes, "the log in %s covers %s\n", dir, l.Range)
-	return dir + "@" + archive.Target{Index: l.Range.LastIndex}.String()
-}
 
 // restoreWarning matches a warning with a "backup" attribute, in a text or JSON log.
 var restoreWarning = regexp.MustCompile(`(?:level=WARN msg=|"level":"WARN","msg":)"([^"]*)".*(?: backup=|,"backup":)`)

@@ -132,7 +132,7 @@ func startCluster(t *testing.T, out reporter, site Site, in Incident) *cluster {
 		c.mustStart(m)
 	}
 	c.id = c.awaitHealthy("a healthy cluster").ClusterID
-	c.Restore = "" // A member that loses its disk must not start from the backup again.
+	c.Restore = "" // If all members lose their disks, they must not start from the backup again.
 	return c
 }
 
@@ -223,7 +223,9 @@ func (c *cluster) start(m *machine) error {
 		settings += fmt.Sprintf("cluster_id: %q\n", m.clusterID)
 	}
 	flags := config.Flags{Config: c.write(m.name+".yaml", settings), Name: m.name, Metrics: m.Metrics, Rejoin: m.rejoin}
-	flags.Restore = c.Restore
+	if m.number == c.Voters-1 { // The others join the restorer, which need not be declared first.
+		flags.Restore = c.Restore
+	}
 	flags.AwaitJoin = m.awaitsJoin
 	if !m.declared {
 		flags.NonVoter = !m.votes

@@ -98,7 +98,9 @@ func newOracle(c *cluster) oracle {
 
 // initialized checks that all members start with the same genesis record.
 func (o *oracle) initialized(m *member, id datadir.Member) {
-	o.members[m.id] = true
+	if awaitsRestoredData := o.c.opts.Restore != nil && len(id.Groups) == 0; !awaitsRestoredData {
+		o.members[m.id] = true
+	}
 	switch {
 	case o.cluster.IsZero():
 		o.cluster, o.genesis = id.Cluster, id.Genesis

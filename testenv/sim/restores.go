@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
 	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/membership"
@@ -26,7 +27,8 @@ import (
 )
 
 // With Options.Restore, a run begins with the backup of a former cluster, and the first index of its log is far above 1.
-// Power fails while members copy the backup. Members of the former cluster, and readers of its feed, are refused.
+// Power fails while one member copies the backup and the others fetch it.
+// Members of the former cluster, and readers of its feed, are refused.
 
 var (
 	formerGenesis = membership.Genesis{Members: []membership.Member{{
@@ -97,12 +99,25 @@ func (o *oracle) restoreFormer(opts state.Options, g membership.Genesis) (state.
 	if w := o.model.write(entryID(formerEntry), records); len(w.refused) > 0 {
 		return state.Position{}, fmt.Errorf("the model refuses the entry of the former cluster: %+v", w)
 	}
-	return o.c.opts.Restore.Create(context.Background(), opts, g, restore.Copies{})
+	return o.c.opts.Restore.Create(context.Background(), opts, g, "/shards")
 }
 
-// cutRestore takes the power away while a member copies the backup, or soon after.
+// restoreOptions gives the backup to the first member, and in every other run to all of them. They keep it when they lose
+// their disks.
+func (m *member) restoreOptions() bootstrap.RestoreOptions {
+	open := func(_ context.Context, oldData func() (map[string][]restore.OldData, error)) (*restore.Backup, error) {
+		if m.id != uint64(bootstrap.FirstMember) {
+			m.c.violated("member %d opens the backup, although the first member has one too", m.id)
+		}
+		_, err := oldData()
+		return m.c.opts.Restore, err
+	}
+	return bootstrap.RestoreOptions{Requested: m.id == uint64(bootstrap.FirstMember) || m.c.number%2 == 0, Open: open}
+}
+
+// cutRestore takes the power away while a member copies the backup or fetches the result, or soon after.
 func (m *member) cutRestore() {
-	if m.dir.Member().ID == 0 && !m.c.healed && m.c.chance(0.5) {
+	if len(m.dir.Member().Groups) == 0 && !m.c.healed && m.c.chance(0.5) {
 		m.disk.CutPowerAt(1 + m.c.rng.IntN(150))
 		m.c.sometimes("power cut during a restore")
 	}

@@ -66,8 +66,8 @@ func (m *member) start() error {
 		SegmentBytes: p.segment, FirstSegmentBytes: p.firstSegment,
 		Foreground: true, Limits: p.limits, Retention: p.retention, Now: m.wall, Clocks: m.clocks, MaxDrift: maxDrift, Rand: m.random(),
 	}
-	if len(m.file) > 0 {
-		opts.Restore = c.opts.Restore
+	if len(m.file) > 0 && c.opts.Restore != nil {
+		opts.Restore = m.restoreOptions()
 		m.cutRestore()
 	}
 	m.invite(&opts)

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -79,20 +80,29 @@ func (r *room) boot(name string, fs *simfs.FS) (*node, error) {
 		return nil, err
 	}
 	n := &node{room: r, name: name, fs: fs, dir: dir}
-	var from *restore.Backup
-	if r.restore != nil && len(dir.Member().Groups) == 0 { // a member that has data needs no backup
-		from = r.restore
+	started := make(chan error, 1)
+	var from bootstrap.RestoreOptions
+	if r.restore != nil {
+		from.Requested = true
+		from.CleanUp = func() { started <- nil }
+		from.Open = func(context.Context, func() (map[string][]restore.OldData, error)) (*restore.Backup, error) {
+			return r.restore, nil
+		}
 	}
 	n.Member = member.New(member.Options{
-		Restore: from,
-		Dir:     dir, DataDir: dataDir, FS: fs, Connect: func(*member.Member) member.Network { return n }, Name: name, GRPCAddr: name + ":7001", HTTPAddr: name + ":7000",
+		Restore: from, OnFatal: func(err error) { started <- err },
+		Dir: dir, DataDir: dataDir, FS: fs, Connect: func(*member.Member) member.Network { return n }, Name: name, GRPCAddr: name + ":7001", HTTPAddr: name + ":7000",
 		Declared: r.declared, Tick: r.tick, HeartbeatTicks: 1, ElectionTicks: 10, Now: time.Now,
 		SegmentBytes: segmentBytes, FirstSegmentBytes: segmentBytes,
 	})
 	r.mu.Lock()
 	r.nodes[name] = n
 	r.mu.Unlock()
-	if err := n.Start(); err != nil {
+	err = n.Start()
+	if err == nil && r.restore != nil { // A restore continues after Start has returned.
+		err = <-started
+	}
+	if err != nil {
 		n.stop()
 		return nil, err
 	}

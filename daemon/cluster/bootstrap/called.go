@@ -41,13 +41,14 @@ func (s *Seeker) Awaited() ident.ClusterID {
 // JoinsOnly reports whether this member would bootstrap a new cluster, but is held back because
 // Options.Manual is set and no operator has given permission.
 func (s *Seeker) JoinsOnly() bool {
-	return s.opts.Manual && !s.joins() && !s.permitted.Load()
+	return s.opts.Manual && !s.joins() && !s.permitted.Load() && !s.restore.isStaged.Load()
 }
 
-// readPermission checks the data directory for the bootstrap permission file and caches the result. Granting
+// readPermission checks the data directory for the bootstrap permission file and a staged backup, and caches the result. Granting
 // permission therefore needs no restart, and JoinsOnly never waits for the disk.
 func (s *Seeker) readPermission() {
 	s.permitted.Store(s.opts.Manual && s.opts.Dir.PermitsNewCluster())
+	s.restore.isStaged.Store(s.opts.Restore.IsStaged != nil && s.opts.Restore.IsStaged())
 }
 
 // Caller returns the HTTP address of the latest caller from the awaited cluster, if there is one.

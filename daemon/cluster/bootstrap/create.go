@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
-	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -23,7 +23,7 @@ import (
 // othersWithin is how long the other declared members are waited for once one of them has shown that the cluster exists.
 const othersWithin = time.Second
 
-// FirstMember is the id of the member declared first, which makes the cluster.
+// FirstMember is the id of the member that makes the cluster.
 const FirstMember ident.MemberID = 1
 
 // FirstEntry is the position at which every replica begins.
@@ -42,7 +42,6 @@ func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
 	var (
 		mu      sync.Mutex
 		answers = map[string]membership.Answer{}
-		replies []peer.ProbeReply
 		wg      sync.WaitGroup
 	)
 	for _, d := range s.opts.Declared {
@@ -59,12 +58,9 @@ func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
 			mu.Lock()
 			defer mu.Unlock()
 			answers[d.Name] = answer
-			replies = append(replies, reply)
 		})
 	}
 	wg.Wait()
-
-	s.learnErasures(replies)
 	return answers
 }
 
@@ -74,6 +70,7 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 	}
 	a := membership.Answer{Kind: membership.AnswerInitialised, Name: r.Name, Incarnation: r.Incarnation, Topology: r.TopologyDigest, Genesis: r.Genesis}
 	a.Version, a.Capabilities = r.Version, r.Capabilities
+	a.Restore = membership.RestoreRole(r.RestoreRole)
 	switch {
 	case r.Fresh:
 		a.Kind = membership.AnswerFresh
@@ -90,49 +87,50 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 //
 //  1. member: cluster, id, genesis
 //  2. votes: term 1, no vote, which the log of step 3 must not be ahead of
-//  3. the first generation of the data and the shards of a backup, the marker last
+//  3. the first generation of the data, the marker last
 //  4. member: the data exist; from here on their absence is a lost disk
-func (s *Seeker) makeCluster(ctx context.Context, genesis membership.Genesis, id ident.MemberID) (datadir.Member, error) {
-	if err := s.saveErasures(); err != nil {
-		return datadir.Member{}, fmt.Errorf("write the users to erase: %w", err)
-	}
+func (s *Seeker) makeCluster(genesis membership.Genesis, id ident.MemberID) (datadir.Member, error) {
 	if err := s.opts.Dir.Admit(genesis.ClusterID(), id, genesis.Encode()); err != nil {
 		return datadir.Member{}, fmt.Errorf("write the identity: %w", err)
 	}
-	return s.finishBootstrap(ctx, genesis)
+	return s.finishBootstrap(genesis)
 }
 
-// finishBootstrap is steps 2 to 4 of makeCluster.
-func (s *Seeker) finishBootstrap(ctx context.Context, genesis membership.Genesis) (datadir.Member, error) {
+// finishBootstrap is steps 2 to 4 of makeCluster. A restorer has done step 3 before step 1.
+func (s *Seeker) finishBootstrap(genesis membership.Genesis) (datadir.Member, error) {
 	dir := s.opts.Dir
 	if err := dir.SetVote(0, datadir.Vote{Term: FirstEntry.Term}); err != nil {
 		return datadir.Member{}, fmt.Errorf("write the first term: %w", err)
 	}
-	if _, err := dir.Group(0).Create(func(logDir, stateDir string) error {
-		return s.writeFirstGeneration(ctx, genesis, logDir, stateDir)
-	}); err != nil {
-		return datadir.Member{}, fmt.Errorf("write the first generation of the data: %w", err)
+	if !genesis.IsRestore() {
+		if _, err := dir.Group(0).Create(func(logDir, stateDir string) error {
+			return s.writeFirstGeneration(genesis, logDir, stateDir)
+		}); err != nil {
+			return datadir.Member{}, fmt.Errorf("write the first generation of the data: %w", err)
+		}
 	}
 	if err := dir.AddGroup(0); err != nil {
 		return datadir.Member{}, fmt.Errorf("record that the data exist: %w", err)
 	}
-	s.dropErasures()
 	return s.opts.Dir.Member(), nil
 }
 
-func (s *Seeker) writeFirstGeneration(ctx context.Context, genesis membership.Genesis, logDir, stateDir string) (err error) {
+func (s *Seeker) writeFirstGeneration(genesis membership.Genesis, logDir, stateDir string) error {
 	at := state.Position{Applied: FirstEntry, Conf: genesis.ConfState()}
-	o := state.Options{FS: s.opts.FS, Dir: stateDir, Logger: s.log, Foreground: s.opts.Foreground}
-	if s.opts.Restore != nil {
-		at, err = s.opts.Restore.Create(ctx, o, genesis, restore.Copies{Of: s.opts.Dir.Member().ID, Dir: s.opts.Dir.ShardsDir()})
-	} else {
-		err = state.Create(o, at, func(b *state.Batch) error { return apply.Bootstrap(b, genesis.Roster()) })
-	}
-	if err != nil {
+	if err := state.Create(s.stateOptions(stateDir), at, func(b *state.Batch) error { return apply.Bootstrap(b, genesis.Roster()) }); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
-	hs := &pb.HardState{Term: proto.Uint64(at.Applied.Term), Vote: proto.Uint64(0), Commit: proto.Uint64(at.Applied.Index)}
-	if err := wal.Create(s.opts.Maintainer().LogOptions(logDir), at.Applied, hs); err != nil {
+	return s.createLog(logDir, at.Applied)
+}
+
+func (s *Seeker) stateOptions(dir string) state.Options {
+	return state.Options{FS: s.opts.FS, Dir: dir, Logger: s.log, Foreground: s.opts.Foreground}
+}
+
+// createLog creates an empty log that begins after the committed entry at.
+func (s *Seeker) createLog(dir string, at ident.EntryID) error {
+	hs := &pb.HardState{Term: proto.Uint64(at.Term), Vote: proto.Uint64(0), Commit: proto.Uint64(at.Index)}
+	if err := wal.Create(s.opts.LogOptions(dir), at, hs); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
 	return nil
@@ -142,7 +140,7 @@ func (s *Seeker) writeFirstGeneration(ctx context.Context, genesis membership.Ge
 type OtherBootstrapError struct{ DataDir string }
 
 func (e *OtherBootstrapError) Error() string {
-	return "this member's first start was interrupted, and used another topology file or another --restore: use the same ones again, or empty " + e.DataDir
+	return "this member's first start was interrupted, and used another topology file, or --restore with an earlier tidald: repeat it in the same way, or empty " + e.DataDir
 }
 
 // Resume opens the data in the directory, after completing a first start that a crash interrupted. A member that was
@@ -158,19 +156,21 @@ func (s *Seeker) Resume(ctx context.Context, id datadir.Member) error {
 	self, named := genesis.Named(id.Name)
 	first := named && self.ID == id.ID && self.Incarnation == id.Incarnation
 	hasData := len(id.Groups) > 0
-	if !hasData {
-		s.loadErasures()
-	}
+	_, fetches := s.adoptedRestore()
 	switch {
+	case fetches:
+		s.setJoining(true)
+		s.setRestoreStatus(genesis.Members[0].Name, api.RestoreFetching)
+		fallthrough
 	case !hasData && !first:
 		if !s.opts.Foreground {
 			s.opts.Go(func() { s.run(ctx) })
 		}
 		return nil
-	case len(id.Groups) == 0 && genesis.Topology != s.Topology():
+	case !hasData && !genesis.IsRestore() && genesis.Topology != s.opts.Topology:
 		return &OtherBootstrapError{DataDir: s.opts.DataDir}
 	case !hasData:
-		if id, err = s.finishBootstrap(ctx, genesis); err != nil {
+		if id, err = s.finishBootstrap(genesis); err != nil {
 			return err
 		}
 	}

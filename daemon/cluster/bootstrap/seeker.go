@@ -2,6 +2,7 @@
 // with the other declared members, or joins one that exists.
 //
 //	declared, all of them fresh → one genesis record, the same first data everywhere
+//	declared, all of them empty, one has a backup → it restores and makes the genesis record, the others fetch its data
 //	declared, the others belong to a cluster → joins it, like one that no file declares
 //	declared, called by a member of a cluster or configured with its id → joins it or waits, and never makes one
 //	declared, with a manual bootstrap and no permission in its directory → likewise
@@ -27,18 +28,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
-	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
+	"github.com/tidaldb/tidal/daemon/wal"
 )
 
 const (
 	// Declared members usually start within seconds of each other: ask often at first, seldom if one stays away.
 	probeEvery    = 50 * time.Millisecond
 	probeEveryMax = 500 * time.Millisecond
+	// restoreEveryMax applies during a restore, when clients are waiting for the cluster.
+	restoreEveryMax = 100 * time.Millisecond
 )
 
 // Options configures New. Every field without a remark is required.
@@ -54,8 +57,8 @@ type Options struct {
 
 	// Declared are the members of the topology file, in its order; empty: no file declares this one.
 	Declared []membership.Declared
-	Topology [32]byte        // digest of that file
-	Restore  *restore.Backup // that a new cluster begins with; nil: with no data
+	Topology [32]byte       // digest of that file
+	Restore  RestoreOptions // may be zero
 
 	// Cluster is the setting cluster_id; zero: it is not set.
 	Cluster ident.ClusterID
@@ -73,12 +76,18 @@ type Options struct {
 
 	// Probe asks the member at addr what it is, with the patience of the dialer.
 	Probe func(ctx context.Context, addr string) (peer.ProbeReply, error)
+	// AskErasures is Probe for the user deletions in that member's old data, from the given offset on.
+	AskErasures func(ctx context.Context, addr string, offset uint64) (peer.ProbeReply, error)
+	// FetchShard durably stores a copy of a shard from another member, before the replica is opened.
+	FetchShard func(ctx context.Context, from lifecycle.Source, number int) error
 	// Others lists the other members, of one that was admitted before.
 	Others func() []membership.Member
 	// Opened informs a peer that the replica was opened.
 	Opened func(to ident.MemberID, at []peer.GroupPosition)
 	// Maintainer returns the maintainer of the data. REQUIRES: this member has an id in its cluster.
 	Maintainer func() *lifecycle.Maintainer
+	// LogOptions returns the options for a log of this member in dir.
+	LogOptions func(dir string) wal.Options
 	// Serve opens the replica, whose state must satisfy verify; nil: any does. createdNow: its data was made in this boot.
 	Serve func(ctx context.Context, id datadir.Member, createdNow bool, verify func(*state.Store) error)
 	// Leave stores that this member was removed, and Gone reports whether it was.
@@ -103,6 +112,7 @@ type Seeker struct {
 	stuck   int           // attempts in a row that brought no data
 
 	permitted atomic.Bool // see readPermission
+	restore   restoreState
 
 	mu struct {
 		sync.Mutex
@@ -112,6 +122,8 @@ type Seeker struct {
 		waitLog    waitLog
 		calledBy   ident.ClusterID // see Called
 		caller     []string
+		restorer   string // see api.Identity
+		stage      string
 	}
 }
 
@@ -120,6 +132,7 @@ func New(opts Options) *Seeker {
 	s := &Seeker{opts: opts, log: opts.Logger, invited: make(chan struct{}, 1)}
 	s.mu.calledBy = opts.Dir.Awaited()
 	s.readPermission()
+	s.loadRestoreRecord()
 	stored := opts.Dir.Invitation()
 	s.mu.invitation = api.SeedRequest{Seeds: stored.Seeds, NonVoter: stored.NonVoter, HoldShards: stored.HoldShards}
 	s.accept(api.SeedRequest{Seeds: opts.Seeds, Rejoin: opts.Rejoin, NonVoter: opts.NonVoter, HoldShards: opts.HoldShards})
@@ -129,7 +142,8 @@ func New(opts Options) *Seeker {
 // Start begins to look for the cluster of a member that has none, and returns.
 func (s *Seeker) Start(ctx context.Context) error {
 	seeds := s.invitation().Seeds
-	if len(s.opts.Declared) == 1 && len(seeds) == 0 && s.Awaited().IsZero() { // it asks no one: it serves when Start returns
+	isAlone := len(s.opts.Declared) == 1 && len(seeds) == 0 && s.Awaited().IsZero()
+	if isAlone && !s.hasBackup() { // It serves when Start returns. A restore takes too long for that.
 		if serves, err := s.Seek(ctx); serves || err != nil {
 			return err
 		}
@@ -149,7 +163,7 @@ func (s *Seeker) run(ctx context.Context) {
 			return
 		}
 		serves, err := s.Seek(ctx)
-		if err != nil {
+		if err != nil && ctx.Err() == nil {
 			s.opts.Fatal(err)
 		}
 		if serves || err != nil {
@@ -158,6 +172,9 @@ func (s *Seeker) run(ctx context.Context) {
 		most := probeEveryMax
 		if s.Joining() {
 			most = joinEveryMax
+		}
+		if _, stage := s.RestoreStatus(); stage != "" {
+			most = restoreEveryMax
 		}
 		wait = min(wait*5/4, most)
 		select {
@@ -181,11 +198,17 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 		waits(err.Error())
 		return false, nil
 	}
+	if genesis, ok := s.adoptedRestore(); ok {
+		return s.fetchRestored(ctx, genesis)
+	}
 	if s.joins() {
 		return s.join(ctx, s.declaredSeeds())
 	}
 	s.readPermission()
 	b, d := s.decide(ctx)
+	if d.Act == membership.BootstrapMake && d.Genesis.IsRestore() {
+		return s.restoreCluster(ctx)
+	}
 	if d.Act == membership.BootstrapMake && s.JoinsOnly() && s.Awaited().IsZero() {
 		s.setJoining(false)
 		waits("the other members are empty too")
@@ -198,13 +221,19 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 			return false, nil
 		}
 		b, d = s.decide(ctx)
+		if d.Restorer != "" {
+			return false, nil
+		}
 	}
 	switch d.Act {
 	case membership.BootstrapMake, membership.BootstrapAdopt:
 		if awaited := s.Awaited(); !awaited.IsZero() && awaited != d.Genesis.ClusterID() {
 			return s.join(ctx, s.Caller())
 		}
-		id, err := s.makeCluster(ctx, d.Genesis, d.ID)
+		if d.Genesis.IsRestore() {
+			return s.adoptRestore(ctx, d.Genesis, d.ID)
+		}
+		id, err := s.makeCluster(d.Genesis, d.ID)
 		if err != nil {
 			waits(err.Error())
 			return false, fmt.Errorf("make the first data of cluster %s: %w", d.Genesis.ClusterID(), err)
@@ -226,10 +255,10 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 
 // decide asks the declared members, and the seeds if that is not enough.
 func (s *Seeker) decide(ctx context.Context) (membership.Bootstrap, membership.BootstrapDecision) {
-	answers := s.askAll(ctx) // This can change the topology digest.
 	b := membership.Bootstrap{
 		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation,
-		Declared: s.opts.Declared, Topology: s.Topology(), Answers: answers, Capabilities: s.opts.Capabilities,
+		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: s.askAll(ctx), Capabilities: s.opts.Capabilities,
+		Restore: s.restoreRole(),
 	}
 	d := membership.DecideBootstrap(b)
 	undecided := d.Act == membership.BootstrapWait || d.Act == membership.BootstrapMake
@@ -237,6 +266,8 @@ func (s *Seeker) decide(ctx context.Context) (membership.Bootstrap, membership.B
 		b.Seeds = s.askSeeds(ctx)
 		d = membership.DecideBootstrap(b)
 	}
+
+	s.noteRestorer(b, d)
 	return b, d
 }
 
@@ -283,6 +314,7 @@ func (s *Seeker) Waiting() []membership.Waiting {
 // Found ends what it waits for.
 func (s *Seeker) Found() {
 	s.setWaiting(nil)
+	s.endRestore()
 	if s.permitted.Swap(false) {
 		_ = s.opts.Dir.DropPermission() // The file has no effect on a member of a cluster, and the next start tries again.
 	}
@@ -290,10 +322,11 @@ func (s *Seeker) Found() {
 
 // setWaiting publishes what it waits for, and logs it.
 func (s *Seeker) setWaiting(w []membership.Waiting) {
+	restorer, _ := s.RestoreStatus()
 	if awaited := s.Awaited(); len(w) > 0 && !awaited.IsZero() && !s.joins() {
 		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: fmt.Sprintf("cluster %s exists, so this member will not create one; "+
 			"to start over or to use --restore, stop all members of that cluster, unset cluster_id, and empty %s and the other data directories", awaited, s.opts.DataDir)})
-	} else if len(w) > 0 && s.JoinsOnly() && !s.Joining() {
+	} else if len(w) > 0 && s.JoinsOnly() && !s.Joining() && restorer == "" {
 		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: s.opts.DataDir + " is empty and membership.bootstrap is manual, so this member " +
 			"only joins; if no member has data and a new cluster is wanted, run tidalctl start --new-cluster on each host"})
 	}

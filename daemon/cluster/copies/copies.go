@@ -149,6 +149,8 @@ type Manager struct {
 	// sending is held while this member sends a copy: one at a time.
 	sending sync.Mutex
 	fetches fetches
+	// prefetching has the unfinished transfers of Prefetch, by shard.
+	prefetching map[int]*snapshot.Fetcher
 
 	newcomer newcomer
 	// offers has the shards of which a restored copy waits for the placement to name this member.
@@ -206,7 +208,7 @@ func (e *NoCopyError) Unwrap() error { return e.Err }
 
 // New returns a Manager. It opens nothing.
 func New(o Options) *Manager {
-	m := &Manager{opts: o, wake: make(chan struct{}, 1), unfinished: map[int]func() error{}}
+	m := &Manager{opts: o, wake: make(chan struct{}, 1), unfinished: map[int]func() error{}, prefetching: map[int]*snapshot.Fetcher{}}
 	m.repairs = repairs{m}
 	m.self, m.now, m.own = o.Self, o.Now, m.Reports
 	m.known.mu.peers = map[ident.MemberID]reported{}
@@ -275,6 +277,7 @@ func (m *Manager) Round() {
 
 // Close closes the copies. Run must have ended.
 func (m *Manager) Close() error {
+	m.EndPrefetch()
 	m.mu.Lock()
 	all := m.mu.held
 	m.mu.held = nil

@@ -291,9 +291,12 @@ func (m *Maintainer) admit(o *Opening) {
 }
 
 // LogOptions are those of a log of this member in dir.
-func (m *Maintainer) LogOptions(dir string) wal.Options {
+func (m *Maintainer) LogOptions(dir string) wal.Options { return m.opts.LogOptions(dir) }
+
+// LogOptions returns the options for a log in dir. It uses only the fields that do not depend on the member's identity.
+func (o *Options) LogOptions(dir string) wal.Options {
 	return wal.Options{
-		FS: m.opts.FS, Dir: dir, Logger: m.log, Foreground: m.opts.Foreground,
-		SegmentBytes: cmp.Or(m.opts.SegmentBytes, m.opts.Space.SegmentBytes()), FirstSegmentBytes: m.opts.FirstSegmentBytes,
+		FS: o.FS, Dir: dir, Logger: o.Logger, Foreground: o.Foreground,
+		SegmentBytes: cmp.Or(o.SegmentBytes, o.Space.SegmentBytes()), FirstSegmentBytes: o.FirstSegmentBytes,
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/base/reach"
-	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
@@ -26,9 +25,10 @@ type prober struct {
 	dir  *datadir.Dir
 	book *AddressBook
 
-	// New sets these before any question.
-	net    Network
-	seeker *bootstrap.Seeker
+	topology [32]byte
+
+	// New sets this before any question.
+	net Network
 }
 
 // probeFunc asks the member at addr what it is.
@@ -36,10 +36,20 @@ type probeFunc func(ctx context.Context, addr string) (peer.ProbeReply, error)
 
 // probePatiently is a probeFunc with all the patience of the dialer.
 func (p *prober) probePatiently(ctx context.Context, addr string) (peer.ProbeReply, error) {
+	return p.net.Probe(ctx, addr, p.request())
+}
+
+// askErasures is probePatiently for a restorer, which wants the user deletions in the member's old data from offset on.
+func (p *prober) askErasures(ctx context.Context, addr string, offset uint64) (peer.ProbeReply, error) {
+	r := p.request()
+	r.Restoring = true
+	r.ErasuresOffset = offset
+	return p.net.Probe(ctx, addr, r)
+}
+
+func (p *prober) request() peer.ProbeRequest {
 	self := p.dir.Member()
-	return p.net.Probe(ctx, addr, peer.ProbeRequest{
-		Name: self.Name, Incarnation: self.Incarnation, TopologyDigest: p.seeker.Topology(), Restoring: p.seeker.Restoring(),
-	})
+	return peer.ProbeRequest{Name: self.Name, Incarnation: self.Incarnation, TopologyDigest: p.topology}
 }
 
 // Probe is a probeFunc that waits for probeTimeout, or as long as the distance of the member needs.

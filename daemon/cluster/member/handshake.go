@@ -17,8 +17,9 @@ import (
 
 // handshakes says what this member is, and decides which members may connect to it.
 type handshakes struct {
-	version string
-	process uint64 // drawn at every start, never 0: it distinguishes two processes with one identity
+	version  string
+	topology [32]byte
+	process  uint64 // drawn at every start, never 0: it distinguishes two processes with one identity
 
 	dir      *datadir.Dir
 	book     *AddressBook
@@ -39,10 +40,10 @@ func (s *handshakes) Probe(caller peer.ProbeRequest) peer.ProbeReply {
 	id := s.dir.Member()
 	reply := peer.ProbeReply{
 		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0 && !s.seeker.JoinsOnly(),
-		TopologyDigest: s.seeker.Topology(), Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
+		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
 		DiskFull: s.space.Now().Full, TakesDeletions: !s.space.Now().Exhausted, Capabilities: s.book.capabilities,
-		Erasures: s.seeker.OfferErasures(caller),
 	}
+	s.seeker.DescribeRestore(caller, &reply)
 	if awaited := s.seeker.Awaited(); !awaited.IsZero() {
 		reply.Cluster, reply.Fresh = awaited, false // No version creates a cluster with a member that is not fresh.
 	}
@@ -53,6 +54,9 @@ func (s *handshakes) Probe(caller peer.ProbeRequest) peer.ProbeReply {
 	if o := k.Current(); o != nil && o.Replica != nil {
 		if s := o.Replica.Status(); o.TakesPart() {
 			reply.Leader, reply.Term = s.Leader, s.Term
+			if isForming(s) {
+				reply.RestoreRole = uint32(membership.RestoreForming)
+			}
 		}
 		reply.Quarantined, reply.Reseeds = o.Quarantine != nil, k.ReseedPending()
 		if reply.Leader == id.ID { // Only the leader is asked for it, and a disk that hangs can delay it.

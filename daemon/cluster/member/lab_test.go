@@ -1,7 +1,6 @@
 package member
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"testing"
@@ -13,9 +12,9 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/bootstrap"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
-	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
@@ -48,9 +47,10 @@ type lab struct {
 
 	noDigests bool // no member receives digests
 	idle      bool // no change of the membership is looked at
-	// restore is the backup that the cluster begins with; nil: none.
-	restore   *restore.Backup
-	restoreOf map[string]*restore.Backup // by member, instead of restore
+	// restores has the options of the members that have a backup or old data, by name.
+	restores map[string]bootstrap.RestoreOptions
+	// manualBootstrap keeps members without a staged backup from creating a cluster.
+	manualBootstrap bool
 
 	led map[uint64]ident.MemberID // the leader of each term
 
@@ -219,7 +219,8 @@ func (n *node) make() {
 		fs = crowded{fs, n.usage}
 	}
 	n.m = New(Options{
-		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: [32]byte{1}, Restore: cmp.Or(n.lab.restoreOf[n.name], n.lab.restore),
+		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: [32]byte{1},
+		Restore: n.lab.restores[n.name], ManualBootstrap: n.lab.manualBootstrap,
 		Tick: labTick, HeartbeatTicks: 1, ElectionTicks: 10, SegmentBytes: 64 << 10, FirstSegmentBytes: 16 << 10, Foreground: true,
 		Now: func() time.Time { return n.lab.now }, Journal: journal.New(journal.Options{}), Policy: n.lab.policy, Retention: n.lab.retention, ManualReseed: n.manual, Metrics: n.metrics,
 		Join: JoinOptions{Remote: labRemote{n}, Seeds: n.seeds, NonVoter: n.nonVoter},

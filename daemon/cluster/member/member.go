@@ -27,7 +27,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/member/outage"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
-	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/datadir/space"
 	"github.com/tidaldb/tidal/daemon/model/journal"
@@ -86,8 +85,8 @@ type Options struct {
 	// holds this member too; empty: no file declares it, and it only ever joins.
 	Declared []membership.Declared
 	Topology [32]byte // digest of that list
-	// Restore is the backup that the cluster begins with; nil: with no data.
-	Restore *restore.Backup
+	// Restore lets a new cluster begin with a backup. It may be zero.
+	Restore bootstrap.RestoreOptions
 	// Asides finds the directories that restores have left on this host. It may be nil.
 	Asides func() []aside.Dir
 	// Cluster and AwaitCalls are those of bootstrap.Options. Both may be zero.
@@ -257,7 +256,7 @@ func New(o Options) *Member {
 	m.clocks = &clocks{read: o.Clocks, maxDrift: o.MaxDrift, book: m.AddressBook, self: self, journal: o.Journal}
 	m.clocks.mu.peers = map[ident.MemberID]clockNote{}
 	m.removal = &removal{dir: o.Dir, now: o.Now, journal: o.Journal, poke: func() { m.changes.Poke() }}
-	m.prober = &prober{dir: o.Dir, book: m.AddressBook, distance: o.Distance}
+	m.prober = &prober{topology: o.Topology, dir: o.Dir, book: m.AddressBook, distance: o.Distance}
 	m.prober.unaskable = func(id ident.MemberID) bool { return m.monitor.Judged().Unaskable(id) }
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
@@ -288,7 +287,7 @@ func New(o Options) *Member {
 	m.changes = m.newCoordinator()
 	m.handler = &Handler{
 		handshakes: handshakes{
-			version: o.Version, process: drawProcess(),
+			version: o.Version, process: drawProcess(), topology: o.Topology,
 			dir: o.Dir, book: m.AddressBook, local: m.Local, removal: m.removal, changes: m.changes,
 			rollback: rollback.New(rollback.Options{File: o.Dir, EntryTerm: m.entryTerm, Logger: m.log}), space: m.space, journal: o.Journal,
 		},
@@ -298,7 +297,6 @@ func New(o Options) *Member {
 	m.prober.net = m.net
 	m.seeker = m.newSeeker()
 	m.handler.seeker = m.seeker
-	m.prober.seeker = m.seeker
 	return m
 }
 
@@ -312,12 +310,16 @@ func drawProcess() uint64 {
 // newSeeker makes what finds, makes or joins the cluster of this member.
 func (m *Member) newSeeker() *bootstrap.Seeker {
 	o := m.opts
+	logs := lifecycle.Options{
+		FS: o.FS, Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, Foreground: o.Foreground, Logger: m.log,
+	}
 	return bootstrap.New(bootstrap.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Name: o.Name, GRPCAddr: o.GRPCAddr, HTTPAddr: o.HTTPAddr,
 		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities, Cluster: o.Cluster, AwaitCalls: o.AwaitCalls,
 		Manual: o.ManualBootstrap,
 		Seeds:  o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
 		Probe: m.prober.probePatiently, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
+		AskErasures: m.prober.askErasures, FetchShard: m.prefetchCopy, LogOptions: logs.LogOptions,
 		Leave: m.removal.store, Gone: func() bool { return m.removal.gone() != nil },
 		Fatal: func(err error) {
 			if o.OnFatal != nil {
@@ -525,8 +527,10 @@ func (m *Member) opened(store *state.Store) error {
 // serve opens the replica, whose state must satisfy verify; nil: any will do. createdNow says that its data was made in
 // this boot. What looks after it ends with ctx.
 func (m *Member) serve(ctx context.Context, id datadir.Member, createdNow bool, verify func(*state.Store) error) {
+	m.copies.EndPrefetch()
 	k := m.newMaintainer()
 	k.Open(verify)
+	m.copies.Poke() // Other members may be waiting for restored shards.
 	m.connect()
 	k.Start(ctx)
 	m.Local.begin(PhaseServing)

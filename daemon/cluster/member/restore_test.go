@@ -5,8 +5,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -16,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
@@ -26,6 +30,19 @@ func (s staged) Open(ctx context.Context, f api.SnapshotFile) (io.ReadCloser, er
 	var b bytes.Buffer
 	err := s.lease.WriteFile(ctx, f.Name, &b)
 	return io.NopCloser(&b), err
+}
+
+// requested returns the options of a member that is started with --restore.
+func requested(from *restore.Backup) bootstrap.RestoreOptions {
+	open := func(ctx context.Context, oldData func() (map[string][]restore.OldData, error)) (*restore.Backup, error) {
+		all, err := oldData()
+		b := *from
+		for member, old := range all {
+			b.AddOldErasures(ctx, member, old, state.Options{FS: vfs.NewMem(), Dir: "/scratch", Logger: slog.New(slog.DiscardHandler)})
+		}
+		return &b, err
+	}
+	return bootstrap.RestoreOptions{Requested: true, Open: open}
 }
 
 // A cluster that starts from a backup has the items of the backup, new members, and much higher indexes. Its members
@@ -54,7 +71,7 @@ func TestRestore_BeginsANewCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	l := &lab{t: t, now: old.now, cut: map[[2]*node]bool{}, policy: old.policy, restore: from}
+	l := &lab{t: t, now: old.now, cut: map[[2]*node]bool{}, policy: old.policy, restores: map[string]bootstrap.RestoreOptions{"y": requested(from)}}
 	l.bear("x", "y", "z")
 	leader := l.leader()
 	if s := leader.status(); s.First <= restore.Gap || leader.dir.Member().Cluster == source.dir.Member().Cluster {
@@ -101,7 +118,7 @@ func (n *node) has(id string) bool {
 	return ok && err == nil
 }
 
-// A first start that did not end is not finished with other data: without --restore, it would begin with no data.
+// A first start that did not end is not finished with other data: the other members have read another topology file.
 func TestResume_FinishesNoOtherBirth(t *testing.T) {
 	t.Parallel()
 	for _, same := range []bool{true, false} {

@@ -75,7 +75,8 @@ func (m *Member) Status() Status {
 	}
 	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
 	s.Identity.ManualBootstrap = m.opts.ManualBootstrap
-	s.Identity.JoinsOnly = m.seeker.JoinsOnly()
+	s.Identity.Restorer, s.Identity.RestoreStage = m.seeker.RestoreStatus()
+	s.Identity.JoinsOnly = m.seeker.JoinsOnly() && s.Identity.Restorer == ""
 	if !m.opts.Cluster.IsZero() {
 		s.Identity.Configured = m.opts.Cluster.String()
 	}
@@ -153,6 +154,8 @@ func notReady(s Status) []string {
 	case s.Data.Installing:
 		why = append(why, "the replica is being reseeded")
 	case s.Ready:
+	case isForming(r):
+		why = append(why, formingReason)
 	case r.Leader == 0:
 		why = append(why, "no contact with a leader yet")
 		why = append(why, s.TooOld...)

@@ -1,11 +1,9 @@
 package restore
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -15,28 +13,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
 )
-
-// A restore repeats the user deletions that the store has from after its target. All members must repeat the same ones,
-// but the store may grow while they start, and each may have its own copy. The deletions are therefore part of the
-// topology digest, and members whose digests differ exchange them and take the union.
-
-// erasures holds the user deletions that a member repeats. The set that it points to is never modified.
-type erasures struct {
-	mu    sync.Mutex
-	users entity.Erasures
-}
-
-func (e *erasures) get() entity.Erasures {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.users
-}
-
-func (e *erasures) set(users entity.Erasures) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.users = users
-}
 
 // ReadErasures finds the user deletions that Create must repeat. If the store has some only in its later data, it
 // restores that into scratch.Dir, which it removes again.
@@ -54,7 +30,7 @@ func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error 
 		b.warnings = append(b.warnings, archive.ComeBack(err))
 	}
 	b.erasedUntil = stored.Until
-	b.erasures.set(stored.Users)
+	b.erasures = stored.Users
 	return nil
 }
 
@@ -91,7 +67,7 @@ func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch stat
 // erase repeats the deletions that the replicated state lacks, and returns them for the shards.
 func (b *Backup) erase(store *state.Store, log *slog.Logger) (command.Erase, error) {
 	view := store.NewView()
-	missing, err := apply.MissingErasures(view, b.erasures.get())
+	missing, err := apply.MissingErasures(view, b.erasures)
 	if err := errors.Join(err, view.Close()); err != nil || len(missing) == 0 {
 		return command.Erase{}, err
 	}
@@ -104,26 +80,4 @@ func (b *Backup) erase(store *state.Store, log *slog.Logger) (command.Erase, err
 
 	e := command.Erase{Users: missing, LastWrite: store.Position().Stamp}
 	return e, m.Erase(e)
-}
-
-// OfferErasures returns the deletions that this member would repeat, for another member's LearnErasures.
-func (b *Backup) OfferErasures() []byte {
-	target := b.digest([32]byte{})
-	return append(target[:], b.erasures.get().Encode()...)
-}
-
-// LearnErasures adds the deletions that another member has offered, unless it restores other data. If that member
-// belongs to the new cluster already, the set is final and replaces this one.
-func (b *Backup) LearnErasures(offer []byte, isFinal bool) {
-	target := b.digest([32]byte{})
-	encoded, sameTarget := bytes.CutPrefix(offer, target[:])
-	offered, err := entity.DecodeErasures(encoded)
-	if !sameTarget || err != nil {
-		return // The topology digests keep differing, which the member reports.
-	}
-
-	if !isFinal {
-		offered = entity.MergeErasures(offered, b.erasures.get())
-	}
-	b.erasures.set(offered)
 }

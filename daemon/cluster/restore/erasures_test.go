@@ -119,7 +119,7 @@ func (s *userSource) openErased(target string) *restore.Backup {
 // restored returns the traces in a single-member cluster that is restored from b, and its tombstones.
 func (s *userSource) restored(b *restore.Backup) (found map[trace]bool, tombstones entity.Erasures) {
 	fs := vfs.NewMem()
-	_, err := b.Create(s.t.Context(), options(fs, "/state"), genesisOf(1), restore.Copies{Of: 1, Dir: "/shards"})
+	_, err := b.Create(s.t.Context(), options(fs, "/state"), genesisOf(1), "/shards")
 	s.must(err)
 
 	view := s.state.NewView()
@@ -313,37 +313,38 @@ func TestRestore_GoesAheadIfTheLaterDataIsCorrupt(t *testing.T) {
 	}
 }
 
-func TestLearnErasures_MakesMembersAgree(t *testing.T) {
+func TestAddOldErasures_RepeatsOnlyThoseOfARelatedCluster(t *testing.T) {
 	t.Parallel()
 	s := newUserSource(t, 3)
 	s.live(20)
 	base := s.save()
-	early := s.openErased(base.ID)
+	before, _ := s.restored(s.openErased(base.ID))
+	own := s.openErased(base.ID)
+	descendant := s.openErased(base.ID)
+	unrelated := s.openErased(base.ID)
+
 	s.live(40)
-	s.putErasures()
-	late := s.openErased(base.ID)
-	var file [32]byte
-	if early.Topology(file) == late.Topology(file) {
-		t.Fatal("members with different deletions would form a cluster")
+	_, tombstones := s.restored(s.openErased(s.save().ID))
+	after := s.remaining(base.Index)
+	if maps.Equal(before, after) {
+		t.Fatal("no user was deleted after the backup")
 	}
 
-	unrelated := s.openErased(s.save().ID)
-	before := unrelated.Topology(file)
-	unrelated.LearnErasures(early.OfferErasures(), true)
-	if unrelated.Topology(file) != before {
-		t.Error("a member took the deletions of one that restores other data")
-	}
-
-	founder := s.openErased(base.ID)
-	founder.LearnErasures(early.OfferErasures(), true)
-	if founder.Topology(file) != early.Topology(file) {
-		t.Error("a member did not take the final set as it is")
-	}
-
-	late.LearnErasures(early.OfferErasures(), false)
-	early.LearnErasures(late.OfferErasures(), false)
-	got, _ := s.restored(early)
-	if early.Topology(file) != late.Topology(file) || !maps.Equal(got, s.remaining(base.Index)) {
-		t.Errorf("after the exchange, the earlier member has %v", got)
+	for name, c := range map[string]struct {
+		backup *restore.Backup
+		old    restore.OldData
+		want   map[trace]bool
+	}{
+		"the backup's cluster": {own, restore.OldData{Cluster: base.ClusterID}, after},
+		"restored from it":     {descendant, restore.OldData{Cluster: "other", RestoredFrom: base.ClusterID}, after},
+		"another salt":         {unrelated, restore.OldData{Cluster: "other", Salt: entity.Salt{0xff}}, before},
+	} {
+		scratch := options(vfs.NewMem(), "/scratch")
+		scratch.Logger = loggerTo(&s.logged)
+		c.old.Erasures = tombstones.Encode()
+		c.backup.AddOldErasures(t.Context(), "m2", []restore.OldData{c.old}, scratch)
+		if got, _ := s.restored(c.backup); !maps.Equal(got, c.want) {
+			t.Errorf("%s: the restored cluster has %v, want %v", name, got, c.want)
+		}
 	}
 }

@@ -184,14 +184,14 @@ func TestMoment_AStoreMeansItsLatestPoint(t *testing.T) {
 		t.Fatalf("the restore ends at index %d, want %d", early.Upto, s.last())
 	}
 
-	// Another member starts after the follower has added an empty segment and a full backup.
+	// The restore is repeated after the follower has added an empty segment and a full backup.
 	s.now = s.now.Add(time.Minute)
 	s.follow(s.followed)
 	s.save()
 	late, err := restore.Open(t.Context(), s.store.Path)
 	s.must(err)
-	if early.Topology([32]byte{}) != late.Topology([32]byte{}) {
-		t.Errorf("the members disagree: they restore up to the indexes %d and %d", early.Upto, late.Upto)
+	if early.Point() != late.Point() {
+		t.Errorf("the two restores end at the indexes %d and %d", early.Upto, late.Upto)
 	}
 
 	s.must(s.store.Remove(t.Context(), "backups/"+late.ID+".json"))
@@ -268,7 +268,7 @@ func TestMoment_AnEarlierBackupReplacesADamagedOne(t *testing.T) {
 	if !strings.Contains(s.logged.String(), "trying an earlier full backup") {
 		t.Errorf("the damage was not reported:\n%s", &s.logged)
 	}
-	_, err := s.open(newest.ID).Create(t.Context(), options(vfs.NewMem(), "/state"), genesisOf(1), restore.Copies{})
+	_, err := s.open(newest.ID).Create(t.Context(), options(vfs.NewMem(), "/state"), genesisOf(1), "/shards")
 	if _, ok := errors.AsType[*backup.DamagedError](err); !ok {
 		t.Errorf("the backup that was named: %v, want its damage", err)
 	}
@@ -300,21 +300,21 @@ func TestMoment_ANumberIsAnIndexUnlessAnIDBeginsWithIt(t *testing.T) {
 	s.refuses("13", "matches several backups")
 }
 
-func TestMoment_MembersAgreeOnTheIndexOrMakeNoCluster(t *testing.T) {
+func TestMoment_OnlyLatestMovesWithTheLog(t *testing.T) {
 	t.Parallel()
 	s, segments := threeSegments(t)
 	moment := segments[2].Until.Format(time.RFC3339Nano)
-	topology := func(target string) [32]byte { return s.open(target).Topology([32]byte{}) }
-	early, latest := topology(moment), topology("latest")
+	point := func(target string) uint64 { return s.open(target).Upto }
+	early, latest := point(moment), point("latest")
 	s.upkeep() // entries without a stamp
 	s.follow(s.followed)
 	s.writes(1)
 	s.follow(s.followed)
-	if topology(moment) != early || topology(fmt.Sprint("index=", segments[2].Last)) != early {
+	if point(moment) != early || point(fmt.Sprint("index=", segments[2].Last)) != early {
 		t.Error("a member that finds more of the log resolves the moment differently")
 	}
-	if topology("latest") == latest {
-		t.Error("members that restore to different indexes would make one cluster")
+	if point("latest") == latest {
+		t.Error("latest does not include the new writes")
 	}
 }
 

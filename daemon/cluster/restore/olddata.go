@@ -35,61 +35,111 @@ func tombstonesIn(view *state.View) (t tombstones, err error) {
 	return t, err
 }
 
-// AddOldErasures adds the user deletions in the old data that was set aside on this host, which may have some that never
-// reached the store. It must follow ReadErasures, and uses scratch.Dir in the same way.
-//
-// Old data that cannot be read causes only a warning, because it may be the reason for the restore.
-func (b *Backup) AddOldErasures(ctx context.Context, dirs []aside.Dir, scratch state.Options) {
+// OldData describes a data directory that a restore has set aside. It may have user deletions that never reached the store.
+type OldData struct {
+	Path string `json:"path"`
+	// Cluster, RestoredFrom and Salt show whether the data is related to a backup.
+	Cluster      string      `json:"cluster"`
+	RestoredFrom string      `json:"restored_from"`
+	Salt         entity.Salt `json:"salt"`
+	// Erasures is an encoded entity.Erasures. It is incomplete if Failure is set.
+	Erasures []byte `json:"erasures"`
+	Failure  string `json:"failure"`
+}
+
+// ReadOldData reads the old data among dirs, without changing it. It uses scratch.Dir, which it removes again.
+func ReadOldData(dirs []aside.Dir, scratch state.Options) (all []OldData) {
 	for _, dir := range dirs {
 		if dir.SetAside.IsZero() {
 			continue
 		}
-		if err := b.addErasuresOf(ctx, dir.Path, scratch); err != nil {
-			b.warnings = append(b.warnings, fmt.Sprintf("users come back if only the old data in %s has their deletion: %v", dir.Path, err))
+
+		old, err := readDirectory(dir.Path, scratch)
+		if err != nil {
+			old.Failure = err.Error()
+		}
+		all = append(all, old)
+	}
+	return all
+}
+
+// readDirectory returns as much of a data directory as it can read, even along with an error.
+func readDirectory(dir string, scratch state.Options) (OldData, error) {
+	old := OldData{Path: dir}
+	examined, err := datadir.Examine(scratch.FS, dir)
+	if err != nil {
+		return old, err
+	}
+	if len(examined.Groups) == 0 {
+		return old, errors.Join(examined.Problems...)
+	}
+
+	record, _ := datadir.BackupRecordOf(scratch.FS, dir) // Without the record, the salt decides.
+	old.Cluster = examined.Member.Cluster.String()
+	old.RestoredFrom = record.RestoredFrom.ClusterID
+
+	found, err := readTombstones(examined.Groups[0], scratch)
+	old.Salt = found.salt
+	old.Erasures = found.users.Encode()
+	return old, err
+}
+
+// AddOldErasures adds the user deletions in a member's old data. It must follow ReadErasures, and uses scratch.Dir in the
+// same way.
+//
+// Old data that cannot be read causes only a warning, because it may be the reason for the restore.
+func (b *Backup) AddOldErasures(ctx context.Context, member string, all []OldData, scratch state.Options) {
+	for _, old := range all {
+		err := b.addErasuresOf(ctx, member, old, scratch)
+		if old.Failure != "" {
+			err = errors.Join(errors.New(old.Failure), err)
+		}
+		if err != nil {
+			b.warnings = append(b.warnings, fmt.Sprintf("users come back if only the old data in %s on %s has their deletion: %v", old.Path, member, err))
 		}
 	}
 }
 
-// addErasuresOf adds as many of the deletions in a data directory as it can read, even if it returns an error.
-func (b *Backup) addErasuresOf(ctx context.Context, dir string, scratch state.Options) error {
-	old, err := datadir.Examine(scratch.FS, dir)
+func (b *Backup) addErasuresOf(ctx context.Context, member string, old OldData, scratch state.Options) error {
+	if len(old.Erasures) == 0 {
+		return nil
+	}
+	users, err := entity.DecodeErasures(old.Erasures)
 	if err != nil {
 		return err
 	}
-	if len(old.Groups) == 0 {
-		return errors.Join(old.Problems...)
-	}
-
-	found, readErr := readOldData(old.Groups[0], scratch)
-	unknown := found.users.Without(b.erasures.get())
+	unknown := users.Without(b.erasures)
 	if len(unknown) == 0 {
-		return readErr
+		return nil
 	}
 
-	// Without the record, the salt decides.
-	record, _ := datadir.BackupRecordOf(scratch.FS, dir)
-	isRelated := old.Member.Cluster.String() == b.ClusterID || record.RestoredFrom.ClusterID == b.ClusterID
-	if !isRelated && found.salt != (entity.Salt{}) {
+	isRelated := old.Cluster == b.ClusterID || old.RestoredFrom == b.ClusterID
+	if !isRelated && old.Salt != (entity.Salt{}) {
 		salt, err := b.salt(ctx, scratch)
 		if err != nil {
-			return errors.Join(readErr, err)
+			return err
 		}
-		isRelated = salt == found.salt
+		isRelated = salt == old.Salt
 	}
 
 	// Erasures.For is not enough here: it would give an unrelated cluster's tombstones to a backup that has no salt yet.
+	log := scratch.Logger.With(slog.String("on", member), slog.String("path", old.Path))
 	if !isRelated {
-		scratch.Logger.Info("restore ignores the deleted users of an unrelated cluster", slog.String("path", dir))
-		return readErr
+		log.Info("restore ignores the deleted users of an unrelated cluster")
+		return nil
 	}
 
-	scratch.Logger.Info("restore found deleted users in the old data", slog.String("path", dir), slog.Int("users", unknown.Users()))
-	b.erasures.set(entity.MergeErasures(b.erasures.get(), unknown))
-	return readErr
+	log.Info("restore found deleted users in the old data", slog.Int("users", unknown.Users()))
+	b.erasures = entity.MergeErasures(b.erasures, unknown)
+	return nil
 }
 
-// salt returns the salt of the data that is restored. It has to restore the replicated state into scratch.Dir for that.
+// salt returns the salt of the data that is restored. It has to restore the replicated state into scratch.Dir for that, once.
 func (b *Backup) salt(ctx context.Context, scratch state.Options) (entity.Salt, error) {
+	if b.knownSalt != nil {
+		return *b.knownSalt, nil
+	}
+
 	var failures []error
 	for _, base := range b.bases() {
 		p := archive.Plan{Backup: base, Segments: b.segments}
@@ -97,6 +147,7 @@ func (b *Backup) salt(ctx context.Context, scratch state.Options) (entity.Salt, 
 
 		found, err := replay(ctx, b.from, p, scratch)
 		if err == nil {
+			b.knownSalt = &found.salt
 			return found.salt, nil
 		}
 		failures = append(failures, err)
@@ -104,9 +155,9 @@ func (b *Backup) salt(ctx context.Context, scratch state.Options) (entity.Salt, 
 	return entity.Salt{}, errors.Join(failures...)
 }
 
-// readOldData returns the tombstones in a stopped member's state and log, without changing either. Along with an error,
+// readTombstones returns the tombstones in a stopped member's state and log, without changing either. Along with an error,
 // it returns those that it could read.
-func readOldData(g datadir.GroupContents, scratch state.Options) (tombstones, error) {
+func readTombstones(g datadir.GroupContents, scratch state.Options) (tombstones, error) {
 	var flushed tombstones
 	var applied uint64
 	err := state.Inspect(scratch.FS, g.StateDir, func(view *state.View) (err error) {

@@ -29,8 +29,8 @@ func (e *unrepeatableResetsError) Error() string {
 //
 // The replicated state lets a resent signal count again if the placement says that a reset discarded it. So the state must
 // not see such a reset at all, but only the state at the target shows which resets these are.
-func (b attempt) createUndoingResets(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (state.Position, error) {
-	at, err := b.create(ctx, o, g, c)
+func (b attempt) createUndoingResets(ctx context.Context, o state.Options, g membership.Genesis, shardsDir string) (state.Position, error) {
+	at, err := b.create(ctx, o, g, shardsDir)
 	resets, ok := errors.AsType[*unrepeatableResetsError](err)
 	if !ok {
 		return at, err
@@ -40,7 +40,7 @@ func (b attempt) createUndoingResets(ctx context.Context, o state.Options, g mem
 		return at, err
 	}
 	b.undone = resets.shards
-	return b.create(ctx, o, g, c)
+	return b.create(ctx, o, g, shardsDir)
 }
 
 // undoResets rewrites the placements in entries, so that resets of the given shards discard nothing that those shards had

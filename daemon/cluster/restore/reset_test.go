@@ -10,7 +10,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
-	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -50,7 +49,7 @@ func TestRestore_CountsASignalOnceIfItUndoesAReset(t *testing.T) {
 	restored := func(index uint64) (sum state.Sum, p shard.Placement) {
 		fs := vfs.NewMem()
 		b := s.open(fmt.Sprint("index=", index))
-		_, err := b.Create(t.Context(), options(fs, "/state"), genesisOf(1), restore.Copies{Of: 1, Dir: "/shards"})
+		_, err := b.Create(t.Context(), options(fs, "/state"), genesisOf(1), "/shards")
 		s.must(err)
 
 		errState := state.Inspect(fs, "/state", func(v *state.View) (err error) {

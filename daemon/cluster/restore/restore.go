@@ -1,12 +1,11 @@
 // Package restore makes the first data of a new cluster from a backup, and from the log that continues it.
 //
-// A restore is a birth with data: every declared member starts with an empty directory and the same backup, and they
-// make one cluster, with an id and members of its own. What the backup says of its former cluster is left out.
-//
-// Package member calls it at the first start; package daemon opens the backup.
+// One voter restores the backup, with all shards, and creates a cluster that has an id and members of its own. What the
+// backup says of its former cluster is left out. The other voters fetch the result; see package bootstrap.
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/zeebo/blake3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sync/errgroup"
 
@@ -26,6 +24,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/closing"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/model/shard"
@@ -42,8 +41,6 @@ type Backup struct {
 	backup.Backup
 	// Upto is the last index of the former cluster that is restored. It is at least that of the full backup.
 	Upto uint64
-	// ShardCopies is the setting shards.copies; 0: its default.
-	ShardCopies int
 
 	from     backup.Store
 	target   archive.Target
@@ -51,37 +48,32 @@ type Backup struct {
 	others   []backup.Backup   // from which the log leads to Upto too, the newest first
 	warnings []string
 
-	erasures    erasures
-	erasedUntil time.Time // the store knows of deletions up to this time
+	erasures    entity.Erasures // the user deletions that Create repeats
+	erasedUntil time.Time       // the store knows of deletions up to this time
+	knownSalt   *entity.Salt    // nil until salt has found it
 }
 
-// Topology returns the digest of a topology file and of this backup. It is in the record by which a cluster is made, so
-// members that begin with different data, or would place its shards differently, do not make one.
-func (b *Backup) Topology(file [32]byte) [32]byte {
-	digest := b.digest(file)
-	if users := b.erasures.get(); len(users) > 0 {
-		return blake3.Sum256(append(digest[:], users.Encode()...))
-	}
-	return digest
+// Point returns the last log entry that the restore includes.
+func (b *Backup) Point() api.RestorePoint {
+	return api.RestorePoint{ClusterID: b.ClusterID, History: b.History, Index: b.Upto}
 }
 
-// digest is Topology without the user deletions.
-func (b *Backup) digest(file [32]byte) [32]byte {
-	if b.target.NeedsLog() && b.History != "" { // These determine the data, whichever full backup a member begins with.
-		return blake3.Sum256(fmt.Appendf(file[:], "%s@%d/%d", b.History, b.Upto, b.ShardCopies))
-	}
-	all := append(file[:], b.ID...)
-	if len(b.Part(backup.PartState)) > 0 {
-		all = append(all, byte(b.ShardCopies))
-	}
-	return blake3.Sum256(all)
+// TooNewError means that the data in a backup needs a newer tidald than a voter runs.
+type TooNewError struct {
+	Member string // empty for the member that restores
+	Detail string
 }
 
-// Create makes a state from the backup in o.Dir, with the members of g, and the copies of shards that c selects. It returns the
-// position of all of them, which are durable then. After an error the caller must remove the contents of o.Dir.
+func (e *TooNewError) Error() string {
+	return fmt.Sprintf("the backup needs a newer tidald than %s runs (%s): upgrade tidald on all voters, or restore an earlier backup",
+		cmp.Or(e.Member, "this member"), e.Detail)
+}
+
+// Create makes a state from the backup in o.Dir, with the members of g, and a copy of each shard N in shardsDir/N. It returns the
+// position of all of them, which are durable then. After an error the caller must remove the contents of both directories.
 //
 // If the target is in the log and the full backup is of no use, Create tries the earlier ones that the log continues.
-func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
+func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genesis, shardsDir string) (at state.Position, err error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -89,10 +81,13 @@ func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genes
 	for bases := b.bases(); ; bases = bases[1:] {
 		a := attempt{Backup: bases[0], of: b, earlier: bases[1:], log: &archive.LogReader{From: b.from, Base: bases[0], Segments: b.segments}}
 		o.Logger.Info("restore is copying a full backup", "backup", a.Short(), "index", a.Index, "bytes", a.Bytes)
-		at, err = a.createUndoingResets(ctx, o, g, c)
+		at, err = a.createUndoingResets(ctx, o, g, shardsDir)
 		if err == nil {
 			o.Logger.Info("restored", "backup", a.Short(), "index", b.Upto, "last_write", timeOf(at.Stamp), "first_index", at.Applied.Index)
 			return at, nil
+		}
+		if unknown, ok := errors.AsType[*command.UnknownKindError](err); ok {
+			return at, &TooNewError{Detail: fmt.Sprintf("unknown %s %d", unknown.What, unknown.Number)}
 		}
 		failures = append(failures, fmt.Errorf("restore backup %s: %w", a.Short(), err))
 		if len(a.earlier) == 0 || !ofBase(err) {
@@ -132,14 +127,20 @@ func (b attempt) stateFiles() []api.SnapshotFile {
 	return b.Files
 }
 
-func (b attempt) create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
+func (b attempt) create(ctx context.Context, o state.Options, g membership.Genesis, shardsDir string) (at state.Position, err error) {
 	store, err := b.open(ctx, o, b.stateFiles())
 	if err != nil {
 		return at, err
 	}
 	defer closing.Into(&err, store)
+	if err := checkCapabilities(store, g); err != nil { // before a long replay
+		return at, err
+	}
 	saved, err := b.advance(ctx, store, o.Logger)
 	if err != nil {
+		return at, err
+	}
+	if err := checkCapabilities(store, g); err != nil {
 		return at, err
 	}
 	erase, err := b.of.erase(store, o.Logger)
@@ -150,11 +151,11 @@ func (b attempt) create(ctx context.Context, o state.Options, g membership.Genes
 	defer closing.Into(&err, view)
 	was := view.Position()
 	at = state.Position{Applied: ident.EntryID{Term: 1, Index: was.Applied.Index + Gap}, Stamp: was.Stamp, Conf: g.ConfState()}
-	p, err := b.of.place(view, g)
+	p, err := placeEverywhere(view, g)
 	if err != nil {
 		return at, err
 	}
-	if err := (shards{from: b, replicated: view, saved: saved, placement: p, erase: erase, at: at}).create(ctx, o, c); err != nil {
+	if err := (shards{from: b, replicated: view, saved: saved, placement: p, erase: erase, at: at}).create(ctx, o, shardsDir); err != nil {
 		return at, err
 	}
 	batch := store.NewBatch()
@@ -170,6 +171,25 @@ func (b attempt) create(ctx context.Context, o state.Options, g membership.Genes
 	}
 	_, err = store.Flush()
 	return at, err
+}
+
+// checkCapabilities returns a *TooNewError unless this binary and all members of g can serve the state in store.
+func checkCapabilities(store *state.Store, g membership.Genesis) error {
+	view := store.NewView()
+	used, err := apply.Features(view)
+	if err := errors.Join(err, view.Close()); err != nil {
+		return err
+	}
+
+	if missing := used &^ ident.Supported; missing != 0 {
+		return &TooNewError{Detail: "it lacks the capabilities " + missing.String()}
+	}
+	for _, m := range g.Members[1:] {
+		if missing := used &^ m.Capabilities; missing != 0 {
+			return &TooNewError{Member: m.Name, Detail: "it lacks the capabilities " + missing.String()}
+		}
+	}
+	return nil
 }
 
 // advance brings the replicated state to the target. It returns the placement that the state had before.

@@ -37,7 +37,7 @@ func TestCreate_ComparesTheDigestOfTheData(t *testing.T) {
 			t.Fatal(err)
 		}
 		dir := filepath.Join(t.TempDir(), "state")
-		at, err := b.Create(t.Context(), state.Options{FS: vfs.Default, Dir: dir}, next, restore.Copies{})
+		at, err := b.Create(t.Context(), state.Options{FS: vfs.Default, Dir: dir}, next, t.TempDir())
 		if mismatch, ok := errors.AsType[*apply.MismatchError](err); ok != damaged || err != nil && !ok {
 			t.Errorf("damaged %t: %v, a mismatch: %v", damaged, err, mismatch)
 		}

@@ -25,19 +25,16 @@ import (
 
 // The parts of a backup with shards are at different indexes, see backup.Join. A member applies the log first to the
 // replicated state, which determines the void records, the schemas and the placement at the target. Then it reads the log once
-// more, for all shards that it is to hold.
+// more, for all shards.
 
-// Copies says which copies of shards a restore makes, and where. The zero value makes none.
-type Copies struct {
-	Of  ident.MemberID // the member that is restored
-	Dir string         // gets shard N in Dir/N, as package copies expects it; what was there is deleted
-}
-
-// place returns the placement of the shards in view on the members of g; the zero Placement if there are none.
+// placeEverywhere returns the placement that puts each shard in view on all members of g; the zero Placement if there are none.
+//
+// A member fetches its shards before it first votes. So whichever majority elects the first leader has every shard on each
+// of its disks. That leader then drops the surplus copies, as it would in any cluster.
 //
 // Each shard keeps its first entry, which is in no log of the new cluster. So a member without a copy fetches one, and never
 // begins an empty one.
-func (b *Backup) place(view *state.View, g membership.Genesis) (shard.Placement, error) {
+func placeEverywhere(view *state.View, g membership.Genesis) (shard.Placement, error) {
 	p, err := apply.Placement(view)
 	if err != nil || p.Version == 0 {
 		return p, err
@@ -47,8 +44,8 @@ func (b *Backup) place(view *state.View, g membership.Genesis) (shard.Placement,
 		members = append(members, m.ID)
 	}
 	p.Version++
-	for i, s := range shard.New(len(p.Shards), members, shard.Wanted(b.ShardCopies, len(members))).Shards {
-		p.Shards[i].Members = s.Members
+	for i := range p.Shards {
+		p.Shards[i].Members = members
 	}
 	return p, nil
 }
@@ -68,7 +65,7 @@ func (e *lacksShardError) Error() string {
 	return fmt.Sprintf("it lacks shard %d of %d", e.number, e.of)
 }
 
-// shards makes the copies of one member.
+// shards makes a copy of each shard.
 type shards struct {
 	from       attempt
 	replicated *state.View     // at the target
@@ -109,8 +106,7 @@ func (s shards) beginsEmpty(number int, log *slog.Logger) (bool, error) {
 }
 
 // create makes the copies, which are durable then. o configures their stores, except for the directory.
-func (s shards) create(ctx context.Context, o state.Options, c Copies) (err error) {
-	// All members decide about all shards, so that they begin with the same full backup or fail together.
+func (s shards) create(ctx context.Context, o state.Options, shardsDir string) (err error) {
 	empty := make([]bool, len(s.placement.Shards))
 	var unrepeatable []int
 	for i := range empty {
@@ -125,22 +121,21 @@ func (s shards) create(ctx context.Context, o state.Options, c Copies) (err erro
 		return &unrepeatableResetsError{shards: unrepeatable}
 	}
 
-	held := s.placement.HeldBy(c.Of)
-	if len(held) == 0 {
+	if len(empty) == 0 {
 		return nil
 	}
-	if err := o.FS.RemoveAll(c.Dir); err != nil {
+	if err := o.FS.RemoveAll(shardsDir); err != nil {
 		return fmt.Errorf("remove what an earlier attempt left: %w", err)
 	}
-	var stores []*state.Store // in the order of held
+	var stores []*state.Store // in the order of the shards
 	defer func() {
 		for _, store := range stores {
 			err = errors.Join(err, store.Close()) // which flushes it
 		}
 	}()
 	var copies []*feeder.Copy
-	for _, n := range held {
-		o.Dir = o.FS.PathJoin(c.Dir, strconv.Itoa(n))
+	for n := 1; n <= len(empty); n++ {
+		o.Dir = o.FS.PathJoin(shardsDir, strconv.Itoa(n))
 		x := &feeder.Copy{Shard: n}
 		store, err := s.open(ctx, o, n, empty[n-1])
 		if err == nil {
@@ -163,7 +158,7 @@ func (s shards) create(ctx context.Context, o state.Options, c Copies) (err erro
 		at.Applied, at.Conf = s.at.Applied, s.at.Conf
 		batch := store.NewBatch()
 		if err := errors.Join(batch.Commit(at), batch.Close()); err != nil {
-			return fmt.Errorf("shard %d: %w", held[i], err)
+			return fmt.Errorf("shard %d: %w", i+1, err)
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func genesisOf(members int) (g membership.Genesis) {
 	for i := 1; i <= members; i++ {
 		name := fmt.Sprint("m", i)
 		g.Members = append(g.Members, membership.Member{
-			ID: ident.MemberID(i), Name: name, Incarnation: ident.Incarnation{byte(i)}, GRPCAddr: name + ":1", HTTPAddr: name + ":2", Role: membership.RoleVoter,
+			ID: ident.MemberID(i), Name: name, Incarnation: ident.Incarnation{byte(i)}, GRPCAddr: name + ":1", HTTPAddr: name + ":2", Role: membership.RoleVoter, Capabilities: ident.Supported,
 		})
 	}
 	return g
@@ -169,18 +169,17 @@ func (f *former) Open(_ context.Context, file api.SnapshotFile) (io.ReadCloser, 
 	return io.NopCloser(bytes.NewReader(f.files[file.Sum])), nil
 }
 
-// restore does what the first start of a member does.
-func (f *former) restore(fs vfs.FS, members int, self ident.MemberID) error {
+// restore does what the restorer of a cluster with so many members does.
+func (f *former) restore(fs vfs.FS, members int) error {
 	if err := fs.RemoveAll("/state"); err != nil {
 		return err
 	}
-	_, err := f.backup.Create(f.t.Context(), options(fs, "/state"), genesisOf(members), restore.Copies{Of: self, Dir: "/shards"})
+	_, err := f.backup.Create(f.t.Context(), options(fs, "/state"), genesisOf(members), "/shards")
 	return err
 }
 
-// compare checks that a member has, after a power loss, what the former cluster had. It returns its number of copies, and the
-// digest of its replicated state.
-func (f *former) compare(fs *simfs.FS, self ident.MemberID) (copies int, d state.Digest) {
+// compare checks that a member has, after a power loss, what the former cluster had. It returns the placement.
+func (f *former) compare(fs *simfs.FS) shard.Placement {
 	f.t.Helper()
 	fs = fs.Crash(simfs.Strict, 0)
 	same := func(i int, v *state.View) error {
@@ -194,53 +193,30 @@ func (f *former) compare(fs *simfs.FS, self ident.MemberID) (copies int, d state
 	var p shard.Placement
 	f.must(state.Inspect(fs, "/state", func(v *state.View) (err error) {
 		p, err = apply.Placement(v)
-		d = v.Position().Digest
 		return errors.Join(err, same(0, v))
 	}))
-	for _, n := range p.HeldBy(self) {
+	for n := 1; n <= len(p.Shards); n++ {
 		f.must(state.Inspect(fs, fmt.Sprint("/shards/", n), func(v *state.View) error { return same(n, v) }))
 		if first := p.Shards[n-1].First; first.Index != 2 {
 			f.t.Errorf("shard %d begins at %s: a member without a copy could make an empty one", n, first)
 		}
 	}
-	return len(p.HeldBy(self)), d
+	return p
 }
 
-func TestShards_AreRestoredAtOneIndexOnAnyNumberOfMembers(t *testing.T) {
+func TestShards_AreRestoredAtOneIndexAndPlacedOnAllMembers(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	f := newFormer(t)
-	for members, want := range map[int]int{1: 2, 3: 4, 5: 6} {
-		var first state.Digest
-		all := 0
+	for _, members := range []int{1, 3, 5} {
+		fs := simfs.New()
+		f.must(f.restore(fs, members))
+		p := f.compare(fs)
 		for _, m := range genesisOf(members).Members {
-			fs := simfs.New()
-			f.must(f.restore(fs, members, m.ID))
-			copies, d := f.compare(fs, m.ID)
-			if all += copies; m.ID == 1 {
-				first = d
-			}
-			if !d.Equal(first) {
-				t.Errorf("member %s of %d has another replicated state than the first one", m.ID, members)
+			if held := p.HeldBy(m.ID); len(held) != 2 {
+				t.Errorf("member %s of %d is to hold the shards %v, want both", m.ID, members, held)
 			}
 		}
-		if all != want {
-			t.Errorf("%d members have %d copies, want %d", members, all, want)
-		}
-	}
-}
-
-func TestShards_AreRestoredWithTheConfiguredCopies(t *testing.T) {
-	t.Parallel()
-	f, fs := newFormer(t), simfs.New()
-	byDefault := f.backup.Topology([32]byte{})
-	f.backup.ShardCopies = 1
-	f.must(f.restore(fs, 2, 1))
-	if copies, _ := f.compare(fs, 1); copies != 1 {
-		t.Errorf("one of two members has %d of two shards, want 1", copies)
-	}
-	if f.backup.Topology([32]byte{}) == byDefault {
-		t.Error("members with different settings would make one cluster")
 	}
 }
 
@@ -248,16 +224,16 @@ func TestShards_ARestoreBeginsAgainAfterAPowerLoss(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	f, whole := newFormer(t), simfs.New()
-	f.must(f.restore(whole, 1, 1))
+	f.must(f.restore(whole, 1))
 	_, changes := whole.Calls()
 	for cut, crashes := changes, simfs.Crashes(); cut > 0; cut -= 11 {
 		fs := simfs.New()
 		fs.CutPowerAt(cut)
-		err := f.restore(fs, 1, 1)
+		err := f.restore(fs, 1)
 		if fs = fs.Crash(crashes[cut%len(crashes)], uint64(cut)); err != nil {
-			f.must(f.restore(fs, 1, 1))
+			f.must(f.restore(fs, 1))
 		}
-		f.compare(fs, 1)
+		f.compare(fs)
 	}
 }
 
@@ -267,7 +243,7 @@ func TestShards_ABackupWithoutOneOfItsPartsIsRefused(t *testing.T) {
 	all := f.backup.Files
 	for part, want := range map[string]string{"shard-2": "lacks shard 2", "log": "0 files of the log", "state": "does not exist"} {
 		f.backup.Files = slices.DeleteFunc(slices.Clone(all), func(x api.SnapshotFile) bool { return strings.HasPrefix(x.Name, part) })
-		if err := f.restore(simfs.New(), 1, 1); err == nil || !strings.Contains(err.Error(), want) {
+		if err := f.restore(simfs.New(), 1); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("without %s: %v, want %q", part, err, want)
 		}
 	}

@@ -309,42 +309,38 @@ func (s *source) follow(after uint64) archive.Segment {
 	return x
 }
 
-// compare restores b on each member of a cluster. They must have equal digests, and the data that the source had at that index.
+// compare restores b for a cluster with so many members. It must have the data that the source had at that index.
 func (s *source) compare(b *restore.Backup, members int) {
 	s.t.Helper()
-	want, g := s.past[b.Upto], genesisOf(members)
-	var first state.Digest
-	for _, m := range g.Members {
-		fs := vfs.NewMem()
-		o := options(fs, "/state")
-		o.Logger = loggerTo(&s.logged)
-		at, err := b.Create(s.t.Context(), o, g, restore.Copies{Of: m.ID, Dir: "/shards"})
-		s.must(err)
-		if m.ID == 1 {
-			first = at.Digest
+	want := s.past[b.Upto]
+	fs := vfs.NewMem()
+	o := options(fs, "/state")
+	o.Logger = loggerTo(&s.logged)
+	at, err := b.Create(s.t.Context(), o, genesisOf(members), "/shards")
+	s.must(err)
+	if at.Applied.Index != b.Upto+restore.Gap {
+		s.t.Errorf("index %d: the cluster begins at %s", b.Upto, at.Applied)
+	}
+
+	var p shard.Placement
+	s.must(state.Inspect(fs, "/state", func(v *state.View) (err error) {
+		got, errData := data(v)
+		if !maps.Equal(got, want.replicated) {
+			s.t.Errorf("index %d: the replicated state differs; it has %d keys, and had %d", b.Upto, len(got), len(want.replicated))
 		}
-		if !at.Digest.Equal(first) || at.Applied.Index != b.Upto+restore.Gap {
-			s.t.Errorf("index %d: member %s begins at %s; its digest is that of the first one: %t", b.Upto, m.ID, at.Applied, at.Digest.Equal(first))
-		}
-		var p shard.Placement
-		s.must(state.Inspect(fs, "/state", func(v *state.View) (err error) {
-			got, errData := data(v)
-			if !maps.Equal(got, want.replicated) {
-				s.t.Errorf("index %d: the replicated state differs; it has %d keys, and had %d", b.Upto, len(got), len(want.replicated))
+		p, err = apply.Placement(v)
+		return errors.Join(errData, err, apply.Scrub(v, nil))
+	}))
+	if p.Version == 0 && want.shards != [sourceShards]state.Sum{} {
+		s.t.Errorf("index %d: the shards are missing", b.Upto)
+	}
+
+	for n := 1; n <= len(p.Shards); n++ {
+		s.must(state.Inspect(fs, fmt.Sprint("/shards/", n), func(v *state.View) error {
+			if got := v.Position(); apply.CopySum(got.Digest) != want.shards[n-1] || got.Applied != at.Applied {
+				s.t.Errorf("index %d: shard %d has %s at %s, and had %s", b.Upto, n, apply.CopySum(got.Digest), got.Applied, want.shards[n-1])
 			}
-			p, err = apply.Placement(v)
-			return errors.Join(errData, err, apply.Scrub(v, nil))
+			return apply.Scrub(v, nil)
 		}))
-		if p.Version == 0 && want.shards != [sourceShards]state.Sum{} {
-			s.t.Errorf("index %d: the shards are missing", b.Upto)
-		}
-		for _, n := range p.HeldBy(m.ID) {
-			s.must(state.Inspect(fs, fmt.Sprint("/shards/", n), func(v *state.View) error {
-				if got := v.Position(); apply.CopySum(got.Digest) != want.shards[n-1] || got.Applied != at.Applied {
-					s.t.Errorf("index %d: shard %d has %s at %s, and had %s", b.Upto, n, apply.CopySum(got.Digest), got.Applied, want.shards[n-1])
-				}
-				return apply.Scrub(v, nil)
-			}))
-		}
 	}
 }

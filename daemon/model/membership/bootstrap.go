@@ -36,6 +36,7 @@ type Answer struct {
 	Topology    [32]byte // digest of the file it read; if it is fresh
 	Genesis     []byte   // its encoded genesis record; if it is initialised
 	Detail      string   // AnswerNone: why
+	Restore     RestoreRole
 
 	// Version and Capabilities describe its binary.
 	Version      string
@@ -55,6 +56,8 @@ type Bootstrap struct {
 	Seeds []Answer
 	// Capabilities are those of this binary.
 	Capabilities ident.Capabilities
+	// Restore is this member's role.
+	Restore RestoreRole
 }
 
 // BootstrapAct is what a member does next.
@@ -74,6 +77,8 @@ type BootstrapDecision struct {
 	ID      ident.MemberID  // BootstrapMake, BootstrapAdopt: this member's
 	Waiting []Waiting       // BootstrapWait: in declared order, at least one
 	Refusal *BootstrapError // BootstrapRefuse
+	// Restorer is the member that is to create the cluster from a backup, if no genesis exists yet.
+	Restorer string
 }
 
 // Waiting names one member whose response is missing, and why.
@@ -114,6 +119,8 @@ func (e *BootstrapError) JoinInstead() bool {
 //	fresh                               | a genesis without its name                  | refuses not_declared
 //	fresh, not in its own file          | no genesis                                  | refuses not_declared
 //	fresh                               | no genesis, one read another file           | refuses topology_mismatch
+//	the first one with a backup         | all fresh, or only joining                  | makes the genesis
+//	fresh                               | one restores                                | waits
 //	fresh, declared first               | all fresh                                   | makes the genesis
 //	fresh                               | otherwise                                   | waits
 //
@@ -125,6 +132,10 @@ func DecideBootstrap(b Bootstrap) BootstrapDecision {
 		return d
 	}
 	b.Declared = slices.DeleteFunc(slices.Clone(b.Declared), func(d Declared) bool { return d.NonVoter })
+
+	if restorer := b.restorer(); restorer != "" {
+		return b.decideRestore(restorer)
+	}
 	return b.decideFresh()
 }
 
@@ -180,7 +191,7 @@ func (b Bootstrap) decideFresh() BootstrapDecision {
 	for _, m := range b.others() {
 		a := b.Answers[m.Name]
 		if a.Kind == AnswerFresh && a.Name == m.Name && a.Topology != b.Topology {
-			return refuse(BootstrapTopologyMismatch, "%s has another topology file or another --restore (digest %x) than this member (digest %x)", m.Name, a.Topology, b.Topology)
+			return b.refuseTopology(a)
 		}
 		if why := b.notFresh(m.Name, a); why != "" {
 			waiting = append(waiting, Waiting{Name: m.Name, Reason: why})
@@ -194,6 +205,10 @@ func (b Bootstrap) decideFresh() BootstrapDecision {
 		return BootstrapDecision{Act: BootstrapWait, Waiting: []Waiting{{Name: first, Reason: "it creates the cluster, because it is declared first"}}}
 	}
 	return b.make()
+}
+
+func (b Bootstrap) refuseTopology(a Answer) BootstrapDecision {
+	return refuse(BootstrapTopologyMismatch, "%s has another topology file (digest %x) than this member (digest %x)", a.Name, a.Topology, b.Topology)
 }
 
 // notFresh says why an answer does not count towards a genesis; empty if it does.

@@ -78,7 +78,7 @@ func TestDecideBirth_Table(t *testing.T) {
 		{name: "one waits for an existing cluster", self: "a", answers: map[string]Answer{"b": fresh("b"), "c": {Kind: AnswerAwaiting, Name: "c"}},
 			want: "wait c (it has no data, and waits for a cluster that already exists; see its /readyz)"},
 		{name: "another file", self: "a", answers: map[string]Answer{"c": mismatch},
-			want: "refuse topology_mismatch: c has another topology file or another --restore (digest 08" + strings.Repeat("00", 31) +
+			want: "refuse topology_mismatch: c has another topology file (digest 08" + strings.Repeat("00", 31) +
 				") than this member (digest 07" + strings.Repeat("00", 31) + ")"},
 		{name: "own file without own name", self: "d", answers: map[string]Answer{"a": fresh("a")},
 			want: "refuse not_declared: the topology file has no member named d"},

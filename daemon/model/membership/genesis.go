@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,13 +13,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
-// Genesis is the first record of a cluster. The member that is declared first creates it, and the other first voters
-// store the same bytes.
+// Genesis is the first record of a cluster. The member that is declared first, or that restores a backup, creates it,
+// and the other first voters store the same bytes.
 type Genesis struct {
-	// Topology is the digest of the topology file that all of them read.
+	// Topology is the digest of the topology file that all of them read. In a restored cluster, it ends with restoreMark.
 	Topology [32]byte
-	// Members are the first voters. Invariant: ids are 1, 2, 3, … in the order of the file.
+	// Members are the first voters. Invariant: ids are 1, 2, 3, …, the creator first and the others in the order of the file.
 	Members []Member
+}
+
+// restoreMark replaces the second half of the topology digest in the genesis of a restored cluster. A hash of both would
+// not do: a member whose topology file has changed since must still recognize the record, or it would begin with no data.
+const restoreMark = "restored cluster"
+
+// IsRestore reports whether the cluster began with a backup. Member 1 has then restored the first data, and the others
+// must fetch it.
+func (g Genesis) IsRestore() bool {
+	return bytes.HasSuffix(g.Topology[:], []byte(restoreMark))
 }
 
 // ClusterID returns the first 16 bytes of BLAKE3 over the topology digest and, in order of their

@@ -78,6 +78,8 @@ type Options struct {
 	Disk func() space.Disk
 	// KeepLog asks the member to keep its log from an index on, for a backup that follows it. nil: it is not asked.
 	KeepLog func(index uint64)
+	// CheckFormed returns an error while a restored cluster accepts no writes with ack=local yet. It may be nil.
+	CheckFormed func() error
 	// AwaitCapabilities holds back a write, at most for limit, while the log is about to activate capabilities. nil: no write waits.
 	AwaitCapabilities func(ctx context.Context, limit time.Duration) error
 

@@ -37,6 +37,11 @@ func (d *Data) Take(data []byte) (Taken, error) {
 	if err != nil {
 		return Taken{}, err
 	}
+	if check := d.opts.CheckFormed; check != nil {
+		if err := check(); err != nil {
+			return Taken{}, err
+		}
+	}
 	if full := d.opts.Member.Status().Disk.Room().Full; full != nil {
 		return Taken{}, full
 	}

@@ -64,7 +64,8 @@ type ProbeRequest struct {
 	Name           string
 	Incarnation    ident.Incarnation
 	TopologyDigest [32]byte
-	Restoring      bool // it is about to restore a backup, and wants ProbeReply.Erasures
+	Restoring      bool   // it is about to restore a backup, and wants ProbeReply.Erasures
+	ErasuresOffset uint64 // how many bytes of them it has received
 }
 
 // ProbeReply has the identity of the member that answers, also before the cluster is initialized.
@@ -86,8 +87,14 @@ type ProbeReply struct {
 	Quarantined    bool   // its replica of group 0 is in quarantine
 	Reseeds        bool   // its replica of group 0 waits to be installed again
 
-	// Erasures has the user deletions that the member's restore repeats, if the caller's topology digest differs.
-	Erasures []byte
+	// Erasures is the next part of the user deletions in the member's old data, for a caller that is restoring.
+	// ErasuresBytes is the size of all parts, or 0 while the member is still reading that data.
+	Erasures      []byte
+	ErasuresBytes uint64
+	// RestoreRole is a membership.RestoreRole.
+	RestoreRole uint32
+	// RestoreRecord is an api.BackupRecord in JSON that says when and from what the cluster was restored, if it was.
+	RestoreRecord []byte
 
 	// ShardHolders are the members that hold any shard. Only a leader sends them.
 	ShardHolders []ident.MemberID
@@ -195,11 +202,14 @@ func decodeHello(p *peerpb.Hello) (Hello, error) {
 }
 
 func encodeProbeRequest(r ProbeRequest) *peerpb.ProbeRequest {
-	return &peerpb.ProbeRequest{Name: r.Name, Incarnation: r.Incarnation[:], TopologyDigest: r.TopologyDigest[:], Restoring: r.Restoring}
+	return &peerpb.ProbeRequest{
+		Name: r.Name, Incarnation: r.Incarnation[:], TopologyDigest: r.TopologyDigest[:],
+		Restoring: r.Restoring, ErasuresOffset: r.ErasuresOffset,
+	}
 }
 
 func decodeProbeRequest(p *peerpb.ProbeRequest) (ProbeRequest, error) {
-	r := ProbeRequest{Name: p.GetName(), Restoring: p.GetRestoring()}
+	r := ProbeRequest{Name: p.GetName(), Restoring: p.GetRestoring(), ErasuresOffset: p.GetErasuresOffset()}
 	return r, errors.Join(
 		fill(r.Incarnation[:], "probe: incarnation", p.GetIncarnation()),
 		fill(r.TopologyDigest[:], "probe: topology digest", p.GetTopologyDigest()))
@@ -210,7 +220,8 @@ func encodeProbeReply(r ProbeReply) *peerpb.ProbeReply {
 		Cluster: r.Cluster[:], Member: uint64(r.ID), Name: r.Name, Incarnation: r.Incarnation[:], Fresh: r.Fresh,
 		TopologyDigest: r.TopologyDigest[:], Genesis: r.Genesis, RosterVersion: r.RosterVersion, Version: r.Version,
 		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull, TakesDeletions: r.TakesDeletions, StateBytes: r.StateBytes,
-		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities), Erasures: r.Erasures,
+		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities),
+		Erasures: r.Erasures, ErasuresBytes: r.ErasuresBytes, RestoreRole: r.RestoreRole, RestoreRecord: r.RestoreRecord,
 	}
 	for _, id := range r.ShardHolders {
 		p.ShardHolders = append(p.ShardHolders, uint64(id))
@@ -224,7 +235,7 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 		RosterVersion: p.GetRosterVersion(), Version: p.GetVersion(), Leader: ident.MemberID(p.GetLeader()), Term: p.GetTerm(),
 		DiskFull: p.GetDiskFull(), TakesDeletions: p.GetTakesDeletions(), StateBytes: p.GetStateBytes(),
 		Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
-		Erasures: p.GetErasures(),
+		Erasures: p.GetErasures(), ErasuresBytes: p.GetErasuresBytes(), RestoreRole: p.GetRestoreRole(), RestoreRecord: p.GetRestoreRecord(),
 	}
 	for _, id := range p.GetShardHolders() {
 		r.ShardHolders = append(r.ShardHolders, ident.MemberID(id))

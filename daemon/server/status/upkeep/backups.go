@@ -67,9 +67,9 @@ func (b *Backups) Report(report api.BackupReport) {
 	beat.Wake(b.changed)
 }
 
-// Restored records that this member starts from another cluster's backup.
-func (b *Backups) Restored(from api.RestorePoint) {
-	b.merge([]api.BackupRecord{{RestoredAt: b.now().UTC(), RestoredFrom: from}})
+// Restored adds a record that says when and from what the cluster was restored.
+func (b *Backups) Restored(origin api.BackupRecord) {
+	b.merge([]api.BackupRecord{origin})
 	beat.Wake(b.changed)
 }
 

@@ -894,9 +894,10 @@ func (*CheckReply) Descriptor() ([]byte, []int) {
 type ProbeRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Incarnation    []byte                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                             // 16 bytes
-	TopologyDigest []byte                 `protobuf:"bytes,3,opt,name=topology_digest,json=topologyDigest,proto3" json:"topology_digest,omitempty"` // 32 bytes
-	Restoring      bool                   `protobuf:"varint,4,opt,name=restoring,proto3" json:"restoring,omitempty"`                                // the caller is about to restore a backup
+	Incarnation    []byte                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                              // 16 bytes
+	TopologyDigest []byte                 `protobuf:"bytes,3,opt,name=topology_digest,json=topologyDigest,proto3" json:"topology_digest,omitempty"`  // 32 bytes
+	Restoring      bool                   `protobuf:"varint,4,opt,name=restoring,proto3" json:"restoring,omitempty"`                                 // the caller is about to restore a backup, and wants erasures
+	ErasuresOffset uint64                 `protobuf:"varint,5,opt,name=erasures_offset,json=erasuresOffset,proto3" json:"erasures_offset,omitempty"` // how many bytes of them it has received
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -959,6 +960,13 @@ func (x *ProbeRequest) GetRestoring() bool {
 	return false
 }
 
+func (x *ProbeRequest) GetErasuresOffset() uint64 {
+	if x != nil {
+		return x.ErasuresOffset
+	}
+	return 0
+}
+
 type ProbeReply struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Cluster        []byte                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // 16 bytes; zero: fresh
@@ -979,7 +987,10 @@ type ProbeReply struct {
 	StateBytes     uint64                 `protobuf:"varint,25,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`              // the size of a snapshot; 0: unknown, or an older binary, which does not know give_up
 	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                            // 0: an older binary
 	ShardHolders   []uint64               `protobuf:"varint,31,rep,packed,name=shard_holders,json=shardHolders,proto3" json:"shard_holders,omitempty"` // the members that hold any shard; only from a leader, and not from an older binary
-	Erasures       []byte                 `protobuf:"bytes,32,opt,name=erasures,proto3" json:"erasures,omitempty"`                                     // the user deletions that the member's restore repeats; only for a caller that is restoring
+	Erasures       []byte                 `protobuf:"bytes,32,opt,name=erasures,proto3" json:"erasures,omitempty"`                                     // a part of the user deletions in the member's old data; only for a caller that is restoring
+	ErasuresBytes  uint64                 `protobuf:"varint,33,opt,name=erasures_bytes,json=erasuresBytes,proto3" json:"erasures_bytes,omitempty"`     // the size of all parts; 0: the member is still reading its old data
+	RestoreRole    uint32                 `protobuf:"varint,34,opt,name=restore_role,json=restoreRole,proto3" json:"restore_role,omitempty"`           // a membership.RestoreRole
+	RestoreRecord  []byte                 `protobuf:"bytes,35,opt,name=restore_record,json=restoreRecord,proto3" json:"restore_record,omitempty"`      // in JSON, when and from what the cluster was restored
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1143,6 +1154,27 @@ func (x *ProbeReply) GetShardHolders() []uint64 {
 func (x *ProbeReply) GetErasures() []byte {
 	if x != nil {
 		return x.Erasures
+	}
+	return nil
+}
+
+func (x *ProbeReply) GetErasuresBytes() uint64 {
+	if x != nil {
+		return x.ErasuresBytes
+	}
+	return 0
+}
+
+func (x *ProbeReply) GetRestoreRole() uint32 {
+	if x != nil {
+		return x.RestoreRole
+	}
+	return 0
+}
+
+func (x *ProbeReply) GetRestoreRecord() []byte {
+	if x != nil {
+		return x.RestoreRecord
 	}
 	return nil
 }
@@ -2212,12 +2244,13 @@ const file_peer_proto_rawDesc = "" +
 	"\fCheckRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"\f\n" +
 	"\n" +
-	"CheckReply\"\x8b\x01\n" +
+	"CheckReply\"\xb4\x01\n" +
 	"\fProbeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12'\n" +
 	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\x12\x1c\n" +
-	"\trestoring\x18\x04 \x01(\bR\trestoring\"\xc2\x04\n" +
+	"\trestoring\x18\x04 \x01(\bR\trestoring\x12'\n" +
+	"\x0ferasures_offset\x18\x05 \x01(\x04R\x0eerasuresOffset\"\xb3\x05\n" +
 	"\n" +
 	"ProbeReply\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x16\n" +
@@ -2240,7 +2273,10 @@ const file_peer_proto_rawDesc = "" +
 	"stateBytes\x12\"\n" +
 	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\x12#\n" +
 	"\rshard_holders\x18\x1f \x03(\x04R\fshardHolders\x12\x1a\n" +
-	"\berasures\x18  \x01(\fR\berasures\"\x8a\x02\n" +
+	"\berasures\x18  \x01(\fR\berasures\x12%\n" +
+	"\x0eerasures_bytes\x18! \x01(\x04R\rerasuresBytes\x12!\n" +
+	"\frestore_role\x18\" \x01(\rR\vrestoreRole\x12%\n" +
+	"\x0erestore_record\x18# \x01(\fR\rrestoreRecord\"\x8a\x02\n" +
 	"\x0fSnapshotRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x1d\n" +
