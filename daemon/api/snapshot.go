@@ -24,6 +24,8 @@ type Snapshot struct {
 	Until time.Time `json:"until,omitzero"`
 	// ShardsBegan is the index of the last entry that created or reset a shard. Only a snapshot of the log has it.
 	ShardsBegan uint64 `json:"shards_began,omitempty"`
+	// Capabilities lists the active capabilities, which a member needs to run the data. Releases up to 0.8.0 leave it out.
+	Capabilities []string `json:"capabilities,omitempty"`
 }
 
 // SnapshotFile is one file of a snapshot.

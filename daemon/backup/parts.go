@@ -60,6 +60,7 @@ func Join(state api.Snapshot, shards []api.Snapshot, log api.Snapshot) (api.Snap
 	}
 	all := api.Snapshot{ClusterID: state.ClusterID, Member: state.Member, Version: state.Version, Term: log.Term, Index: log.Index}
 	all.History, all.Stamp, all.StampInDoubt, all.Until = log.History, log.Stamp, log.StampInDoubt, log.Until
+	all.Capabilities = log.Capabilities
 	var ids []byte
 	for i, p := range parts {
 		switch {

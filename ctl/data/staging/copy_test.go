@@ -58,6 +58,7 @@ func newStore(t *testing.T, digit string) testStore {
 
 	file := api.SnapshotFile{Name: "000001.sst", Bytes: 32, Sum: sumOf([]byte(id))}
 	snapshot := api.Snapshot{ID: id, ClusterID: id, History: id, Index: 10, Bytes: 32, Files: []api.SnapshotFile{file}, Stamp: s.began, Until: s.began}
+	snapshot.Capabilities = []string{"base", "future"}
 	_, err := backup.Save(t.Context(), s, snapshot, content(id), s.began, nil)
 	must(t, err)
 	return s
@@ -116,10 +117,17 @@ func TestLocate_ListsTheCapabilitiesUpToThePoint(t *testing.T) {
 	s.activate(t, 11, ident.CapShards)
 	s.activate(t, 12, 1<<60)
 
-	for target, want := range map[string][]string{"aaaa": nil, "index=11": {"shards"}, "latest": {"shards", "bit60"}} {
+	for target, want := range map[string][]string{
+		"aaaa":     {"base", "future"},
+		"index=11": {"base", "future", "shards"},
+		"latest":   {"base", "future", "shards", "bit60"},
+	} {
 		if got := s.locate(t, target).Capabilities; !slices.Equal(got, want) {
 			t.Errorf("@%s needs %v, want %v", target, got, want)
 		}
+	}
+	if got, want := s.locate(t, "latest").Unsupported(), []string{"future", "bit60"}; !slices.Equal(got, want) {
+		t.Errorf("%v are unsupported, want %v", got, want)
 	}
 }
 

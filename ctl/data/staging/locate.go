@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
 	"github.com/tidaldb/tidal/daemon/backup/place"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // Point is a resolved restore target. It keeps referring to the same data as the store grows.
@@ -40,6 +42,12 @@ func (p Point) InCopy() string {
 		return "index=" + strconv.FormatUint(p.Index, 10)
 	}
 	return p.Backup
+}
+
+// Unsupported returns those of p's capabilities that this version lacks.
+func (p Point) Unsupported() []string {
+	supported := ident.Supported.Names()
+	return slices.DeleteFunc(slices.Clone(p.Capabilities), func(name string) bool { return slices.Contains(supported, name) })
 }
 
 // inStore returns the target that selects p in a store, which may have gained other histories since p was located.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -26,7 +27,13 @@ type Resolved struct {
 
 // Capabilities returns the names of the capabilities that the restored data uses, as far as the store records them.
 func (r Resolved) Capabilities() []string {
-	return r.activated.Names()
+	names := slices.Clone(r.Backup.Capabilities)
+	for _, name := range r.activated.Names() {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // activation is a log entry that activates capabilities.

@@ -75,6 +75,7 @@ func (d *Data) Snapshot(ctx context.Context, of string, maxBytes int64) (api.Sna
 		}
 	}
 	s.History, s.Until = end.history, end.until
+	s.Capabilities = end.features.Names()
 	return s, cmp.Or(err, d.sameHistory(end))
 }
 

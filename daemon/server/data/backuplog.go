@@ -23,6 +23,7 @@ import (
 type logEnd struct {
 	state.Position
 	placement shard.Placement
+	features  ident.Capabilities
 	history   string // see api.Snapshot
 	until     time.Time
 }
@@ -46,8 +47,9 @@ func (d *Data) appliedEnd(r Replica) (logEnd, error) {
 	view := r.View()
 	p, errPlacement := apply.Placement(view)
 	roster, errRoster := apply.Roster(view)
-	end := logEnd{Position: view.Position(), placement: p, history: roster.History.Name(d.opts.Member.Status().Cluster)}
-	return end, errors.Join(errPlacement, errRoster, view.Close())
+	features, errFeatures := apply.Features(view)
+	end := logEnd{Position: view.Position(), placement: p, features: features, history: roster.History.Name(d.opts.Member.Status().Cluster)}
+	return end, errors.Join(errPlacement, errRoster, errFeatures, view.Close())
 }
 
 // sameHistory returns an error if the cluster has been recovered since end was determined, because data read
@@ -91,6 +93,7 @@ func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes 
 	m := d.opts.Member.Status()
 	s.ClusterID, s.Member, s.Version, s.History, s.Until = m.Cluster.String(), m.Name, m.Version, end.history, end.until
 	if s.Index == e.Last {
+		s.Capabilities = end.features.Names()
 		s.Term, stamp = end.Applied.Term, end.Stamp
 	} else { // The next entry may fall in the same millisecond, so only the previous one is known to be complete.
 		s.Until = time.UnixMilli(min(max(stamp.Millis()-1, 0), end.until.UnixMilli())).UTC()
