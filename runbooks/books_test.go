@@ -59,7 +59,7 @@ func TestBooks_KeepTheRoleOfNonVoters(t *testing.T) {
 		{addRegion(), nil, []string{"start n1 --seed http://a.example:9500 --non-voter; member=n1:non-voter; member=n1:ready", "start n2", "verify"}},
 		{moveAll(), nil, []string{"member=n1:non-voter", "remove edge1", "member=n2:non-voter", "remove edge2", "member=n3:voter", "member=n4:voter", "member=n5:voter"}},
 		{recoverMajority(), []string{"a", "b"}, []string{"--confirm=c; leader=c"}},
-		{restoreBackup(), nil, []string{"start a --restore", "start c --restore /backups/orders; healthy", "start edge1 --seed", "start edge2 --seed"}},
+		{restoreBackup(), nil, []string{"a.example sudo tidalctl backup restore /backups/orders --data-dir", "c.example sudo tidalctl start --new-cluster; healthy", "start edge1 --seed", "start edge2 --seed"}},
 	} {
 		s := withNonVoters()
 		for i := range s.Regions {

@@ -34,12 +34,6 @@ func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // byBundle returns what starts a member of a cluster that "tidalctl init prod" has made, in the place of tidald with flags.
 func byBundle(name, flags string) string {
-	if store, ok := strings.CutPrefix(flags, "--restore "); ok {
-		ssh := "ssh -t " + name + ".example "
-		return ssh + "'sudo chgrp -R tidal " + store + " && sudo chmod -R g+rX " + store + "'\n" +
-			ssh + "'echo TIDAL_RESTORE=" + store + " | sudo tee -a /etc/tidal/tidald.env && sudo tidalctl start --new-cluster'"
-	}
-
 	add := "tidalctl members add " + name + ".example"
 	if strings.Contains(flags, "--non-voter") {
 		add += " --non-voter"

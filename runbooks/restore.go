@@ -29,8 +29,18 @@ func restoreBackup() Runbook {
 }
 
 func restoreByHand(s api.Status, a Args) ([]Step, error) {
+	var voters []api.Region
+	var joins []Step
+	for _, m := range s.Regions {
+		if m.Role == api.RoleNonVoter {
+			joins = append(joins, addNonVoter(s, a, m.Name))
+		} else {
+			voters = append(voters, m)
+		}
+	}
+
 	// Only the service's user and root can read a store in a directory.
-	backupHost := s.Regions[:1]
+	backupHost := voters[:1]
 	onStore := func(command string) string { return onHosts(backupHost, "sudo tidalctl backup "+command) }
 
 	steps := []Step{{
@@ -43,32 +53,19 @@ func restoreByHand(s api.Status, a Args) ([]Step, error) {
 			"If no host has survived, first delete any revoked keys from `prod/api.keys`",
 		Command: "tidalctl hosts sync\ntidalctl hosts start", Within: time.Minute,
 	}, {
-		Name: "stop every member, including non-voters, and move its data aside. Stop the backup agents and any backup jobs of your own too, " +
-			"so that all voters read the same store. Finish this on all members before you start any of them",
+		Name:    "stop every member, including non-voters, and move its data aside. Stop the backup agents and any backup jobs of your own too",
 		Command: onHosts(s.Regions, "'sudo systemctl stop tidal-backup tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
+	}, {
+		Name: "stage the backup in one voter's data directory. For an earlier point, add `@` and the target, and for an encrypted store, `--identity`. " +
+			"Continue only if this succeeds",
+		Command: onStore("restore " + exampleStore + " --data-dir /var/lib/tidal"), Within: joinWithin,
+	}, {
+		Name:    "start the voters. " + voters[0].Name + " restores the backup and removes its copy, and the others fetch the data from it",
+		Command: onHosts(voters, "sudo tidalctl start --new-cluster"), Until: []string{"healthy"}, Within: joinWithin,
 	}}
-
-	var voters []api.Region
-	var joins []Step
-	for _, m := range s.Regions {
-		if m.Role == api.RoleNonVoter {
-			joins = append(joins, addNonVoter(s, a, m.Name))
-			continue
-		}
-		voters = append(voters, m)
-		steps = append(steps, Step{Name: "start " + m.Name + " from the backup", Command: a.Start(m.Name, "--restore "+exampleStore), Within: time.Minute})
-	}
-
-	// The voters wait for each other, so only the last one can wait for the cluster.
-	last := &steps[len(steps)-1]
-	last.Until = []string{"healthy"}
-	last.Within = joinWithin
 
 	steps = append(steps, joins...)
 	return append(steps, Step{
-		Name:    "remove `TIDAL_RESTORE`, so that a member does not restore the backup again if its disk is replaced",
-		Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
-	}, Step{
 		Name:    "unless another cluster still uses the store, save the new cluster's first backup there. The backup agents then resume, if they have not already",
 		Command: onStore("save " + exampleStore + " --override=other_cluster"), Within: joinWithin,
 	}), nil

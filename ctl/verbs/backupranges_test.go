@@ -253,12 +253,11 @@ func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)
 	}
-	// Between double quotes, an EnvironmentFile has the escapes of a shell.
-	_, setting, _ := strings.Cut(out, "printf ")
-	setting, _, _ = strings.Cut(setting, " | sudo tee")
-	got, err := exec.CommandContext(t.Context(), "sh", "-c", `eval "$(printf `+setting+`)"; printf %s "$TIDAL_RESTORE"`).Output()
+	_, source, _ := strings.Cut(out, "sudo tidalctl backup restore ")
+	source, _, _ = strings.Cut(source, " --data-dir")
+	got, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+source).Output()
 	if want := dir + "@index=500"; err != nil || string(got) != want {
-		t.Errorf("the members would restore %q, want %q: %v", got, want, err)
+		t.Errorf("the steps would stage %q, want %q: %v", got, want, err)
 	}
 }
 

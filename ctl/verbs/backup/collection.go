@@ -43,9 +43,8 @@ type collectionRestore struct {
 	meter   *kit.Meter
 }
 
-// addTo adds the single-collection flags to cmd. With --collection, the command runs r instead of printing
-// the restore steps.
-func (r *collectionRestore) addTo(cmd *cobra.Command) {
+// addFlags adds the single-collection flags to cmd.
+func (r *collectionRestore) addFlags(cmd *cobra.Command) {
 	r.f.Prints("collection-restore", "A collection that was restored: backup restore --collection.", restoredCollection{})
 	flags := cmd.Flags()
 	flags.StringVar(&r.collection, "collection", "", "restore this `collection` into the running cluster")
@@ -53,19 +52,6 @@ func (r *collectionRestore) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&r.noPersonalFeeds, "no-personal-feeds", false, "omit user interaction histories, when restoring another cluster's backup")
 	flags.BoolVar(&r.Yes, "yes", false, "skip the confirmation prompt")
 	r.f.OfferCollections().Complete(cmd, "collection")
-
-	printSteps := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return r.run(cmd.Context(), args[0]) }
-	restore := r.f.WithPreview(cmd, r.preview).RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := r.checkFlags(flags.Changed); err != nil {
-			return ctl.Failed("nothing was restored", err)
-		}
-		if flags.Changed("collection") {
-			return restore(cmd, args)
-		}
-		return printSteps(cmd, args)
-	}
 }
 
 func (r *collectionRestore) checkFlags(given func(flag string) bool) error {
@@ -93,12 +79,9 @@ func (r *collectionRestore) name() string { return cmp.Or(r.as, r.collection) }
 
 // prepare runs every check that does not need the temporary member, which is slow to start.
 func (r *collectionRestore) prepare(ctx context.Context, argument string) error {
-	place, asked, err := splitTarget(argument)
+	place, asked, err := splitExplicitTarget(argument)
 	if err != nil {
 		return err
-	}
-	if strings.HasSuffix(argument, "@") { // An unset variable must not choose the latest point.
-		return kit.BadArgument("nothing follows the @; expected a timestamp with a time zone, index=N, latest, or a backup id", "tidalctl backup log "+words.Quote(place))
 	}
 	r.Store, r.meter = place, r.f.Meter("restoring", showEvery)
 	store, catalog, err := r.scan(ctx)

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -25,6 +26,16 @@ func splitTarget(argument string) (string, archive.Target, error) {
 	return place, t, nil
 }
 
+// splitExplicitTarget is like splitTarget, but refuses an empty target, so that an unset variable does not choose the
+// latest point.
+func splitExplicitTarget(argument string) (string, archive.Target, error) {
+	place, t, err := splitTarget(argument)
+	if err == nil && strings.HasSuffix(argument, "@") {
+		err = kit.BadArgument("nothing follows the @; expected a timestamp with a time zone, index=N, latest, or a backup id", "tidalctl backup log "+words.Quote(place))
+	}
+	return place, t, err
+}
+
 // planRestore returns the backup and log segments needed to restore to t, along with the resolved target. If
 // the target is a full backup, the plan has no segments.
 //
@@ -40,17 +51,22 @@ func (o *backupOptions) planRestore(ctx context.Context, store backup.Store, pla
 			err = unresolved
 		}
 	}
-	_, uncovered := errors.AsType[*archive.UncoveredError](err)
-	_, doubtful := errors.AsType[*archive.DoubtError](err)
-	if doubtful || uncovered && (!t.Latest || !isDamage(err)) { // A corrupt manifest may belong to the latest backup.
-		err = &cmderr.RefusedError{Code: "not_covered", Detail: err.Error(), Try: []string{"tidalctl backup list " + words.Quote(place)}}
-	}
 	if err != nil || !l.Target.NeedsLog() {
-		return l.Plan, l.Target, err
+		return l.Plan, l.Target, refuseUncovered(place, t, err)
 	}
 
 	o.ambiguity = l.Ambiguity()
 	return l.To(l.Target), l.Target, nil
+}
+
+// refuseUncovered turns err into a refusal if it means that the store at place does not cover t.
+func refuseUncovered(place string, t archive.Target, err error) error {
+	_, uncovered := errors.AsType[*archive.UncoveredError](err)
+	_, doubtful := errors.AsType[*archive.DoubtError](err)
+	if doubtful || uncovered && (!t.Latest || !isDamage(err)) { // A corrupt manifest may belong to the latest backup.
+		return &cmderr.RefusedError{Code: "not_covered", Detail: err.Error(), Try: []string{"tidalctl backup list " + words.Quote(place)}}
+	}
+	return err
 }
 
 func isDamage(err error) bool {

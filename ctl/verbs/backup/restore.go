@@ -29,18 +29,24 @@ func newBackupRestoreCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("backup-restore", "The steps of a restore: backup restore.", restorePlan{})
 	o := &backupOptions{f: f}
 	one := &collectionRestore{backupOptions: o}
+	stage := &stageOptions{backupOptions: o}
 	var noRead bool
 	cmd := &cobra.Command{
 		Use:   "restore STORE[@ID|MOMENT]",
-		Short: "Print the steps to restore a cluster, or restore one collection",
+		Short: "Restore one collection, or prepare the restore of a cluster",
 		Long: `Check that a backup or point in time can be restored, and print the steps for systemd and
-Kubernetes. The command reads every file that the restore needs. Without --collection, it
-changes nothing. On systemd hosts, "tidalctl hosts restore" carries out the steps for you.
+Kubernetes. The command reads every file that the restore needs. Without --data-dir or
+--collection, it changes nothing. On systemd hosts, "tidalctl hosts restore" carries out the
+steps for you.
 
 STORE alone means STORE@latest: the newest full backup and all of the log after it. For an
 earlier point, follow the @ with a timestamp with a time zone, index=N, or the id of a full
-backup. The printed steps pin the exact target, so that all members restore the same data even
-if the store is still growing.
+backup. The printed steps pin the exact target, so that it stays the same if the store grows.
+
+With --data-dir, the command stages the backup in one voter's empty data directory: it copies,
+decrypts and verifies everything that the restore needs. At its next start, that member creates
+a new cluster from the copy, and removes it. Start the other voters with empty directories, and
+they fetch the data from it. If the command is interrupted, run it again to resume.
 
 With --collection, the command restores that one collection into the running cluster. It
 starts a temporary tidald on this machine, loads the whole backup into $TMPDIR, and copies the
@@ -48,21 +54,48 @@ collection from there. It will not overwrite a collection that contains data: de
 collection first, or restore under another name with --as. If it is interrupted, run the same
 command to resume; no signal is counted twice. You need a key with the read and write roles.
 
-Exit 0: the target can be restored, or the collection was restored. 5: the store has no
-backups. 6: the store does not cover that exact target, for example because of a gap in its
-log, or the collection contains data. 12: a file is corrupt, or is missing from the full backup.`,
+Exit 0: the target can be restored, or was staged, or the collection was restored. 5: the store
+has no backups. 6: the store does not cover that exact target, for example because of a gap in
+its log, the backup needs a newer release, or the directory or collection contains data.
+12: a file is corrupt, or is missing from the full backup.`,
 		Example: "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders\n" +
+			"  tidalctl backup restore /backups/orders --data-dir /var/lib/tidal\n" +
 			"  tidalctl backup restore /backups/orders@2026-12-25T14:02:59Z --collection films\n" +
 			"  tidalctl backup restore /backups/orders --collection films --as films-before",
 		Annotations:       ctl.ChangesWith("collection"),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteBackup(f)),
-		RunE: o.run(noSteps, func(ctx context.Context, o *backupOptions) (output.Document, error) {
-			return runBackupRestore(ctx, o, !noRead)
-		}),
 	}
 	cmd.Flags().BoolVar(&noRead, "no-read", false, "check only that the files exist")
-	one.addTo(cmd)
+	one.addFlags(cmd)
+	stage.addFlags(cmd)
+	given := cmd.Flags().Changed
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if given("data-dir") {
+			return stage.runStage(cmd, args)
+		}
+		return one.run(cmd.Context(), args[0])
+	}
+	restore := f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		if given("data-dir") {
+			return stage.preview(ctx, args)
+		}
+		return one.preview(ctx, args)
+	}).RunE
+	printSteps := o.run(noSteps, func(ctx context.Context, o *backupOptions) (output.Document, error) {
+		return runBackupRestore(ctx, o, !noRead)
+	})
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := cmp.Or(stage.checkFlags(given), one.checkFlags(given)); err != nil {
+			return ctl.Failed("nothing was restored", err)
+		}
+		if given("collection") || given("data-dir") {
+			return restore(cmd, args)
+		}
+		return printSteps(cmd, args)
+	}
 	return o.Keys.AddIdentity(cmd)
 }
 
@@ -155,7 +188,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	} else {
 		out.Members = append(out.Members, kit.NamesOf(m.Members, func(m api.Member) string { return m.Name })...)
 		if slices.ContainsFunc(m.Members, func(m api.Member) bool { return m.Role == api.RoleNonVoter }) {
-			out.Warnings = append(out.Warnings, "non-voters do not restore the backup: stop them too, and let them join the new cluster with --non-voter and an empty directory or volume")
+			out.Warnings = append(out.Warnings, "stop the non-voters too, and let them join the new cluster with --non-voter and an empty directory")
 		}
 	}
 	identity := ""
