@@ -54,23 +54,20 @@ func TestCompose_RunsTidalctlOnDemandWithEveryMember(t *testing.T) {
 	}
 }
 
-// A member that is missing from restore.yaml would start empty beside the restored members.
-func TestCompose_RestoresEveryMemberFromTheDirectoryOfTidalctl(t *testing.T) {
+func TestCompose_RestoresOneMemberFromTheDirectoryOfTidalctl(t *testing.T) {
 	t.Parallel()
 	services, restored := composeServices(t, "compose.yaml"), composeServices(t, "restore.yaml")
 	tidalctl := services["tidalctl"]
 	volume := tidalctl.hostVolume(t) + ":ro"
+	if len(restored) != 1 {
+		t.Errorf("%d services restore, want 1", len(restored))
+	}
 
-	for name, s := range services {
-		if !s.isMember() {
-			continue
-		}
-
-		member := restored[name]
+	for name, member := range restored {
 		readsBackups := strings.HasPrefix(member.Environment["TIDAL_RESTORE"], tidalctl.WorkingDir+"/") && slices.Contains(member.Volumes, volume)
 		hasGroup := len(member.GroupAdd) == 1 && strings.HasSuffix(tidalctl.User, ":"+member.GroupAdd[0])
-		if !readsBackups || !hasGroup {
-			t.Errorf("%s cannot read the backups that %s saves in %s: %+v", name, tidalctl.User, volume, member)
+		if !services[name].isMember() || !readsBackups || !hasGroup {
+			t.Errorf("%s cannot restore the backups that %s saves in %s: %+v", name, tidalctl.User, volume, member)
 		}
 	}
 }

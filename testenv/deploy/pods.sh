@@ -33,9 +33,17 @@ start() { # start NAME
   ip -n "$1" addr add "$(< "$1/addr")/24" dev eth0
   ip -n "$1" link set eth0 up
   ip -n "$1" link set lo up
+  { run_containers "$1" 2>&1 | sed -u "s/^/$1: /"; } >> /run/log 2>&1 &
+}
+
+run_containers() { # run_containers NAME
   local args
+  if [ -f "$1/init" ]; then
+    mapfile -t args < "$1/init"
+    in_pod "$1" "${args[@]}" || return
+  fi
   mapfile -t args < "$1/args"
-  { in_pod "$1" "${args[@]}" 2>&1 | sed -u "s/^/$1: /"; } >> /run/log 2>&1 &
+  in_pod "$1" "${args[@]}"
 }
 
 # What deploy/container/move.sh needs.

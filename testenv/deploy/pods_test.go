@@ -82,6 +82,7 @@ type pod struct {
 	name  string
 	names []string // of its address
 	args  []string // nil: those of the image
+	init  []string // the command of an init container, if any
 	env   []string
 	files map[string]string // by path in the container
 	// ownVolume: the volume belongs to the user of the image, as Docker makes it; else only its group does, as with
@@ -116,6 +117,9 @@ func (i image) run(t *testing.T, script string, pods ...pod) string {
 		}
 		write(filepath.Join(home, "addr"), fmt.Sprintf("10.99.0.%d", n+1), 0o644)
 		write(filepath.Join(home, "args"), strings.Join(append(i.entrypoint[:1:1], p.args...), "\n"), 0o644)
+		if p.init != nil {
+			write(filepath.Join(home, "init"), strings.Join(p.init, "\n"), 0o644)
+		}
 		write(filepath.Join(home, "env"), strings.Join(append(i.env[:len(i.env):len(i.env)], p.env...), "\n"), 0o644)
 		write(filepath.Join(root, "etc/hosts"), "127.0.0.1 localhost\n"+hosts.String(), 0o644)
 		for path, text := range p.files {
@@ -231,27 +235,19 @@ func (i image) restore(t *testing.T, store string, pods []pod, nonVoter pod) {
 			Template struct {
 				Spec struct {
 					InitContainers []struct{ Command []string } `yaml:"initContainers"`
-					Containers     []struct {
-						Env []struct{ Name, Value string }
-					}
 				}
 			}
 		}
 	}
 	decode(t, files+"kubernetes/restore.yaml", &patch)
-	spec := patch.Spec.Template.Spec
-	fetch, volume := spec.InitContainers[0].Command, t.TempDir()
-	last := len(fetch) - 1
-	mountPath := fetch[last]
-	_, example, _ := strings.Cut(fetch[last-1], "@")
-	args := append(slices.Clone(fetch[1:last-1]), store+"@latest", volume)
-	if out, err := exec.CommandContext(t.Context(), i.programs+"/tidalctl", args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", args, err, out)
-	}
-	mounted := map[string]string{}
-	err := filepath.WalkDir(volume, func(name string, e fs.DirEntry, err error) error {
+	fetch := patch.Spec.Template.Spec.InitContainers[0].Command
+	fetch[slices.IndexFunc(fetch, func(arg string) bool { return strings.HasPrefix(arg, "s3://") })] = "/store"
+
+	// Only the first pod can read the store.
+	pods[0].files = maps.Clone(pods[0].files)
+	err := filepath.WalkDir(store, func(name string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
-			mounted[mountPath+strings.TrimPrefix(name, volume)] = read(t, name)
+			pods[0].files["/store"+strings.TrimPrefix(name, store)] = read(t, name)
 		}
 		return err
 	})
@@ -259,12 +255,10 @@ func (i image) restore(t *testing.T, store string, pods []pod, nonVoter pod) {
 		t.Fatal(err)
 	}
 	for n := range pods {
-		maps.Copy(mounted, pods[n].files)
-		pods[n].files = mounted
-		for _, e := range spec.Containers[0].Env {
-			pods[n].env = append(slices.Clone(pods[n].env), e.Name+"="+strings.Replace(e.Value, example, "latest", 1))
-		}
+		pods[n].init = fetch
+		pods[n].env = append(slices.Clone(pods[n].env), "POD_NAME="+pods[n].name)
 	}
+
 	out := i.run(t, "in_pod tidal-0 tidalctl wait --for=healthy --for=member=tidal-non-voter-0:ready --timeout 2m; in_pod tidal-0 tidalctl status -o json",
 		append(slices.Clone(pods), nonVoter)...)
 	if !regexp.MustCompile(`"applied_index": ?1000\d{6}\b`).MatchString(out) { // see docs/reference/restore-rules.md

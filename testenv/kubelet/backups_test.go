@@ -17,6 +17,9 @@ import (
 // bucketAddress is on the node's bridge, where the pods can reach it.
 const bucketAddress = "10.244.0.1:9000"
 
+// bucketEntries are the flags of kubectl with which a Secret leads to that bucket.
+const bucketEntries = "--from-literal=AWS_ENDPOINT_URL=http://" + bucketAddress + " --from-literal=AWS_EC2_METADATA_DISABLED=true "
+
 // startBucket serves the bucket "backups" until the node ends.
 func startBucket(t *testing.T, n *node) {
 	build := exec.Command("go", "build", "-C", "../s3", "-o", filepath.Join(n.dir, "bucket"), "./serve")
@@ -54,7 +57,6 @@ func (r *release) awaitBackups(want ...string) {
 }
 
 func agentsSaveToABucket(t *testing.T, n *node) {
-	startBucket(t, n)
 	r := install(t, n, "backups", "", "")
 
 	// The image's volume is writable, although the root file system is not.
@@ -64,8 +66,7 @@ func agentsSaveToABucket(t *testing.T, n *node) {
 	}
 
 	// The Secret is created after the agents have started.
-	const entries = "--from-literal=AWS_ENDPOINT_URL=http://" + bucketAddress + " --from-literal=AWS_EC2_METADATA_DISABLED=true "
-	guide := strings.Replace(guideCommands(t, "generic tidal-backup"), "--from-literal", entries+"--from-literal", 1)
+	guide := strings.Replace(guideCommands(t, "generic tidal-backup"), "--from-literal", bucketEntries+"--from-literal", 1)
 	r.run("AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret\n" + guide)
 	r.awaitBackups("s3://backups/orders")
 

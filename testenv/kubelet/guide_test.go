@@ -11,11 +11,12 @@ import (
 
 func TestSoak_TheChartOnANode(t *testing.T) {
 	n := startNode(t)
+	startBucket(t, n)
 
 	// The scenarios mostly wait, so they run at once, whatever -parallel says.
 	scenarios := map[string]func(*testing.T, *node){
 		"changes": changesUnderLoad, "stale": podReturnsAtANewAddress, "certificates": clientCertificatesComeAndGo, "cut": budgetFollowsTheLinks,
-		"overlap": rolloutOverlapsWithAnEviction, "backups": agentsSaveToABucket,
+		"overlap": rolloutOverlapsWithAnEviction, "backups": agentsSaveToABucket, "restore": restoreBesideTheOldRelease,
 	}
 	done := make(chan struct{})
 	for name, play := range scenarios {

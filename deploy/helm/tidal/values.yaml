@@ -82,7 +82,7 @@ backup:
     enabled: false
 
 restore:
-  from: ""             # Bootstraps a new cluster from this backup: s3://BUCKET/PREFIX[@TARGET]
+  from: ""             # Installs a new cluster from this backup, and ignores config.cluster_id: s3://BUCKET/PREFIX[@TARGET]
   identitySecret: ""   # For an encrypted store, a Secret with the age private key under "identity".
 
 monitoring:            # Requires the Prometheus Operator.

@@ -27,6 +27,7 @@ func TestControlPlane(t *testing.T) {
 	t.Run("follows readiness", c.followsReadiness)
 	t.Run("takes larger volumes", c.takesLargerVolumes)
 	t.Run("refuses other volumes before its hooks", c.refusesOtherVolumes)
+	t.Run("restores beside the old release", c.restoresBesideTheOldRelease)
 	t.Run("turns TLS on", c.turnsTLSOn)
 	t.Run("keeps the settings of running pods", c.keepsSettings)
 	t.Run("never skips the hook for ready members", c.neverSkipsTheHook)

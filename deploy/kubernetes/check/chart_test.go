@@ -195,10 +195,6 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 		"tls.certManager.enabled=true":                    "unless tls.enabled",
 		"backup.cron.enabled=true":                        "backup.store is empty",
 		"backup.store=/backups":                           "/backup/store",
-		"restore.from=s3://b/p,replicas=5":                "a restore begins with initialMembers",
-
-		"restore.from=s3://b/p,config.cluster_id=" + strings.Repeat("a", 32):               "a new id",
-		"restore.from=s3://b/p@latest,backup.store=s3://b/p/,backup.follower.enabled=true": "another prefix",
 	} {
 		if out, err := offline(t, "template", "tidal", chart, "--set="+settings); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: %v, want an error with %q\n%.400s", settings, err, want, out)

@@ -1,6 +1,11 @@
 {{/* tidal.yaml. It does not depend on the replicas, so growing and shrinking restart no member. */}}
 {{- define "tidal.config" -}}
 {{- $name := include "tidal.name" . -}}
+{{- $extra := omit .Values.config "auth" "http" | deepCopy -}}
+{{- if .Values.restore.from -}}
+  {{- /* The values may pin the old cluster's id. Manual bootstrapping protects the new cluster in its place. */ -}}
+  {{- $extra = mergeOverwrite (omit $extra "cluster_id") (dict "membership" (dict "bootstrap" "manual")) -}}
+{{- end -}}
 # The members of the first start. Leave the list as it is: members that are added later are not in it.
 members:
 {{- range until (int .Values.initialMembers) }}
@@ -25,7 +30,7 @@ tls:
 http:
   drain: {{ include "tidal.drain" . }}   # A pod that stops lets its clients leave first.
   {{- with omit (.Values.config.http | default dict) "drain" }}{{ toYaml . | nindent 2 }}{{ end }}
-{{- with omit .Values.config "auth" "http" }}
+{{- with $extra }}
 {{ toYaml . }}
 {{- end }}
 {{- end }}

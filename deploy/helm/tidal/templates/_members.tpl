@@ -129,7 +129,6 @@ spec:
             {{- $secure := printf "https://$(POD_NAME).%s-peers:9500,https://localhost.%s-peers:9500" $set $set }}
             {{- $self := ternary $secure "http://127.0.0.1:9500" $values.tls.enabled }}
             {{- include "tidal.ctlEnv" (dict "root" .root "key" "operator.key" "endpoints" $self) | nindent 12 }}
-            {{- if $restores }}{{ include "tidal.restoreEnv" .root | nindent 12 }}{{ end }}
             {{- with $values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: http, containerPort: 9500}
@@ -178,9 +177,6 @@ spec:
             - {name: config, mountPath: /etc/tidal}
             - {name: tmp, mountPath: /tmp}
             {{- include "tidal.secretMounts" .root | nindent 12 }}
-            {{- if $restores }}
-            - {name: restore, mountPath: /restore}
-            {{- end }}
             {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         {{- include "tidal.configVolume" .root | nindent 8 }}

@@ -58,15 +58,20 @@
 {{- fail (printf "backup.cron.every is %s, but must be at most 366d" .) }}
 {{- end }}
 {{- end }}
-{{- if .restore.from }}
-{{- if ne (int .replicas) (int .initialMembers) }}
-{{- fail (printf "replicas is %v, but a restore begins with initialMembers, which is %v; grow when you unset restore.from" .replicas .initialMembers) }}
+{{- if and .restore.from $.Release.IsInstall }}
+{{- range $set, $replicas := dict $name .replicas (printf "%s-non-voter" $name) (ternary .nonVoters.replicas 0 .nonVoters.enabled) }}
+{{- range until (int $replicas) }}
+{{- with lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $set .) }}
+{{- fail (printf "the volume %s exists, and a member with data ignores restore.from; install the release under another name, or delete its old volumes" .metadata.name) }}
 {{- end }}
-{{- if .config.cluster_id }}
-{{- fail "config.cluster_id is set, but a restore makes a cluster with a new id; unset it" }}
 {{- end }}
-{{- if and $saves (eq (regexReplaceAll "/*(@[^@/]+)?$" .restore.from "") (trimSuffix "/" .backup.store)) }}
-{{- fail (printf "backup.store is %s, which holds the backups of the old cluster; give the restored cluster another prefix" .backup.store) }}
+{{- end }}
+{{- end }}
+{{- if and .restore.from .tls.certManager.enabled }}
+{{- $secret := include "tidal.tlsSecret" $ }}
+{{- $certificate := lookup "v1" "Secret" $.Release.Namespace $secret | dig "metadata" "annotations" "cert-manager.io/certificate-name" $name }}
+{{- if ne $certificate $name }}
+{{- fail (printf "the Secret %s belongs to the Certificate %s, and this release would overwrite it; set another tls.secretName" $secret $certificate) }}
 {{- end }}
 {{- end }}
 {{- end }}
