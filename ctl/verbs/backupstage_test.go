@@ -1,6 +1,7 @@
 package verbs_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -29,6 +30,12 @@ func expectEntries(t *testing.T, dir string, want ...string) {
 	if !slices.Equal(got, want) {
 		t.Errorf("%s has %q, want %q", dir, got, want)
 	}
+}
+
+// addEnv gives f further environment variables.
+func addEnv(f *ctl.Factory, env map[string]string) {
+	others := f.Env
+	f.Env = func(name string) string { return cmp.Or(env[name], others(name)) }
 }
 
 func expectStaged(t *testing.T, dataDir, target string) {
@@ -124,9 +131,7 @@ func TestBackupRestore_StagesOnlyInTheFirstPodOfANewCluster(t *testing.T) {
 
 			io, _, stderr := iostreams.Test()
 			f := newFactory(t, io, []string{c.peers})
-			f.Env = func(name string) string {
-				return map[string]string{"POD_NAME": c.pod, "RESTORED_MARKER": c.marker}[name]
-			}
+			addEnv(f, map[string]string{"POD_NAME": c.pod, "RESTORED_MARKER": c.marker})
 			if exit := ctl.Run(t.Context(), f, verbs.All, strings.Fields(line)); exit != 0 {
 				t.Fatalf("exit %d\n%s", exit, stderr)
 			}
@@ -148,7 +153,7 @@ func TestBackupRestore_DoesNotFetchInAPodWithoutTheBucketsSecret(t *testing.T) {
 
 	io, _, stderr := iostreams.Test()
 	f := newFactory(t, io, []string{dead(t)})
-	f.Env = func(name string) string { return env[name] }
+	addEnv(f, env)
 	exit := ctl.Run(t.Context(), f, verbs.All, []string{"backup", "restore", store, "--first-pod=tidal-0", "--data-dir", data})
 	if exit == 0 || !strings.Contains(stderr.String(), "missing or empty") {
 		t.Errorf("exit %d\n%s", exit, stderr)

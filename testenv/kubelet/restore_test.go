@@ -27,11 +27,11 @@ func restoreBesideTheOldRelease(t *testing.T, n *node) {
 	r.addValues("config: {cluster_id: '" + oldID + "'}")
 
 	r.run(follow("install tidal-2"))
-	r.run(inNew + "items get saved")
+	r.run(inNew + "items show saved")
 	if id := r.run(inNew + "status -o 'template={{.cluster_id}}'"); id == oldID {
 		t.Errorf("the restored cluster has the id of the old one, %s", id)
 	}
-	if paused := r.run(inNew + "status -o json"); !strings.Contains(paused, `"paused": true`) {
+	if paused := r.run(inNew + "status -o json"); !strings.Contains(paused, `"state": "paused"`) {
 		t.Errorf("the new release has taken over the store unasked:\n%s", paused)
 	}
 	r.run(inOld + "wait --for=healthy --timeout 1m")
@@ -45,7 +45,7 @@ func restoreBesideTheOldRelease(t *testing.T, n *node) {
 	r.run("kubectl -n tidal delete configmap/tidal-2-restored secret/tidal-backup")
 	r.loseVolumes("tidal-2-0")
 	r.run("kubectl -n tidal wait --for=condition=Ready pod/tidal-2-0 --timeout 5m")
-	r.run(inNew + "items get newer")
+	r.run(inNew + "items show newer")
 
 	r.run(secret + "; kubectl -n tidal create configmap tidal-2-restored --from-literal=name=tidal-2-restored")
 	r.loseVolumes("tidal-2-0", "tidal-2-1", "tidal-2-2")
