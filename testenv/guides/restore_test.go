@@ -19,7 +19,7 @@ const killingLogin = `cat > login <<'END'
 #!/bin/sh
 ssh "$@"
 code=$?
-case "$*" in *"restore-step $KILL_AFTER "*) kill -9 $PPID ;; esac
+case "$*" in *"restore-step restore.$KILL_AFTER "*) kill -9 $PPID ;; esac
 exit $code
 END
 chmod +x login`
@@ -72,10 +72,18 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.expect(restore+" --dry-run", "will be lost")
 	o.refused(restore, exitcode.Usage, "--confirm=prod")
 	killAfter("copy", "")
-	killAfter("receive", "")
 	o.expectBooks("saved", "followed", "lost")
 
-	killAfter("stop", "")
+	// An abandoned restore brings back the writes that the backup lacks.
+	killAfter("stage", "")
+	o.refused("tidalctl hosts restore --abandon", exitcode.Usage, "--confirm=prod")
+	o.expect("tidalctl hosts restore --abandon --confirm=prod", "db3 has no old data")
+	o.until("tidalctl wait --for=leader && echo led", "led\n")
+	o.expectBooks("saved", "followed", "lost")
+	o.RunAsRoot("db1", "systemctl stop tidal-backup && grep "+o.clusterID()+" /etc/tidal/tidal.yaml && ! ls -d /var/lib/tidal.*")
+
+	killAfter("empty", "")
+	killAfter("stage", "")
 	killAfter("start", "")
 
 	// The restore has ended once the cluster serves, but a rerun still completes the remaining steps.
@@ -88,9 +96,9 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.expectBooks("saved", "followed", "newer")
 	o.expect("tidalctl members show db4 -o json", `"hold_shards": true`)
 	o.until(stoppedBackups, "result: ok")
-	o.RunAsRoot("db1", "test -d /var/lib/tidal.before-*/groups && test ! -e /var/lib/tidal.restore-copy")
+	o.RunAsRoot("db1", "test -d /var/lib/tidal.before-*/groups && test ! -e /var/lib/tidal.restore-copy -a ! -e /var/lib/tidal/restore")
 	o.RunAsRoot("db2", "test -d /var/lib/tidal/lost+found/tidal.before-*/groups")
-	o.RunAsRoot("db3", "grep "+o.clusterID()+" /etc/tidal/tidal.yaml && ! grep -e ^contractor -e TIDAL_RESTORE /etc/tidal/api.keys /etc/tidal/tidald.env")
+	o.RunAsRoot("db3", "grep "+o.clusterID()+" /etc/tidal/tidal.yaml && ! grep ^contractor /etc/tidal/api.keys")
 
 	// The members were started with settings that the restore has since removed, which must not block a restart.
 	o.run("tidalctl rolling restart --yes")
@@ -101,7 +109,7 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	refusal, _ := o.Try(confirmed) // Only its advice is needed.
 	again := "tidalctl hosts restore '" + store + "@index=" + index + "' --confirm=prod " + againFlag.FindString(refusal)
 	o.refused(again, exitcode.Refused, "--without db3")
-	o.refused("KILL_AFTER=stop "+again+" --without db3 || exit", 137, "")
+	o.refused("KILL_AFTER=empty "+again+" --without db3 || exit", 137, "")
 
 	// The rerun remembers who was left out, and refuses to continue while that member is running.
 	o.PowerOn("db3")
@@ -126,41 +134,34 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.RunAsRoot("db3", "systemctl stop tidald")
 	o.until(third+" --dry-run && echo accepted", "accepted\n")
 
-	// db2's copy loses its files just as the member starts, so the member fails halfway. The error is that member's own,
-	// not what the previous cluster logged a moment earlier, and a rerun replaces the copy.
-	repair := o.damageCopy("db2", "/var/lib/tidal/lost+found/tidal.restore-copy")
-	o.refused(third+" --confirm=prod", exitcode.Partial, "db2: tidald.service has exited: error: ")
+	// The founder's copy loses its files just as the member starts, so the member fails halfway. The error is that member's
+	// own, not what the previous cluster logged a moment earlier, and a rerun repairs the copy.
+	repair := o.damageCopy("db1")
+	o.refused(third+" --confirm=prod", exitcode.Partial, "db1: tidald.service has exited: error: ")
 	repair()
 
 	o.run(third + " --confirm=prod")
 	o.expectBooks("saved", "followed")
 }
 
-func TestRestore_RepairsAMemberThatIsLeftBehindByTheOthers(t *testing.T) {
-	o := operate(t, hosts.Enter(t, "db1", "db2", "db3"))
+func TestRestore_RelaysAStoreThatOnlyANonVoterHas(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db2"))
 	if o == nil {
 		return
 	}
 
-	o.run("tidalctl init prod db1 db2 db3",
+	o.run("tidalctl init prod db1",
 		"tidalctl keys new backup --roles backup >> prod/api.keys", "tidalctl bundle write", "tidalctl hosts start")
 	o.waitHealthy()
-	o.run("tidalctl collections create books --sharded --yes")
+	o.run("tidalctl members add db2 --non-voter --yes", "tidalctl collections create books --sharded --yes")
 	o.writeBook("saved")
-	o.RunAsRoot("db1", "tidalctl backup save /backups/orders")
+	o.RunAsRoot("db2", "tidalctl backup save /backups/orders")
+	o.writeBook("lost")
 
-	// db2 reads its copy only after db1 has created the cluster, so the other two serve without it.
-	repair := o.damageCopy("db2", "/var/lib/tidal.restore-copy")
-	const restore = "tidalctl hosts restore /backups/orders"
-	o.refused(restore+" --confirm=prod", exitcode.Partial, "db2: tidald.service has exited")
-	o.until(restore+" --dry-run", "already finished")
-	o.writeBook("newer")
-
-	repair()
-	o.refused(restore+" --confirm=prod", exitcode.Refused, "db2 is now serving")
+	o.expect("tidalctl hosts restore /backups/orders --confirm=prod", "relaying the backup from db2 to db1")
 	o.waitHealthy()
-	o.expectBooks("saved", "newer")
-	o.RunAsRoot("db2", "test ! -e /var/lib/tidal.restore-copy && ! grep TIDAL_RESTORE /etc/tidal/tidald.env")
+	o.expectBooks("saved")
+	o.RunAsRoot("db2", "test ! -e /var/lib/tidal.restore-copy")
 }
 
 func TestRestore_ResumesBackupsInAStoreThatWasLost(t *testing.T) {
@@ -183,17 +184,16 @@ func TestRestore_ResumesBackupsInAStoreThatWasLost(t *testing.T) {
 	o.until(`ssh db1 "sudo tidalctl backup restore /backups/orders@index=`+index+`" && echo covered`, "covered\n")
 }
 
-// damageCopy makes host lose the files of its copy of the backup, in copies, whenever its member starts. The returned function
-// ends that, and requires that the member has failed halfway, with files in its data directory.
-func (o *operator) damageCopy(host, copies string) (repair func()) {
+// damageCopy makes host lose the files of its copy of the backup whenever its member starts. The returned function ends that.
+func (o *operator) damageCopy(host string) (repair func()) {
 	o.t.Helper()
 	const dropIn = "/etc/systemd/system/tidald.service.d/damage.conf"
-	damage := `[Service]\nExecStartPre=+/bin/sh -c "rm -rf ` + copies + `/*/objects"\n`
+	const damage = `[Service]\nExecStartPre=+/bin/sh -c "rm -rf /var/lib/tidal/restore/objects"\n`
 	o.RunAsRoot(host, "mkdir -p "+path.Dir(dropIn)+" && printf '"+damage+"' > "+dropIn+" && systemctl daemon-reload")
 
 	return func() {
 		o.t.Helper()
-		o.RunAsRoot(host, "test -d /var/lib/tidal/groups/0 && rm "+dropIn+" && systemctl daemon-reload")
+		o.RunAsRoot(host, "rm "+dropIn+" && systemctl daemon-reload")
 	}
 }
 
@@ -228,9 +228,7 @@ func TestRestore_KeepsDeletedUsersErasedAndClearsTheOldData(t *testing.T) {
 	o.writeBook("saved")
 	o.RunAsRoot("db1", "tidalctl backup save /backups/orders")
 	o.run("tidalctl users delete ada --all-collections --confirm=ada", "tidalctl hosts restore /backups/orders --confirm=prod")
-	for _, host := range []string{"db1", "db2"} {
-		o.RunAsRoot(host, "journalctl -u tidald | grep 'found deleted users in the old data'")
-	}
+	o.RunAsRoot("db1", "journalctl -u tidald | grep 'found deleted users in the old data'")
 
 	// Release 0.8.0 left directories that only root can read or list.
 	o.RunAsRoot("db1", "chown root:root /var/lib/tidal.before-*")

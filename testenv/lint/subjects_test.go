@@ -54,7 +54,7 @@ var subjects = map[string]string{
 	"ctl/doctor":   "ctl/base daemon/model",
 	"ctl/forward":  "ctl/base ctl/client daemon/auth",
 	"ctl/data":     "ctl/base ctl/client daemon/backup daemon/command daemon/model",
-	"ctl/hosts":    "ctl/base ctl/client daemon/auth daemon/backup daemon/config",
+	"ctl/hosts":    "ctl/base ctl/client ctl/data daemon/auth daemon/backup daemon/config",
 	"ctl/contexts": "ctl/base ctl/client ctl/hosts daemon/auth daemon/backup",
 	"ctl":          "ctl/base ctl/client ctl/contexts daemon/backup",
 	"runbooks":     toolkit,

@@ -24,7 +24,7 @@ const originFile = "origin"
 // Copy makes dir a verified, durable and unencrypted store for p, with the erasures of the original store and with
 // api.StagedTargetFile. It keeps the files in dir that it can use, and removes all others, so a call resumes an
 // interrupted one. If dir is complete already, Copy only refreshes its erasures, and succeeds even if the store is
-// unreadable.
+// unreadable. If store is an empty string, Copy only verifies dir.
 func Copy(ctx context.Context, store string, identity []string, p Point, dir string) error {
 	return Copier{Note: func(string) {}, Progress: func(backup.Progress) {}}.Copy(ctx, store, identity, p, dir)
 }
@@ -41,11 +41,18 @@ func (c Copier) Copy(ctx context.Context, store string, identity []string, p Poi
 	if err != nil {
 		return err
 	}
+
+	to := backup.Dir{Path: dir}
+	if store == "" && holds(ctx, to, p) {
+		return nil
+	}
+	if store == "" {
+		return errors.New(dir + " is not a complete copy of " + p.Target)
+	}
 	if err := checkApart(store, dir); err != nil {
 		return err
 	}
 
-	to := backup.Dir{Path: dir}
 	origin := store + "\n" + p.ClusterID + " " + p.History
 	sameOrigin := readLine(to, originFile) == origin
 	complete := holds(ctx, to, p)

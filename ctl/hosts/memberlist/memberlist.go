@@ -75,6 +75,21 @@ func Set(text []byte, e Entry) ([]byte, error) {
 	})
 }
 
+// HoldShards sets whether the named non-voter asks to hold shard replicas when it joins.
+func HoldShards(text []byte, name string, holds bool) ([]byte, error) {
+	return edit(text, func(list *yaml.Node) {
+		for _, entry := range list.Content {
+			switch {
+			case nameOf(entry) != name:
+			case holds:
+				setValue(entry, "hold_shards", &yaml.Node{Kind: yaml.ScalarNode, Value: "true"})
+			default:
+				deleteKey(entry, "hold_shards")
+			}
+		}
+	})
+}
+
 // Remove removes the named members from the list, ignoring any that are not in it.
 func Remove(text []byte, names ...string) ([]byte, error) {
 	listed := func(name string) bool {

@@ -2,54 +2,31 @@ package restoration
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
-// copies reports whether the named member's host gets a copy of the backup. A non-voter needs one only to
-// pass it on.
-func (r *Restore) copies(member string) bool { return r.Plan.Votes(member) || member == r.Reader.Name }
-
-// needsCopy reports whether m has yet to read its copy of the backup. Only the member's own response can rule that out,
-// because a member that has failed halfway also has files in its data directory.
-func (r *Restore) needsCopy(m bundle.Member) bool {
-	hasLoaded := r.Phase(m) == Starting && r.Plan.isLoadedIn(r.Report(m).Status)
-	return r.copies(m.Name) && r.Phase(m) < Restored && !hasLoaded
-}
-
-// copyBackup ensures that every voter that has not restored the backup yet has a verified copy on its host. A host
-// that cannot read the store gets its copy from another host.
+// copyBackup ensures that the founder's host has a verified copy of the backup.
 func (r *Restore) copyBackup(ctx context.Context) error {
-	needing := r.where(r.needsCopy)
-	if len(needing) == 0 {
-		return nil
-	}
-
-	if r.Stopped { // The hosts already have a copy, unless it has been removed since.
-		r.Note("checking the copy of the backup on " + namesOf(needing))
-	} else {
-		r.Note("copying the backup to " + namesOf(needing))
-	}
-	_, err := r.onEach(ctx, needing, Copy, func(request *Request) { request.Identity = r.Identity })
-	failures := failuresIn(err)
-	holders := r.where(func(m bundle.Member) bool {
-		return r.copies(m.Name) && r.Phase(m) < Restored && failures[m.Name] == nil
+	reader, founder := r.named(r.Reader), r.named(r.Plan.Founder)
+	r.Note("copying the backup to " + r.Reader)
+	_, err := r.onEach(ctx, reader, Copy, func(request *Request) {
+		request.Source = r.Plan.Store
+		request.Identity = r.Identity
 	})
-	if failures == nil || len(holders) == 0 {
+	if err != nil || r.Reader == r.Plan.Founder {
 		return err
 	}
 
-	lacking := slices.DeleteFunc(needing, func(m bundle.Member) bool { return failures[m.Name] == nil })
-	r.Note("relaying the backup from " + holders[0].Name + " to " + namesOf(lacking) + " through this machine")
-	if err := r.relay(ctx, holders[0], lacking); err != nil {
+	r.Note("relaying the backup from " + r.Reader + " to " + r.Plan.Founder + " through this machine")
+	if err := r.relay(ctx, reader[0], founder); err != nil {
 		return err
 	}
 
-	// This time, the step finds a copy and only verifies it.
-	_, err = r.onEach(ctx, lacking, Copy, nil)
+	// Without a source, the step only verifies the copy.
+	_, err = r.onEach(ctx, founder, Copy, nil)
 	return err
 }
 
@@ -66,7 +43,12 @@ func (r *Restore) relay(ctx context.Context, from bundle.Member, to []bundle.Mem
 		if err != nil || len(pieces) == 0 {
 			return err
 		}
-		if _, err := r.onEach(ctx, to, Receive, func(request *Request) { request.Pieces = pieces }); err != nil {
+
+		write := func(request *Request) {
+			request.From = next
+			request.Pieces = pieces
+		}
+		if _, err := r.onEach(ctx, to, Receive, write); err != nil {
 			return err
 		}
 

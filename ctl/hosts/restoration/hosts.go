@@ -6,8 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/hoststep"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
 // Hosts runs steps on the hosts.
@@ -16,6 +19,28 @@ type Hosts interface {
 	Each(step Step, members []bundle.Member, do func(int, bundle.Member))
 	// Do runs step on m's host. After an error, the step may or may not have taken effect.
 	Do(ctx context.Context, m bundle.Member, step Step, request Request) (Response, error)
+}
+
+// transferTimeout limits a step whose duration depends on the amount of data. ssh's keepalives detect a dead host much sooner.
+const transferTimeout = 24 * time.Hour
+
+type remoteHosts struct{ runner *ssh.Runner }
+
+// Over returns Hosts that run the steps over SSH. runner must not be used for anything else during a step.
+func Over(runner *ssh.Runner) Hosts { return remoteHosts{runner} }
+
+func (h remoteHosts) Each(step Step, members []bundle.Member, do func(int, bundle.Member)) {
+	usual := h.runner.Timeout
+	defer func() { h.runner.Timeout = usual }()
+
+	if slices.Contains([]Step{Locate, Copy, Send, Receive, Stage}, step) {
+		h.runner.Timeout = max(usual, transferTimeout)
+	}
+	h.runner.Each(members, do)
+}
+
+func (h remoteHosts) Do(ctx context.Context, m bundle.Member, step Step, request Request) (Response, error) {
+	return hoststep.Call[Response](ctx, h.runner, m, string(step), request)
 }
 
 // HostsError holds the errors of the hosts on which a step failed, by member name.
@@ -54,13 +79,14 @@ func refusal(code string, err error) error {
 	return &RefusedError{Code: code, Detail: failures.Error(), Hosts: failures}
 }
 
-// onEach runs step on the members' hosts, and returns the successful responses by member name. complete, which
-// may be nil, adds the step's own input to a request. Any error is a HostsError, unless ctx is done.
+// onEach runs step on the members' hosts, returns the successful responses by member name, and keeps any reports in
+// them. complete, which may be nil, adds the step's own input to a request. Any error is a HostsError, unless ctx is done.
 func (r *Restore) onEach(ctx context.Context, members []bundle.Member, step Step, complete func(*Request)) (map[string]Response, error) {
 	responses := make([]Response, len(members))
 	errs := make([]error, len(members))
 	r.Hosts.Each(step, members, func(i int, m bundle.Member) {
-		request := Request{Member: m.Name, Plan: r.Plan, Former: r.Report(m).Record.Plan.ID, ClusterID: r.ClusterID}
+		seen := r.Report(m)
+		request := Request{Member: m.Name, Plan: r.Plan, Former: seen.Record.Plan.ID, HadData: seen.HasData}
 		if complete != nil {
 			complete(&request)
 		}
@@ -76,6 +102,9 @@ func (r *Restore) onEach(ctx context.Context, members []bundle.Member, step Step
 		}
 
 		succeeded[m.Name] = responses[i]
+		if report := responses[i].Report; report.DataDir != "" {
+			r.reports[m.Name] = report
+		}
 		if step != Locate { // Only the chosen target's warnings apply.
 			r.warn(m.Name+": ", responses[i].Warnings)
 		}

@@ -26,6 +26,8 @@ type Options struct {
 	// Again is the id of an earlier restore that this one deliberately replaces. Unlike a boolean, it stops
 	// matching once the new restore has begun, so the command remains safe to repeat.
 	Again string
+	// HasLeader is set if the cluster's description comes from its leader, and is therefore current.
+	HasLeader bool
 	// Timeout limits the wait for the restored members. Zero means no limit.
 	Timeout time.Duration
 
@@ -33,15 +35,7 @@ type Options struct {
 	Note func(string)
 }
 
-// Cluster describes the cluster that a restore replaces. Its fields are as in Plan.
-type Cluster struct {
-	Members     []bundle.Member
-	List        string
-	PinsCluster bool
-}
-
-// PinsCluster reports whether the topology file in settings has a cluster_id, which keeps members from
-// creating a new cluster.
+// PinsCluster reports whether the topology file in settings has a cluster_id.
 func PinsCluster(settings []byte) bool {
 	var doc struct {
 		ClusterID string `yaml:"cluster_id"`
@@ -52,50 +46,95 @@ func PinsCluster(settings []byte) bool {
 // Restore is one run of the command. It is not safe for concurrent use.
 type Restore struct {
 	Options
+	// Former is the attempt that the run has found on the hosts, and Found is its state.
+	Former Plan
+	Found  State
+	// Plan is the attempt that the run carries out: Former if it continues, and otherwise a new one.
 	Plan Plan
-	// Continues is set if an earlier run began the restore.
-	Continues bool
-	// HasEnded is set if that restore's cluster has served before this run. Run then completes what it can, and
-	// returns CodeAlreadyRestored, because the operator may be expecting a new restore.
-	HasEnded bool
-	// Members lists the members whose hosts take part in this run.
+	// Members lists the members whose hosts take part in the run.
 	Members []bundle.Member
-	// Reader is the host on which the target was resolved. It is zero if Continues is set.
-	Reader bundle.Member
-	// Unreadable holds the reasons why hosts cannot read the store themselves, by member name.
-	Unreadable map[string]error
+	// Reader names the member whose host reads the store. That is the founder, unless only a non-voter's host can.
+	Reader string
 
-	// Stopped is set once a member may have been stopped. ClusterID is set once the new cluster is ready.
+	// Stopped is set once a member may have been stopped. ClusterID is set once the cluster is ready.
 	Stopped   bool
 	ClusterID string
 
-	reports       reports
-	warned        []string
-	hasEmptiedAny bool // this run has moved a host's data aside
+	reports reports
+	warned  []string
 }
 
-// Prepare inspects the hosts, and either plans a new restore or finds the one to continue. It changes nothing.
+// Continues reports whether r carries on with an earlier run's attempt. It then moves no data.
+func (r *Restore) Continues() bool { return r.Plan.ID == r.Former.ID }
+
+// HasEnded reports whether r repeats a restore that has already served. Run then completes what it can, and returns
+// CodeAlreadyRestored, because the operator may be expecting a new restore.
+func (r *Restore) HasEnded() bool { return r.Continues() && r.Found == Served }
+
+// Prepare inspects the hosts, and either plans a new attempt or finds the one to continue. It changes nothing.
 func Prepare(ctx context.Context, c Cluster, o Options) (*Restore, error) {
-	r := &Restore{Options: o, reports: reports{}, Unreadable: map[string]error{}}
-	unready := r.inspect(ctx, c.Members)
+	r, c, unready := survey(ctx, c, o)
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
 
-	continues, err := r.reports.continues(o)
-	if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Code == CodeAlreadyRestored {
-		r.warnOfUnread(unready)
-	}
-
+	repeats := o.repeats(r.Former)
 	switch {
-	case err != nil:
-		return nil, err
-	case continues:
-		return r, r.resume(ctx, c)
+	case r.Found == Served && repeats:
+		return r, r.resumeEnded(unready)
+	case r.Found.IsUnfinished() && !repeats && o.Again != r.Former.ID:
+		return nil, unfinished(r.Former)
 	case unready != nil:
+		if r.Found.IsUnfinished() {
+			r.warn("", []string{"the restore " + r.Former.ID + " is unfinished, and the cluster may be down"})
+		}
 		return nil, refusal(CodeHostNotReady, unready)
 	}
-	return r, r.plan(ctx, c)
+
+	if err := r.plan(ctx, c); err != nil {
+		return nil, err
+	}
+
+	// A later point than the founder's would lose fewer writes, so it is worth starting over for.
+	switch {
+	case r.Found == Restoring && repeats && isSame(r.Plan.Point, r.Former.Point):
+		r.Plan = r.Former
+		r.Members = r.emptied()
+		return r, nil
+	case r.Found == Served && o.repeatsAt(r.Former, r.Plan.Point):
+		return nil, alreadyRestored(r.Former)
+	}
+
+	if err := r.reports.checkStrangers(r.Plan); err != nil {
+		return nil, err
+	}
+	return r, r.reports.checkReleases(r.Plan)
+}
+
+// survey inspects the hosts of c. It returns the cluster to restore, and the errors of the hosts that have not responded.
+func survey(ctx context.Context, c Cluster, o Options) (*Restore, Cluster, error) {
+	r := &Restore{Options: o, reports: reports{}}
+	unready := r.inspect(ctx, c.Members)
+
+	// The operator who stopped the old cluster knew its members better than this one's directory does.
+	former, state := r.reports.current()
+	if !o.HasLeader && state.IsUnfinished() {
+		for _, m := range c.Members {
+			if !former.Has(m.Name) && !slices.Contains(r.Without, m.Name) {
+				r.Without = append(slices.Clip(r.Without), m.Name)
+			}
+		}
+		c.Members, c.List = former.Members, former.List
+		unready = r.inspect(ctx, c.Members)
+	}
+
+	r.Former, r.Found = r.reports.current()
+	r.Stopped = r.Found.IsUnfinished()
+
+	// An attempt removes the setting before it starts any member, and puts it back only at its end.
+	wasPinned := r.Former.PinsCluster && !r.reports.isFinished(r.Former)
+	c.PinsCluster = c.PinsCluster || wasPinned || r.reports.any(func(report Report) bool { return report.PinsCluster })
+	return r, c, unready
 }
 
 // inspect selects the members that are not left out, and fetches any of their reports that are missing.
@@ -106,164 +145,159 @@ func (r *Restore) inspect(ctx context.Context, members []bundle.Member) error {
 		return !read
 	})
 
-	responses, err := r.onEach(ctx, unread, Inspect, nil)
-	for name, response := range responses {
-		r.reports[name] = response.Report
-	}
+	_, err := r.onEach(ctx, unread, Inspect, nil)
 	return err
 }
 
-// resume adopts the hosts' plan. Its member list wins over this operator's, and over the new cluster's
-// roster, which lacks the non-voters until they have joined.
-func (r *Restore) resume(ctx context.Context, c Cluster) error {
-	r.Plan = r.reports.latest()
-	r.Continues = true
-	r.Stopped = true
-	unread := r.inspect(ctx, r.Plan.Members)
-	if r.reports.hasEnded(r.Plan) {
-		r.HasEnded = true
-		r.warnOfUnread(unread)
-		r.Members = r.where(func(m bundle.Member) bool { return r.Phase(m) > Untouched })
-		return nil
+// resumeEnded adopts an attempt that has served, unless nothing is left to do for it.
+func (r *Restore) resumeEnded(unready error) error {
+	if r.reports.isFinished(r.Former) {
+		return alreadyRestored(r.Former)
+	}
+	if unready != nil {
+		r.warn("", []string{"no step is completed on " + unready.Error()})
 	}
 
-	if unread != nil {
-		r.warn("", []string{"the restore " + r.Plan.ID + " is unfinished, and the cluster may be down; rerun the command once every host responds"})
-		return refusal(CodeHostNotReady, unread)
-	}
-	if _, err := r.reports.continues(r.Options); err != nil { // There may be more reports now.
-		return err
-	}
-
-	// Every host had a record before the cluster formed. A host with data but no record is therefore a
-	// replacement that has joined the new cluster, and must keep its data.
-	if r.reports.hasFormed(r.Plan) {
-		r.Members = r.where(func(m bundle.Member) bool { return r.Phase(m) > Untouched || !r.Report(m).HasData })
-		return nil
-	}
-
-	// No member can have joined yet, so any that the plan lacks were left out, even if this run does not say so.
-	for _, m := range c.Members {
-		if !r.Plan.Has(m.Name) && !slices.Contains(r.Without, m.Name) {
-			r.Without = append(slices.Clip(r.Without), m.Name)
-		}
-	}
+	r.Plan = r.Former
+	r.Members = r.emptied()
 	return nil
 }
 
+// nextAttempt returns a plan that follows r.Former, and has neither a target nor members yet.
+func (r *Restore) nextAttempt() Plan {
+	id := time.Now().UTC().Format("20060102T150405Z") + "-" + strings.ToLower(rand.Text()[:4])
+	p := Plan{ID: id, Serial: r.reports.latest().Serial + 1}
+	p.Since = p.Serial
+	if r.Found.IsUnfinished() {
+		p.Since = r.Former.Since
+	}
+	return p
+}
+
+// plan sets r.Plan to a new attempt.
 func (r *Restore) plan(ctx context.Context, c Cluster) error {
 	list, err := memberlist.Remove([]byte(c.List), r.Without...)
 	if err != nil {
 		return err
 	}
 
-	// An unfinished restore may already have removed cluster_id from the settings.
-	former := r.reports.latest()
-	stillPins := former.PinsCluster && r.reports.isUnfinished(former)
+	r.Plan = r.nextAttempt()
+	r.Plan.Source, r.Plan.Store = r.Source, r.Store
+	r.Plan.Cluster = Cluster{Members: r.Members, List: string(list), PinsCluster: c.PinsCluster}
 
-	r.Plan = Plan{
-		ID:     time.Now().UTC().Format("20060102T150405Z") + "-" + strings.ToLower(rand.Text()[:4]),
-		Serial: former.Serial + 1, Source: r.Source, Store: r.Store,
-		Members: r.Members, List: string(list), PinsCluster: c.PinsCluster || stillPins,
-	}
-	if !slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Plan.Votes(m.Name) }) {
+	voters := r.where(func(m bundle.Member) bool { return r.Plan.Votes(m.Name) })
+	if len(voters) == 0 {
 		return &RefusedError{Code: CodeNoVoter, Detail: "the new cluster would have no voter"}
 	}
-	if err := r.reports.checkStrangers(r.Plan); err != nil {
+	if err := r.locate(ctx, voters); err != nil {
 		return err
 	}
 
-	if err := r.locate(ctx); err != nil {
-		return err
+	r.Plan.Founder = voters[0].Name
+	if r.Plan.Votes(r.Reader) {
+		r.Plan.Founder = r.Reader
 	}
-	return r.reports.checkPoint(r.Options, r.Plan.Point)
+	return nil
 }
 
-// locate resolves the target. The hosts may disagree, because the store is still growing or because each has
-// its own directory at that path, so the newest result wins.
-func (r *Restore) locate(ctx context.Context) error {
+// locate resolves the target, and chooses the host that reads it. The hosts may disagree, because the store is still growing
+// or because each has its own directory at that path, so the newest result wins. Among equals, the first voter does.
+func (r *Restore) locate(ctx context.Context, voters []bundle.Member) error {
 	responses, err := r.onEach(ctx, r.Members, Locate, func(request *Request) {
 		request.Source = r.Source
 		request.Identity = r.Identity
 	})
-	if len(responses) == 0 || ctx.Err() != nil {
-		return refusal(CodeNoBackup, err)
+	if ctx.Err() != nil {
+		return err
 	}
-	r.Unreadable = failuresIn(err)
 
-	for _, m := range r.Members {
+	for _, m := range slices.Concat(voters, r.Members) {
 		response, found := responses[m.Name]
-		if found && (r.Reader.Name == "" || response.Point.isNewer(r.Plan.Point)) {
-			r.Reader = m
+		if found && (r.Reader == "" || isNewer(response.Point, r.Plan.Point)) {
+			r.Reader = m.Name
 			r.Plan.Point = response.Point
 		}
 	}
-	r.warn("", responses[r.Reader.Name].Warnings)
-	return nil
+	if r.Reader != "" {
+		r.warn("", responses[r.Reader].Warnings)
+		return nil
+	}
+
+	// The founder of an unfinished attempt no longer needs the store.
+	if r.Found.IsUnfinished() && r.repeats(r.Former) && r.Plan.Has(r.Former.Founder) {
+		r.warn("", []string{"no host can read the store, so the copy on " + r.Former.Founder + " is used: " + err.Error()})
+		r.Reader = r.Former.Founder
+		r.Plan.Point = r.Former.Point
+		return nil
+	}
+	return refusal(CodeNoBackup, err)
 }
 
-// Check returns a *RefusedError unless each host that has not been stopped yet has enough room, and accepts
-// its bundle from files. It changes nothing.
+// Check returns a *RefusedError unless each host has enough room, and accepts its bundle from files. It changes nothing.
 func (r *Restore) Check(ctx context.Context, files Files) error {
-	members := r.before(Stopping)
-	bundles, err := bundlesOf(files, members)
+	if r.Continues() {
+		return nil
+	}
+	bundles, err := bundlesOf(files, r.Members)
 	if err != nil {
 		return err
 	}
 
-	_, err = r.onEach(ctx, members, Check, func(request *Request) {
+	responses, err := r.onEach(ctx, r.Members, Check, func(request *Request) {
 		request.Bundle = bundles[request.Member]
-		request.Copies = r.copies(request.Member)
+		request.Copies = request.Member == r.Reader || request.Member == r.Plan.Founder
 	})
-	return refusal(CodeHostNotReady, err)
+	if err != nil {
+		return refusal(CodeHostNotReady, err)
+	}
+
+	uncertified := HostsError{}
+	for name, response := range responses {
+		if response.LacksCertificate {
+			uncertified[name] = errors.New("its host has no valid certificate, and none can be issued without the CA's key")
+		}
+	}
+	if len(uncertified) > 0 {
+		return refusal(CodeNoCertificate, uncertified)
+	}
+	return nil
 }
 
 // Repetition returns the *RefusedError for a run that repeats a restore which has ended, and otherwise nil.
 func (r *Restore) Repetition() error {
-	if !r.HasEnded {
+	if !r.HasEnded() {
 		return nil
 	}
-	return r.reports.checkRepetition(r.Plan)
-}
-
-// Former returns the restore whose cluster r replaces, or the zero Plan if the hosts' latest restore never served. It
-// must be called before Run, which overwrites the hosts' records.
-func (r *Restore) Former() Plan {
-	p := r.reports.latest()
-	if p.ID == r.Plan.ID || !r.reports.hasEnded(p) {
-		return Plan{}
-	}
-	return p
+	return alreadyRestored(r.Plan)
 }
 
 // Report returns what m's host last reported.
 func (r *Restore) Report(m bundle.Member) Report { return r.reports[m.Name] }
 
-// Phase returns the progress that m's host last reported.
-func (r *Restore) Phase(m bundle.Member) Phase { return r.Report(m).PhaseIn(r.Plan) }
+// OldData returns the directory to which the restore has moved the old cluster's data on m's host, or an empty string.
+func (r *Restore) OldData(m bundle.Member) string {
+	report := r.Report(m)
+	isOwn := report.Record.Plan.ID == r.Plan.ID || report.Record.IsPartOf(r.Plan)
+	if isOwn && slices.Contains(report.Asides, report.Record.OldData) {
+		return report.Record.OldData
+	}
+	return ""
+}
 
-// EarlierData returns the directories on m's host that hold the data from before other restores. If r replaces an
-// unfinished restore, that is where the old cluster's data is.
+// EarlierData returns the other directories on m's host to which restores have moved data.
 func (r *Restore) EarlierData(m bundle.Member) []string {
-	isOwn := func(dir string) bool { return strings.HasSuffix(dir, r.Plan.ID) }
-	return slices.DeleteFunc(slices.Clone(r.Report(m).Asides), isOwn)
+	return slices.DeleteFunc(slices.Clone(r.Report(m).Asides), func(dir string) bool { return dir == r.OldData(m) })
 }
 
-// MovesData reports whether Run would stop a member and move its data aside.
-func (r *Restore) MovesData() bool { return len(r.before(Emptied)) > 0 }
-
-// Unstarted returns the members that do not have the new cluster's data yet, and therefore need a bundle.
-func (r *Restore) Unstarted() []bundle.Member {
-	return r.where(func(m bundle.Member) bool {
-		return r.Phase(m) < Starting || r.Phase(m) == Starting && !r.Report(m).HasData
-	})
-}
-
-// before returns the members that have not reached phase.
-func (r *Restore) before(phase Phase) []bundle.Member {
-	return r.where(func(m bundle.Member) bool { return r.Phase(m) < phase })
+// emptied returns the members whose data directories belong to r.Plan. Any other has been replaced or put back since.
+func (r *Restore) emptied() []bundle.Member {
+	return r.where(func(m bundle.Member) bool { return r.Report(m).IsEmptiedBy(r.Plan) })
 }
 
 func (r *Restore) where(keep func(bundle.Member) bool) []bundle.Member {
 	return slices.DeleteFunc(slices.Clone(r.Members), func(m bundle.Member) bool { return !keep(m) })
+}
+
+func (r *Restore) named(name string) []bundle.Member {
+	return r.where(func(m bundle.Member) bool { return m.Name == name })
 }

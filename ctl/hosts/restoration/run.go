@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
@@ -27,78 +28,35 @@ type NotReadyError struct{ Detail string }
 
 func (e *NotReadyError) Error() string { return e.Detail }
 
-// Run carries out the steps that remain. After an error, a new run continues from the hosts' records.
+// Run carries out the steps that remain. After an error, a new run finds out from the hosts what those are.
 func (r *Restore) Run(ctx context.Context, files Files) error {
-	if r.HasEnded {
-		r.completeEnded(ctx, files)
+	if r.HasEnded() {
+		// The cluster may have failed since, and that must not hide how to start a new restore.
+		r.Timeout = time.Nanosecond
+		if err := r.runSteps(ctx, files); err != nil && ctx.Err() == nil {
+			r.warn("", []string{"the remaining steps of the restore " + r.Plan.ID + " have failed: " + err.Error()})
+		}
 		return cmp.Or(context.Cause(ctx), r.Repetition())
 	}
 
-	err := r.runSteps(ctx, files)
-	if r.Stopped && failuresIn(err) != nil {
-		return cmp.Or(r.checkOvertaken(ctx), err)
-	}
-	return err
-}
-
-// checkOvertaken inspects the hosts again, and returns a *RefusedError if another operator's restore has superseded
-// this one. A rerun would then not continue anything, but replace the cluster that the other restore creates.
-func (r *Restore) checkOvertaken(ctx context.Context) error {
-	current, unread := r.inspectAgain(ctx)
-	other := current.latest()
-	if other.ID == r.Plan.ID || other.Serial < r.Plan.Serial {
-		return nil
-	}
-
-	// A failed Stop may still have taken effect, unless every host turns out to have the other plan.
-	lacksOtherPlan := func(report Report) bool { return report.PhaseIn(other) == Untouched }
-	lostEveryHost := unread == nil && current.find(lacksOtherPlan) == ""
-	if lostEveryHost && !r.Continues && !r.hasEmptiedAny {
-		r.Stopped = false
-	}
-
-	return overtakenBy(other)
-}
-
-// checkUnchanged returns a *RefusedError if another restore has begun or made progress since the plan was shown. The
-// operator has then confirmed the loss of a different cluster than the one that would be stopped.
-func (r *Restore) checkUnchanged(ctx context.Context) error {
-	if r.Continues {
-		return nil
-	}
-
-	current, err := r.inspectAgain(ctx)
-	if err != nil {
-		return refusal(CodeHostNotReady, err)
-	}
-	return r.reports.checkUnchanged(current)
-}
-
-// inspectAgain returns the current reports of the hosts that respond. It does not change the reports that r acts on.
-func (r *Restore) inspectAgain(ctx context.Context) (reports, error) {
-	responses, err := r.onEach(ctx, r.Members, Inspect, nil)
-	current := reports{}
-	for name, response := range responses {
-		current[name] = response.Report
-	}
-	return current, err
+	return r.blameRival(ctx, r.runSteps(ctx, files))
 }
 
 func (r *Restore) runSteps(ctx context.Context, files Files) error {
-	if err := r.copyBackup(ctx); err != nil {
-		return refusal(CodeNoBackup, err)
-	}
-	if len(r.Unstarted()) > 0 {
-		isCopyAtRisk := r.reports.mayStillTidy(r.Plan)
-		if err := r.makeWay(ctx, files); err != nil {
-			return err
+	if !r.Continues() {
+		if err := r.copyBackup(ctx); err != nil {
+			return refusal(CodeNoBackup, err)
 		}
+	}
 
-		// Tidying up removes all copies. The hosts now have this plan, so the earlier restore can no longer do that.
-		if isCopyAtRisk {
-			if err := r.copyBackup(ctx); err != nil {
-				return refusal(CodeNoBackup, err)
-			}
+	// The copy may have taken an hour, during which a colleague may have revoked a key.
+	if err := files.Refresh(ctx); err != nil {
+		return err
+	}
+
+	if !r.Continues() {
+		if err := r.decide(ctx, files); err != nil {
+			return err
 		}
 	}
 	if err := r.start(ctx, files); err != nil {
@@ -110,12 +68,8 @@ func (r *Restore) runSteps(ctx context.Context, files Files) error {
 	return r.finish(ctx, files)
 }
 
-// makeWay stops the old cluster, and leaves the directory ready for the new one.
-func (r *Restore) makeWay(ctx context.Context, files Files) error {
-	// The copy may have taken an hour, during which a colleague may have revoked a key.
-	if err := files.Refresh(ctx); err != nil {
-		return err
-	}
+// decide stops the old cluster, and gives the backup to the founder.
+func (r *Restore) decide(ctx context.Context, files Files) error {
 	if err := r.Check(ctx, files); err != nil {
 		return err
 	}
@@ -123,69 +77,90 @@ func (r *Restore) makeWay(ctx context.Context, files Files) error {
 		return err
 	}
 
-	members := r.before(Emptied)
-	if len(members) > 0 {
-		r.Note("stopping " + namesOf(members) + ", and moving the data aside")
-	}
-	r.Stopped = true
-	responses, err := r.onEach(ctx, members, Stop, nil)
-	r.hasEmptiedAny = len(responses) > 0
-	if err != nil {
+	r.Note("stopping " + namesOf(r.Members) + ", and moving the data aside")
+	if err := r.empty(ctx, r.Members); err != nil {
 		return err
 	}
-	for name, response := range responses {
-		report := r.reports[name]
-		report.Record = response.Record
-		report.HasData = false
-		r.reports[name] = report
+
+	_, err := r.onEach(ctx, r.named(r.Plan.Founder), Stage, nil)
+	return err
+}
+
+// checkUnchanged returns a *RefusedError if another attempt has begun or served since the plan was shown. The operator
+// has then confirmed the loss of a different cluster than the one that would be stopped.
+func (r *Restore) checkUnchanged(ctx context.Context) error {
+	confirmed := maps.Clone(r.reports)
+	if _, err := r.onEach(ctx, r.Members, Inspect, nil); err != nil {
+		return refusal(CodeHostNotReady, err)
+	}
+	return confirmed.checkUnchanged(r.reports)
+}
+
+// empty stops the members, and moves their data aside.
+//
+// An unfinished attempt may be about to serve. Its members without data go first, and each refuses if it has data by then.
+// The others are a minority, so once they are stopped, it is certain that the attempt has acknowledged no write.
+func (r *Restore) empty(ctx context.Context, members []bundle.Member) error {
+	var first, last []bundle.Member
+	for _, m := range members {
+		if report := r.Report(m); r.Found.IsUnfinished() && report.IsEmptied && report.HasData {
+			last = append(last, m)
+		} else {
+			first = append(first, m)
+		}
 	}
 
-	// The hosts now have the plan, so the directory is no longer the only record of a cluster_id.
-	return files.Publish()
+	r.Stopped = true
+	if _, err := r.onEach(ctx, first, Empty, nil); err != nil {
+		return err
+	}
+	_, err := r.onEach(ctx, last, Empty, nil)
+	return err
 }
 
 func (r *Restore) start(ctx context.Context, files Files) error {
-	bundles, err := bundlesOf(files, r.Unstarted())
+	// The hosts now have the plan, so the directory is no longer the only record of a cluster_id.
+	if err := files.Publish(); err != nil {
+		return err
+	}
+	bundles, err := bundlesOf(files, r.where(func(m bundle.Member) bool { return !r.Report(m).HasData }))
 	if err != nil {
 		return err
 	}
-	if len(bundles) > 0 {
-		r.Note("starting " + namesOf(r.Unstarted()))
-	}
 
-	unformed := !r.reports.hasFormed(r.Plan)
-	_, err = r.onEach(ctx, r.before(Restored), Start, func(request *Request) {
-		request.Bundle = bundles[request.Member]
-		request.Unformed = unformed
-	})
+	if !r.HasEnded() {
+		r.Note("starting " + namesOf(r.Members))
+	}
+	_, err = r.onEach(ctx, r.Members, Start, func(request *Request) { request.Bundle = bundles[request.Member] })
 	return err
 }
 
 // await waits until all members are ready, and sets r.ClusterID. Each round blocks on the hosts, so the loop
 // needs no pause.
 func (r *Restore) await(ctx context.Context) error {
-	r.Note("waiting for the members to restore the data")
-	began := time.Now()
-	for {
-		responses, err := r.onEach(ctx, r.Members, Await, nil)
-		if err != nil {
+	if !r.HasEnded() {
+		r.Note("waiting for " + r.Plan.Founder + " to restore the backup, and for any others to get the data from it")
+	}
+
+	for began := time.Now(); ; {
+		if _, err := r.onEach(ctx, r.Members, Await, nil); err != nil {
 			return err
 		}
 
 		unready := HostsError{}
-		wasCalled := false
-		for name, response := range responses {
-			if !response.Status.Ready {
-				unready[name] = errors.New(response.Status.Detail)
+		for _, m := range r.Members {
+			if status := r.Report(m).Status; !status.Ready {
+				unready[m.Name] = errors.New(status.Detail)
 			}
-			wasCalled = wasCalled || response.Status.Awaited != ""
 		}
 		if len(unready) == 0 {
-			r.ClusterID, err = r.restoredCluster(responses)
-			return err
+			return r.adoptCluster()
 		}
-		if wasCalled {
-			if err := r.checkCaller(ctx); err != nil {
+
+		// The founder may have created the cluster and called a member just after its own response.
+		if r.reports.checkCalled(r.Plan) != nil {
+			_, err := r.onEach(ctx, r.named(r.Plan.Founder), Inspect, nil)
+			if err := cmp.Or(err, r.reports.checkCalled(r.Plan)); err != nil {
 				return err
 			}
 		}
@@ -198,45 +173,59 @@ func (r *Restore) await(ctx context.Context) error {
 	}
 }
 
-// checkCaller returns an error if the cluster that has called an empty member is not the new one. It inspects the
-// hosts again, because the new cluster may have formed just after they last responded.
-func (r *Restore) checkCaller(ctx context.Context) error {
-	responses, err := r.onEach(ctx, r.Members, Inspect, nil)
-	if err != nil {
-		return err
-	}
-
-	current := reports{}
-	for name, response := range responses {
-		current[name] = response.Report
-	}
-	return current.checkCalled(r.Plan)
-}
-
-// restoredCluster returns the id of the ready members' cluster. It fails unless they all serve the backup's data.
-func (r *Restore) restoredCluster(responses map[string]Response) (string, error) {
-	id := responses[r.Members[0].Name].Status.ClusterID
+// adoptCluster sets r.ClusterID to the id of the ready members' cluster. It fails unless they all serve the backup's data,
+// which a wrapper script with another data directory could hide from tidald.
+func (r *Restore) adoptCluster() error {
+	id := r.Report(r.Members[0]).Status.ClusterID
 	for _, m := range r.Members {
-		s := responses[m.Name].Status
-		if s.ClusterID != id || !r.Plan.IsRestoredIn(s) {
-			return "", fmt.Errorf("%s has not restored the backup: it is at index %d of cluster %s", m.Name, s.Index, s.ClusterID)
+		s := r.Report(m).Status
+		if s.ClusterID != id || id == r.Plan.Point.ClusterID || s.Index <= r.Plan.Point.Index {
+			return fmt.Errorf("%s has not restored the backup: it is at index %d of cluster %s", m.Name, s.Index, s.ClusterID)
 		}
 	}
-	return id, nil
+
+	r.ClusterID = id
+	return nil
 }
 
 func (r *Restore) finish(ctx context.Context, files Files) error {
-	if _, err := r.onEach(ctx, r.before(Restored), Tidy, nil); err != nil {
-		return err
-	}
-	if r.Plan.PinsCluster {
+	if r.Plan.PinsCluster && r.ClusterID != "" {
 		if err := files.Pin(ctx, r.ClusterID); err != nil {
 			return err
 		}
 	}
 
-	_, err := r.onEach(ctx, r.before(Finished), Finish, nil)
+	_, err := r.onEach(ctx, r.Members, Finish, nil)
 	return err
+}
+
+// blameRival returns a *RefusedError instead of err if another operator's attempt is the reason why hosts have failed. A
+// rerun would then not continue anything, but could replace the cluster that the other attempt creates.
+func (r *Restore) blameRival(ctx context.Context, err error) error {
+	if !r.Stopped || failuresIn(err) == nil {
+		return err
+	}
+
+	hasEmptiedAny := len(r.emptied()) > 0
+	_, unread := r.onEach(ctx, r.Members, Inspect, nil)
+
+	current, state := r.reports.current()
+	wasToSupersede := r.Found.IsUnfinished() && !r.Continues()
+	if wasToSupersede && state == Served && current.ID == r.Former.ID {
+		return goneOn(current)
+	}
+
+	latest := r.reports.latest()
+	if latest.ID == r.Plan.ID || latest.Serial < r.Plan.Serial {
+		return err
+	}
+
+	// A failed step may still have taken effect, unless every host turns out to have the other plan.
+	hasLostEveryHost := unread == nil && !r.reports.any(func(report Report) bool { return report.Record.Plan.ID != latest.ID })
+	if hasLostEveryHost && !hasEmptiedAny {
+		r.Stopped = false
+	}
+	return overtakenBy(latest)
 }
 
 func bundlesOf(files Files, members []bundle.Member) (map[string][]byte, error) {

@@ -50,8 +50,8 @@ type backupOptions struct {
 	ambiguity  string    // planRestore's warning about an index that several histories have
 }
 
-// NewBackupCmd returns the "tidalctl backup" command.
-func NewBackupCmd(f *kit.Factory) *cobra.Command {
+// NewBackupCmd returns the "tidalctl backup" command. step is its hidden subcommand, which other machines run over SSH.
+func NewBackupCmd(f *kit.Factory, step *cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "Save, restore, verify and prune backups",
@@ -73,7 +73,7 @@ If the store also contains the log, you can restore to any time between backups
 	}
 	cmd.AddCommand(newBackupEnableCmd(f), newBackupDisableCmd(f), newBackupAgentCmd(f))
 	cmd.AddCommand(newBackupSaveCmd(f), newBackupFollowCmd(f), newBackupListCmd(f), newBackupLogCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
-	cmd.AddCommand(newRestoreStepCmd(f))
+	cmd.AddCommand(step)
 	for _, sub := range cmd.Commands() {
 		defaultToContextStore(f, sub)
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
-	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/hoststep"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
@@ -29,10 +30,10 @@ import (
 // agents that lack their current settings.
 type hostSetup struct {
 	member  string // the member on whose host the directory is prepared; empty for a bucket that is enabled over SSH
-	request restoration.Request
+	request hoststep.StoreRequest
 
 	// hosts is nil if the command runs on a member's host, and changes only that.
-	hosts   restoration.Hosts
+	hosts   *ssh.Runner
 	members []bundle.Member
 }
 
@@ -44,8 +45,9 @@ func (o *enableOptions) planHost(ctx context.Context, s api.Status) (*hostSetup,
 	}
 
 	record, _ := s.BackupRecord()
-	h := &hostSetup{request: restoration.Request{ClusterID: s.ClusterID}}
-	h.request.Store = restoration.StoreRequest{Dir: store.Dir, Former: record.Store, TakesOver: slices.Contains(o.Override, otherCluster)}
+	h := &hostSetup{request: hoststep.StoreRequest{
+		ClusterID: s.ClusterID, Dir: store.Dir, Former: record.Store, TakesOver: slices.Contains(o.Override, otherCluster),
+	}}
 
 	manifest, err := bundle.Installed(hostDir)
 	if err != nil || os.Geteuid() != 0 || !systemd.Runs() || !o.isOwnCluster(ctx, s) {
@@ -110,16 +112,16 @@ func (o *enableOptions) planOverSSH(ctx context.Context, s api.Status, h *hostSe
 	if err != nil {
 		return nil, err
 	}
-	h.hosts = restoration.Over(runner)
+	h.hosts = runner
 	h.members = slices.DeleteFunc(slices.Clone(d.Members), func(m bundle.Member) bool {
 		return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == m.Name && r.Role != api.RoleRemoved })
 	})
-	if h.request.Store.Dir == "" {
+	if h.request.Dir == "" {
 		return h, nil
 	}
 
 	look := h.request
-	look.Store.DryRun = true
+	look.DryRun = true
 	h.member, err = chooseHost(h.onEach(ctx, o.f, look), policy.Host)
 	if h.member == "" {
 		return nil, err
@@ -131,7 +133,7 @@ func (o *enableOptions) planOverSSH(ctx context.Context, s api.Status, h *hostSe
 // hostReport is what one member's host has found at a directory.
 type hostReport struct {
 	member string
-	restoration.StoreReport
+	hoststep.StoreReport
 }
 
 // chooseHost returns the member on whose host a directory is to be prepared, or "" if no host has responded. former is the
@@ -165,11 +167,11 @@ func chooseHost(reports []hostReport, former string) (string, error) {
 }
 
 // onEach sends request to the hosts, and returns the reports of those that respond. It warns of the others.
-func (h *hostSetup) onEach(ctx context.Context, f *kit.Factory, request restoration.Request) (reports []hostReport) {
-	responses := make([]restoration.Response, len(h.members))
+func (h *hostSetup) onEach(ctx context.Context, f *kit.Factory, request hoststep.StoreRequest) (reports []hostReport) {
+	responses := make([]hoststep.StoreReport, len(h.members))
 	errs := make([]error, len(h.members))
-	h.hosts.Each(restoration.Backups, h.members, func(i int, m bundle.Member) {
-		responses[i], errs[i] = h.hosts.Do(ctx, m, restoration.Backups, request)
+	h.hosts.Each(h.members, func(i int, m bundle.Member) {
+		responses[i], errs[i] = hoststep.Call[hoststep.StoreReport](ctx, h.hosts, m, hoststep.Backups, request)
 	})
 
 	for i, m := range h.members {
@@ -181,7 +183,7 @@ func (h *hostSetup) onEach(ctx context.Context, f *kit.Factory, request restorat
 		for _, warning := range responses[i].Warnings {
 			f.Note(warning + " (on " + m.Name + ")")
 		}
-		reports = append(reports, hostReport{m.Name, responses[i].Store})
+		reports = append(reports, hostReport{m.Name, responses[i]})
 	}
 	return reports
 }
@@ -192,7 +194,7 @@ func (h *hostSetup) apply(ctx context.Context, f *kit.Factory) error {
 		return err
 	}
 
-	warnings, err := setUpAgent(ctx, h.request.Store.Dir)
+	warnings, err := setUpAgent(ctx, h.request.Dir)
 	for _, warning := range warnings {
 		f.Note(warning)
 	}
@@ -226,25 +228,30 @@ func hostAdvice(p api.BackupPolicy, flags []string) []string {
 	return []string{"sudo systemctl restart tidal-backup  # on each host, after adding credentials to " + hostDir + "/" + bundle.AgentOwnEnvFile}
 }
 
-// prepareForBackups carries out the step restoration.Backups on this host.
-func prepareForBackups(ctx context.Context, request restoration.Request) (response restoration.Response, err error) {
-	store := request.Store
-	response.Store, response.Warnings, err = checkDirectory(ctx, request)
+// HostStep returns the handler of the step hoststep.Backups.
+func HostStep() hoststep.Handler { return hoststep.Handle(prepareForBackups) }
+
+func prepareForBackups(ctx context.Context, request hoststep.StoreRequest) (hoststep.StoreReport, error) {
+	if !systemd.Runs() || os.Geteuid() != 0 {
+		return hoststep.StoreReport{}, errors.New("that needs systemd and root")
+	}
+
+	report, warnings, err := checkDirectory(ctx, request)
 	switch {
 	case err != nil:
-		response.Store.Refusal = err.Error()
-	case isInMemory(store.Dir):
-		response.Store.Refusal = store.Dir + " is in memory, so a restart would lose its backups"
+		report.Refusal = err.Error()
+	case isInMemory(request.Dir):
+		report.Refusal = request.Dir + " is in memory, so a restart would lose its backups"
 	}
 
-	isLeftAlone := store.OnlyIfEmpty && response.Store.HasBackups
-	if store.DryRun || isLeftAlone || response.Store.Refusal != "" {
-		return restoration.Response{Store: response.Store}, nil
+	isLeftAlone := request.OnlyIfEmpty && report.HasBackups
+	if request.DryRun || isLeftAlone || report.Refusal != "" {
+		return report, nil
 	}
 
-	warnings, err := setUpAgent(ctx, store.Dir)
-	response.Warnings = append(response.Warnings, warnings...)
-	return response, err
+	agentWarnings, err := setUpAgent(ctx, request.Dir)
+	report.Warnings = slices.Concat(warnings, agentWarnings)
+	return report, err
 }
 
 // setUpAgent gives dir, unless that is empty, to the agent's user, and ensures that the agent runs with its current files.
@@ -253,7 +260,7 @@ func setUpAgent(ctx context.Context, dir string) (warnings []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	user, group, err := idsOf(agentUnit, unit)
+	user, group, err := unit.IDs()
 	if err != nil {
 		return nil, err
 	}
@@ -291,8 +298,8 @@ func isInMemory(dir string) bool {
 
 // checkDirectory rejects a directory that the agent cannot use, or that is not safe to give to its user. The report is
 // valid even then.
-func checkDirectory(ctx context.Context, request restoration.Request) (report restoration.StoreReport, warnings []string, _ error) {
-	dir := request.Store.Dir
+func checkDirectory(ctx context.Context, request hoststep.StoreRequest) (report hoststep.StoreReport, warnings []string, _ error) {
+	dir := request.Dir
 	if dir == "" {
 		return report, nil, nil
 	}
@@ -308,12 +315,12 @@ func checkDirectory(ctx context.Context, request restoration.Request) (report re
 		catalog, _ = backup.Scan(ctx, store) // If root cannot read the store, it cannot chown it either.
 	}
 	all := catalog.All()
-	report = restoration.StoreReport{Exists: onDisk(dir), HasBackups: len(all) > 0}
+	report = hoststep.StoreReport{Exists: onDisk(dir), HasBackups: len(all) > 0}
 
 	if foreign := foreignEntry(dir); foreign != "" && len(all) == 0 {
 		return report, nil, kit.BadArgument(fmt.Sprintf("%s contains %s but no backup, and its owner would be changed; choose an empty directory or an existing store", dir, foreign))
 	}
-	if len(all) > 0 && all[0].ClusterID != request.ClusterID && !request.Store.TakesOver {
+	if len(all) > 0 && all[0].ClusterID != request.ClusterID && !request.TakesOver {
 		return report, nil, &cmderr.RefusedError{
 			Code:   otherCluster,
 			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, pass --override=%s", dir, all[0].ClusterID, request.ClusterID, otherCluster),
@@ -324,6 +331,6 @@ func checkDirectory(ctx context.Context, request restoration.Request) (report re
 	if err != nil {
 		return report, nil, err
 	}
-	warnings, err = destination.Check(request.Store.Former)
+	warnings, err = destination.Check(request.Former)
 	return report, warnings, err
 }

@@ -3,20 +3,20 @@ package backup
 import (
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/hosts/restoration"
+	"github.com/tidaldb/tidal/ctl/hosts/hoststep"
 )
 
 func TestChooseHost(t *testing.T) {
 	t.Parallel()
 	var (
-		missing   = restoration.StoreReport{}
-		empty     = restoration.StoreReport{Exists: true}
-		store     = restoration.StoreReport{Exists: true, HasBackups: true}
-		foreign   = restoration.StoreReport{Exists: true, HasBackups: true, Refusal: "another cluster's"}
-		unmounted = restoration.StoreReport{Refusal: "not mounted"}
+		missing   = hoststep.StoreReport{}
+		empty     = hoststep.StoreReport{Exists: true}
+		store     = hoststep.StoreReport{Exists: true, HasBackups: true}
+		foreign   = hoststep.StoreReport{Exists: true, HasBackups: true, Refusal: "another cluster's"}
+		unmounted = hoststep.StoreReport{Refusal: "not mounted"}
 	)
 	for name, c := range map[string]struct {
-		a, b         restoration.StoreReport
+		a, b         hoststep.StoreReport
 		former, want string // want is empty for a refusal
 	}{
 		"a new directory":                 {missing, missing, "", "a"},

@@ -17,9 +17,8 @@ type restoreStep struct {
 
 // The paths and the user of the service in deploy/systemd.
 const (
-	serviceData     = "/var/lib/tidal"
-	serviceSettings = "/etc/tidal/tidald.env"
-	serviceAccount  = "tidal"
+	serviceData    = "/var/lib/tidal"
+	serviceAccount = "tidal"
 )
 
 // restoreSteps returns the manual steps for r. identity is the age identity file, or "" if the store is not

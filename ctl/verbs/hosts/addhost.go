@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/hosts/hoststep"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
-	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 )
 
@@ -43,8 +43,8 @@ func (o *addOptions) checkContents(ctx context.Context, j *job.Job) error {
 	}
 
 	// A host that does not run the member as a system service cannot be inspected. The join still checks it.
-	response, err := o.onHost(ctx, j.Runner, restoration.Inspect)
-	if err != nil && !errors.Is(err, restoration.ErrTooOld) {
+	response, err := hoststep.Call[hoststep.Inspection](ctx, j.Runner, o.Member, hoststep.Inspect, struct{}{})
+	if err != nil && !errors.Is(err, hoststep.ErrTooOld) {
 		return context.Cause(ctx)
 	}
 	report := response.Report
@@ -83,10 +83,6 @@ func (o *addOptions) requiredCapabilities(ctx context.Context) []string {
 
 // withdraw stops the member after its join was refused, and reports whether it is known to be stopped.
 func (o *addOptions) withdraw(ctx context.Context, hosts *ssh.Runner) bool {
-	_, err := o.onHost(ctx, hosts, restoration.Withdraw)
+	_, err := hoststep.Call[struct{}](ctx, hosts, o.Member, hoststep.Withdraw, struct{}{})
 	return err == nil
-}
-
-func (o *addOptions) onHost(ctx context.Context, hosts *ssh.Runner, step restoration.Step) (restoration.Response, error) {
-	return restoration.Over(hosts).Do(ctx, o.Member, step, restoration.Request{Member: o.Member.Name})
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/hoststep"
+	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
-	"github.com/tidaldb/tidal/ctl/hosts/setup"
+	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -35,13 +37,13 @@ type resumedStore struct {
 
 // awaitBackups waits until the agents have saved the restored cluster's first backups, or have had time to begin. The
 // result is nil if the cluster has not responded.
-func (o *restoreOptions) awaitBackups(ctx context.Context, r *restoration.Restore, d *setup.Dir) (stores []resumedStore) {
+func (o *restoreOptions) awaitBackups(ctx context.Context, r *restoration.Restore, j *job.Job) (stores []resumedStore) {
 	c, err := o.f.Connect()
 	if err != nil {
 		return nil
 	}
 
-	hasAgents := bundle.BackupKey(d.Written(bundle.APIKeys)) != ""
+	hasAgents := bundle.BackupKey(j.Dir.Written(bundle.APIKeys)) != ""
 	isAnnounced := false
 	for began := time.Now(); ; {
 		s, _, err := c.Status(ctx)
@@ -54,7 +56,7 @@ func (o *restoreOptions) awaitBackups(ctx context.Context, r *restoration.Restor
 		if mayResume && len(stores) > 0 && !isAnnounced {
 			isAnnounced = true
 			o.f.Note("the cluster is serving; waiting for the backup agents, which resume by saving its first backup")
-			recreateDirectories(ctx, r, s)
+			recreateDirectories(ctx, j.Runner, r.Members, s)
 		}
 
 		waited := time.Since(began)
@@ -116,14 +118,14 @@ func replacedClusters(s api.Status) (ids []string) {
 
 // recreateDirectories creates the replaced cluster's backup directories if they have been lost, which an agent lacks the
 // permission to do. If that fails, the agent reports the missing directory.
-func recreateDirectories(ctx context.Context, r *restoration.Restore, s api.Status) {
+func recreateDirectories(ctx context.Context, hosts *ssh.Runner, members []bundle.Member, s api.Status) {
 	for _, b := range s.BackupStores() {
 		p := b.Policy
-		i := slices.IndexFunc(r.Members, func(m bundle.Member) bool { return m.Name == p.Host })
+		i := slices.IndexFunc(members, func(m bundle.Member) bool { return m.Name == p.Host })
 		isOurs := !b.Paused || slices.Contains(replacedClusters(s), p.ClusterID)
 		if p.IsDirectory() && isOurs && i >= 0 {
-			request := restoration.Request{ClusterID: r.ClusterID, Store: restoration.StoreRequest{Dir: p.Store, OnlyIfEmpty: true}}
-			_, _ = r.Hosts.Do(ctx, r.Members[i], restoration.Backups, request)
+			request := hoststep.StoreRequest{ClusterID: s.ClusterID, Dir: p.Store, OnlyIfEmpty: true}
+			_, _ = hoststep.Call[hoststep.StoreReport](ctx, hosts, members[i], hoststep.Backups, request)
 		}
 	}
 }

@@ -14,10 +14,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
+const abandonAdvice = "tidalctl hosts restore --abandon  # to put the old data back instead"
+
 // line returns the command line with other values for --again and --without. It omits --confirm, so that the
 // operator sees the plan again.
 func (o *restoreOptions) line(again string, without []string) string {
 	args := []string{"hosts", "restore", o.Source}
+	if o.Abandon {
+		args = []string{"hosts", "restore", "--abandon"}
+	}
 	if o.Identity != "" {
 		args = append(args, "--identity", o.Identity)
 	}
@@ -41,7 +46,7 @@ func (o *restoreOptions) explained(err error) error {
 	if refused.Again != "" {
 		purpose := "only to restore again, as after a new disaster"
 		if refused.Code == restoration.CodeUnfinished {
-			purpose = "only to abandon that restore and start over"
+			purpose = "only to start over with this target"
 		}
 		again := o.line(refused.Again, o.Without) + "  # " + purpose + "; all writes after the restored point are lost"
 		e.Try = []string{"tidalctl status", again}
@@ -49,7 +54,14 @@ func (o *restoreOptions) explained(err error) error {
 	if refused.Continue != "" {
 		unfinished := *o
 		unfinished.Source = refused.Continue
-		e.Try = append([]string{unfinished.line("", o.Without)}, e.Try...)
+		e.Try = append([]string{unfinished.line("", o.Without), abandonAdvice}, e.Try...)
+	}
+	if refused.Code == restoration.CodeNoCertificate {
+		uncertified := slices.Sorted(maps.Keys(refused.Hosts))
+		e.Try = []string{
+			o.line(o.Again, slices.Concat(o.Without, uncertified)) + "  # then: tidalctl rotate authority --install, and tidalctl members add",
+			"tidalctl hosts fetch NAME HOST --ca-file FILE --ca-key-file FILE  # instead, if a colleague has the CA's key",
+		}
 	}
 
 	unreached := slices.DeleteFunc(slices.Sorted(maps.Keys(refused.Hosts)), func(name string) bool { return !ssh.IsUnreached(refused.Hosts[name]) })
@@ -77,10 +89,10 @@ func (o *restoreOptions) ended(err error) error {
 
 // overtaken returns the error for a restore that another operator's has superseded. It never exits with
 // exitcode.Partial, which invites a rerun.
-func overtaken(r *restoration.Restore, refused *restoration.RefusedError) error {
+func (o *restoreOptions) overtaken(r *restoration.Restore, refused *restoration.RefusedError) error {
 	const warning = "; check with your colleagues before you rerun this command, because it would replace the restored cluster"
 	e := &ctl.ActionError{
-		What: notRestored, Err: &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail}, Effect: api.EffectNone,
+		What: o.notDone(), Err: &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail}, Effect: api.EffectNone,
 		State: "this run stopped no member, but may have left its copy of the backup on the hosts, in *.restore-copy" + warning,
 		Try:   []string{"tidalctl status"},
 	}
@@ -98,14 +110,14 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 		err = inner.Err
 	}
 	if refused, ok := errors.AsType[*restoration.RefusedError](err); ok && refused.Code == restoration.CodeOvertaken {
-		return overtaken(r, refused)
+		return o.overtaken(r, refused)
 	}
 
 	err = o.explained(err)
 	if !r.Stopped {
 		return &ctl.ActionError{
-			What: notRestored, Err: err, Effect: api.EffectNone,
-			State: "no member was stopped; the hosts keep what they have copied, in *.restore-copy, for the next run",
+			What: o.notDone(), Err: err, Effect: api.EffectNone,
+			State: "no member was stopped; a host keeps what it has copied, in *.restore-copy, for the next run",
 		}
 	}
 
@@ -113,7 +125,12 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 		What: "the restore is not finished", Err: err, Effect: api.EffectApplied, Try: []string{o.line(o.Again, o.Without)},
 		State: "the cluster may be down, but no data was deleted; rerun the command to continue, unless a colleague has started over since",
 	}
-	if r.ClusterID != "" {
+	switch {
+	case o.Abandon:
+		e.What = "the restore is not completely abandoned"
+	case r.ClusterID == "":
+		e.Try = append(e.Try, abandonAdvice)
+	default:
 		e.What = "the cluster was restored, but the command did not finish"
 		e.State = "the restored cluster is serving; " +
 			"rerun the command once every host responds, which completes the rest and keeps any new writes"

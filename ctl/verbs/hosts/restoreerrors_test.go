@@ -27,6 +27,17 @@ func TestRestoreAdvice_LeavesOutOnlyHostsThatDoNotRespond(t *testing.T) {
 	}
 }
 
+func TestRestoreAdvice_LeavesOutAHostForWhichNoCertificateCanBeIssued(t *testing.T) {
+	t.Parallel()
+	o := &restoreOptions{Source: "/backups/orders"}
+	err := o.explained(&restoration.RefusedError{Code: restoration.CodeNoCertificate, Hosts: restoration.HostsError{"b": errors.New("no key")}})
+
+	refused, _ := errors.AsType[*cmderr.RefusedError](err)
+	if !strings.HasPrefix(refused.Try[0], "tidalctl hosts restore /backups/orders --without b ") {
+		t.Errorf("the advice is %q", refused.Try)
+	}
+}
+
 func TestRestoreAdvice_DoesNotInviteAnOvertakenOperatorToRerun(t *testing.T) {
 	t.Parallel()
 	o := &restoreOptions{Source: "/backups/orders"}

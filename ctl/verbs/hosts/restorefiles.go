@@ -42,19 +42,20 @@ func (files *restoreFiles) open(ctx context.Context, options job.Options) (err e
 	return files.job.FollowRoster()
 }
 
-// survey refreshes the directory in memory, and describes the cluster. without names the members that the
-// operator wants to leave out.
-func (files *restoreFiles) survey(ctx context.Context, without []string) (c restoration.Cluster, _ error) {
+// survey refreshes the directory in memory, and describes the cluster.
+func (files *restoreFiles) survey(ctx context.Context) (c restoration.Cluster, _ error) {
 	options := files.f.Hosts().JobOptions(files.runner, true)
 	options.Note = func(string) {} // Refresh prints the same notes.
 	if err := files.open(ctx, options); err != nil {
 		return c, err
 	}
 
-	if err := files.requireStopped(without, "stop it, or restore it too"); err != nil {
+	c, err := clusterOf(files.job)
+	if err != nil {
 		return c, err
 	}
-	return clusterOf(files.job)
+	c.List, err = files.withShardHolders(ctx, c.List)
+	return c, err
 }
 
 // requireStopped refuses the restore with the given advice if one of the named members responds.
@@ -107,6 +108,32 @@ func withRole(list []byte, name, role string) ([]byte, error) {
 	return memberlist.Set(list, entry)
 }
 
+// withShardHolders notes in list which non-voters hold shards, so that they ask for that again when they join.
+func (files *restoreFiles) withShardHolders(ctx context.Context, list string) (string, error) {
+	hasNonVoter := slices.ContainsFunc(files.job.Roster, func(m survey.Member) bool { return m.Role == api.RoleNonVoter })
+	if !hasNonVoter {
+		return list, nil
+	}
+
+	c, err := files.f.Client(client.ReadTimeout)
+	if err != nil {
+		return "", err
+	}
+	roster, _, err := c.Members(ctx)
+	if err != nil {
+		files.f.Note("warning: any non-voter that holds shards rejoins without them, because the members were not listed: " + err.Error())
+		return list, nil
+	}
+
+	text := []byte(list)
+	for _, m := range roster.Members {
+		if m.Role == api.RoleNonVoter && err == nil {
+			text, err = memberlist.HoldShards(text, m.Name, m.HoldShards)
+		}
+	}
+	return string(text), err
+}
+
 // withoutRoster makes a job rely on the hosts' files alone.
 type withoutRoster struct{ survey.Cluster }
 
@@ -116,7 +143,7 @@ func (withoutRoster) Status(context.Context) (api.Status, client.Source, error) 
 
 func (files *restoreFiles) Refresh(ctx context.Context) error {
 	options := files.f.Hosts().JobOptions(files.runner, false)
-	if files.restore.Continues {
+	if files.restore.Continues() {
 		// A non-voter that has yet to join the new cluster would look as if it had been removed.
 		options.Connect = func(*setup.Dir) (survey.Cluster, error) { return withoutRoster{}, nil }
 	}
@@ -124,7 +151,7 @@ func (files *restoreFiles) Refresh(ctx context.Context) error {
 		return err
 	}
 
-	if files.restore.HasEnded {
+	if files.restore.HasEnded() {
 		return nil
 	}
 	if err := files.checkMembers(); err != nil {
@@ -137,7 +164,7 @@ func (files *restoreFiles) Refresh(ctx context.Context) error {
 func (files *restoreFiles) checkMembers() error {
 	r := files.restore
 	now, err := clusterOf(files.job)
-	if err != nil || r.Continues {
+	if err != nil || r.Continues() || r.Found.IsUnfinished() && !r.HasLeader {
 		return err
 	}
 
@@ -154,7 +181,7 @@ func (files *restoreFiles) adapt() error {
 	j, r := files.job, files.restore
 	now := time.Now()
 
-	for _, m := range r.Unstarted() {
+	for _, m := range r.Members {
 		if _, listed := j.Dir.Member(m.Name); listed {
 			continue
 		}
@@ -202,10 +229,9 @@ func (files *restoreFiles) renewExpired(now time.Time) error {
 
 		issued, err := j.Dir.NewCertificate(m, "", bundle.NamesIn(present), now)
 		if err != nil {
-			return &cmderr.RefusedError{
-				Code: "certificate", Detail: fmt.Sprintf("the certificate of %s is unusable (%v), and no new one could be issued: %v", m.Name, invalid, err),
-				Try: []string{"tidalctl rotate certificates --help"},
-			}
+			cause := fmt.Errorf("its certificate is unusable (%v), and no new one could be issued: %w", invalid, err)
+			uncertified := restoration.HostsError{m.Name: cause}
+			return &restoration.RefusedError{Code: restoration.CodeNoCertificate, Detail: uncertified.Error(), Hosts: uncertified}
 		}
 
 		j.Tx.PutCertificate(m.Name, issued)

@@ -22,12 +22,8 @@ import (
 // restoreChecks describes what r would do, for the dry run and the confirmation.
 func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 	p := r.Plan
-	effect := kit.Effect("%s will be replaced by a new cluster with the data of %s", j.Dir.Name, p.Pinned())
-	if r.Continues {
-		effect = kit.Effect("this continues the restore %s of %s", p.ID, p.Pinned())
-	}
-	if !r.MovesData() {
-		return []api.Check{effect}
+	if r.Continues() {
+		return []api.Check{kit.Effect("this continues the restore %s of %s", p.ID, p.Pinned())}
 	}
 
 	checks := []api.Check{kit.Passed("backup", "the restore starts from backup %.8s, and reads %s", p.Point.Backup, words.Bytes(p.Point.Bytes))}
@@ -42,10 +38,17 @@ func restoreChecks(r *restoration.Restore, j *job.Job) []api.Check {
 			checks = append(checks, restoreWarning("keys", o.Member+" keeps its own edit of "+bundle.APIKeys+", which does not apply to the other hosts"))
 		}
 	}
-	if former := r.Former(); former.ID != "" && !r.Continues {
+
+	switch former := r.Former; {
+	case r.Found == restoration.Served:
 		detail := fmt.Sprintf("this is a new restore, and does not continue any other; the latest one, %s of %s, has finished", former.ID, former.Pinned())
 		checks = append(checks, restoreWarning("former_restore", detail))
+	case r.Found.IsUnfinished() && former.Pinned() != p.Pinned():
+		detail := fmt.Sprintf("the unfinished restore %s was of %s; this one starts over with %s", former.ID, former.Pinned(), p.Pinned())
+		checks = append(checks, restoreWarning("former_restore", detail))
 	}
+
+	effect := kit.Effect("%s will be replaced by a new cluster with the data of %s", j.Dir.Name, p.Pinned())
 	return append(checks, restoreKeysCheck(j), restoreErasuresCheck(), restoreLossCheck(r), effect)
 }
 
@@ -60,30 +63,26 @@ func leftOutWarning(member string) string {
 
 // describeOldData says what happens to the data on m's host.
 func describeOldData(r *restoration.Restore, m bundle.Member) string {
-	report := r.Report(m)
-	earlier := r.EarlierData(m)
-
-	switch isEmptied := r.Phase(m) >= restoration.Emptied; {
-	case report.HasData && !isEmptied:
+	switch report := r.Report(m); {
+	case r.OldData(m) != "" && (report.IsEmptied || report.IsMoving):
+		return "its data is already in " + r.OldData(m)
+	case report.HasData:
 		return "its data in " + report.DataDir + " is moved aside"
-	case isEmptied && report.Record.Aside != "":
-		return "its data is already in " + report.Record.Aside
-	case len(earlier) > 0:
-		return "an earlier restore has moved its data to " + earlier[len(earlier)-1]
 	}
 	return "it has no old data"
 }
 
 func restoreHostCheck(r *restoration.Restore, m bundle.Member) api.Check {
-	data := describeOldData(r, m)
-
-	switch unreadable := r.Unreadable[m.Name]; {
+	role := "joins as a voter"
+	switch {
 	case !r.Plan.Votes(m.Name):
-		return kit.Passed("host", "%s rejoins as a non-voter; %s", m.Name, data)
-	case unreadable != nil:
-		return kit.Passed("host", "%s gets the backup from another host (%v); %s", m.Name, unreadable, data)
+		role = "joins as a non-voter"
+	case m.Name == r.Plan.Founder && m.Name != r.Reader:
+		role = "restores the backup, which it gets from " + r.Reader
+	case m.Name == r.Plan.Founder:
+		role = "restores the backup"
 	}
-	return kit.Passed("host", "%s restores the backup; %s", m.Name, data)
+	return kit.Passed("host", "%s %s; %s", m.Name, role, describeOldData(r, m))
 }
 
 func restoreKeysCheck(j *job.Job) api.Check {
@@ -121,8 +120,10 @@ func restoreLossCheck(r *restoration.Restore) api.Check {
 
 	var running restoration.Status
 	for _, m := range r.Members {
-		if s := r.Report(m).Status; s.Index > running.Index && r.Phase(m) < restoration.Emptied {
-			running = s
+		report := r.Report(m)
+		isOfUnfinished := report.IsEmptied && report.Record.IsPartOf(r.Plan)
+		if report.Status.Index > running.Index && !isOfUnfinished {
+			running = report.Status
 		}
 	}
 	switch running.ClusterID {
@@ -162,10 +163,9 @@ func restoredDocument(r *restoration.Restore, backups []resumedStore) output.Doc
 	p := r.Plan
 	result := restoredCluster{ID: p.ID, Store: p.Store, Target: p.Point.Target, Index: p.Point.Index, ClusterID: r.ClusterID}
 	for _, m := range r.Members {
-		report := r.Report(m)
 		member := restoredMember{
 			Member: m.Name, Host: m.Host(), Role: api.RoleNonVoter,
-			OldData: report.Record.Aside, EarlierData: r.EarlierData(m),
+			OldData: r.OldData(m), EarlierData: r.EarlierData(m),
 			Backups: slices.ContainsFunc(backups, func(s resumedStore) bool { return s.agent == m.Name }),
 		}
 		if p.Votes(m.Name) {
@@ -188,8 +188,7 @@ func restoredDocument(r *restoration.Restore, backups []resumedStore) output.Doc
 func restoredNotes(r *restoration.Restore, backups []resumedStore) []string {
 	notes := backupNotes(r, backups)
 
-	pinnedOnHost := slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return r.Report(m).Record.PinsCluster })
-	if r.Plan.PinsCluster || pinnedOnHost {
+	if r.Plan.PinsCluster {
 		notes = append(notes, "cluster_id is set to the new id, which takes effect at the next restart: tidalctl rolling restart")
 	}
 

@@ -1,10 +1,7 @@
 package install
 
 import (
-	"cmp"
 	"os"
-	"os/user"
-	"strconv"
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/systemd"
@@ -25,19 +22,10 @@ func groupOf(dir string, unit *systemd.Unit) int {
 // idsOf returns the service's user and group ids, if they exist and this process may chown files to them. If
 // unit is nil, it uses the package's defaults.
 func idsOf(unit *systemd.Unit) (uid, gid int, ok bool) {
-	name, group := serviceUser, ""
-	if unit != nil {
-		name, group = unit.User, unit.Group
+	if unit == nil {
+		unit = &systemd.Unit{User: serviceUser}
 	}
 
-	// A unit may specify names or numeric ids.
-	if u, err := user.Lookup(name); err == nil {
-		name, group = u.Uid, cmp.Or(group, u.Gid)
-	}
-	if g, err := user.LookupGroup(group); err == nil {
-		group = g.Gid
-	}
-	uid, uidErr := strconv.Atoi(name)
-	gid, gidErr := strconv.Atoi(cmp.Or(group, name))
-	return uid, gid, uidErr == nil && gidErr == nil && os.Geteuid() == 0
+	uid, gid, err := unit.IDs()
+	return uid, gid, err == nil && unit.User != "" && os.Geteuid() == 0
 }

@@ -25,6 +25,8 @@ import (
 const (
 	serviceUnit = "tidald.service"
 	showJournal = "sudo journalctl -u tidald -n 20"
+	// notRunningWhat is the headline of the error for a service that was started, and has failed.
+	notRunningWhat = serviceUnit + " is not running"
 
 	respondsWithin = 30 * time.Second
 	pollEvery      = 100 * time.Millisecond
@@ -300,7 +302,7 @@ func notRunning(ctx context.Context, began time.Time, cause error) error {
 		cause = errors.New(said)
 	}
 	return &ctl.ActionError{
-		What: serviceUnit + " is not running", Err: cause, Effect: api.EffectApplied,
+		What: notRunningWhat, Err: cause, Effect: api.EffectApplied,
 		State: "its files are installed, and systemd keeps retrying; it is safe to rerun the command", Try: []string{showJournal},
 	}
 }

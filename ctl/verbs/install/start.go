@@ -35,6 +35,9 @@ type startOptions struct {
 	Restart    bool
 
 	previewing bool // nothing may change
+	// restores is set if a restore starts the member. That declares all members, as NewCluster does, but only the backup
+	// in the founder's data directory may create the cluster.
+	restores bool
 }
 
 // launch is a validated plan for starting the member. For "bundle install", it describes the next start,
@@ -82,7 +85,7 @@ environment variables in tidald.env in the member's directory.
 
 The members bootstrap the cluster only on their first start on each host, within a day of init.
 After that, a member with an empty disk joins the others or waits, so you can safely reuse its bundle to
-replace a lost disk. To start over or to restore a backup, pass --new-cluster on each host. All
+replace a lost disk. To start over, pass --new-cluster on each host. All
 members listed in the bundle then take part, including any that were added later.`,
 		Example: `  tidalctl start db1.bundle
   tidalctl start db1.bundle --foreground --data-dir /mnt/tidal
@@ -184,7 +187,7 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	if err != nil {
 		return nil, err
 	}
-	if o.NewCluster {
+	if o.NewCluster || o.restores {
 		joined := l.Bundle.Joins
 		if err := l.Declare(); err != nil {
 			return nil, &cmderr.ConfigError{Where: l.Dir, Err: err}
@@ -218,14 +221,14 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 		return nil, &cmderr.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members that its bundle lists, so it can only join a cluster",
 			Try: []string{
 				ctl.Elsewhere("tidalctl bundle write", "you ran init; then rerun the command on every host with its new bundle"),
-				l.commandPrefix(o.f) + "tidalctl start  # or, without TIDAL_RESTORE, to join later", l.commandPrefix(o.f) + "tidalctl join",
+				l.commandPrefix(o.f) + "tidalctl start  # or, to join later", l.commandPrefix(o.f) + "tidalctl join",
 			}}
 	case o.NewCluster && l.hadData:
 		return nil, &cmderr.RefusedError{Code: "has_data", Detail: l.dataDir + " already contains a cluster's data; to create a new cluster, stop the member and move the directory away"}
 	}
 
 	first := l.Bundle.MayCreate(bundle.StartedWith(l.Dir) != "", time.Now())
-	l.permit = !l.hadData && (first || o.NewCluster)
+	l.permit = !l.hadData && !o.restores && (first || o.NewCluster)
 	if l.unit != nil {
 		return l, o.checkService(ctx, l)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/atomicfile"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
-	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 	"github.com/tidaldb/tidal/daemon/base/aside"
@@ -23,8 +23,8 @@ import (
 const (
 	// lockFile is the file that a running member keeps locked.
 	lockFile = "LOCK"
-	// awaitedFile is where an empty member records that an existing cluster has called it.
-	awaitedFile = "awaited"
+	// completeFile is the file that a member writes last when it gets its first data.
+	completeFile = "groups/0/current"
 	// reserveBytes leaves room for the new cluster's first log segments.
 	reserveBytes = 128 << 20
 )
@@ -40,12 +40,55 @@ type Disk struct {
 // Moving the data there is a rename, which needs neither time nor room.
 func (d Disk) beside(name string) string { return aside.Path(d.DataDir, d.IsMount, name) }
 
-// copies returns the directory for the host's copies of backups.
-func (d Disk) copies() string { return d.beside(aside.CopyName) }
+// copy returns the directory for the host's copy of the backup, and staged the one in which the member looks for it.
+func (d Disk) copy() string   { return d.beside(aside.CopyName) }
+func (d Disk) staged() string { return filepath.Join(d.DataDir, api.StagedBackupDir) }
 
-// copyOf returns the directory for p's copy. It is named after the full backup, so that a run that was
-// interrupted before it stored its plan does not have to copy that backup again.
-func (d Disk) copyOf(p restoration.Plan) string { return filepath.Join(d.copies(), p.Point.Backup) }
+// targetOfCopy returns the target for which the copy is complete, or an empty string.
+func (d Disk) targetOfCopy() string { return readLine(filepath.Join(d.copy(), api.StagedTargetFile)) }
+
+// unstage takes the backup away from the member, and keeps it as the host's copy unless there is a newer one.
+func (d Disk) unstage() error {
+	if !exists(d.staged()) {
+		return nil
+	}
+	if exists(d.copy()) || refuseLinks(d.staged()) != nil {
+		return os.RemoveAll(d.staged())
+	}
+
+	if err := d.makeDir(d.copy()); err != nil { // Its parent may be missing too.
+		return err
+	}
+	return errors.Join(os.Remove(d.copy()), rename(d.staged(), d.copy()))
+}
+
+// hasData reports whether the data directory has a cluster's data. What a member has restored or fetched only in part
+// does not count, because it cannot have voted with it.
+func (d Disk) hasData() bool {
+	if d.marker() != "" {
+		return exists(filepath.Join(d.DataDir, completeFile))
+	}
+	return bundle.HasData(d.DataDir)
+}
+
+// marker returns the id of the attempt that has emptied the data directory, or an empty string. The marker is in that
+// directory, so it vanishes if the disk is lost or the old data is put back by hand.
+func (d Disk) marker() string { return readLine(filepath.Join(d.DataDir, api.RestoreIDFile)) }
+
+// mark records that the attempt with the given id has emptied the data directory.
+func (d Disk) mark(id string) error {
+	if err := bundle.MakeDataDir(d.DataDir); err != nil {
+		return err
+	}
+
+	// tidald would reject the temporary file of an atomic write. A marker that a crash has cut short matches no id.
+	file, err := os.OpenFile(filepath.Join(d.DataDir, api.RestoreIDFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(id + "\n")
+	return errors.Join(err, file.Sync(), file.Close(), atomicfile.SyncDir(d.DataDir))
+}
 
 // makeDir creates dir, a result of beside, so that only its owner can read it.
 func (d Disk) makeDir(dir string) error {
@@ -74,7 +117,8 @@ func (d Disk) contains(path string) bool {
 	return strings.HasPrefix(place.RealPath(path)+"/", d.DataDir+"/")
 }
 
-// contents returns the names of the entries that a restore moves aside.
+// contents returns the names of the entries that a restore moves aside. Any marker comes last, so that it stays for as long as
+// anything that it describes.
 func (d Disk) contents() (names []string, _ error) {
 	entries, err := os.ReadDir(d.DataDir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,9 +126,12 @@ func (d Disk) contents() (names []string, _ error) {
 	}
 
 	for _, entry := range entries {
-		if entry.Name() != aside.LostAndFound {
-			names = append(names, entry.Name())
+		if name := entry.Name(); name != aside.LostAndFound && name != api.RestoreIDFile {
+			names = append(names, name)
 		}
+	}
+	if exists(filepath.Join(d.DataDir, api.RestoreIDFile)) {
+		names = append(names, api.RestoreIDFile)
 	}
 	return names, err
 }
@@ -93,7 +140,7 @@ func (d Disk) contents() (names []string, _ error) {
 func (d Disk) checkContents() error {
 	names, err := d.contents()
 	isOfMember := func(name string) bool {
-		return slices.Contains([]string{"member", "votes", "groups", lockFile, api.NewClusterFile}, name)
+		return slices.Contains([]string{"member", "votes", "groups", lockFile, api.NewClusterFile, api.StagedBackupDir, api.RestoreIDFile}, name)
 	}
 	if err != nil || len(names) == 0 || slices.ContainsFunc(names, isOfMember) {
 		return err
@@ -101,17 +148,17 @@ func (d Disk) checkContents() error {
 	return fmt.Errorf("the data directory %s contains %s, but no member's data; move its contents away", d.DataDir, names[0])
 }
 
-// checkRoom returns an error unless the restored data fits next to the old data and, if copies is set, a copy
-// of the backup.
-func (d Disk) checkRoom(ctx context.Context, p restoration.Plan, copies bool) error {
-	needed := p.Point.Bytes + reserveBytes
+// checkRoom returns an error unless the data of a backup of the given size fits next to the old data and, if copies is set,
+// a copy of that backup.
+func (d Disk) checkRoom(ctx context.Context, size int64, copies bool) error {
+	needed := size + reserveBytes
 	if copies {
-		copied, err := backup.Dir{Path: d.copyOf(p)}.List(ctx, "")
+		copied, err := backup.Dir{Path: d.copy()}.List(ctx, "")
 		if err != nil {
 			return err
 		}
 
-		missing := p.Point.Bytes
+		missing := size
 		for _, file := range copied {
 			missing -= file.Bytes
 		}
@@ -124,33 +171,74 @@ func (d Disk) checkRoom(ctx context.Context, p restoration.Plan, copies bool) er
 	return nil
 }
 
-// moveAside empties the data directory, and returns the directory that now has its contents, or an empty
-// string if there were none. The data directory itself stays, because it may be a mount point, a link's target
-// or a path in the unit's sandbox.
-func (d Disk) moveAside(p restoration.Plan) (string, error) {
-	dir := d.beside(aside.OldDataPrefix + p.ID)
+// moveAside moves the data directory's contents to dir, a result of beside. The data directory itself stays, because it may
+// be a mount point, a link's target or a path in the unit's sandbox.
+func (d Disk) moveAside(dir string) error {
 	names, err := d.contents()
-	if err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(dir); err != nil && len(names) == 0 {
-		return "", nil
+	if err != nil || len(names) == 0 {
+		return err
 	}
 
 	if err := d.makeDir(dir); err != nil {
-		return "", err
+		return err
 	}
+	return moveAll(names, d.DataDir, dir)
+}
+
+// moveBack undoes moveAside, and removes dir.
+func (d Disk) moveBack(dir string) error {
+	if err := errors.Join(refuseLinks(dir), bundle.MakeDataDir(d.DataDir)); err != nil {
+		return err
+	}
+	names, err := Disk{DataDir: dir}.contents()
+	if err != nil {
+		return err
+	}
+
+	if err := moveAll(names, dir, d.DataDir); err != nil {
+		return err
+	}
+	return os.Remove(dir)
+}
+
+// overlaps reports whether dir and the data directory have an entry of the same name, and therefore cannot be two parts of
+// one member's data.
+func (d Disk) overlaps(dir string) bool {
+	names, err := d.contents()
+	return err != nil || slices.ContainsFunc(names, func(name string) bool { return name != api.RestoreIDFile && exists(filepath.Join(dir, name)) })
+}
+
+// clear deletes the data directory's contents.
+//
+// REQUIRES: they have come from a restore, and contain no cluster's data.
+func (d Disk) clear() error {
+	if d.hasData() {
+		return errors.New(d.DataDir + " has data again")
+	}
+
+	names, err := d.contents()
 	for _, name := range names {
-		// If the member was started by hand after an interrupted move, it may have recreated a file.
-		target := filepath.Join(dir, name)
-		for exists(target) {
-			target += ".later"
-		}
-		if err := os.Rename(filepath.Join(d.DataDir, name), target); err != nil {
-			return "", err
+		err = errors.Join(err, os.RemoveAll(filepath.Join(d.DataDir, name)))
+	}
+	return errors.Join(err, atomicfile.SyncDir(d.DataDir))
+}
+
+// moveAll durably moves the named entries between two directories.
+func moveAll(names []string, from, to string) error {
+	for _, name := range names {
+		if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			return err
 		}
 	}
-	return dir, errors.Join(atomicfile.SyncDir(dir), atomicfile.SyncDir(filepath.Dir(dir)), atomicfile.SyncDir(d.DataDir))
+	return errors.Join(atomicfile.SyncDir(to), atomicfile.SyncDir(filepath.Dir(to)), atomicfile.SyncDir(from))
+}
+
+// rename is a durable os.Rename.
+func rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return errors.Join(atomicfile.SyncDir(filepath.Dir(to)), atomicfile.SyncDir(filepath.Dir(from)))
 }
 
 // asides returns the directories that moveAside has created, oldest first.
@@ -169,4 +257,11 @@ func (d Disk) asides() (dirs []string) {
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
+}
+
+// readLine returns the text of a small file without its line break, or an empty string if it cannot be read.
+func readLine(path string) string {
+	const maxBytes = 1024
+	text, _ := keyfile.Read(path, maxBytes)
+	return strings.TrimSpace(string(text))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/tidaldb/tidal/ctl/base/filelock"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 )
@@ -22,30 +23,27 @@ import (
 // recordFile, in the member's configuration directory, stores the restoration.Record.
 const recordFile = "restore.json"
 
+// ErrNoCertificate is returned by Service.Check if neither the host nor the bundle has a certificate for the member.
+var ErrNoCertificate = errors.New("the member has no certificate")
+
 // Service controls the host's member.
 type Service interface {
 	Status(ctx context.Context) restoration.Status
-	// Check returns an error if the member could not be restored with the bundle in archive.
+	// Check returns an error if the member could not be started with the bundle in archive.
 	Check(ctx context.Context, archive []byte) (warnings []string, _ error)
 	// Stop stops the member, which stays stopped after a reboot.
 	Stop(ctx context.Context) error
-	// Create installs the bundle in archive, and starts the member with permission to bootstrap.
-	Create(ctx context.Context, archive []byte) (warnings []string, _ error)
-	// Start ensures that the member is running.
-	Start(ctx context.Context) error
+	// Start ensures that the member is running, also after a reboot. If archive is not nil, it first installs that bundle,
+	// with all of its members declared. It never gives the member permission to create an empty cluster.
+	Start(ctx context.Context, archive []byte) (warnings []string, _ error)
 	// Await waits for a short while until the member is ready. It fails if the member exits.
-	Await(ctx context.Context) (restoration.Status, error)
-	// HoldShards lets the named non-voter hold shard replicas.
-	HoldShards(ctx context.Context, member string) error
+	Await(ctx context.Context) error
 }
 
-// Backups reads backup stores.
+// Backups reads backup stores, as the functions of package staging do.
 type Backups interface {
-	Locate(ctx context.Context, source string, identity []string) (_ restoration.Point, warnings []string, _ error)
-	// Copy copies source to an unencrypted store in dir.
-	Copy(ctx context.Context, source string, identity []string, dir string) error
-	// Verify returns an error unless the store in dir has intact files for p.
-	Verify(ctx context.Context, dir string, p restoration.Point) error
+	Locate(ctx context.Context, source string, identity []string) (_ staging.Point, warnings []string, _ error)
+	Copy(ctx context.Context, store string, identity []string, p staging.Point, dir string) (warnings []string, _ error)
 }
 
 // Host is the machine on which this process runs. All fields are required.
@@ -67,73 +65,79 @@ func (h Host) Do(ctx context.Context, step restoration.Step, request restoration
 	case restoration.Locate:
 		response.Point, response.Warnings, err = h.Backups.Locate(ctx, request.Source, request.Identity)
 	case restoration.Check:
-		response.Warnings, err = h.check(ctx, request)
+		return h.check(ctx, request)
 	case restoration.Copy:
-		err = h.copyBackup(ctx, request)
+		response.Warnings, err = h.copyBackup(ctx, request)
 	case restoration.Send:
-		response.Pieces, err = readPieces(ctx, h.Disk.copyOf(request.Plan), request.From, maxSendBytes)
+		response.Pieces, err = readPieces(ctx, h.Disk.copy(), request.From, maxSendBytes)
 	case restoration.Receive:
-		err = receive(ctx, h.Disk.copyOf(request.Plan), request.Pieces)
+		err = h.receive(ctx, request)
 	case restoration.Await:
-		response.Status, err = h.Service.Await(ctx)
-	case restoration.Conclude:
-		err = h.conclude(ctx, request)
-	case restoration.Withdraw:
-		err = h.withdraw(ctx)
+		exited := h.Service.Await(ctx)
+		return h.locked(ctx, func(record restoration.Record) ([]string, error) {
+			return nil, h.afterAwait(ctx, record, request, exited)
+		})
 	default:
-		return h.doLocked(ctx, step, request)
+		return h.locked(ctx, func(record restoration.Record) ([]string, error) { return h.change(ctx, record, step, request) })
 	}
 	return response, err
 }
 
-// withRecord calls use with the host's record, which nobody else changes meanwhile. The lock is needed even with a single
-// operator, because a step keeps running on the host after the command that began it has been killed.
-func (h Host) withRecord(ctx context.Context, use func(restoration.Record) error) error {
+// change carries out a step that depends on the record.
+func (h Host) change(ctx context.Context, record restoration.Record, step restoration.Step, request restoration.Request) (warnings []string, _ error) {
+	switch step {
+	case restoration.Inspect:
+		return nil, nil
+	case restoration.Discard:
+		return nil, h.discard(ctx, record, request)
+	}
+
+	// This is a compare-and-swap, so two operators cannot both get all hosts.
+	isOwn := record.Plan.ID == request.Plan.ID
+	mayTakeOver := record.Plan.ID == request.Former && (step == restoration.Empty || step == restoration.PutBack)
+	if !isOwn && !mayTakeOver {
+		return nil, errOvertaken
+	}
+
+	switch step {
+	case restoration.Empty:
+		return nil, h.empty(ctx, record, request)
+	case restoration.Stage:
+		return nil, h.stage(ctx, record)
+	case restoration.Start:
+		return h.start(ctx, record, request)
+	case restoration.PutBack:
+		return h.putBack(ctx, record, request)
+	case restoration.Finish:
+		record.Finished = true
+		return nil, h.store(record)
+	}
+	return nil, fmt.Errorf("unknown step %q", step)
+}
+
+var errOvertaken = errors.New("another operator's restore has reached this host in the meantime")
+
+// locked calls do with the host's record, which nobody else changes meanwhile, and then reports on the host. The lock is
+// needed even with a single operator, because a step keeps running after the command that began it has been killed.
+func (h Host) locked(ctx context.Context, do func(restoration.Record) (warnings []string, _ error)) (response restoration.Response, _ error) {
 	lock, err := lockDir(ctx, h.Dir)
 	if err != nil {
-		return err
+		return response, err
 	}
 	defer func() { _ = lock.Close() }() // Nothing was written to it.
 
 	record, err := h.load()
 	if err != nil {
-		return err
+		return response, err
 	}
-	return use(record)
-}
+	response.Warnings, err = do(record)
+	if err != nil {
+		return response, err
+	}
 
-// doLocked carries out a step that depends on the record.
-func (h Host) doLocked(ctx context.Context, step restoration.Step, request restoration.Request) (response restoration.Response, err error) {
-	err = h.withRecord(ctx, func(record restoration.Record) (err error) {
-		response, err = h.doWith(ctx, record, step, request)
-		return err
-	})
+	response.Report, err = h.report(ctx)
 	return response, err
 }
-
-func (h Host) doWith(ctx context.Context, record restoration.Record, step restoration.Step, request restoration.Request) (response restoration.Response, err error) {
-	switch {
-	case step == restoration.Inspect:
-		response.Report = h.inspect(ctx, record)
-	case step == restoration.Stop:
-		response.Record, err = h.stop(ctx, record, request)
-	case step == restoration.Discard:
-		err = h.discard(ctx, record, request)
-	case record.Plan.ID != request.Plan.ID:
-		err = errOvertaken
-	case step == restoration.Start:
-		response.Warnings, err = h.start(ctx, record, request)
-	case step == restoration.Tidy:
-		err = h.tidy(ctx, record, request)
-	case step == restoration.Finish:
-		err = h.advance(&record, restoration.Finished)
-	default:
-		err = fmt.Errorf("unknown step %q; upgrade Tidal on this host", step)
-	}
-	return response, err
-}
-
-var errOvertaken = errors.New("another restore has begun on this host in the meantime")
 
 // lockDir acquires an exclusive lock on dir, waiting until ctx ends. A free lock is acquired even after that, so that an
 // interrupted step can still record its result.
@@ -165,16 +169,6 @@ func (h Host) load() (record restoration.Record, _ error) {
 		return record, fmt.Errorf("%s is corrupt; move it away: %w", path, err)
 	}
 	return record, nil
-}
-
-// advance durably stores record with phase, unless it has already reached that phase.
-func (h Host) advance(record *restoration.Record, phase restoration.Phase) error {
-	if record.Phase >= phase {
-		return nil
-	}
-
-	record.Phase = phase
-	return h.store(*record)
 }
 
 func (h Host) store(record restoration.Record) error {

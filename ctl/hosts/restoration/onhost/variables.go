@@ -3,7 +3,6 @@ package onhost
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,47 +13,32 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
-// A restore changes these variables in the host's tidald.env.
+// A restore removes these variables from the host's tidald.env, because they would bind the member to other data.
 const (
 	EnvRestore   = "TIDAL_RESTORE"
 	EnvClusterID = "TIDAL_CLUSTER_ID"
 )
 
-func (h Host) variables() (map[string]string, error) { return bundle.Manifest{}.Environment(h.Dir) }
-
-// setVariables sets values in tidald.env, and keeps its other lines. An empty value removes the variable.
-func (h Host) setVariables(values map[string]string) error {
+// removeVariables removes the named variables from tidald.env, and keeps its other lines.
+func (h Host) removeVariables(names ...string) error {
 	path := place.RealPath(filepath.Join(h.Dir, bundle.OwnEnvFile))
-	former, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 
-	var text strings.Builder
-	for line := range strings.Lines(string(keyfile.Text(former))) {
+	lines := slices.Collect(strings.Lines(string(keyfile.Text(content))))
+	kept := slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
 		name, _, _ := strings.Cut(line, "=")
-		if _, replaced := values[strings.TrimSpace(name)]; !replaced {
-			text.WriteString(strings.TrimSuffix(line, "\n") + "\n")
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if values[name] != "" {
-			text.WriteString(name + "=" + quoted(values[name]) + "\n")
-		}
-	}
-
-	if text.String() == string(former) {
+		return slices.Contains(names, strings.TrimSpace(name))
+	})
+	if len(kept) == len(lines) {
 		return nil
 	}
 
 	// The member reads the file too, when it checks whether it could restart.
-	return bundle.WriteFile(path, []byte(text.String()), 0o640, h.Group)
-}
-
-// quoted quotes value without escapes, which keyfile.AddVariables does not accept.
-func quoted(value string) string {
-	if strings.Contains(value, "'") {
-		return `"` + value + `"`
-	}
-	return "'" + value + "'"
+	return bundle.WriteFile(path, []byte(strings.Join(kept, "")), 0o640, h.Group)
 }

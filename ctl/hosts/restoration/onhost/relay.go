@@ -11,40 +11,10 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/base/durable/owner"
 )
 
 // maxSendBytes limits the content in one response, so that its JSON stays within a command's output limit.
 const maxSendBytes = 32 << 20
-
-// copyBackup ensures that the host has an intact copy that the member can read.
-func (h Host) copyBackup(ctx context.Context, request restoration.Request) error {
-	if err := h.Disk.makeDir(h.Disk.copies()); err != nil {
-		return err
-	}
-	lock, err := lockDir(ctx, h.Disk.copies())
-	if err != nil {
-		return err
-	}
-	defer func() { _ = lock.Close() }() // Nothing was written to it.
-
-	p := request.Plan
-	dir := h.Disk.copyOf(p)
-	if h.Backups.Verify(ctx, dir, p.Point) != nil {
-		if err := h.Backups.Copy(ctx, p.Pinned(), request.Identity, dir); err != nil {
-			return err
-		}
-
-		// This host's store may be a different one with the same path. What came from it must not be mixed
-		// with a relayed copy.
-		if err := h.Backups.Verify(ctx, dir, p.Point); err != nil {
-			return errors.Join(err, os.RemoveAll(dir))
-		}
-	}
-
-	_, err = owner.Give(h.Disk.copies(), h.User, h.Group)
-	return err
-}
 
 // readPieces returns up to limit bytes of the store in dir, beginning at from and ordered by file name.
 func readPieces(ctx context.Context, dir string, from restoration.Position, limit int64) (pieces []restoration.Piece, _ error) {
@@ -85,12 +55,19 @@ func readPiece(dir string, at restoration.Position, size int64) (restoration.Pie
 	return piece, errors.Join(err, file.Close())
 }
 
-// receive writes pieces of another host's copy to the store in dir.
-func receive(ctx context.Context, dir string, pieces []restoration.Piece) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+// receive adds pieces of another host's copy to this one's. The first pieces replace any earlier copy.
+func (h Host) receive(ctx context.Context, request restoration.Request) error {
+	dir := h.Disk.copy()
+	if request.From == (restoration.Position{}) {
+		if err := errors.Join(removeDir(dir), h.Disk.makeDir(dir)); err != nil {
+			return err
+		}
 	}
+	return writePieces(ctx, dir, request.Pieces)
+}
 
+// writePieces writes pieces to the store in dir.
+func writePieces(ctx context.Context, dir string, pieces []restoration.Piece) error {
 	// The names come from another host, and must not lead out of dir.
 	root, err := os.OpenRoot(dir)
 	if err != nil {

@@ -22,7 +22,7 @@ func TestPieces_CarryAStoreAtAnyLimit(t *testing.T) {
 		for {
 			pieces, err := readPieces(t.Context(), from, next, limit)
 			if err == nil {
-				err = receive(t.Context(), to, pieces)
+				err = writePieces(t.Context(), to, pieces)
 			}
 			if err != nil {
 				t.Fatal(err)
