@@ -3,6 +3,7 @@ package beat
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 )
 
 // Nice runs f on a dedicated low-priority thread, and returns when f does. On a machine with few CPUs, a transfer or a
@@ -12,8 +13,20 @@ func Nice(f func()) {
 	var thread sync.WaitGroup
 	thread.Go(func() {
 		runtime.LockOSThread() // and never unlocked: the thread ends with f, since its priority cannot be raised again
-		lower()
+		if hurrying.Load() == 0 {
+			lower()
+		}
 		f()
 	})
 	thread.Wait()
+}
+
+// hurrying counts the calls of Hurry that have not ended. Like the priorities of threads, it concerns the whole process.
+var hurrying atomic.Int32
+
+// Hurry makes Nice keep the normal priority until end is called. It is for times when the process has no requests to
+// favour, because they all wait for its background work.
+func Hurry() (end func()) {
+	hurrying.Add(1)
+	return func() { hurrying.Add(-1) }
 }

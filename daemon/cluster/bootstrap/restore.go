@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/cluster/restore"
 	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
@@ -130,6 +131,7 @@ func (s *Seeker) noteRestorer(b membership.Bootstrap, d membership.BootstrapDeci
 func (s *Seeker) restoreCluster(ctx context.Context) (serves bool, err error) {
 	s.restore.isRunning.Store(true)
 	defer s.restore.isRunning.Store(false)
+	defer beat.Hurry()()
 
 	if s.opts.AwaitCalls != nil {
 		s.opts.AwaitCalls(ctx)
@@ -207,7 +209,7 @@ func (s *Seeker) loadRestoreRecord() {
 	if err != nil || !genesis.IsRestore() {
 		return
 	}
-	if record, err := s.opts.Dir.BackupRecord(); err == nil {
+	if record, err := s.opts.Dir.BackupRecord(); err == nil && !record.RestoredAt.IsZero() {
 		s.offerRestoreRecord(record)
 	}
 }

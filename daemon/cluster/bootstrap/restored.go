@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/model/membership"
@@ -33,6 +34,10 @@ func (s *Seeker) adoptedRestore() (membership.Genesis, bool) {
 
 // adoptRestore makes this member voter id of the restored cluster of genesis. Its results are those of Seek.
 func (s *Seeker) adoptRestore(ctx context.Context, genesis membership.Genesis, id ident.MemberID) (serves bool, err error) {
+	if s.hasBackup() {
+		s.log.Info("another member has restored the cluster, so this one does not read its own backup", "restorer", genesis.Members[0].Name)
+	}
+
 	dir := s.opts.Dir
 	if err := dir.DiscardUnfinished(); err != nil {
 		return false, err
@@ -49,6 +54,7 @@ func (s *Seeker) adoptRestore(ctx context.Context, genesis membership.Genesis, i
 // fetchRestored makes one attempt to fetch the first data of a restored cluster, and serves if it succeeds. It is steps 4
 // and 5 of join, without a leader. Its results are those of Seek.
 func (s *Seeker) fetchRestored(ctx context.Context, genesis membership.Genesis) (serves bool, err error) {
+	defer beat.Hurry()()
 	s.setJoining(true)
 	source, reply, ok := s.findSource(ctx, genesis)
 	if !ok {

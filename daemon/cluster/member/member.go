@@ -540,7 +540,10 @@ func (m *Member) serve(ctx context.Context, id datadir.Member, createdNow bool, 
 	}
 	m.leadership.First()
 	if !m.opts.Foreground {
-		m.done.Go(func() { m.leadership.RunFirst(ctx) })
+		m.done.Go(func() {
+			defer beat.Hurry()() // After a restore, the first election waits for this member to send its data.
+			m.leadership.RunFirst(ctx)
+		})
 	}
 }
 
