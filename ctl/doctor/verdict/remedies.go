@@ -44,6 +44,20 @@ func blockers() []Remedy {
 			find:    secondCluster,
 		},
 		{
+			Code: "restoring", Kind: Wait, Symptom: "One member is restoring a backup, or the other voters are fetching the restored data.", Within: 2 * time.Hour,
+			Action: "{member} is {value}", Example: "restoring a backup", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2h",
+			find: restoring, timed: true,
+		},
+		{
+			Code: "restorer_down", Kind: Outside, Symptom: "The member that restored a backup stopped before another voter had fetched the data.",
+			Action: "Start tidald on {member}, which has the restored data", Lead: "If its disk is lost:", Command: "tidalctl explain restorer_down",
+			Steps: []string{
+				"if the member still has its disk: start tidald on it, and the restore continues",
+				"otherwise: stop all members, empty their data directories, and restore again; the cluster has accepted no writes",
+			},
+			find: restorerDown,
+		},
+		{
 			Code: "not_permitted", Kind: Outside, Symptom: "All members have empty disks, have found no existing cluster, and are not allowed to bootstrap one.",
 			Action: "These disks are empty", Lead: "Restore or, for a new cluster, run on each host:",
 			Command: "tidalctl start --new-cluster",
