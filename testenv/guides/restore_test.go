@@ -155,10 +155,10 @@ func TestRestore_RelaysAStoreThatOnlyANonVoterHas(t *testing.T) {
 	o.waitHealthy()
 	o.run("tidalctl members add db2 --non-voter --yes", "tidalctl collections create books --sharded --yes")
 	o.writeBook("saved")
-	o.RunAsRoot("db2", "tidalctl backup save /backups/orders")
+	o.RunAsRoot("db2", "tidalctl backup save /srv/orders")
 	o.writeBook("lost")
 
-	o.expect("tidalctl hosts restore /backups/orders --confirm=prod", "relaying the backup from db2 to db1")
+	o.expect("tidalctl hosts restore /srv/orders --confirm=prod", "relaying the backup from db2 to db1")
 	o.waitHealthy()
 	o.expectBooks("saved")
 	o.RunAsRoot("db2", "test ! -e /var/lib/tidal.restore-copy")

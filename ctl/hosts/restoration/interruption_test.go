@@ -244,7 +244,7 @@ func (w *world) expectOldDataKept() {
 	for _, name := range w.voters["old"] {
 		m := w.machine(name)
 		hasAll := func(dir string) bool {
-			return read(dir, "groups", "0", "current") == "old "+w.ledger["old"] && read(dir, "member") != ""
+			return read(dir, dataFile) == "old "+w.ledger["old"] && read(dir, "member") != ""
 		}
 		if slices.ContainsFunc(append(m.report().Asides, m.Disk.DataDir), hasAll) {
 			complete++

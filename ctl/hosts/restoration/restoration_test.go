@@ -225,7 +225,7 @@ func TestRestore_KeepsTheOldDataWhereTheFirstAttemptPutIt(t *testing.T) {
 		r := w.mustRestore(o)
 
 		for _, m := range r.Members {
-			if old := read(r.OldData(m), "groups", "0", "current"); old != "old ABCD" {
+			if old := read(r.OldData(m), dataFile); old != "old ABCD" {
 				t.Errorf("killed before %s: the old data of %s is %q", step, m.Name, old)
 			}
 		}
@@ -244,7 +244,7 @@ func TestRestore_CompletesAMoveThatWasInterrupted(t *testing.T) {
 		w.mustRestore(next)
 		w.expectData(want)
 		for _, dir := range a.report().Asides {
-			if read(dir, "member") != "old" || read(dir, "groups", "0", "current") != "old ABCD" {
+			if read(dir, "member") != "old" || read(dir, dataFile) != "old ABCD" {
 				t.Errorf("%s has only a part of the old data", dir)
 			}
 		}

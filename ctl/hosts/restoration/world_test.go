@@ -21,6 +21,9 @@ import (
 )
 
 const (
+	// dataFile holds a fake member's data. It has the name of the file with which a real member completes its own.
+	dataFile = "groups/0/marker.current.1"
+
 	store  = "/backups/all orders"
 	latest = store + "@latest"
 	list   = "members:\n  - {name: a}\n  - {name: b}\n  - {name: c}\n  - {name: d, non_voter: true}\n"
@@ -300,7 +303,7 @@ func (m *machine) replace() {
 
 func (m *machine) powerOff() { m.down, m.running = true, false }
 
-func (m *machine) data() string { return read(m.Disk.DataDir, "groups", "0", "current") }
+func (m *machine) data() string { return read(m.Disk.DataDir, dataFile) }
 
 func (m *machine) cluster() string {
 	id, _, _ := strings.Cut(m.data(), " ")
@@ -308,7 +311,7 @@ func (m *machine) cluster() string {
 }
 
 func (m *machine) setData(data string) {
-	m.w.writeFile(filepath.Join(m.Disk.DataDir, "groups", "0", "current"), data)
+	m.w.writeFile(filepath.Join(m.Disk.DataDir, dataFile), data)
 }
 
 func (m *machine) awaited() string { return read(m.Disk.DataDir, "awaited") }

@@ -269,7 +269,9 @@ func (files *restoreFiles) Pin(ctx context.Context, clusterID string) error {
 	}
 
 	outcomes, err := files.job.Deliver(ctx)
-	left := slices.DeleteFunc(outcomes, func(o job.Outcome) bool { return o.Done() || slices.Contains(files.restore.Without, o.Member) })
+	left := slices.DeleteFunc(outcomes, func(o job.Outcome) bool {
+		return o.Done() || o.State == job.Empty || slices.Contains(files.restore.Without, o.Member)
+	})
 	if err == nil && len(left) > 0 {
 		return errors.New(clusterIDSetting + " is not set on all hosts: " + describe(left))
 	}

@@ -23,8 +23,8 @@ import (
 const (
 	// lockFile is the file that a running member keeps locked.
 	lockFile = "LOCK"
-	// completeFile is the file that a member writes last when it gets its first data.
-	completeFile = "groups/0/current"
+	// completeFile matches the file that a member writes last when it gets its first data.
+	completeFile = "groups/0/marker.current.*"
 	// reserveBytes leaves room for the new cluster's first log segments.
 	reserveBytes = 128 << 20
 )
@@ -65,10 +65,12 @@ func (d Disk) unstage() error {
 // hasData reports whether the data directory has a cluster's data. What a member has restored or fetched only in part
 // does not count, because it cannot have voted with it.
 func (d Disk) hasData() bool {
-	if d.marker() != "" {
-		return exists(filepath.Join(d.DataDir, completeFile))
+	if d.marker() == "" {
+		return bundle.HasData(d.DataDir)
 	}
-	return bundle.HasData(d.DataDir)
+
+	found, _ := fs.Glob(os.DirFS(d.DataDir), completeFile) // The pattern is valid.
+	return len(found) > 0
 }
 
 // marker returns the id of the attempt that has emptied the data directory, or an empty string. The marker is in that
