@@ -112,7 +112,7 @@ type absent struct {
 var absentCommands = []absent{
 	{"", "up serve dev", `a member is a tidald process, which your service manager starts; "tidald dev" starts a cluster to try out`, nil},
 	{"", "stop kill down shutdown", "a member is a tidald process, which your service manager starts and stops", []string{"members drain"}},
-	{"", "restart reboot", "a member is a tidald process, which your service manager restarts", []string{"members drain", "rolling restart"}},
+	{"", "restart reboot", "restart either one member or all of them", []string{"members restart", "rolling restart"}},
 	{"", "failover switchover", "either promote the new leader or drain the old one", []string{"promote", "members drain"}},
 	{"", "uncordon", "a drain ends when the member has restarted, or with a command", []string{"members undrain"}},
 	{"", "defrag compact compaction vacuum gc", "members compact their data automatically", nil},

@@ -58,11 +58,7 @@ func rollingRestart(s api.Status, a Args) ([]Step, error) {
 			continue
 		}
 		if m.IsLeader && follower >= 0 {
-			next := order[follower].Name
-			steps = append(steps, Step{
-				Name: "transfer leadership to " + next, Command: "tidalctl promote " + next + " --yes",
-				Until: []string{"leader=" + next}, Within: 30 * time.Second, Stops: m.Name,
-			})
+			steps = append(steps, transferAway(m.Name, order[follower].Name))
 		}
 		until := []string{fmt.Sprintf("member=%s:boot=%d", m.Name, *m.BootEpoch+1), "healthy"}
 		if a.RestartWaits {
@@ -71,7 +67,7 @@ func rollingRestart(s api.Status, a Args) ([]Step, error) {
 		if a.Version != "" {
 			until = slices.Insert(until, 1, fmt.Sprintf("member=%s:version=%s", m.Name, a.Version))
 		}
-		steps = append(steps, Step{Name: "restart " + m.Name, Command: a.Restart(m), Until: until, Writes: enough, Within: 2*time.Minute + a.Down, Stops: m.Name})
+		steps = append(steps, Step{Name: "restart " + m.Name, Command: a.Restart(m), Until: until, Writes: enough, Within: restartWithin + a.Down, Stops: m.Name})
 	}
 	return steps, nil
 }

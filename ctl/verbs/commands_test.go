@@ -170,6 +170,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"members demote":   "a --yes",
 		"members drain":    "a --yes",
 		"members undrain":  "a --yes",
+		"members restart":  "a --exec true --yes",
 		"members remove":   "a --confirm=a",
 		"members replace":  "a --confirm=a",
 		"partition":        "--isolate a --for 1s --confirm=a",

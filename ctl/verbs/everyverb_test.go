@@ -27,6 +27,7 @@ func everyVerb(t *testing.T) (lines map[string][]string, endpoints []string) {
 		"tidalctl members demote":   {"members demote ap-south --yes --timeout 4s", "members demote ap-south --dry-run --timeout 4s"},
 		"tidalctl members undrain":  {"members undrain ap-south --dry-run --timeout 4s"},
 		"tidalctl members drain":    {"members drain ap-south --dry-run --timeout 4s"},
+		"tidalctl members restart":  {"members restart ap-south --exec true --dry-run", "members restart ap-south --exec true --yes --timeout 10ms", "members restart nowhere"},
 		"tidalctl members promote":  {"members promote ap-south --yes --timeout 4s", "members promote ap-south --dry-run --timeout 4s"},
 		"tidalctl members remove":   {"members remove ap-south --confirm=ap-south --timeout 4s", "members remove ap-south --confirm=ap-south --no-wait --timeout 4s"},
 		"tidalctl members scale":    {"members scale ap --voters 1 --dry-run"},

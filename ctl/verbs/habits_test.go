@@ -197,7 +197,7 @@ func TestHabits_GetTheRightHint(t *testing.T) {
 		"isolate db3":                   "try    tidalctl partition --isolate db3 --for 20s\n",
 		"remove db2":                    "try    tidalctl members remove db2  #",
 		"config edit":                   "changes that file and restarts the members  [usage: unknown_command]\n  state  nothing changed\n  try    tidalctl config --help",
-		"restart db2":                   "try    tidalctl members drain db2  # Prepare a member for shutdown or maintenance\n         tidalctl --help",
+		"restart db2":                   "try    tidalctl members restart db2",
 		"failover db2":                  "tidalctl members drain db2  #",
 		"evict db2":                     "try    tidalctl members drain db2\n",
 		"wait sunny":                    "expected leader, healthy",

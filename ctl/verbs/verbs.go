@@ -45,7 +45,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 			console.NewReportCmd(f),
 		),
 		group(ctl.GroupMembers,
-			members.NewMembersCmd(f, hosts.NewMembersAddCmd(f, members.JoinMember)),
+			members.NewMembersCmd(f, hosts.NewMembersAddCmd(f, members.JoinMember), hosts.NewMembersRestartCmd(f)),
 			members.NewJoinCmd(f), members.NewPromoteCmd(f), ctl.ListedWith("promote", members.NewLeaderCmd(f)),
 			hosts.NewRollingCmd(f), members.NewUpgradeCmd(f),
 		),

@@ -142,6 +142,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"members promote":    {"FOLLOWER": 0},
 		"members remove":     {"FOLLOWER --confirm=FOLLOWER": 0, "none --confirm=none": 5},
 		"members replace":    {"FOLLOWER --confirm=FOLLOWER": 6},
+		"members restart":    {"FOLLOWER --exec false": 0, "FOLLOWER": 64, "none --exec false": 5},
 		"members scale":      {"db --voters 3 --confirm=db": 64}, // The members have no numbers.
 		"partition":          {"--isolate FOLLOWER --for 1m --confirm=FOLLOWER": 0},
 		"promote":            {"FOLLOWER": 0, "LEADER": 0, "none": 5},

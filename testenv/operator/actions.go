@@ -27,6 +27,7 @@ func actions() []action {
 		{name: "members promote", weight: 2, prepare: (*crossing).promoteMember},
 		{name: "members drain", weight: 3, prepare: (*crossing).drain},
 		{name: "members undrain", weight: 1, prepare: (*crossing).undrain},
+		{name: "members restart", weight: 2, prepare: (*crossing).restartMember},
 		{name: "members replace", weight: 1, prepare: (*crossing).replaceMember},
 		{name: "leader transfer", weight: 1, prepare: transferWith("leader transfer")},
 		{name: "promote", weight: 1, prepare: transferWith("promote")},

@@ -201,6 +201,12 @@ func (x *crossing) rollingRestart(*rand.Rand) *command {
 	return c
 }
 
+func (x *crossing) restartMember(r *rand.Rand) *command {
+	c := newCommand("members restart", x.pickMember(r).name, "--exec", "touch "+x.restartRequest("{name}"), "--yes")
+	c.movesMembers = true
+	return c
+}
+
 func (x *crossing) reseed(r *rand.Rand) *command {
 	m := x.pickMember(r)
 	c := memberCommand("reseed", m, "--confirm="+m.name)

@@ -89,8 +89,9 @@ changed.`,
   tidalctl rolling restart --exec 'ssh -t {host} sudo systemctl restart tidald'
   tidalctl rolling restart --exec './upgrade.sh {name}' --expect-version 1.4.3 --dry-run`,
 		Annotations: ctl.ImpactChange.Annotation(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.chooseHosts(cmd.Flags().Changed("exec")); err != nil {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			o.hosts, err = hostsUnless(f, cmd.Flags().Changed("exec"))
+			if err != nil {
 				return err
 			}
 			if strings.TrimSpace(o.Exec) == "" && o.hosts == nil {

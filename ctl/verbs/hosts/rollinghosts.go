@@ -15,9 +15,9 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// This file lets rolling restarts use the connection settings from "tidalctl hosts set" instead of --exec.
+// This file lets restarts use the connection settings from "tidalctl hosts set" instead of --exec.
 
-// restartOnHosts makes a rolling restart run its restarts on the hosts. Its other commands run as before.
+// restartOnHosts makes run perform its restarts on the hosts. Its other commands run as before.
 func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *ssh.Runner) {
 	hosts.Timeout += run.Args.Down
 
@@ -45,16 +45,14 @@ func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *ssh.Runner) {
 	}
 }
 
-// chooseHosts uses the hosts' connection settings if --exec was not given and the context has a cluster
-// directory.
-func (o *rollingOptions) chooseHosts(hasExec bool) error {
-	d, err := o.f.Dirs().Open("")
+// hostsUnless returns the runner for the hosts of the context's cluster directory. It returns nil if there is no
+// directory, or if --exec was given.
+func hostsUnless(f *kit.Factory, hasExec bool) (*ssh.Runner, error) {
+	d, err := f.Dirs().Open("")
 	if hasExec || err != nil {
-		return nil
+		return nil, nil
 	}
-
-	o.hosts, err = o.f.Hosts().Runner(d)
-	return err
+	return f.Hosts().Runner(d)
 }
 
 // RestartMembers performs a rolling restart of members. The caller must already have asked for confirmation.

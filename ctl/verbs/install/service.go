@@ -101,6 +101,7 @@ func programOf(unit *systemd.Unit) string {
 // checkService decides whether the service has to restart, and refuses if it cannot run now.
 func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 	s, running := o.runningMember(ctx, l)
+	l.responds = running
 	if running { // systemd may have started the process since the unit was read.
 		unit, err := systemd.Show(ctx, serviceUnit)
 		if err != nil {
@@ -205,7 +206,8 @@ func isRefusal(err error) bool {
 
 // startService makes the unit run with the files, now and at every boot.
 func (o *startOptions) startService(ctx context.Context, l *launch) error {
-	if l.restarts {
+	// The drain is requested from the member itself, so one that hangs would only delay its restart.
+	if l.restarts && l.responds {
 		if err := o.drain(ctx, l); err != nil {
 			return kit.Halfway("the member was not restarted", err, "its files are in "+l.Dir+"; it is safe to rerun the command")
 		}

@@ -60,6 +60,7 @@ type launch struct {
 	// restartRefusal, if not nil, is returned once the files are installed.
 	restartRefusal error
 
+	responds bool             // the member responds on this machine
 	restarts bool             // the service is running, and must be stopped first
 	waiting  *api.LocalStatus // set if a foreground member is only waiting for permission to bootstrap
 }

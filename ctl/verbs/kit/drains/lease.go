@@ -3,6 +3,7 @@ package drains
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,6 +44,14 @@ func NewLeases(c *client.Client, by, reason string, limit time.Duration, warn fu
 		limit:   max(limit, leaseTime+renewEvery), // The rerun of a killed command must outwait its lease.
 		request: api.DrainRequest{Holder: client.NewOperationID(), By: by, Reason: reason, DurationMS: leaseTime.Milliseconds()},
 	}
+}
+
+// Overriding returns l, which now ignores other operators' drains if checks includes api.CheckDrained.
+func (l *Leases) Overriding(checks []string) *Leases {
+	if slices.Contains(checks, api.CheckDrained) {
+		l.request.Override = []string{api.CheckDrained}
+	}
+	return l
 }
 
 // Drain implements runbooks.Run.Drain.

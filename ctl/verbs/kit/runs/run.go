@@ -39,8 +39,7 @@ func New(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Run
 	var p *kit.Progress // the current step's progress; nil until it has something to report
 	sh := Shell{Factory: f, Endpoints: endpoints}
 	args.TLS = UsesTLS(endpoints)
-	warn := func(text string) { f.Note("warning: " + text) }
-	leases := drains.NewLeases(c, drains.Operator(f.Env), strings.ReplaceAll(book.Name, "-", " "), f.Timeout(0), warn)
+	leases := Leases(f, c, strings.ReplaceAll(book.Name, "-", " "))
 
 	return &runbooks.Run{
 		Book: book, Args: args, Limit: f.Timeout(0), Beside: sh.Beside, Drain: leases.Drain,
@@ -67,6 +66,12 @@ func New(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Run
 			TellResult(f, r)
 		},
 	}
+}
+
+// Leases returns the drains for one run of the current operator. reason is shown to other operators.
+func Leases(f *kit.Factory, c *client.Client, reason string) *drains.Leases {
+	warn := func(text string) { f.Note("warning: " + text) }
+	return drains.NewLeases(c, drains.Operator(f.Env), reason, f.Timeout(0), warn)
 }
 
 // UsesTLS reports whether endpoints are https URLs.
