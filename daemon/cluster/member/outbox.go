@@ -54,6 +54,7 @@ type delivery struct {
 	hello     func() peer.Hello
 	early     func() bool // reports that the log is about to activate capabilities, which deliveries wait for
 	leads     func() bool
+	skipsGaps func() bool // reports whether the log accepts a chain whose earlier operations are lost
 	journal   *journal.Journal
 	retention time.Duration // of what was delivered of removed members
 	now       func() time.Time
@@ -73,6 +74,7 @@ func (m *Member) openOutbox() error {
 		dir: o.Dir, local: m.Local, book: m.AddressBook, net: m.net, hello: m.handler.SelfHello, early: m.activation.pending,
 		retention: cmp.Or(o.OutboxRetention, defaultOutboxRetention), now: o.Now, log: m.log, wake: make(chan struct{}, 1),
 		sent: map[ident.Incarnation]sent{}, journal: o.Journal, leads: func() bool { return m.leadership.Leads() != nil },
+		skipsGaps: m.skipsOutboxGaps,
 	}
 	box, err := outbox.Open(outbox.Options{
 		FS: o.FS, Dir: o.Dir.OutboxDir(), Owner: o.Dir.Member().Incarnation, MaxBytes: o.OutboxBytes, RunBytes: o.Limits.EntryBytes / 4,
@@ -84,6 +86,12 @@ func (m *Member) openOutbox() error {
 	}
 	d.box, m.delivery = box, d
 	return nil
+}
+
+// skipsOutboxGaps is apply.SkipsOutboxGaps for this member's state.
+func (m *Member) skipsOutboxGaps() bool {
+	active, _ := m.activation.active() // A closed replica has no capabilities.
+	return apply.SkipsOutboxGaps(m.Roster().History, active)
 }
 
 // Outbox returns the outbox, with the writes that this member accepts without the leader.
@@ -152,7 +160,12 @@ func (d *delivery) send(ctx context.Context) {
 		clear(d.sent)
 		return
 	}
-	for _, run := range d.box.Due(func(c outbox.Chain) bool { return d.due(c, s.Term, now) }) {
+
+	deliveries := d.box.Due
+	if d.skipsGaps() {
+		deliveries = d.box.DueAcrossGaps
+	}
+	for _, run := range deliveries(func(c outbox.Chain) bool { return d.due(c, s.Term, now) }) {
 		d.sent[run.Origin] = sent{first: run.First, term: s.Term, at: now}
 		write := command.EncodeWrite(command.Write{Records: []command.Record{run}})
 		if err := d.deliver(ctx, o.Replica, s.Leader, write); err != nil {

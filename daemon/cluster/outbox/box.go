@@ -576,7 +576,13 @@ type Chain struct {
 }
 
 // Due returns one delivery for each chain that has one and that pick accepts, this member's chains first.
-func (b *Box) Due(pick func(Chain) bool) []command.Outbox {
+func (b *Box) Due(pick func(Chain) bool) []command.Outbox { return b.deliveries(pick, false) }
+
+// DueAcrossGaps is like Due, but includes the chains whose next operation is neither held nor delivered. That happens
+// if a recovery has lost the entries that delivered it.
+func (b *Box) DueAcrossGaps(pick func(Chain) bool) []command.Outbox { return b.deliveries(pick, true) }
+
+func (b *Box) deliveries(pick func(Chain) bool, acrossGaps bool) []command.Outbox {
 	if b.pending.Load() == 0 {
 		return nil
 	}
@@ -585,7 +591,12 @@ func (b *Box) Due(pick func(Chain) bool) []command.Outbox {
 	var all []command.Outbox
 	for _, own := range []bool{true, false} {
 		for _, c := range b.sortedLocked() {
-			ops := due(c.ops, b.mu.delivered[c.origin], b.opts.RunBytes)
+			done := b.mu.delivered[c.origin]
+			if rest := after(c.ops, done.Seq); acrossGaps && len(rest) > 0 {
+				done = entity.Delivered{Seq: rest[0].seq - 1}
+			}
+
+			ops := due(c.ops, done, b.opts.RunBytes)
 			if c.forked != "" || len(ops) == 0 || (c.owner == b.opts.Owner) != own {
 				continue
 			}

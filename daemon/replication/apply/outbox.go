@@ -127,7 +127,11 @@ func (w *writer) outbox(o command.Outbox) (done, error) {
 		}
 	}
 	now := entity.Delivered{Seq: o.Last(), Hash: hash, Owner: o.Owner, Gone: was.Gone}
-	if now.Gone == 0 && !w.m.outboxes.members[o.Owner] {
+
+	// A removed member may have accepted operations long after its removal. The retention starts again with each delivery,
+	// so that they have all expired by the time that the record is deleted.
+	startsRetention := now.Gone == 0 || w.m.features.Has(ident.CapResend)
+	if startsRetention && !w.m.outboxes.members[o.Owner] {
 		now.Gone = w.stamp
 	}
 	w.setDelivered(o.Origin, now)
@@ -143,18 +147,54 @@ func firstRefusal(outcome command.Outcome) *command.Refusal {
 	return outcome.Denied
 }
 
+// SkipsOutboxGaps reports whether a log with the given history and active capabilities accepts operations whose
+// predecessors it lacks. An outbox only drops operations that were committed, so after a recovery a gap consists of
+// lost entries, and waiting would never fill it.
+func SkipsOutboxGaps(h ident.History, active ident.Capabilities) bool {
+	return h.Epoch > 0 && active.Has(ident.CapResend)
+}
+
+// hasExpired reports whether run may have been delivered already, although the state no longer has a record of it.
+func (o *outboxes) hasExpired(run command.Outbox) bool {
+	isUnknown := o.delivered[run.Origin].Seq == 0 && !o.members[run.Owner]
+	return isUnknown && run.Ops[0].Stamp < o.forgotten.Before
+}
+
+// ExpiredChains returns the origins of the runs that the log would reject with command.CodeOutboxExpired.
+func ExpiredChains(view *state.View, runs []command.Outbox) ([]ident.Incarnation, error) {
+	roster, err := Roster(view)
+	if err != nil {
+		return nil, err
+	}
+	known, err := loadOutboxes(view, roster)
+	if err != nil {
+		return nil, err
+	}
+
+	var expired []ident.Incarnation
+	for _, run := range runs {
+		if known.hasExpired(run) && !slices.Contains(expired, run.Origin) {
+			expired = append(expired, run.Origin)
+		}
+	}
+	return expired, nil
+}
+
 // undelivered returns the operations of o that follow those already delivered, and the hash of the last one.
 func (w *writer) undelivered(was entity.Delivered, o command.Outbox) (ops []command.Op, hash [16]byte, refused *command.Refusal) {
 	no := func(code, format string, args ...any) ([]command.Op, [16]byte, *command.Refusal) {
 		return nil, hash, &command.Refusal{Code: code, Detail: fmt.Sprintf("outbox %s: ", o.Origin) + fmt.Sprintf(format, args...)}
 	}
+	hasGap := o.First > was.Seq+1
 	switch {
-	case o.First > was.Seq+1:
+	case hasGap && !SkipsOutboxGaps(w.m.history, w.m.features):
 		return no(command.CodeOutboxGap, "operations from %d on, delivered up to %d", o.First, was.Seq)
-	case was.Seq == 0 && !w.m.outboxes.members[o.Owner] && o.Ops[0].Stamp < w.m.outboxes.forgotten.Before:
+	case w.m.outboxes.hasExpired(o):
 		return no(command.CodeOutboxExpired, "its member was removed, and what was delivered before %s is not known any more", w.m.outboxes.forgotten.Before)
 	case o.Last() < was.Seq:
 		return nil, hash, nil // cannot be compared: the hash at that operation is not stored
+	case hasGap:
+		was = entity.Delivered{Seq: o.First - 1, Hash: o.Before}
 	}
 	hash = o.Before
 	chain := func(ops []command.Op, from uint64) {

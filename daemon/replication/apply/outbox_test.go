@@ -344,6 +344,75 @@ func TestOutbox_ForgetsRemovedMembers(t *testing.T) {
 	}
 }
 
+func TestOutbox_SkipsTheOperationsThatARecoveryHasLost(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		active ident.Capabilities
+		epoch  bool
+		want   uint64
+	}{
+		"after a recovery":        {ident.Supported, true, 5},
+		"without a recovery":      {ident.Supported, false, 1},
+		"beside the last release": {ident.Required, true, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newGroup(t)
+			defer func() { g.close() }()
+			g.activate(t, tc.active)
+			queued := views(1, "a", 7)
+			g.write(queued.run(1, 1))
+
+			if tc.epoch {
+				roster := genesis().Roster()
+				roster.Version = 2
+				roster.History = ident.History{Epoch: 1, Nonce: 7}
+				if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{g.next(command.EncodeRoster(roster))}}}); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			g.write(queued.run(4, 5))
+			g.close()
+			g.open()
+			g.write(queued.run(4, 7))
+			g.write(queued.run(4, 7))
+			if got := g.signals("a"); got != tc.want {
+				t.Errorf("the item has %d signals, want %d", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestOutbox_OperationsFromAfterARemovalCountOnce(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+	late := views(1, "late", 2)
+	late.owner = ident.Incarnation{2}
+	late.ops[0].Stamp = stamp + 10
+	late.ops[1].Stamp = stamp + 100
+	deliver := func(at ident.Stamp, last uint64) {
+		g.send(at, command.Write{Records: []command.Record{late.run(1, last)}})
+	}
+
+	g.setMembers(2, 1, 3)
+	deliver(stamp+5, 1)
+	deliver(stamp+200, 2)
+	g.send(stamp+300, command.Write{Records: []command.Record{command.OutboxForget{Before: stamp + 8}}})
+	deliver(stamp+400, 2)
+	if got := g.signals("late"); got != 2 {
+		t.Errorf("the item has %d signals, want 2", got)
+	}
+
+	g.send(stamp+500, command.Write{Records: []command.Record{command.OutboxForget{Before: stamp + 450}}})
+	view := g.store.NewView()
+	defer func() { _ = view.Close() }()
+	expired, err := ExpiredChains(view, []command.Outbox{late.run(1, 2), views(2, "of a member", 1).run(1, 1)})
+	if err != nil || !slices.Equal(expired, []ident.Incarnation{late.origin}) {
+		t.Errorf("ExpiredChains = %v, %v; want only %v", expired, err, late.origin)
+	}
+}
+
 // A delivery of what a newer member wrote stops everything, as any record of that kind would.
 func TestOutbox_UnknownInsideStops(t *testing.T) {
 	t.Parallel()
