@@ -106,6 +106,7 @@ func (d *Daemon) Start() error {
 	d.advanceIdleFeeds()
 	d.runUntilStopped("freshness", d.data.KeepFresh)
 	d.runFeedRounds()
+	d.runUntilStopped("outbox handover", func(ctx context.Context) { d.ops.RunHandover(ctx, d.beat, d.member.Others) })
 	d.run("HTTP", func() error { return d.http.Serve(d.httpListener) }, d.http.Stop)
 	d.onStop("leadership", func(ctx context.Context) error { // first, while requests can still be forwarded
 		d.member.Resign(ctx)

@@ -177,7 +177,7 @@ func (o *joinOptions) checkRole(s api.LocalStatus) error {
 	if s.Phase == phaseRemoved {
 		detail := s.Name + " was removed from its cluster; to join again, it needs an empty data directory"
 		if s.Outbox.Pending > 0 {
-			detail += "; its outbox still has " + words.Plural(s.Outbox.Pending, "ack=local write") + ", so first run tidalctl reconcile with it as the only endpoint"
+			detail += "; its outbox still has " + words.Plural(s.Outbox.Pending, "ack=local write") + ", so first let it reach a member and hand them over"
 		}
 		return ctl.Failed(s.Name+" did not join", &cmderr.RefusedError{Code: "removed", Detail: detail, Try: []string{"tidalctl explain removed"}})
 	}

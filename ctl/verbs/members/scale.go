@@ -165,7 +165,7 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 func (o *scaleOptions) warnOfQueue(step scaleStep) {
 	if step.Action == "remove" {
 		o.f.Caution(api.CheckLastCopy, "if "+step.Member+" was cut off when it stopped, its volume may have the only copy of queued ack=local writes; "+
-			"to rescue them, start it with that volume, and run tidalctl reconcile with it as the only endpoint")
+			"to rescue them, start it with that volume, and it hands them over automatically")
 	}
 }
 

@@ -37,13 +37,12 @@ one cannot reach NAME, to one that can. Afterwards both hold all of these writes
 survive the loss of either member. Each write is still applied only once. The command works
 without a leader, and is safe to run again.
 
-To rescue the writes of a member that has been removed, make it the only --endpoint.
-
-Members deliver queued writes automatically as soon as they reach a leader. Use this command
-to protect the writes until then.
+Members deliver queued writes automatically as soon as they reach a leader. So does a member
+that has been removed, replaced or left out of a recovery. Use this command to protect the
+writes until then. To run it on such a former member, make that member the only --endpoint.
 
 Exit 0: done, or --dry-run found no differences. 12: --dry-run found differences. 1: the
-members hold conflicting writes, which were not exchanged.`,
+members hold conflicting or expired writes, which were not exchanged.`,
 		Example: `  tidalctl reconcile us-west
   tidalctl reconcile us-west --dry-run
   tidalctl --endpoint http://removed.example:9500 reconcile us-east
@@ -195,7 +194,7 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 				observer, words.Plural(r.LocalOpsApplied, "write"), r.LocalElapsedMS, r.Region, words.Plural(r.RemoteOpsApplied, "write"), r.RemoteElapsedMS))
 		}
 		if len(r.Forked) > 0 {
-			v.Notes = append(v.Notes, "not exchanged, because the two members' writes conflict: origins "+strings.Join(r.Forked, ", "))
+			v.Notes = append(v.Notes, "not exchanged, because they have expired or the two members' writes conflict: origins "+strings.Join(r.Forked, ", "))
 		}
 		v.Notes = append(v.Notes, leftOut(s, a.Observer, r.Region)...)
 		return v

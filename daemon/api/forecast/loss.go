@@ -123,7 +123,7 @@ func (p Picture) queueOf(m Member) []finding {
 	writes := quantity(q.Writes, "queued ack=local write")
 	switch {
 	case q.Unknown:
-		text := m.Name + " does not respond, so any queued ack=local writes stay on its disk; if it comes back, " + p.rescue(m)
+		text := m.Name + " does not respond, so any queued ack=local writes stay on its disk; if it comes back, it hands them over automatically"
 		return []finding{{text: text, risk: true}}
 	case q.Writes == 0:
 		return nil
@@ -131,7 +131,8 @@ func (p Picture) queueOf(m Member) []finding {
 		return []finding{{text: m.Name + " first hands over its " + writes}}
 	}
 
-	text := m.Name + " cannot hand over its " + writes + ", which would be lost, and it keeps accepting more; once it reaches a healthy member, " + p.rescue(m)
+	text := m.Name + " cannot hand over its " + writes + ", which would be lost unless it reaches a healthy member again, and it keeps accepting more; " +
+		"if it can reach one now, " + p.rescue(m)
 	return []finding{{text: text, lost: true, count: q.Writes, unit: "writes"}}
 }
 

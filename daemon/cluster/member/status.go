@@ -124,7 +124,7 @@ func notReady(s Status) []string {
 	case PhaseRemoved:
 		why = append(why, "removed: this member no longer belongs to a cluster; to join again, it needs an empty data directory")
 		if s.Outbox.Pending > 0 {
-			why = append(why, fmt.Sprintf("its outbox still has %d ack=local writes; before you empty the directory, run tidalctl reconcile with this member as the only endpoint", s.Outbox.Pending))
+			why = append(why, fmt.Sprintf("its outbox still has %d ack=local writes; it hands them over once it reaches a member, so do not empty the directory yet", s.Outbox.Pending))
 		}
 	case PhaseJoining:
 		why = append(why, "this member has not joined its cluster yet")

@@ -1,13 +1,16 @@
 package outbox
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 )
 
-// This file lets the leader take over the outbox of a member that is leaving.
+// This file moves the operations of a member that is leaving, or has left, to another member.
 
 // maxSpans bounds the size of a Status. An outbox only gets a new chain with each restart and from each member that
 // it exchanges with.
@@ -47,4 +50,23 @@ func (b *Box) DeliveredOf(spans []Span) (delivered int) {
 		}
 	}
 	return delivered
+}
+
+// Deliverable is Snapshot without the forked chains.
+func (b *Box) Deliverable() []command.Outbox {
+	forked := b.Status().Forked
+	return slices.DeleteFunc(b.Snapshot(), func(run command.Outbox) bool { return slices.Contains(forked, run.Origin) })
+}
+
+// HandedOver drops the chains that another member has delivered. That member has merged sent, and afterwards still held
+// remaining. An outbox only drops the operations that its member's state contains, so the other chains are in the log.
+func (b *Box) HandedOver(sent, remaining []command.Outbox) {
+	for _, c := range gather(sent) {
+		if slices.ContainsFunc(remaining, func(run command.Outbox) bool { return run.Origin == c.origin }) {
+			continue
+		}
+
+		last := c.ops[len(c.ops)-1]
+		b.Delivered(c.origin, entity.Delivered{Seq: last.seq, Hash: last.hash, Owner: c.owner})
+	}
 }

@@ -56,3 +56,25 @@ func TestDelivered_CountsRejectedOperations(t *testing.T) {
 		t.Errorf("%d of the operations in %+v count as delivered, want 2", got, spans)
 	}
 }
+
+func TestHandedOver_KeepsWhatTheReceiverStillHolds(t *testing.T) {
+	b := open(t, vfs.NewMem(), nil)
+	take := func() {
+		if _, err := b.Take(view("a"), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	take()
+	sent := b.Deliverable()
+	b.HandedOver(sent, sent)
+	if got := b.Status().Pending; got != 1 {
+		t.Errorf("%d operations are pending before the delivery, want 1", got)
+	}
+
+	take()
+	b.HandedOver(sent, nil)
+	if rest := b.Snapshot(); len(rest) != 1 || rest[0].First != 2 {
+		t.Errorf("the outbox holds %+v, want only the operation that was not sent", rest)
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/journal"
+	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
 
@@ -58,12 +59,11 @@ func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, o
 	if err != nil {
 		return outcome{}, err
 	}
-	start := time.Now()
-	here, err := box.Merge(there.held, out.DryRun)
+	here, took, err := o.Merge(there.held, out.DryRun)
 	if err != nil {
 		return outcome{}, err
 	}
-	out.LocalElapsedMS, out.RemoteElapsedMS = api.CeilMS(time.Since(start)), api.CeilMS(there.took)
+	out.LocalElapsedMS, out.RemoteElapsedMS = api.CeilMS(took), api.CeilMS(there.took)
 	out.LocalOpsApplied, out.RemoteOpsApplied = here.Ops, there.ops
 	out.OpsApplied = here.Ops + there.ops
 	for _, origin := range slices.Concat(here.Forked, there.forked) {
@@ -73,7 +73,7 @@ func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, o
 	}
 	agree := api.Check{
 		Code: api.CheckAgree, OK: len(out.Forked) == 0, Measured: new(float64(len(out.Forked))), Threshold: new(float64(0)), Unit: "origins",
-		Detail: fmt.Sprintf("%d origins have writes that contradict each other", len(out.Forked)),
+		Detail: fmt.Sprintf("%d origins have writes that contradict each other or have expired", len(out.Forked)),
 	}
 	out.Checks = []api.Check{agree}
 	if out.OK = agree.OK; !out.DryRun {
@@ -91,16 +91,35 @@ func (o Outboxes) Held() (held []command.Outbox, limit int64, err error) {
 	return box.Snapshot(), box.SnapshotLimit(), nil
 }
 
-// Merge takes over what another member holds, and says how long that took. Errors: those of
-// (*outbox.Box).Merge.
+// Merge takes over what another member holds, and says how long that took. It leaves out the chains that have expired,
+// which could never be delivered, and reports them as forked. Errors: those of (*outbox.Box).Merge, and of a read.
 func (o Outboxes) Merge(held []command.Outbox, dry bool) (outbox.Merged, time.Duration, error) {
 	box, err := o.opts.Member.Outbox()
 	if err != nil {
 		return outbox.Merged{}, 0, err
 	}
 	start := time.Now()
-	merged, err := box.Merge(held, dry)
+	expired, err := o.expiredChains(held)
+	if err != nil {
+		return outbox.Merged{}, 0, err
+	}
+
+	deliverable := slices.DeleteFunc(slices.Clone(held), func(run command.Outbox) bool { return slices.Contains(expired, run.Origin) })
+	merged, err := box.Merge(deliverable, dry)
+	merged.Forked = append(merged.Forked, expired...)
 	return merged, time.Since(start), err
+}
+
+// expiredChains is apply.ExpiredChains for this member's state. It finds none while the replica is closed.
+func (o Outboxes) expiredChains(runs []command.Outbox) ([]ident.Incarnation, error) {
+	r, closed := o.opts.Replica()
+	if closed != nil || len(runs) == 0 {
+		return nil, nil
+	}
+
+	view := r.View()
+	expired, err := apply.ExpiredChains(view, runs)
+	return expired, errors.Join(err, view.Close())
 }
 
 // exchanged is the other side of an exchange of outboxes.
