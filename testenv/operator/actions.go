@@ -77,6 +77,7 @@ func actions() []action {
 		{name: "late deletion", weight: 1, play: (*crossing).loseMajorityAfterDeletion},
 		{name: "shards reset", weight: 2, play: (*crossing).loseShard},
 		{name: "new machines", weight: 1, play: (*crossing).replaceAllMachines},
+		{name: "removal with a queue", weight: 2, play: (*crossing).removeWithQueue},
 		{name: "repair", weight: 3, play: func(x *crossing, _ *rand.Rand) { x.checkpoint() }},
 
 		// Grey failures are left out, because they need traffic that the ledger does not cover.

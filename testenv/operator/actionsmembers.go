@@ -98,6 +98,15 @@ func (x *crossing) pickTroubled(r *rand.Rand) *machine {
 
 func (x *crossing) removeMember(r *rand.Rand) *command { return x.removeCommand(x.pickTroubled(r)) }
 
+// removeWithQueue removes a member that has queued writes. It cannot dial the others, so its writes only survive if the
+// leader fetches them before the machine is turned off.
+func (x *crossing) removeWithQueue(r *rand.Rand) {
+	m := x.pickMember(r)
+	x.suffer(Mute, m)
+	pass(settleTime) // The workload fills the queue.
+	x.runAndCheck(x.removeCommand(m))
+}
+
 func (x *crossing) removeCommand(m *machine) *command {
 	c := memberCommand("members remove", m, "--confirm="+m.name)
 	c.reached = x.hasRole(m, "")

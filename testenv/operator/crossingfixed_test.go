@@ -30,6 +30,8 @@ var fixedFailures = map[string]History{
 	"items delete ignores a repeated --filter":        threeVoters(Step{Action: "items delete", Pick: 1}),
 	"consumers miss a shard reset":                    {Seed: 1, Voters: 3, Copies: 1, Steps: []Step{{Action: "shards reset"}}},
 
+	"a removal leaves a reachable queue behind": threeVoters(Step{Action: "removal with a queue"}),
+
 	"a recovery brings back erased users": {Seed: 1, Voters: 3, Copies: 3, Steps: []Step{{Action: "late deletion"}}},
 
 	"no agent takes over a store that was refilled": {Seed: 1, Voters: 3, Policies: []Encryption{Plain}, Steps: []Step{

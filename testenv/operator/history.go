@@ -85,6 +85,11 @@ func DrawHistory(seed uint64) History {
 		}
 		h.Steps = append(h.Steps, step)
 	}
+
+	// The leader can only take over a queue in an otherwise healthy cluster, which the drawn steps rarely leave behind.
+	if seed%2 == 0 {
+		h.Steps = append(h.Steps, Step{Action: "repair"}, Step{Action: "removal with a queue", Pick: r.Uint64N(1000)})
+	}
 	return h
 }
 
