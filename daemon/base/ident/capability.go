@@ -130,7 +130,7 @@ const CapDated Capabilities = 1 << 32
 
 // CapResend covers signals that count again when they are resent with their idempotency keys after a shard reset or a merge has lost them.
 // It also covers the deduplication of outbox operations after a key rotation, and of the signals that a merge forwards.
-// With it, a recovery reserves the indexes of lost writes, so that a client can detect that it has to resend one.
+// With it, a recovery reserves the indexes of lost writes, so that a client can detect their loss, and outboxes can skip them.
 const CapResend Capabilities = 1 << 33
 
 // LastRelease is the only earlier release whose members can run in one cluster with this version.
