@@ -234,6 +234,34 @@ func (l *Log) Append(frames []Frame, sync bool) error {
 	return nil
 }
 
+// TestDisk writes to the log's disk and syncs it, as Append would, but leaves the log unchanged. After an error every
+// later call returns the same error.
+func (l *Log) TestDisk() error {
+	l.writer.Lock()
+	defer l.writer.Unlock()
+	if l.mu.failed != nil {
+		return l.mu.failed
+	}
+
+	if err := l.mu.tail().rewriteLastByte(); err != nil {
+		return l.fail(fmt.Errorf("test the disk of the log: %w", err))
+	}
+	return nil
+}
+
+// rewriteLastByte overwrites the last byte of s with itself, and syncs it. Without a dirty page, a sync need not reach
+// the disk.
+func (s *segment) rewriteLastByte() error {
+	last := make([]byte, 1)
+	if _, err := s.file.ReadAt(last, s.end-1); err != nil {
+		return err
+	}
+	if _, err := s.file.WriteAt(last, s.end-1); err != nil {
+		return err
+	}
+	return s.file.SyncData()
+}
+
 // gatherBytes is the size at which a frame on disk takes no further raft frames, and the size of the
 // largest encode buffer that is kept for reuse.
 const gatherBytes = 16 << 20

@@ -34,6 +34,13 @@ func (a *appender) appendFrames(queued []*consensus.Append) (Stage, error) {
 	if len(queued) == 0 {
 		return "", nil
 	}
+	if queued[0] == diskTest { // A test is only added to an empty queue.
+		if stage, err := a.testDisk(); err != nil {
+			return stage, err
+		}
+		return a.appendFrames(queued[1:])
+	}
+
 	sync, vote := false, a.vote
 	for _, f := range queued {
 		sync = sync || f.Sync()

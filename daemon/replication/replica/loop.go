@@ -95,6 +95,7 @@ func (l *loop) run() {
 			pulse.Took()
 			l.reading.Store(l.meters.read(l.status.Load(), l.opts.Tick, l.appliedBytes.Load()))
 			l.tick()
+			l.testIdleDisk()
 		case <-l.pacer.timer.C:
 		case <-l.pacer.ride.C:
 		case <-l.wake:
@@ -219,6 +220,9 @@ func (l *loop) leaderLost(lost leaderLost) {
 func (l *loop) frameDurable(f *consensus.Append) {
 	l.reported++
 	l.unsynced.done()
+	if f == diskTest {
+		return
+	}
 	if synced := l.synced.Load(); f.Sync() && l.reported > synced {
 		l.fail(StageMachine, fmt.Errorf("frame %d was reported durable, a sync covers %d", l.reported, synced))
 		return

@@ -96,6 +96,9 @@ func (m *meters) followSyncs(synced uint64) {
 	}
 }
 
+// sinceSync returns how long ago the disk last synced.
+func (m *meters) sinceSync() time.Duration { return time.Since(m.started) - m.syncedAt }
+
 func (m *meters) followAcks(now time.Duration, p consensus.Progress, last uint64) {
 	ack := m.acks[p.ID]
 	if ack == nil {
