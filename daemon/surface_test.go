@@ -42,6 +42,8 @@ type regions struct {
 
 	restore  string // the backup that they begin with; empty: none
 	settings string // further lines of the topology file
+
+	throttleFiles map[string]string // by member; may be nil
 }
 
 // place is where a member listens.
@@ -89,6 +91,7 @@ func (r *regions) start(names ...string) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
+		c.Drills.ThrottleFile = r.throttleFiles[name]
 		d, err := New(Options{Config: c, Version: "test"})
 		if err == nil {
 			err = d.Start()

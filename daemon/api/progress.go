@@ -84,6 +84,9 @@ type Measurements struct {
 	// Behind is set by the leader, and lists the ids of the members that still lack an entry committed five
 	// seconds ago. Unlike Acks, it accounts for periods in which a member did not respond.
 	Behind []string `json:"behind,omitempty"`
+	// Unconfirmed is set by the leader, and lists the ids of the members that did not store its latest probe entry
+	// in time, and still have not. It may include the leader.
+	Unconfirmed []string `json:"unconfirmed,omitempty"`
 	// CatchUpETAMS is set by the leader, and holds the time that each lagging member needs to catch up, or
 	// NeverMS, by id.
 	CatchUpETAMS map[string]int64 `json:"catch_up_eta_ms,omitempty"`
@@ -154,4 +157,13 @@ func (p MemberProgress) Of(stage string) Timing {
 		return p.Apply
 	}
 	return Timing{}
+}
+
+// ProbeRequest is the body of POST /cluster/probe. It has no fields.
+type ProbeRequest struct{}
+
+// Probed is the response to POST /cluster/probe.
+type Probed struct {
+	// Unconfirmed names the members that should have stored the probe entry, but did not in time.
+	Unconfirmed []string `json:"unconfirmed"`
 }

@@ -65,6 +65,8 @@ type Status struct {
 	Outage *Outage `json:"outage,omitempty"`
 	// Drains lists the members that an operator is about to stop or is restarting.
 	Drains []Drain `json:"drains,omitempty"`
+	// Addresses is not part of the response. A client sets it if it has tested the client addresses.
+	Addresses []AddressTest `json:"-"`
 }
 
 // Shard is a part of all sharded collections.

@@ -390,6 +390,10 @@ func EncodeFeature(c ident.Capabilities) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{byte(KindFeature), featureVersion}, uint64(c))
 }
 
+// EncodeProbe returns the payload of an entry whose only purpose is to be stored. It activates no features, so every
+// release applies it without any effect.
+func EncodeProbe() []byte { return EncodeFeature(0) }
+
 // EncodeCheck returns the payload of an entry at which members compare their states:
 //
 //	0      1         2         10

@@ -38,7 +38,7 @@ func Of(p Picture, c Change) Result {
 
 	alone, _ := p.after(c)
 	if c.Drained != "" {
-		r.stopChecks = stopChecks(c.Drained, p, alone)
+		r.stopChecks = append(stopChecks(c.Drained, p, alone), p.ClientChecks(c.Drained)...)
 	}
 
 	// Everything else is predicted for the moment when the drained members are down.

@@ -29,6 +29,8 @@ type Picture struct {
 	Drains []api.Drain
 	// Feeds lists the named change feeds. A status does not have them.
 	Feeds []Feed
+	// Addresses holds the results of a client's address tests. Members have none.
+	Addresses []api.AddressTest
 }
 
 // Member is a member's state, independent of its links. A voter shares its name with the learner that is
@@ -66,7 +68,7 @@ func Sound(name string, voter bool) Member {
 
 // PictureOf builds a Picture from s.
 func PictureOf(s api.Status) Picture {
-	p := Picture{Links: slices.Clone(s.BadLinks), Drains: s.Drains}
+	p := Picture{Links: slices.Clone(s.BadLinks), Drains: s.Drains, Addresses: s.Addresses}
 	if s.Leader != nil {
 		p.Leader = *s.Leader
 	}

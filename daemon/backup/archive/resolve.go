@@ -50,7 +50,7 @@ func activationsIn(entries []Entry) (found []activation) {
 		}
 
 		// The member that applies an invalid entry reports it.
-		if decoded, err := command.Decode(e.Data); err == nil {
+		if decoded, err := command.Decode(e.Data); err == nil && decoded.Features != 0 {
 			found = append(found, activation{e.Index, decoded.Features})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/member/outage"
 	"github.com/tidaldb/tidal/daemon/model/journal"
@@ -65,7 +66,7 @@ func (w *commitWatch) sample(ctx context.Context, r *replica.Replica) {
 
 	leads := status.State == raft.StateLeader
 	diskFull := leads && r.LacksRoom()
-	commits := leads && !diskFull && canCommit(status, w.applied)
+	commits := leads && !diskFull && canCommit(status, w.applied, w.awaitsDisk)
 	w.applied = status.Applied
 
 	switch {
@@ -101,15 +102,23 @@ func (w *commitWatch) load(status replica.Status) {
 }
 
 // canCommit reports whether the leader whose status is s has applied entries beyond appliedBefore or, if it is
-// idle, is in contact with a quorum.
-func canCommit(s replica.Status, appliedBefore uint64) bool {
+// idle, is in contact with a quorum whose disks work.
+func canCommit(s replica.Status, appliedBefore uint64, awaitsDisk func(ident.MemberID) bool) bool {
 	switch {
 	case s.AppliedTerm != s.Term:
 		return false
 	case s.Applied > appliedBefore:
 		return true
 	}
-	return s.Applied >= s.Last && isQuorum(s, func(id ident.MemberID) bool { return s.ProgressOf(id).Follows() })
+
+	stores := func(id ident.MemberID) bool { return s.ProgressOf(id).Follows() && !awaitsDisk(id) }
+	return s.Applied >= s.Last && !awaitsDisk(s.Leader) && isQuorum(s, stores)
+}
+
+// awaitsDisk reports whether the disk of member id is overdue with a sync. In a quiet cluster, that is its disk test.
+func (w *commitWatch) awaitsDisk(id ident.MemberID) bool {
+	measured := w.monitor.Judged().Heard(id)
+	return measured != nil && measured.Sync.WaitingMS >= forecast.LateMS
 }
 
 // isQuorum reports whether the leader whose status is s forms a quorum with the peers that count.

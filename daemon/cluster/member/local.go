@@ -32,6 +32,8 @@ const (
 type Local struct {
 	joining func() bool // reports whether this member looks for a cluster that exists
 
+	failedProbes failedProbes
+
 	mu struct {
 		sync.RWMutex
 		phase      Phase                 // PhaseJoining is PhaseWaiting here

@@ -394,7 +394,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 // others is what the maintainer of this member's data must know of the other members. It implements lifecycle.Cluster.
 type others struct {
 	*AddressBook // Roster and Others
-	*prober      // Probe and Followers
+	*prober      // Probe
 	m            *Member
 }
 

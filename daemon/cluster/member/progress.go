@@ -44,7 +44,10 @@ func (l *Local) measured() (api.Measurements, ident.MemberID) {
 	if k := l.maintainer(); k != nil {
 		measured.Reseeds = k.ReseedPending()
 	}
-	return measured, o.Replica.Status().Leader
+
+	status := o.Replica.Status()
+	measured.Unconfirmed = l.failedProbes.unconfirmed(status)
+	return measured, status.Leader
 }
 
 // Monitor returns the monitor that assesses the health of this member and its peers.

@@ -149,6 +149,8 @@ type cluster struct {
 	// behind lists the members that lack old entries. A link that keeps breaking produces no high latencies,
 	// and only shows up here.
 	behind []string
+	// unconfirmed lists the members that have failed to store the leader's probe entry.
+	unconfirmed []string
 
 	voterIDs []string // all voters, reporting or not
 	leader   *Member  // nil if there is no leader with measurements
@@ -193,6 +195,7 @@ func newCluster(members []Member) *cluster {
 
 	c.acks = c.leader.Measured.Acks
 	c.behind = c.leader.Measured.Behind
+	c.unconfirmed = c.leader.Measured.Unconfirmed
 
 	tick := c.localStages(*c.leader)[0]
 	c.leaderIsStarved = c.leader.Silent || tick.stuck() || tick.slow()
@@ -254,7 +257,8 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 	late := func(s stage) bool { return s.name != api.StageForward && (s.stuck() || s.timing.UsualMS >= inTimeMS) }
 	trusted := c.countRelapses(m, &p)
 	p.Draining = m.Measured.Draining
-	p.InTime = trusted && !p.Draining && !slices.Contains(c.behind, m.ID) && !slices.ContainsFunc(stages, late)
+	lacksEntries := slices.Contains(c.behind, m.ID) || slices.Contains(c.unconfirmed, m.ID)
+	p.InTime = trusted && !p.Draining && !lacksEntries && !slices.ContainsFunc(stages, late)
 	return p
 }
 

@@ -29,9 +29,20 @@ func (j *Judgement) Own() api.MemberProgress { return j.Of(j.self) }
 // its acknowledgement latency is used instead, because that shows sooner when it is back.
 func (j *Judgement) Late(id ident.MemberID) bool {
 	if j.members[id].Silent {
-		return j.Of(id).Replicate.LongestMS() >= inTimeMS
+		return j.Of(id).Replicate.LongestMS() >= inTimeMS || j.isUnconfirmed(id)
 	}
 	return !j.Of(id).InTime
+}
+
+// isUnconfirmed reports whether member id has failed to store the probe entry of the local member, as the leader.
+func (j *Judgement) isUnconfirmed(id ident.MemberID) bool {
+	return slices.Contains(j.Measured(j.self).Unconfirmed, id.String())
+}
+
+// StoresNothing reports whether the disk of member id hangs, or it has failed to store the probe entry of the local
+// member, as the leader.
+func (j *Judgement) StoresNothing(id ident.MemberID) bool {
+	return j.Of(id).Sync.WaitingMS >= StuckMS || j.isUnconfirmed(id)
 }
 
 // Of returns the assessment of member id, or Well() if the member is unknown.
@@ -70,6 +81,23 @@ func (j *Judgement) Heard(id ident.MemberID) *api.Measurements {
 // from leader is arriving: if its reports are missing nevertheless, they are queued behind entries.
 func (j *Judgement) Trails(leader ident.MemberID) bool {
 	return j.members[leader].Silent || slices.Contains(j.Measured(leader).Behind, j.self.String())
+}
+
+// StuckFollowers returns the followers that respond to the local member, as the leader, but receive its entries so late
+// that they are stuck. They cannot detect that themselves, because the leader's reports queue behind the entries.
+func (j *Judgement) StuckFollowers() (ids []ident.MemberID) {
+	acks := j.Measured(j.self).Acks
+	for _, id := range j.order {
+		p := j.Of(id)
+		isStuck := p.Condition == api.ConditionStuck && p.Stage == api.StageReplicate
+
+		// A follower that is down is silent too, but the leader stops timing its acknowledgements.
+		_, responds := acks[id.String()]
+		if isStuck && responds && !j.Measured(id).CatchUp.Explains(p) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // Unaskable reports whether requests to peer id may fail because of a bad link, even though Raft messages get

@@ -1,6 +1,8 @@
 package progress
 
 import (
+	"slices"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -19,6 +21,7 @@ func (m *Monitor) export() {
 		func() float64 { return metric.Truth(m.Judged().Blamed()) })
 	whole.GaugeFunc("tidal_member_connections_full", "1 while the client connection limit is reached and new clients are rejected.",
 		func() float64 { return metric.Truth(own().Full) })
+	whole.Register(stuckFollowers{m})
 
 	for _, stage := range api.Stages() {
 		set := metric.Set{Registerer: m.opts.Metrics, Labels: prometheus.Labels{"stage": stage}}
@@ -32,5 +35,27 @@ func (m *Monitor) export() {
 			func() float64 { return own().Of(stage).UsualMS / 1000 })
 		set.GaugeFunc("tidal_member_progress_waiting_seconds", "How long unfinished work has waited at the stage.",
 			func() float64 { return own().Of(stage).WaitingMS / 1000 })
+	}
+}
+
+var stuckFollowerDesc = prometheus.NewDesc("tidal_peer_replication_stuck",
+	"1 for each follower that responds, but is stuck because entries reach it too late. Reported by the leader.", []string{"peer"}, nil)
+
+// stuckFollowers exports Judgement.StuckFollowers, with a 0 for each other voter.
+type stuckFollowers struct{ monitor *Monitor }
+
+// Describe implements prometheus.Collector.
+func (stuckFollowers) Describe(to chan<- *prometheus.Desc) { to <- stuckFollowerDesc }
+
+// Collect implements prometheus.Collector.
+func (c stuckFollowers) Collect(to chan<- prometheus.Metric) {
+	judged := c.monitor.Judged()
+	stuck := judged.StuckFollowers()
+	for _, id := range judged.order {
+		// Each follower of a cluster with hundreds of non-voters would otherwise export hundreds of series.
+		isStuck := slices.Contains(stuck, id)
+		if id != judged.self && (judged.members[id].Voter || isStuck) {
+			to <- prometheus.MustNewConstMetric(stuckFollowerDesc, prometheus.GaugeValue, metric.Truth(isStuck), id.String())
+		}
 	}
 }

@@ -189,6 +189,7 @@ var validBodies = map[string]string{
 	"MemberRequest":      `{"name":"nobody","dry_run":true}`,
 	"DrainRequest":       `{"name":"nobody"}`,
 	"UndrainRequest":     `{"name":"nobody","dry_run":true}`,
+	"ProbeRequest":       `{}`,
 	"PromoteRequest":     `{"region":"a","dry_run":true}`,
 	"ReseedRequest":      `{"region":"a","dry_run":true}`,
 	"BackupReport":       `{}`,

@@ -190,6 +190,7 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/members/replace", commandOnLeader, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.memberVerb(ops.VerbReplace)},
 		{"POST", "/cluster/members/drain", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postDrain},
 		{"POST", "/cluster/members/undrain", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postUndrain},
+		{"POST", ops.PathProbe, onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postProbe},
 		{"GET", "/cluster/why/{member}", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getWhy)},
 		{"POST", "/cluster/promote", leaderOrNamed, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.postPromote},
 		{"POST", "/cluster/partition", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.reports.ofCluster(s.commands.postPartition)},

@@ -87,6 +87,7 @@ func descriptions() map[string]described {
 		"GET /cluster/config":               {"Get this member's settings and credentials, without secrets", nil, false, map[int]any{200: api.SetupReport{}}, false},
 		"POST /cluster/members/drain":       {"Record that a member is about to be stopped", api.DrainRequest{}, false, map[int]any{200: api.Drained{}}, false},
 		"POST /cluster/members/undrain":     {"End a member's drain", api.UndrainRequest{}, false, map[int]any{200: api.Drained{}}, false},
+		"POST /cluster/probe":               {"Have the voters store an entry that has no effect, and list those that do not", api.ProbeRequest{}, false, map[int]any{200: api.Probed{}}, false},
 		"POST /cluster/promote":             {"Transfer leadership to a member", api.PromoteRequest{}, false, map[int]any{200: api.Promoted{}, 202: api.Operation{}}, false},
 		"POST /cluster/partition":           {"Inject a temporary network partition", api.PartitionRequest{}, false, map[int]any{200: api.Partitioned{}}, false},
 		"POST /cluster/heal":                {"Remove injected faults before they expire", api.HealRequest{}, false, map[int]any{200: api.Healed{}}, false},

@@ -16,8 +16,16 @@ const (
 	healPoll = 200 * time.Millisecond
 )
 
-// picture returns a model of the cluster for forecasting. It uses at most half of the time remaining in ctx.
-func (s *shared) picture(ctx context.Context) forecast.Picture {
+// picture returns a model of the cluster for a safety check. A quiet cluster shows little about its disks, so it first
+// probes the voters and the members named in also.
+func (s *shared) picture(ctx context.Context, also ...string) forecast.Picture {
+	s.probe(ctx, also...)
+	return s.reportedPicture(ctx)
+}
+
+// reportedPicture returns a model of the cluster from the members' reports. It uses at most half of the time remaining
+// in ctx.
+func (s *shared) reportedPicture(ctx context.Context) forecast.Picture {
 	wait := healWait
 	if until, ends := ctx.Deadline(); ends {
 		wait = min(wait, time.Until(until)/8)

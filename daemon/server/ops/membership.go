@@ -68,6 +68,11 @@ func (o Membership) admit(ctx context.Context, c membership.Candidate) (api.Join
 	a, err := o.opts.Changes.Join(ctx, c)
 	if err == nil && c.DryRun && o.opts.Member.Roster().WouldReplace(c) {
 		// A waiting candidate asks again and again, so the members are only polled once nothing else is in its way.
+		c.Observed = new(o.reportedPicture(ctx))
+		a, err = o.opts.Changes.Join(ctx, c)
+	}
+	if err == nil && c.Observed != nil && c.DryRun {
+		// The probe comes last for the same reason: each one adds an entry to the log.
 		c.Observed = new(o.picture(ctx))
 		a, err = o.opts.Changes.Join(ctx, c)
 	}
@@ -170,7 +175,7 @@ func (o Membership) ask(ctx context.Context, verb string, req api.MemberRequest,
 }
 
 func (o Membership) changeMember(ctx context.Context, verb, id string, req api.MemberRequest) (outcome, error) {
-	plan := reconfig.Plan{Observed: o.withReportedQueue(o.picture(ctx), req), DryRun: req.DryRun, Override: req.Override}
+	plan := reconfig.Plan{Observed: o.withReportedQueue(o.picture(ctx, req.Name), req), DryRun: req.DryRun, Override: req.Override}
 	if err := o.checkOverride(ctx, verb, req, plan); err != nil {
 		return outcome{}, err
 	}

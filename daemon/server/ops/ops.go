@@ -37,6 +37,10 @@ type Member interface {
 	// Invite gives a member that belongs to no cluster the members to ask.
 	Invite(req api.SeedRequest) (accepted bool, err error)
 
+	// ProbeVoters has the voters and the members named in also store an entry, and returns those that do not in time. It
+	// runs on the leader.
+	ProbeVoters(ctx context.Context, also ...string) (unconfirmed []string, err error)
+
 	// Outbox returns what this member has accepted without a leader.
 	Outbox() (*outbox.Box, error)
 

@@ -77,7 +77,11 @@ func (o Leadership) transfer(ctx context.Context, r Replica, target membership.M
 		return outcome{result: o.led(out, target, s.Term), unchanged: true}, nil
 	}
 
-	picture := sync.OnceValue(func() forecast.Picture { return o.picture(ctx) })
+	// The lag check has to see whether the target has stored the probe entry.
+	o.probe(ctx)
+	s = r.Status()
+
+	picture := sync.OnceValue(func() forecast.Picture { return o.reportedPicture(ctx) })
 	judged := o.opts.Cluster.JudgeTransfer(ctx, s, target, picture)
 	out.Checks, out.Forecast = judged.Checks, judged.Forecast
 

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"time"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/cluster/member/outage"
 )
@@ -29,4 +31,22 @@ func (v *view) outage() *api.Outage {
 		return leader.Local.Timeouts
 	}
 	return nil
+}
+
+// outageDuration returns how long the ongoing outage has lasted according to this member alone, or 0 if there is none.
+func (s *Self) outageDuration() (lasted time.Duration) {
+	now := s.opts.Now()
+	if timeouts := s.failures.Ongoing(); timeouts != nil {
+		lasted = now.Sub(timeouts.StartedAt)
+	}
+	if s.opts.Progress == nil {
+		return lasted
+	}
+
+	if a := s.opts.Progress.Measure().Availability; a != nil && a.Mark != nil {
+		if stopped := outage.Ongoing([]api.CommitMark{*a.Mark}, now); stopped != nil {
+			lasted = max(lasted, stopped.Duration())
+		}
+	}
+	return lasted
 }

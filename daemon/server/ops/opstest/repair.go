@@ -48,3 +48,6 @@ func (m *Member) Stage(uint64) (*snapshot.Lease, error) { return nil, member.Err
 
 // Staged implements data.Member.
 func (m *Member) Staged(snapshot.ID) (*snapshot.Lease, error) { return nil, snapshot.ErrGone }
+
+// ProbeVoters implements ops.Member. Every voter stores the entry.
+func (m *Member) ProbeVoters(context.Context, ...string) ([]string, error) { return nil, nil }
