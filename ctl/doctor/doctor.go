@@ -44,6 +44,7 @@ const (
 	upkeepOfMembers               // every member has to report its api.Upkeep; the measurement gets only those that do
 	setupOfMembers                // every member has to be in Input.Setups
 	wholeCluster                  // any member's view is enough
+	testedAddresses               // the client has to have tested the addresses; see api.Status.Addresses
 )
 
 // A Symptom is something that can be wrong with a cluster: how it is measured, how it reads, and what helps.

@@ -209,7 +209,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reads_lack_memory erasure_overdue reload_failed snapshot_fails certificate_expires hub_not_copied backup_store backup_age recovery_point backups_stopped versions_differ not_scraped "; unknown != want {
+	if want := "writes_stopped requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reads_lack_memory erasure_overdue reload_failed snapshot_fails certificate_expires hub_not_copied backup_store backup_age recovery_point backups_stopped versions_differ not_scraped "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

@@ -51,10 +51,14 @@ func (f Finding) rank() int {
 }
 
 // Examine runs all checks. If in.Setups is nil, it omits the checks that need them, unless the status alone
-// shows a problem.
+// shows a problem. It also omits the check of the client addresses if they were not tested.
 func Examine(in Input) []Finding {
 	var all []Finding
 	for _, s := range symptoms {
+		if s.from == testedAddresses && in.Addresses == nil {
+			continue
+		}
+
 		f := s.Check(in)
 		if s.from != setupOfMembers || in.Setups != nil || f.Bad() {
 			all = append(all, f)

@@ -50,7 +50,7 @@ func TestRequestsFail_NamesItsRow(t *testing.T) {
 			{RequestKind: api.RequestKind{Route: "GET /feed", Collection: "films", Key: "shop", Status: 429, Code: api.CodeOverloaded}, Count: 10},
 		}
 	}
-	f := doctor.Examine(s)[1]
+	f := doctor.Named("requests_fail").Check(s)
 	if !f.Fails() || f.Command != "tidalctl requests" || !strings.HasPrefix(f.Detail, "overloaded on GET /feed in films with the key shop;") {
 		t.Errorf("%+v", f)
 	}

@@ -61,7 +61,31 @@ var memberSymptoms = []Symptom{
 			Expr:    `tidal_member_progress_condition == 2`,
 			For:     "1m",
 			Summary: "{member} is stuck at the {{ $labels.stage }} stage of the write path.",
+		}, {
+			Note: "comes from the leader, because a follower behind a congested link does not learn how late it is",
+			Expr: `max by (namespace, job, peer) (tidal_peer_replication_stuck) == 1
+				unless on (namespace, job, peer) label_replace(
+				  tidal_member_info and on (namespace, job, instance) tidal_member_progress_condition == 2, "peer", "$1", "member_id", "(.+)")`,
+			For:     "1m",
+			Label:   "stage: replicate",
+			Summary: "{peer} is stuck at the replicate stage of the write path.",
 		}},
+	},
+	{
+		Name: "client_access", Severity: Ticket,
+		measure: failedAddresses, from: testedAddresses,
+		Title:   "A member does not respond at a client address",
+		Means:   "tidalctl tests each of its endpoints, and doctor also tests the client address that each voter advertises. An endpoint that fails while the members are running usually means a closed port or a wrong --http address. A failure at an address that tidalctl does not use is only a warning, because clients may be on another network.",
+		holds:   "the client addresses respond",
+		fails:   "Not every client address responds",
+		Action:  "Open the client port, or correct the address",
+		Lead:    "Steps:",
+		Command: "tidalctl explain client_access",
+		Steps: []string{
+			"check the firewall between this host and the member, and the member's --http address",
+			"if the endpoint belongs to a member that was removed or has moved, correct the context's endpoints",
+			"until then, do not stop the members that clients can still reach",
+		},
 	},
 	{
 		Name: "slow_member", Severity: Ticket,

@@ -20,6 +20,23 @@ var pagingSymptoms = []Symptom{
 		}},
 	},
 	{
+		Name: "writes_stopped", Severity: Page, Unit: MS, Limit: outageLimit,
+		measure: outageDuration, from: wholeCluster,
+		Title:   "Writes have stopped",
+		Means:   "Measures how long the cluster has been unable to commit writes, whatever the cause. Idle members test their disks, so this also works while no client is writing.",
+		holds:   "the cluster commits writes",
+		fails:   "Writes have stopped for {value}",
+		Command: "tidalctl status",
+		Alerts: []Alert{{
+			Note: "has no \"for\" clause, because the metric is already a duration. A follower's value may be outdated, so it counts only while there is no leader.",
+			Expr: `(
+				  min by (namespace, job) (tidal_member_outage_seconds and on (namespace, job, instance) tidal_replica_is_leader == 1)
+				  or min by (namespace, job) (tidal_member_outage_seconds) and max by (namespace, job) (tidal_member_has_leader) == 0
+				) > {limit}`,
+			Summary: "{{ $labels.job }} has not been able to commit writes for {{ $value | humanizeDuration }}.",
+		}},
+	},
+	{
 		Name: "requests_fail", Severity: Page, Limit: failingMinutesLimit,
 		measure: failingMinutes, exceptNonVoters: true, from: upkeepOfMembers,
 		Title:   "Requests are failing",

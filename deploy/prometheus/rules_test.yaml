@@ -15,6 +15,49 @@ tests:
           - exp_labels: {severity: page, namespace: shop, job: tidal}
             exp_annotations: {summary: "tidal has no leader and is not accepting writes.", command: tidalctl status}
 
+  - name: writes stop under a live leader, and resume
+    interval: 15s
+    input_series:
+      - {series: 'tidal_member_has_leader{job="tidal", instance="a"}', values: '1x8'}
+      - {series: 'tidal_replica_is_leader{job="tidal", instance="a"}', values: '1x8'}
+      - {series: 'tidal_replica_is_leader{job="tidal", instance="b"}', values: '0x8'}
+      - {series: 'tidal_member_outage_seconds{job="tidal", instance="a"}', values: '0 0 12 27 0x4'}
+      - {series: 'tidal_member_outage_seconds{job="tidal", instance="b"}', values: '60 75 0 0 60x4'}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: TidalWritesStopped}
+      - eval_time: 30s
+        alertname: TidalWritesStopped
+        exp_alerts:
+          - exp_labels: {severity: page, job: tidal}
+            exp_annotations: {summary: "tidal has not been able to commit writes for 12s.", command: tidalctl status}
+      - {eval_time: 1m, alertname: TidalWritesStopped}
+
+  - name: a follower's outage counts only without a leader
+    interval: 15s
+    input_series:
+      - {series: 'tidal_member_has_leader{job="tidal", instance="b"}', values: '1 1 0 0'}
+      - {series: 'tidal_replica_is_leader{job="tidal", instance="b"}', values: '0x3'}
+      - {series: 'tidal_member_outage_seconds{job="tidal", instance="b"}', values: '0 10 25 40'}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: TidalWritesStopped}
+      - eval_time: 30s
+        alertname: TidalWritesStopped
+        exp_alerts:
+          - exp_labels: {severity: page, job: tidal}
+            exp_annotations: {summary: "tidal has not been able to commit writes for 25s.", command: tidalctl status}
+
+  - name: only the leader sees that a follower behind a congested link is stuck
+    interval: 15s
+    input_series:
+      - {series: 'tidal_peer_replication_stuck{job="tidal", instance="a", peer="2"}', values: '1x8'}
+      - {series: 'tidal_peer_info{job="tidal", instance="a", peer="2", peer_name="db2"}', values: '1x8'}
+    alert_rule_test:
+      - eval_time: 90s
+        alertname: TidalStuckMember
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, peer: "2", stage: replicate}
+            exp_annotations: {summary: "db2 is stuck at the replicate stage of the write path.", command: tidalctl why db2}
+
   - name: one member is called by another cluster, until that is stopped
     interval: 15s
     input_series:

@@ -31,6 +31,10 @@ type writeCounter struct {
 }
 
 func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/cluster/probe" { // It is part of the safety check, and its entry has no effect.
+		return c.Transport.RoundTrip(r)
+	}
+
 	if r.GetBody == nil && r.Method != http.MethodGet {
 		c.writes.Add(1)
 	} else if r.Method != http.MethodGet {

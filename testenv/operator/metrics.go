@@ -43,10 +43,9 @@ func (c *cluster) checkMetrics() {
 		}
 		hasThinLink := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness == ThinLink })
 		if hasThinLink {
-			// As docs/reference/limits.md says, such a member may not learn that it is late, and it may tell the leader about
-			// its shards although it cannot respond to a status request in time.
+			// Such a member may report its shards to the leader although it cannot respond to a status request in time.
 			maps.DeleteFunc(observed[0].fires, func(check string, fires bool) bool {
-				return fires && (check == "stuck_member" || check == "shard_short")
+				return fires && check == "shard_short"
 			})
 		}
 		return c.compareAlerts(observed)

@@ -222,7 +222,7 @@ func (o *localFaultOptions) forecast(ctx context.Context, next harm.Fault) (resu
 	if err != nil {
 		return result, false
 	}
-	status, _, err := c.Status(ctx)
+	status, _, err := c.ProbedStatus(ctx)
 	if err != nil {
 		return result, false
 	}

@@ -33,7 +33,7 @@ func (o *drillOptions) confirm(ctx context.Context, c *client.Client) error {
 
 // outlook returns the health of the operator's cluster, and the harm that the drills would do to it.
 func (o *drillOptions) outlook(ctx context.Context, c *client.Client) (health string, checks []api.Check) {
-	s, _, err := c.Status(ctx)
+	s, _, err := c.ProbedStatus(ctx)
 	if err != nil {
 		return "The cluster did not respond", []api.Check{warning(api.CheckQuorum, unknownHarm)}
 	}
@@ -108,7 +108,7 @@ func (o *drillOptions) previewOnCluster(ctx context.Context, names string) ([]ap
 	if err != nil {
 		return nil, err
 	}
-	s, _, err := on.client.Status(ctx)
+	s, _, err := on.client.ProbedStatus(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ health is critical or unknown.`,
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
 			store := stores.Read(ctx, f.Selection().Backups())
-			s, source, err := readStatus(cmd.Context(), f, true)
+			s, source, err := readStatus(cmd.Context(), f, true, (*client.Client).TestAddresses)
 			if err != nil {
 				return err
 			}

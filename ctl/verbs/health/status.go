@@ -73,7 +73,7 @@ The exit code is 0 whenever the cluster responds. With --exit-code, it reflects 
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
 			store := stores.Read(ctx, f.Selection().Backups())
-			s, _, err := readStatus(ctx, f, exitCode)
+			s, _, err := readStatus(ctx, f, exitCode, (*client.Client).TestEndpoints)
 			if err != nil {
 				return err
 			}
@@ -95,8 +95,12 @@ The exit code is 0 whenever the cluster responds. With --exit-code, it reflects 
 	return cmd
 }
 
-// readStatus reads the status. If the exit code is the health, that of a cluster without a response is unknown.
-func readStatus(ctx context.Context, f *kit.Factory, exitIsHealth bool) (api.Status, client.Source, error) {
+// addressTests is a method of the client that tests addresses.
+type addressTests func(*client.Client, context.Context, api.Status) []api.AddressTest
+
+// readStatus reads the status, and adds the results of test. If the exit code is the health, that of a cluster without a
+// response is unknown.
+func readStatus(ctx context.Context, f *kit.Factory, exitIsHealth bool, test addressTests) (api.Status, client.Source, error) {
 	c, err := f.Connect()
 	if err != nil {
 		return api.Status{}, client.Source{}, ctl.Failed(kit.StatusNotRead, err)
@@ -108,6 +112,8 @@ func readStatus(ctx context.Context, f *kit.Factory, exitIsHealth bool) (api.Sta
 	if err != nil {
 		return s, source, ctl.Failed(kit.StatusNotRead, err)
 	}
+
+	s.Addresses = test(c, ctx, s)
 	return s, source, nil
 }
 
@@ -153,6 +159,9 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 		status, _, err := c.Status(ctx)
 		if retry.Check(err) != nil {
 			return ctl.Failed(kit.StatusNotRead, err)
+		}
+		if err == nil {
+			status.Addresses = c.TestEndpoints(ctx, status)
 		}
 		s := f.Judge(status, store.Within(stores.Grace, status.ClusterID))
 		switch key := changeKey(s, err); {

@@ -76,7 +76,7 @@ member did not come back in time (2m, or --timeout). 6: a check failed; nothing 
 	cmd.Flags().StringVar(&o.exec, "exec", "", "`command` that restarts the member; {name} and {host} are replaced")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, kit.UsageDryRun)
 	cmd.Flags().BoolVar(&o.yes, "yes", false, kit.UsageYes)
-	kit.OverrideFlag(cmd, &o.override, api.CheckQuorum, api.CheckShards, api.CheckLinks, api.CheckDrained, checkRestartFails)
+	kit.OverrideFlag(cmd, &o.override, api.CheckQuorum, api.CheckShards, api.CheckLinks, api.CheckDrained, api.CheckClients, checkRestartFails)
 	return cmd
 }
 
@@ -139,7 +139,7 @@ func (o *memberRestart) run(ctx context.Context, hasExec bool) error {
 // plan reads the status, and checks the restart against it.
 func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan, error) {
 	plan := restartPlan{args: runbooks.Args{Restart: runs.FillIn(o.exec)}}
-	s, _, err := c.Status(ctx)
+	s, _, err := c.ProbedStatus(ctx)
 	if err != nil {
 		return o.planWithoutStatus(ctx, plan, err)
 	}
@@ -150,6 +150,7 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 		return plan, &cmderr.NotFoundError{Kind: "member", Name: o.name, Nearest: api.Nearest(o.name, kit.RegionNames(s.Regions)), Try: []string{"tidalctl members list"}}
 	}
 	plan.member = member
+	s.Addresses = c.TestAddresses(ctx, s)
 	plan.predicted = forecast.OfRestart(forecast.PictureOf(s), o.name, drains.Operator(o.f.Env))
 	if plan.predicted.IsRepair { // Reading the setups would wait for the members that hang.
 		return plan, nil

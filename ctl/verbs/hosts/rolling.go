@@ -124,10 +124,16 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	s, _, err := c.Status(ctx)
+	s, _, err := c.ProbedStatus(ctx)
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
+
+	s.Addresses = c.TestAddresses(ctx, s)
+	if access := doctor.Named("client_access").Check(doctor.Input{Status: s}); access.Bad() {
+		o.f.Note("warning: " + access.Detail + "; clients may have no member to use while another one restarts")
+	}
+
 	if !slices.Contains(o.Override, checkUpgradePath) {
 		if err := checkUpgrade(ctx, c, s); err != nil {
 			return ctl.Failed(notDone, err)

@@ -45,7 +45,8 @@ type drain struct {
 	hook        shutdownHook
 
 	client    *client.Client
-	restart   []api.Check // a warning if the member would fail to restart; computed only once
+	restart   []api.Check       // a warning if the member would fail to restart; computed only once
+	addresses []api.AddressTest // tested only once
 	transfers int
 	movedTo   string // the target of this run's latest leadership transfer
 
@@ -102,7 +103,7 @@ leadership has already moved.`,
 	cmd.Flags().DurationVar(&d.lasts, "for", api.DefaultDrainMS*time.Millisecond, "let the drain expire after this `duration`")
 	cmd.Flags().BoolVar(&d.hook.isEnabled, "on-shutdown", false, "run as a shutdown hook, which does not wait during an outage")
 	cmd.Flags().StringVar(&d.hook.ifResolves, "if-resolves", "", "with --on-shutdown, wait only while this `host` name exists")
-	kit.OverrideFlag(cmd, &d.override, api.CheckDrained)
+	kit.OverrideFlag(cmd, &d.override, api.CheckDrained, api.CheckClients)
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 15, Title: "Prepare {} for shutdown", Args: "{}"})
 }
 
@@ -205,6 +206,8 @@ func refusalOf(obstacle api.Check, canHelp bool) error {
 	switch obstacle.Code {
 	case api.CheckDrained:
 		return drains.Refusal(obstacle.Detail)
+	case api.CheckClients:
+		return clientsRefusal(obstacle)
 	case api.CheckLinks:
 		obstacle.Code = string(api.CodeBadLinks)
 	}
@@ -213,7 +216,7 @@ func refusalOf(obstacle api.Check, canHelp bool) error {
 
 // record records the drain in the cluster. If drains are not available, it adds a warning to look instead.
 func (d *drain) record(ctx context.Context, look *drainLook) (err error) {
-	req := api.DrainRequest{Name: d.name, By: drains.Operator(d.f.Env), Reason: d.reason, DurationMS: d.lasts.Milliseconds(), Override: d.override}
+	req := api.DrainRequest{Name: d.name, By: drains.Operator(d.f.Env), Reason: d.reason, DurationMS: d.lasts.Milliseconds(), Override: leaderChecks(d.override)}
 	d.recorded, err = drains.Record(ctx, d.client, req)
 	if unrecorded, ok := errors.AsType[*drains.UnrecordedError](err); ok {
 		look.checks = append(look.checks, api.Check{Code: "recorded", OK: true, Warning: true, Detail: unrecorded.Error()})
@@ -244,7 +247,7 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	if !forecast.Of(look.picture, forecast.Change{Leader: to}).LinksCheck().OK && len(look.status.BadLinks) > 0 {
 		req.OverrideLinks = true
 	}
-	req.OverrideDrained = len(d.override) > 0 && len(look.status.Drains) > 0
+	req.OverrideDrained = slices.Contains(d.override, api.CheckDrained) && len(look.status.Drains) > 0
 
 	_, _, err := d.client.Promote(ctx, req)
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeDrained {
@@ -281,7 +284,7 @@ type drainLook struct {
 }
 
 func (d *drain) look(ctx context.Context) (drainLook, error) {
-	s, source, err := d.client.Status(ctx)
+	s, source, err := d.client.ProbedStatus(ctx)
 	if err != nil {
 		return drainLook{}, err
 	}
@@ -293,6 +296,12 @@ func (d *drain) look(ctx context.Context) (drainLook, error) {
 		}
 		return drainLook{}, kit.Refusal(source, problem)
 	}
+
+	// A shutdown hook cannot cancel the stop, so it would only be delayed by addresses that time out.
+	if d.addresses == nil && !d.hook.isEnabled {
+		d.addresses = d.client.TestAddresses(ctx, s)
+	}
+	s.Addresses = d.addresses
 
 	look := drainLook{status: s, source: source, picture: forecast.PictureOf(s)}
 	look.result = forecast.Of(look.picture, forecast.Drain(d.name))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
 // memberVerb defines the text and flags of a subcommand that changes one member.
@@ -82,7 +84,7 @@ and removes both, unless the voter is reachable. Use --id to pick one.`,
   tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable
   tidalctl members remove eu-west --confirm=eu-west --id 7`,
 			impact: ctl.ImpactDestroy, done: "removed", effect: "%s leaves the cluster, and its data stays on its disk. This cannot be undone: it could only come back as a new member", fits: kit.AnyMember,
-			checks: []string{"rest_reachable", api.CheckLastCopy, api.CheckLinks, api.CheckDrained}, byID: true,
+			checks: []string{"rest_reachable", api.CheckLastCopy, api.CheckLinks, api.CheckDrained, api.CheckClients}, byID: true,
 		},
 		{
 			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
@@ -138,12 +140,25 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 			name := args[0]
 			watch := handoverWatch{member: name, unseats: !o.DryRun && (v.name == "remove" || v.name == "demote")}
 			return kit.Perform(cmd, o, name+" was not "+v.done, func(c *client.Client, operation string) kit.Change[api.MemberChanged] {
-				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, ID: id, TimeoutMS: membersTimeout(f)}
+				req := api.MemberRequest{Name: name, OperationID: operation, Override: leaderChecks(override), DryRun: o.DryRun, HoldShards: holdShards, ID: id, TimeoutMS: membersTimeout(f)}
 				outbox := func(ctx context.Context) *api.Outbox {
 					if v.impact != ctl.ImpactDestroy {
 						return nil
 					}
 					return unreportedOutbox(ctx, c, name)
+				}
+
+				clients := sync.OnceValue(func() []api.Check {
+					if !slices.Contains(v.checks, api.CheckClients) {
+						return nil
+					}
+					return clientChecks(cmd.Context(), c, name)
+				})
+				refusal := func() error {
+					if failed, isRefused := forecast.Blocker(clients(), override); isRefused {
+						return clientsRefusal(failed)
+					}
+					return nil
 				}
 
 				plan := kit.Change[api.MemberChanged]{
@@ -155,7 +170,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 							if len(dry.Removed) > 1 || len(dry.Removed) == 1 && id != "" {
 								lines = append(lines, "This removes "+removedText(dry.Removed)+".")
 							}
-							lines = append(lines, kit.ForecastSummary(dry.Forecast, dry.Checks)...)
+							lines = append(lines, kit.ForecastSummary(dry.Forecast, append(dry.Checks, clients()...))...)
 						}
 						if after := votersAfter(s, v.name, name); after != "" {
 							lines = append(lines, "The quorum changes"+after+".")
@@ -170,12 +185,23 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 					},
 					NeedsLeader: true,
 					Do: func(ctx context.Context) (api.MemberChanged, client.Source, error) {
+						refused := refusal()
+						if refused != nil && !o.DryRun {
+							return api.MemberChanged{}, client.Source{}, refused
+						}
+
 						req.Outbox = outbox(ctx)
 						watch.before(ctx, c)
 						done, source, err := c.ChangeMember(ctx, v.name, req)
+						done.Checks = append(done.Checks, clients()...)
+						done.OK = done.OK && refused == nil
 						return done, source, watch.after(ctx, c, name+" was not "+v.done, err)
 					},
 					Begin: func(ctx context.Context) (api.Operation, client.Source, error) {
+						if err := refusal(); err != nil {
+							return api.Operation{}, client.Source{}, err
+						}
+
 						req.Outbox = outbox(ctx)
 						return c.BeginChangeMember(ctx, v.name, req)
 					},

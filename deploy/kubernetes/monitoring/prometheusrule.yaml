@@ -12,6 +12,7 @@ spec:
   # A problem that affects only a non-voter never pages. A member that does not export a role counts as a voter.
   groups:
     - name: tidal
+      interval: 5s   # with the default of 1m, TidalWritesStopped could not page within 30s
       rules:
         - alert: TidalNoLeader
           expr: |
@@ -21,6 +22,18 @@ spec:
           annotations:
             summary: >-
               {{ $labels.job }} has no leader and is not accepting writes.
+            command: tidalctl status
+
+        - alert: TidalWritesStopped   # has no "for" clause, because the metric is already a duration. A follower's value may be outdated, so it counts only while there is no leader.
+          expr: |
+            (
+              min by (namespace, job) (tidal_member_outage_seconds and on (namespace, job, instance) tidal_replica_is_leader == 1)
+              or min by (namespace, job) (tidal_member_outage_seconds) and max by (namespace, job) (tidal_member_has_leader) == 0
+            ) > 8
+          labels: {severity: page}
+          annotations:
+            summary: >-
+              {{ $labels.job }} has not been able to commit writes for {{ $value | humanizeDuration }}.
             command: tidalctl status
 
         - alert: TidalRequestsFail
@@ -149,6 +162,21 @@ spec:
             command: >-
               tidalctl why {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
               {{ label "member" (first .) }}{{ else }}NAME{{ end }}
+
+        - alert: TidalStuckMember   # comes from the leader, because a follower behind a congested link does not learn how late it is
+          expr: |
+            max by (namespace, job, peer) (tidal_peer_replication_stuck) == 1
+            unless on (namespace, job, peer) label_replace(
+              tidal_member_info and on (namespace, job, instance) tidal_member_progress_condition == 2, "peer", "$1", "member_id", "(.+)")
+          for: 1m
+          labels: {severity: ticket, stage: replicate}
+          annotations:
+            summary: >-
+              {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+              {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }} is stuck at the replicate stage of the write path.
+            command: >-
+              tidalctl why {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+              {{ label "peer_name" (first .) }}{{ else }}NAME{{ end }}
 
         - alert: TidalSlowMember   # also covers a member that alternates between slow and stuck
           expr: |

@@ -31,6 +31,7 @@ const rulesHeader = `# Generated from ctl/doctor/symptoms.go by go generate ./ct
 # A problem that affects only a non-voter never pages. A member that does not export a role counts as a voter.
 groups:
   - name: tidal
+    interval: 5s   # with the default of 1m, TidalWritesStopped could not page within 30s
     rules:`
 
 // Prometheus templates that look up member names for alert annotations.
@@ -41,6 +42,8 @@ const (
             {{ label "member" (first .) }}{{ else }}NAME{{ end }}`
 	peerName = `{{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}`
+	peerArgument = `{{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}NAME{{ end }}`
 )
 
 func main() {
@@ -102,7 +105,7 @@ func rules() string {
 				"        annotations:",
 				"          summary: >-",
 				"            "+fill.Replace(a.Summary),
-				"          command: "+alertCommand(s.Command),
+				"          command: "+alertCommand(s.Command, a),
 				"")
 		}
 	}
@@ -111,9 +114,14 @@ func rules() string {
 
 // alertCommand returns the YAML value of an alert's command annotation. Prometheus can look up a member's name, but no
 // metric names the backup store.
-func alertCommand(command string) string {
+func alertCommand(command string, a doctor.Alert) string {
+	argument := memberArgument
+	if strings.Contains(a.Summary, "{peer}") && !strings.Contains(a.Summary, "{member}") {
+		argument = peerArgument
+	}
+
 	if strings.Contains(command, "{member}") {
-		command = ">-\n            " + strings.ReplaceAll(command, "{member}", memberArgument)
+		command = ">-\n            " + strings.ReplaceAll(command, "{member}", argument)
 	}
 	return generic(command, "")
 }

@@ -94,7 +94,7 @@ func Await(ctx context.Context, c *client.Client, req api.DrainRequest, limit ti
 
 	for {
 		if obstacle == nil || healthyLooks >= 2 {
-			drain, err := Record(ctx, c, req)
+			drain, err := recordProbed(ctx, c, req)
 			if err == nil || ctx.Err() != nil || !IsTransient(err) {
 				return drain, err
 			}
