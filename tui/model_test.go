@@ -184,8 +184,8 @@ func TestModel_Copies(t *testing.T) {
 	next, _ := m.Update(sampleMsg{sample: samples[len(samples)-1]})
 	m, msg := send(t, next.(model), key("y"))
 	m, _ = send(t, m, msg)
-	command := base64.StdEncoding.EncodeToString([]byte("tidalctl -c prod wait --for=healthy --timeout 5m"))
-	if out.String() != "\x1b]52;c;"+command+"\x07" || !strings.Contains(m.View(), "sent to the clipboard: tidalctl -c prod wait --for=healthy --timeout 5m") {
+	command := base64.StdEncoding.EncodeToString([]byte("tidalctl -c prod members restart eu-west"))
+	if out.String() != "\x1b]52;c;"+command+"\x07" || !strings.Contains(m.View(), "sent to the clipboard: tidalctl -c prod members restart eu-west") {
 		t.Errorf("wrote %q, shows\n%s", out.String(), m.View())
 	}
 }

@@ -290,7 +290,7 @@ func TestWhy_WhileWritesHaveStopped(t *testing.T) {
 	}{
 		{full, "us-west", ""},
 		{full, "us-east", "next: us-east needs more free disk space. Add space or delete data"},
-		{alone, "us-west", "next: Start tidald on us-east, ap-south."},
+		{alone, "us-west", "next: Start tidald on us-east. Restart ap-south, or repair the network."},
 	} {
 		exit, out, errs := run(t, []string{cluster(t, tc.status)}, "why", tc.member)
 		if exit != 0 || !strings.Contains(out, tc.next) || tc.next == "" && strings.Contains(out, "next: ") {

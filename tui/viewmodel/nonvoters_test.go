@@ -60,10 +60,10 @@ func TestBuild_NonVoters(t *testing.T) {
 		severity       viewmodel.Severity
 	}{
 		"all are well": {lose(), "All is well. One voter can fail.", "", "us-east", viewmodel.Info},
-		"one is down":  {lose("eu-west"), "Non-voter eu-west does not respond. Only reads there are affected.", "tidalctl wait --for=healthy --timeout 5m", "eu-west", viewmodel.Warn},
+		"one is down":  {lose("eu-west"), "Non-voter eu-west does not respond. Only reads there are affected.", "tidalctl members restart eu-west", "eu-west", viewmodel.Warn},
 		"most members are down": {
 			lose("eu-west", "eu-north", "sa-east", "ap-south", "ap-east"),
-			"5 non-voters do not respond. Only reads there are affected.", "tidalctl wait --for=healthy --timeout 5m", "eu-west", viewmodel.Warn,
+			"5 non-voters do not respond. Only reads there are affected.", "tidalctl members restart eu-west", "eu-west", viewmodel.Warn,
 		},
 		"one is cut off": {func(s *api.Status) {
 			scenes.Row(s, "sa-east").Partitioned = true
@@ -75,7 +75,7 @@ func TestBuild_NonVoters(t *testing.T) {
 		"one is quarantined and a voter is down": {func(s *api.Status) {
 			quarantine(s)
 			lose("us-south")(s)
-		}, "us-south does not respond. One more failure stops writes.", "tidalctl wait --for=healthy --timeout 5m", "us-south", viewmodel.Crit},
+		}, "us-south does not respond. One more failure stops writes.", "tidalctl members restart us-south", "us-south", viewmodel.Crit},
 	} {
 		s := scenes.WithNonVoters(40)
 		c.harm(&s)

@@ -32,7 +32,8 @@ type Advice struct {
 	Text string `json:"text"`
 	// Action is the part of Text that can stand without Command. It has no full stop.
 	Action string `json:"-"`
-	// Command is the fix if Kind is Run. Otherwise it waits, shows details, or equals IfGone.
+	// Command is the fix if Kind is Run. Otherwise it waits, shows details, restarts the first of Members, or
+	// equals IfGone.
 	Command string `json:"command"`
 	// WithinMS is the time limit for a Wait. The advice changes after that time, unless the status shows
 	// progress.
@@ -61,9 +62,8 @@ type Remedy struct {
 	Lead    string // introduces Command and ends with a colon; if empty, Action introduces it
 	Command string
 	IfGone  string
-	// LaterAction and LaterLead replace Action and Lead once the members have been down for a long time.
-	// IfGone then becomes the command.
-	LaterAction, LaterLead string
+	// LaterLead replaces Lead once the members have been down for a long time. IfGone then becomes the command.
+	LaterLead string
 
 	// Steps replace Command in "tidalctl explain", for a fix that does not fit on one line.
 	Steps []string
@@ -96,8 +96,8 @@ type found struct {
 	late    bool // the members have been down for a long time
 
 	// If set, these override the remedy's fields.
-	kind          Kind
-	lead, command string
+	kind                  Kind
+	action, lead, command string
 }
 
 // among returns an occurrence that affects members, or nil if members is empty.
@@ -158,11 +158,11 @@ func (r Remedy) apply(f found) Advice {
 		first = f.members[0]
 	}
 	if f.late {
-		r.Action = r.LaterAction
 		r.Lead = r.LaterLead
 		r.Command = r.IfGone
 	}
 	r.Kind = cmp.Or(f.kind, r.Kind)
+	r.Action = cmp.Or(f.action, r.Action)
 	r.Lead = cmp.Or(f.lead, r.Lead)
 
 	text := strings.NewReplacer("{members}", list(f.members), "{member}", first, "{value}", f.value)

@@ -129,8 +129,36 @@ func silentMajority(s *situation) *found {
 	f := when(s.outvoted(silent, lost) && len(s.members(refusesKey)) == 0, among(s.voters(silent)))
 	if f != nil {
 		f.late = s.outvoted(lost, func(s *situation, r api.Region) bool { return silent(s, r) && s.absence(r) >= restartTime })
+		s.nameCures(f)
 	}
 	return f
+}
+
+// nameCures gives each of f's silent members its own cure. Those that are known to be stopped come first, because starting
+// them is certain to help.
+func (s *situation) nameCures(f *found) {
+	var down, unresponsive []string
+	for _, name := range f.members {
+		if slices.Contains(s.members(stopped), name) {
+			down = append(down, name)
+		} else {
+			unresponsive = append(unresponsive, name)
+		}
+	}
+
+	switch {
+	case len(down) == 0:
+		return
+	case len(unresponsive) == 0:
+		f.action = "Start tidald on {members}"
+	default:
+		f.action = "Start tidald on " + list(down) + ". Restart " + list(unresponsive) + ", or repair the network"
+	}
+
+	// The first member is the one that IfGone would remove.
+	if !f.late {
+		f.members = slices.Concat(down, unresponsive)
+	}
 }
 
 // absentees finds the members that have been unreachable for longer than a restart takes. It sets late once
@@ -141,6 +169,7 @@ func absentees(s *situation) *found {
 	if f != nil {
 		f.late = s.absence(s.row(f.members[0])) >= goneTime
 		f.members = append(f.members, s.members(restarting)...)
+		s.nameCures(f)
 	}
 	return f
 }

@@ -17,6 +17,7 @@ const (
 	showEvidence  = "tidalctl quarantine show {member}"
 	resetShard    = "tidalctl shards reset {value}"
 	removeMember  = "tidalctl members remove {member}"
+	restartMember = "tidalctl members restart {member}"
 )
 
 // with returns a finder for members that have all the given properties.
@@ -108,8 +109,8 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "majority_down", Kind: Outside, Symptom: "Quorum is lost and writes have stopped, because voters are not responding.",
-			Action: "Start tidald on {members}", Lead: "If it is up, repair the network. Then:", Command: waitForLeader, IfGone: planRecovery,
-			LaterAction: "Start tidald on {members}, or repair the network", LaterLead: "If the data is gone:", Runbook: recoverMajority,
+			Action: "Restart {members}, or repair the network", Lead: "To begin:", Command: restartMember, IfGone: planRecovery,
+			LaterLead: "If the data is gone:", Runbook: recoverMajority,
 			find: silentMajority,
 		},
 		{
@@ -232,15 +233,15 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "down", Kind: Outside, Runbook: replaceMember, Symptom: "Nothing is listening at a member's address (connection refused).",
-			Action: "Start tidald on {members}", Lead: "To wait for it:", Command: waitForHealth, IfGone: removeMember,
-			LaterAction: "Start tidald on {members}", LaterLead: "Only if the machine is gone for good:",
-			find: func(s *situation) *found { return when(len(s.members(silent, not(stopped))) == 0, absentees(s)) },
+			Action: "Start tidald on {members}", Lead: "To do that:", Command: restartMember, IfGone: removeMember,
+			LaterLead: "Only if the machine is gone for good:",
+			find:      func(s *situation) *found { return when(len(s.members(silent, not(stopped))) == 0, absentees(s)) },
 		},
 		{
 			Code: "no_response", Kind: Outside, Runbook: replaceMember, Symptom: "A member is not responding: it is hung, or its machine or network is down.",
-			Action: "Restart {members}, or repair the network", Lead: "To wait for it:", Command: waitForHealth, IfGone: removeMember,
-			LaterAction: "Restart {members}, or repair the network", LaterLead: "If it is gone for good:",
-			find: absentees,
+			Action: "Restart {members}, or repair the network", Lead: "To begin:", Command: restartMember, IfGone: removeMember,
+			LaterLead: "If it is gone for good:",
+			find:      absentees,
 		},
 		remedyOf(doctor.Named("clock_skew"), "wrong_clock", with(because(api.ReasonClockSkew), not(silent))),
 		{

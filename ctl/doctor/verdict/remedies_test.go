@@ -26,7 +26,7 @@ func TestNext_WithoutALeader(t *testing.T) {
 		"one disk fails":           {[]func(*api.Region){failed}, "automatically", wait},
 		"two disks fail":           {[]func(*api.Region){failed, failed}, "Repair the disk on b, c; no restart", show},
 		"one fails, one is lost":   {[]func(*api.Region){failed, corrupt}, "Repair the disk on b;", show},
-		"one is down, one is lost": {[]func(*api.Region){down("refused"), corrupt}, "Start tidald on b.", wait},
+		"one is down, one is lost": {[]func(*api.Region){down("refused"), corrupt}, "Start tidald on b.", "tidalctl members restart b"},
 		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "manual recovery is needed", recover},
 		"another peer key":         {[]func(*api.Region){down("unauthenticated"), down("unauthenticated")}, "peer key", "tidalctl why b"},
 	} {
@@ -67,7 +67,7 @@ func TestNext_Quarantine(t *testing.T) {
 func TestNext_FitsTheTime(t *testing.T) {
 	for look, want := range map[int]string{
 		0: "tidalctl wait --for=healthy --timeout 2m", 11: "tidalctl wait --for=healthy --timeout 2m",
-		12: "tidalctl wait --for=healthy --timeout 5m", 719: "tidalctl wait --for=healthy --timeout 5m",
+		12: "tidalctl members restart ap-south", 719: "tidalctl members restart ap-south",
 		720: "tidalctl members remove ap-south",
 	} {
 		s := scenes.Status(scenes.Members(3), look)

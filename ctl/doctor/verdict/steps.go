@@ -93,19 +93,35 @@ func (s *situation) best(candidates []candidate, picture forecast.Picture) (best
 	_, most := picture.Repaired(s.repairOf(candidates[0]))
 	for i, c := range candidates {
 		// Waiting is not work, so it does not displace any.
-		if c.Kind == Wait && c.part != drill {
+		if c.Kind == Wait && c.part != drill && !candidates[best].isPast() {
 			continue
 		}
 
 		_, gain := picture.Repaired(s.repairOf(c))
-		order := gain.Compare(most)
-		isQuicker := gain.Text != "" && c.isQuick() && !candidates[best].isQuick()
-		if order < 0 || order == 0 && isQuicker {
+		if c.precedes(gain, candidates[best], most) {
 			best = i
 			most = gain
 		}
 	}
 	return best
+}
+
+// isPast reports whether the advice is about a member that works again, and can therefore wait for any present trouble.
+func (c candidate) isPast() bool { return c.Code == "restarts_often" }
+
+// precedes reports whether c, which gains gain, is to be followed before other, which gains otherGain.
+func (c candidate) precedes(gain forecast.Gain, other candidate, otherGain forecast.Gain) bool {
+	if c.isPast() != other.isPast() && !gain.ResumesWrites() && !otherGain.ResumesWrites() {
+		return other.isPast() && c.part == process
+	}
+
+	// During an outage, the time until writes resume counts for more than the redundancy afterwards.
+	order := gain.Compare(otherGain)
+	isEqual := order == 0 && gain.Text != "" || gain.ResumesWrites() && otherGain.ResumesWrites()
+	if isEqual && c.isQuick() != other.isQuick() {
+		return c.isQuick()
+	}
+	return order < 0
 }
 
 // candidates returns the first remedy that matches, followed by those that repair something else.

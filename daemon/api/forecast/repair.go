@@ -27,6 +27,9 @@ type Gain struct {
 	shards, spare int
 }
 
+// ResumesWrites reports whether the repair ends an outage.
+func (g Gain) ResumesWrites() bool { return g.resumesWrites }
+
 // Compare orders gains, greatest first.
 func (g Gain) Compare(other Gain) int {
 	if g.resumesWrites != other.resumesWrites {
