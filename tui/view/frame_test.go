@@ -290,7 +290,7 @@ func TestFrame_ShowsEveryBrokenMember(t *testing.T) {
 	for height := 23; height < 60; height++ {
 		for _, width := range []int{80, 109, 110, 120, 200} {
 			frame := view.Frame(two, width, height, theme.New(theme.Options{ASCII: true}))
-			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "tidalctl wait") {
+			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "tidalctl members restart eu-west") {
 				t.Fatalf("%dx%d has the rows of %d of 2 broken members:\n%s", width, height, n, frame)
 			}
 		}

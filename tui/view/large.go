@@ -16,7 +16,7 @@ const (
 	leastLinks  = 8
 	mostLinks   = 15
 	eventsLines = 7 // if the events have a row of their own
-	nextPanels  = 4 // lines that "next" takes at most
+	nextPanels  = 4 // lines that "next" usually takes at most
 )
 
 // large draws each part in a panel. The charts take the lines that the other parts do not need.
@@ -37,7 +37,7 @@ func (f *frame) large() []string {
 		table := min(f.Known+3, room/3)
 		lines = slices.Concat(lines, f.membersPanel(table), f.memberPanels(room-table))
 	default:
-		lines = append(lines, f.largeCluster(room, nextPanels-len(next))...)
+		lines = append(lines, f.largeCluster(room, max(nextPanels-len(next), 0))...)
 	}
 	return slices.Concat(lines, next, []string{f.footer()})
 }
@@ -50,9 +50,10 @@ func (f *frame) membersPanel(height int) []string {
 // something goes wrong, and then only the traffic gets smaller.
 func (f *frame) largeCluster(room, reserve int) []string {
 	sure := room - reserve
-	table := f.Known + 3
+	notes := len(f.notes(f.width-4, graphWidth(f.width)))
+	table := f.Known + 3 + notes
 	if table > sure-leastLinks {
-		table = min(sure-leastLinks, max(sure/2, f.notable()+4))
+		table = min(sure-leastLinks, max(sure/2, f.notable()+4+notes))
 	}
 	links := min(max(leastLinks, len(f.Links.Rows)+3), mostLinks, sure-table)
 	if sure-table-links < leastStrips {
@@ -113,7 +114,7 @@ func (f *frame) nextPanel() []string {
 		return nil
 	}
 	lines := f.advice(f.width - 4)
-	if textWidth(lines[0]+lines[1]) <= f.width-4 {
+	if len(lines) == 2 && textWidth(lines[0]+lines[1]) <= f.width-4 {
 		lines = []string{lines[0] + lines[1]}
 	}
 	return f.box(pane{"next", f.nextKeys(), lines}, f.width, len(lines)+2)

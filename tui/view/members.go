@@ -150,6 +150,36 @@ func (f *frame) members(width, height, graph int) []string {
 	if len(shown) < len(f.Members) {
 		lines = append(lines, "  "+f.others(shown, width-2))
 	}
+
+	notes := f.notes(width, graph)
+	return append(lines, notes[:min(len(notes), max(height-len(lines), 0))]...)
+}
+
+// mostNotes is how many lines the notes below the members take at most.
+const mostNotes = 8
+
+// notes returns the lines below the members, which say in full what their rows have no room for.
+func (f *frame) notes(width, graph int) (lines []string) {
+	t := viewmodel.Table{Columns: f.memberColumns(width, graph), Fixed: true}
+	room := f.widths(t, -1, width)[len(t.Columns)-1]
+
+	for i := range f.Members {
+		m := &f.Members[i]
+		text := m.Pending
+		if _, needed := f.clean(m.Now); needed > room && width >= narrow {
+			text = strings.TrimSuffix(m.Now+"; "+m.Pending, "; ")
+		}
+		if text == "" {
+			continue
+		}
+
+		head := "  " + f.cut(m.Name, width/4) + ": "
+		paragraph := f.wrap(text, width-textWidth(head))
+		if len(lines)+len(paragraph) > mostNotes {
+			break
+		}
+		lines = hang(lines, head, paint(f.severity(max(m.Severity, viewmodel.Warn)), paragraph))
+	}
 	return lines
 }
 

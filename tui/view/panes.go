@@ -86,7 +86,7 @@ func (f *frame) names(most int) int {
 	return min(n, most)
 }
 
-// links draws which member reaches which other one: a row for each member and a column for each voter, in one order. It has room for
+// links draws which member reaches which other one: a row for each member and a column for each voter and learner, in one order. It has room for
 // so many rows below the titles. The columns have words where they are wide enough.
 func (f *frame) links(width, rows int) pane {
 	p := pane{title: "who reaches whom", remark: f.Dim.Render("from row to column")}

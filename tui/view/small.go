@@ -21,7 +21,7 @@ func (f *frame) small() []string {
 	case f.opened() && len(f.Endpoints) == 0:
 		lines, next = append(lines, f.memberSections(room+len(next))...), nil
 	default:
-		lines = append(lines, f.smallCluster(room, nextLines-len(next))...)
+		lines = append(lines, f.smallCluster(room, max(nextLines-len(next), 0))...)
 	}
 	return append(append(lines, next...), f.footer())
 }
@@ -47,7 +47,7 @@ func (f *frame) smallCluster(room, reserve int) []string {
 
 	links := len(f.Links.Rows) + 2
 	leavesEnough := room-reserve-links >= leastEvents
-	if f.width >= narrow && f.Known > 1 && (leavesEnough || f.Links.Bad && links <= room) {
+	if f.width >= narrow && f.Known > 1 && (leavesEnough || f.Links.Matter && links <= room) {
 		if room-links < leastEvents {
 			links = room
 		}
@@ -77,12 +77,13 @@ func (f *frame) share(room int) int {
 		heads--
 	}
 
-	members := heads + max(1, f.Known)
+	notes := len(f.notes(f.width, graphWidth(f.width)))
+	members := heads + max(1, f.Known) + notes
 	switch {
 	case f.hasChosenPane():
 		members = min(members, room-min(9, (room+1)/2))
 	case members > room:
-		members = min(room, max(room-leastEvents-leastTraffic, heads+f.notable()+1))
+		members = min(room, max(room-leastEvents-leastTraffic, heads+f.notable()+1+notes))
 	}
 
 	if room-members < leastEvents { // too little for a pane
@@ -207,11 +208,18 @@ func (f *frame) next() []string {
 	if f.Next.Command == "" || f.width < narrow || f.height < 16 {
 		return nil
 	}
-	return f.under(pane{"next", f.nextKeys(), f.advice(f.width - 2)}.indented(), 3)
+
+	lines := f.advice(f.width - 2)
+	return f.under(pane{"next", f.nextKeys(), lines}.indented(), len(lines)+1)
 }
 
+// advice returns the text of the advice, in up to a sixth of the screen's lines, followed by its command.
 func (f *frame) advice(width int) []string {
-	return []string{f.cut(f.Next.Text, width), "  " + f.Command.Render(f.cut(f.Next.Command, width-2))}
+	lines := f.wrap(f.Next.Text, width)
+	if last := f.height/6 - 1; len(lines) > last+1 {
+		lines = append(lines[:last], f.cut(strings.Join(lines[last:], " "), width))
+	}
+	return append(lines, "  "+f.Command.Render(f.cut(f.Next.Command, width-2)))
 }
 
 func (f *frame) help() pane {

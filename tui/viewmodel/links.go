@@ -98,24 +98,38 @@ func (b *builder) linksBehind(c doctor.Condition, members []string) string {
 }
 
 // links shows which member reaches which other one. Rows and columns have one order, that of the table of members,
-// so the diagonal is where a member meets itself. Learners and non-voters have no column, and their rows come last.
+// so the diagonal is where a member meets itself. Learners follow the voters. Non-voters have no column, and come last.
 func (b *builder) links() {
 	st := b.good.Status
-	var voters, others []int
+	var voters, learners, others []*api.Region
 	for _, i := range b.ordered(b.Order) {
-		if r := &st.Regions[i]; r.Role == api.RoleVoter {
-			voters, b.out.Links.Peers = append(voters, i), append(b.out.Links.Peers, r.Name)
-		} else {
-			others = append(others, i)
+		switch r := &st.Regions[i]; {
+		case r.Role == api.RoleVoter:
+			voters = append(voters, r)
+		case r.Role == api.RoleLearner && r.PromotionPending != nil:
+			learners = append(learners, r)
+		default:
+			others = append(others, r)
 		}
 	}
 
-	b.out.Links.Bad = len(b.bad) > 0
+	// Many more columns would leave no room for the words in them.
+	const mostLearners = 2
+	shown := min(len(learners), mostLearners)
+	peers := slices.Concat(voters, learners[:shown])
+	for _, peer := range peers {
+		b.out.Links.Peers = append(b.out.Links.Peers, peer.Name)
+	}
+	b.out.Links.Matter = len(b.bad) > 0 || len(learners) > 0
+
 	faults := verdict.Faults(st)
-	for _, i := range append(voters, others...) {
-		row := LinkRow{Name: st.Regions[i].Name}
-		for _, peer := range b.out.Links.Peers {
-			mark, trip := b.direction(&st.Regions[i], peer, faults)
+	for _, r := range slices.Concat(voters, learners, others) {
+		row := LinkRow{Name: r.Name}
+		for _, peer := range peers {
+			mark, trip := b.direction(r, peer.Name, faults)
+			if mark == MarkUnknown && peer.Role == api.RoleLearner {
+				mark, trip = b.towardsLearner(r, peer, faults)
+			}
 			if b.out.Old && mark != MarkNone {
 				mark, trip = MarkUnknown, ""
 			}
@@ -149,6 +163,18 @@ func (b *builder) direction(r *api.Region, peer string, faults []api.Fault) (Mar
 		return MarkUp, ""
 	}
 	return MarkUp, words.AgeOf(r.Links[i].RTTMS)
+}
+
+// towardsLearner is direction for a link that r does not report, because members list only their links to voters. The
+// learner's own link is up only while r's messages arrive, so it shows that this direction works too.
+func (b *builder) towardsLearner(r, learner *api.Region, faults []api.Fault) (Mark, string) {
+	if r.Role != api.RoleVoter {
+		return MarkNone, ""
+	}
+	if mark, trip := b.direction(learner, r.Name, faults); mark == MarkUp {
+		return mark, trip
+	}
+	return MarkUnknown, ""
 }
 
 // linksText says how a member reaches each voter.

@@ -1,6 +1,7 @@
 package viewmodel
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -49,6 +50,7 @@ func (b *builder) member(row int) Member {
 			m.Copies++
 		}
 	}
+	m.Pending = pendingReason(r)
 	m.Mark, m.Link = b.link(r, t)
 	m.Behind, m.Delay = b.lag(r, t)
 	if b.out.Old {
@@ -58,6 +60,15 @@ func (b *builder) member(row int) Member {
 		m.Role = "leader?" // some still follow it
 	}
 	return m
+}
+
+// pendingReason returns why r is not promoted, unless its progress bar already shows that it is catching up.
+func pendingReason(r *api.Region) string {
+	p := r.PromotionPending
+	if p == nil || onlyCatchesUp(*r) || p.Reason == api.PendingInstalling || p.Reason == api.PendingBehind {
+		return ""
+	}
+	return "promotion_pending: " + cmp.Or(p.Detail, p.Reason)
 }
 
 // uptime prints how long a process has run. It leaves out the seconds, which would change every row in every frame.

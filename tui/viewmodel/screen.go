@@ -151,6 +151,8 @@ type Member struct {
 	Delay      string // the same in time
 	Now        string // what it is doing, or what is wrong with it
 	Severity   Severity
+	// Pending is the leader's reason for not promoting a learner, or empty if the learner is only catching up.
+	Pending string
 	// Progress is the progress of a reseed or a promotion, 0 to 1; negative: there is none.
 	Progress float64
 
@@ -164,9 +166,10 @@ type Member struct {
 
 // Links shows which member reaches which other one.
 type Links struct {
-	Peers []string // the voters
+	Peers []string // the voters and the learners
 	Rows  []LinkRow
-	Bad   bool // between two members that run
+	// Matter is set if a link between two running members is bad, or if a learner's promotion depends on its links.
+	Matter bool
 }
 
 // LinkRow is how one member reaches each of the peers.
