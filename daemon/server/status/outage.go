@@ -35,16 +35,15 @@ func (v *view) outage() *api.Outage {
 
 // outageDuration returns how long the ongoing outage has lasted according to this member alone, or 0 if there is none.
 func (s *Self) outageDuration() (lasted time.Duration) {
-	now := s.opts.Now()
 	if timeouts := s.failures.Ongoing(); timeouts != nil {
-		lasted = now.Sub(timeouts.StartedAt)
+		lasted = timeouts.Duration()
 	}
 	if s.opts.Progress == nil {
 		return lasted
 	}
 
 	if a := s.opts.Progress.Measure().Availability; a != nil && a.Mark != nil {
-		if stopped := outage.Ongoing([]api.CommitMark{*a.Mark}, now); stopped != nil {
+		if stopped := outage.Ongoing([]api.CommitMark{*a.Mark}, s.opts.Now()); stopped != nil {
 			lasted = max(lasted, stopped.Duration())
 		}
 	}
