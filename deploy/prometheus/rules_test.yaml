@@ -38,6 +38,7 @@ tests:
       - {series: 'tidal_member_has_leader{job="tidal", instance="b"}', values: '1 1 0 0'}
       - {series: 'tidal_replica_is_leader{job="tidal", instance="b"}', values: '0x3'}
       - {series: 'tidal_member_outage_seconds{job="tidal", instance="b"}', values: '0 10 25 40'}
+      - {series: 'tidal_member_outage_seconds{job="tidal", instance="empty"}', values: 'NaN NaN NaN NaN'}
     alert_rule_test:
       - {eval_time: 15s, alertname: TidalWritesStopped}
       - eval_time: 30s

@@ -25,8 +25,8 @@ func (s *Self) export() {
 			return metric.Truth(err == nil && hasLeader(r.Status(), s.opts.Now()))
 		})
 	set.GaugeFunc("tidal_member_outage_seconds",
-		"How long the cluster has been unable to commit writes, or 0. While there is a leader, only the leader's value is reliable.",
-		func() float64 { return s.outageDuration().Seconds() })
+		"How long the cluster has been unable to commit writes: 0 if it can, and NaN if this member does not know. While there is a leader, only the leader's value is reliable.",
+		s.outageSeconds)
 	set.GaugeFunc("tidal_membership_spare_voters",
 		"Members that can fail before writes stop or a shard loses its last replica. Reported by the leader; 0 on other members.", func() float64 {
 			r, err := s.opts.Replica()

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"math"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -33,19 +34,25 @@ func (v *view) outage() *api.Outage {
 	return nil
 }
 
-// outageDuration returns how long the ongoing outage has lasted according to this member alone, or 0 if there is none.
-func (s *Self) outageDuration() (lasted time.Duration) {
-	if timeouts := s.failures.Ongoing(); timeouts != nil {
-		lasted = timeouts.Duration()
+// outageSeconds returns how long the ongoing outage has lasted according to this member alone, or 0 if there is none.
+//
+// It returns NaN if this member knows of no commit at all, as after the loss of its disk. The alert takes the minimum
+// across members, which ignores NaN, whereas 0 would hide the others' values.
+func (s *Self) outageSeconds() float64 {
+	var availability *api.Availability
+	if s.opts.Progress != nil {
+		availability = s.opts.Progress.Measure().Availability
 	}
-	if s.opts.Progress == nil {
-		return lasted
+	if availability == nil || availability.Mark == nil {
+		return math.NaN()
 	}
 
-	if a := s.opts.Progress.Measure().Availability; a != nil && a.Mark != nil {
-		if stopped := outage.Ongoing([]api.CommitMark{*a.Mark}, s.opts.Now()); stopped != nil {
-			lasted = max(lasted, stopped.Duration())
-		}
+	var lasted time.Duration
+	if stopped := outage.Ongoing([]api.CommitMark{*availability.Mark}, s.opts.Now()); stopped != nil {
+		lasted = stopped.Duration()
 	}
-	return lasted
+	if timeouts := s.failures.Ongoing(); timeouts != nil {
+		lasted = max(lasted, timeouts.Duration())
+	}
+	return lasted.Seconds()
 }
