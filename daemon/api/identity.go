@@ -26,6 +26,8 @@ type Identity struct {
 	// Both are empty once this member has its data.
 	Restorer     string `json:"restorer,omitempty"`
 	RestoreStage string `json:"restore_stage,omitempty"`
+	// RestoreID is the id of the "tidalctl hosts restore" that has emptied the member's disk, while that has no data.
+	RestoreID string `json:"restore_id,omitempty"`
 }
 
 // Values of Identity.RestoreStage.
@@ -56,6 +58,6 @@ const (
 	StagedBackupDir = "restore"
 	// StagedTargetFile, in StagedBackupDir, holds the TARGET of STORE@TARGET.
 	StagedTargetFile = "target"
-	// RestoreIDFile holds the id of the "tidalctl hosts restore" that has emptied the data directory. Members ignore it.
+	// RestoreIDFile holds the id of the "tidalctl hosts restore" that has emptied the data directory. Members only report it.
 	RestoreIDFile = "restore-id"
 )

@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/closing"
@@ -33,6 +34,13 @@ func (d *Dir) SetAwaited(id ident.ClusterID) error {
 func (d *Dir) PermitsNewCluster() bool {
 	_, err := d.opts.FS.Stat(d.path.of(api.NewClusterFile))
 	return err == nil
+}
+
+// RestoreID returns the text of api.RestoreIDFile, or an empty string if it cannot be read.
+func (d *Dir) RestoreID() string {
+	const maxBytes = 128
+	text, _ := durable.ReadFile(d.opts.FS, d.path.of(api.RestoreIDFile), maxBytes)
+	return strings.TrimSpace(string(text))
 }
 
 // DropPermission removes api.NewClusterFile.

@@ -245,3 +245,34 @@ func TestRestore_KeepsDeletedUsersErasedAndClearsTheOldData(t *testing.T) {
 	o.expect("tidalctl users delete eve --all-collections --confirm=eve -o json", `"held_by": []`)
 	o.expectBooks("saved")
 }
+
+func TestRestore_IsAbandonedWithoutTheHostThatItLeftOut(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db2", "db3"))
+	if o == nil {
+		return
+	}
+
+	o.run(killingLogin, "tidalctl init prod db1 db2 db3", `tidalctl hosts set --via "$PWD/login {host} sudo"`, "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl config set --no-restart --yes cluster_id="+o.clusterID(), "tidalctl collections create books --yes")
+	o.writeBook("saved")
+	o.RunAsRoot("db1", "tidalctl backup save /backups/orders")
+	o.writeBook("lost")
+
+	// The founder cannot read its copy, so the restore fails after it has changed the member list.
+	o.PowerOff("db3")
+	repair := o.damageCopy("db1")
+	o.refused("tidalctl hosts restore /backups/orders --without db3 --confirm=prod", exitcode.Partial, "--abandon")
+	repair()
+	o.RunAsRoot("db2", "systemctl restart tidald")
+	o.until("tidalctl status", "is unfinished. Rerun or abandon it")
+
+	o.expect("tidalctl hosts restore --abandon --confirm=prod", "db3 was left out")
+	o.run("grep db3 prod/tidal.yaml")
+	o.RunAsRoot("db2", "grep -r --exclude=restore.json db3:9600 /etc/tidal && grep cluster_id /etc/tidal/tidal.yaml")
+
+	o.PowerOn("db3")
+	o.waitHealthy()
+	o.run("tidalctl hosts sync", "tidalctl rolling restart --yes")
+	o.expectBooks("saved", "lost")
+}

@@ -59,6 +59,11 @@ func blockers() []Remedy {
 			find: restorerDown,
 		},
 		{
+			Code: "restore_unfinished", Kind: Outside, Symptom: "`hosts restore` has moved the data aside, and no member is restoring the backup.", Example: "ID",
+			Action: "The restore {value} is unfinished. Rerun or abandon it", Lead: "To see it:", Command: "tidalctl hosts restore --abandon --dry-run",
+			find: unfinishedRestore,
+		},
+		{
 			Code: "not_permitted", Kind: Outside, Symptom: "All members have empty disks, have found no existing cluster, and are not allowed to bootstrap one.",
 			Action: "These disks are empty", Lead: "Restore or, for a new cluster, run on each host:",
 			Command: "tidalctl start --new-cluster",

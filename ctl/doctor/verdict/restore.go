@@ -35,3 +35,16 @@ func restorerDown(s *situation) *found {
 	}
 	return &found{members: []string{s.first(stalled).Identity.Restorer}}
 }
+
+// unfinishedRestore finds the members that a restore has emptied, if none of them knows of a restorer. The value is its id.
+func unfinishedRestore(s *situation) *found {
+	isEmptied := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.RestoreID != "" }
+	knowsRestorer := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.Restorer != "" }
+
+	f := among(s.members(isEmptied))
+	if f == nil || s.ClusterID != "" || len(s.members(knowsRestorer)) > 0 {
+		return nil
+	}
+	f.value = s.first(isEmptied).Identity.RestoreID
+	return f
+}

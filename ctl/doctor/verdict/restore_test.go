@@ -44,3 +44,19 @@ func TestNext_DuringARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestNext_NamesARestoreThatHasOnlyEmptiedTheDisks(t *testing.T) {
+	t.Parallel()
+	s := api.Status{
+		Quorum: api.Quorum{Voters: 2, Needed: 2},
+		Health: api.Health{Level: api.HealthCritical, Reasons: []api.Reason{{Code: api.ReasonNoLeader}}},
+		Regions: []api.Region{
+			{Name: "a", Role: api.RoleVoter, Error: &api.RowError{Code: "timeout"}},
+			{Name: "b", Role: api.RoleVoter, Reachable: true, Identity: &api.Identity{Declared: true, JoinsOnly: true, RestoreID: "r1"}},
+		},
+	}
+
+	if got := OfStatus(s).Next; got.Action != "The restore r1 is unfinished. Rerun or abandon it" {
+		t.Errorf("the advice is %+v", got)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
@@ -17,7 +18,7 @@ func PrepareAbandon(ctx context.Context, c Cluster, o Options) (*Restore, error)
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case r.Found == Served:
-		detail := fmt.Sprintf("the restore %s of %s has already finished, and abandoning it could discard newer writes", former.ID, former.Source)
+		detail := fmt.Sprintf("no restore is unfinished; the latest one, %s of %s, has finished, and abandoning it could discard newer writes", former.ID, former.Source)
 		return nil, &RefusedError{Code: CodeAlreadyRestored, Detail: detail}
 	case unready != nil:
 		return nil, refusal(CodeHostNotReady, unready)
@@ -27,10 +28,12 @@ func PrepareAbandon(ctx context.Context, c Cluster, o Options) (*Restore, error)
 		return nil, &RefusedError{Code: CodeNoRestore, Detail: fmt.Sprintf("the unfinished restore %s is of %s", former.ID, former.Source)}
 	}
 
-	// A new attempt keeps any operator who is still running the former one from starting its members again.
-	next := r.nextAttempt()
+	// A new attempt keeps any operator who is still running the former one from starting its members again. Its id begins
+	// with the one that the operator knows.
+	known, _, _ := strings.Cut(former.ID, ".")
 	r.Plan = former
-	r.Plan.ID, r.Plan.Serial = next.ID, next.Serial
+	r.Plan.ID = known + "." + randomSuffix()
+	r.Plan.Serial = r.reports.latest().Serial + 1
 	r.Plan.PinsCluster = c.PinsCluster
 	return r, nil
 }
@@ -59,6 +62,11 @@ func (r *Restore) putBack(ctx context.Context, files Files) error {
 
 	for _, m := range r.Members {
 		r.ClusterID = cmp.Or(r.ClusterID, r.Report(m).Status.ClusterID)
+	}
+	if len(r.Plan.Old.Members) > len(r.Plan.Members) {
+		if err := files.Relist(ctx, r.Plan.Old); err != nil {
+			return err
+		}
 	}
 	return r.finish(ctx, files)
 }

@@ -119,12 +119,12 @@ func survey(ctx context.Context, c Cluster, o Options) (*Restore, Cluster, error
 	// The operator who stopped the old cluster knew its members better than this one's directory does.
 	former, state := r.reports.current()
 	if !o.HasLeader && state.IsUnfinished() {
+		c.Members, c.List = former.Old.Members, former.Old.List
 		for _, m := range c.Members {
 			if !former.Has(m.Name) && !slices.Contains(r.Without, m.Name) {
 				r.Without = append(slices.Clip(r.Without), m.Name)
 			}
 		}
-		c.Members, c.List = former.Members, former.List
 		unready = r.inspect(ctx, c.Members)
 	}
 
@@ -165,14 +165,15 @@ func (r *Restore) resumeEnded(unready error) error {
 
 // nextAttempt returns a plan that follows r.Former, and has neither a target nor members yet.
 func (r *Restore) nextAttempt() Plan {
-	id := time.Now().UTC().Format("20060102T150405Z") + "-" + strings.ToLower(rand.Text()[:4])
-	p := Plan{ID: id, Serial: r.reports.latest().Serial + 1}
+	p := Plan{ID: time.Now().UTC().Format("20060102T150405Z") + "-" + randomSuffix(), Serial: r.reports.latest().Serial + 1}
 	p.Since = p.Serial
 	if r.Found.IsUnfinished() {
 		p.Since = r.Former.Since
 	}
 	return p
 }
+
+func randomSuffix() string { return strings.ToLower(rand.Text()[:4]) }
 
 // plan sets r.Plan to a new attempt.
 func (r *Restore) plan(ctx context.Context, c Cluster) error {
@@ -184,6 +185,7 @@ func (r *Restore) plan(ctx context.Context, c Cluster) error {
 	r.Plan = r.nextAttempt()
 	r.Plan.Source, r.Plan.Store = r.Source, r.Store
 	r.Plan.Cluster = Cluster{Members: r.Members, List: string(list), PinsCluster: c.PinsCluster}
+	r.Plan.Old = c
 
 	voters := r.where(func(m bundle.Member) bool { return r.Plan.Votes(m.Name) })
 	if len(voters) == 0 {

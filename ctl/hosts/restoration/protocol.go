@@ -55,7 +55,9 @@ type Plan struct {
 
 	// Founder names the voter that restores the backup.
 	Founder string `json:"founder"`
+	// Cluster is the new cluster. Old is the one that it replaces, which also has the members that are left out.
 	Cluster
+	Old Cluster `json:"old"`
 }
 
 // Cluster describes the members of a cluster.

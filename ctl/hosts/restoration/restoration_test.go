@@ -395,3 +395,19 @@ func TestAbandon_PutsBackTheClusterOfAnEarlierRestore(t *testing.T) {
 	w.mustRestore(abandon)
 	w.expectData("new1 AN")
 }
+
+func TestAbandon_ListsAMemberAgainThatTheRestoreLeftOut(t *testing.T) {
+	w := newWorld(t)
+	w.machine("c").powerOff()
+	w.fatalStep = restoration.Await
+	if _, err := w.restore(restoration.Options{Source: latest, Without: []string{"c"}}); err == nil {
+		t.Fatal("the restore was not interrupted")
+	}
+	w.fatalStep = ""
+
+	w.mustRestore(abandon)
+	w.expectData("old ABCD")
+	if len(w.relisted) != len(w.machines) {
+		t.Errorf("the directory lists %v", w.relisted)
+	}
+}

@@ -21,6 +21,8 @@ type Files interface {
 	Bundle(m bundle.Member) ([]byte, error)
 	// Pin sets cluster_id in the directory and on the hosts.
 	Pin(ctx context.Context, clusterID string) error
+	// Relist adds any members of c that a restore has removed, in the directory and on the hosts.
+	Relist(ctx context.Context, c Cluster) error
 }
 
 // NotReadyError reports that the restored members were not ready within Options.Timeout.

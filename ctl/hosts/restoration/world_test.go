@@ -45,6 +45,8 @@ type world struct {
 	reader       string   // the only member whose host can read the store
 	pinned       string   // cluster_id in the directory
 
+	relisted []bundle.Member // the members that have been put back in the directory
+
 	// voters holds each cluster's voters, and ledger the writes that it has started with or acknowledged.
 	voters map[string][]string
 	ledger map[string]string
@@ -284,6 +286,10 @@ type files struct {
 func (f *files) Refresh(context.Context) error          { return nil }
 func (f *files) Publish() error                         { return f.w.act(func() { f.w.pinned = "" }) }
 func (f *files) Pin(_ context.Context, id string) error { return f.w.act(func() { f.w.pinned = id }) }
+
+func (f *files) Relist(_ context.Context, c restoration.Cluster) error {
+	return f.w.act(func() { f.w.relisted = c.Members })
+}
 
 func (f *files) Bundle(bundle.Member) (voters []byte, _ error) {
 	for _, m := range f.r.Plan.Members {

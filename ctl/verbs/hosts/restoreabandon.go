@@ -52,6 +52,10 @@ func abandonedDocument(r *restoration.Restore) output.Document {
 		}
 	}
 
+	for _, name := range r.Without {
+		notes = append(notes, name+" was left out, and is still a member of the old cluster")
+	}
+
 	return output.Document{Kind: "hosts-restore-abandoned", Value: result, Names: result.Started, View: func(bool) output.View {
 		return output.View{Headline: "the restore " + result.ID + " was abandoned", Notes: notes}
 	}}

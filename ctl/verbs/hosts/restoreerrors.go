@@ -59,7 +59,7 @@ func (o *restoreOptions) explained(err error) error {
 	if refused.Code == restoration.CodeNoCertificate {
 		uncertified := slices.Sorted(maps.Keys(refused.Hosts))
 		e.Try = []string{
-			o.line(o.Again, slices.Concat(o.Without, uncertified)) + "  # then: tidalctl rotate authority --install, and tidalctl members add",
+			o.line(o.Again, slices.Concat(o.Without, uncertified)) + "  # afterwards, complete both parts of tidalctl rotate authority, and add the member",
 			"tidalctl hosts fetch NAME HOST --ca-file FILE --ca-key-file FILE  # instead, if a colleague has the CA's key",
 		}
 	}

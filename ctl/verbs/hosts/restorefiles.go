@@ -181,17 +181,8 @@ func (files *restoreFiles) adapt() error {
 	j, r := files.job, files.restore
 	now := time.Now()
 
-	for _, m := range r.Members {
-		if _, listed := j.Dir.Member(m.Name); listed {
-			continue
-		}
-		certificate := files.original.Written(setup.CertificateFile(m.Name))
-		if err := j.Tx.Add(m, certificate); err != nil {
-			return err
-		}
-		if err := j.Tx.SetRole(m.Name, !r.Plan.Votes(m.Name)); err != nil {
-			return err
-		}
+	if err := files.list(r.Plan.Cluster); err != nil {
+		return err
 	}
 	for _, m := range slices.Clone(j.Dir.Members) {
 		if r.Plan.Has(m.Name) {
@@ -214,6 +205,23 @@ func (files *restoreFiles) adapt() error {
 		}
 	}
 	return j.Dir.Check(now)
+}
+
+// list adds the members of c that the directory lacks.
+func (files *restoreFiles) list(c restoration.Cluster) error {
+	j := files.job
+	for _, m := range c.Members {
+		if _, listed := j.Dir.Member(m.Name); listed {
+			continue
+		}
+		if err := j.Tx.Add(m, files.original.Written(setup.CertificateFile(m.Name))); err != nil {
+			return err
+		}
+		if err := j.Tx.SetRole(m.Name, !c.Votes(m.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // renewExpired replaces the members' certificates that are no longer valid, as in a directory that has itself come out of
@@ -267,13 +275,33 @@ func (files *restoreFiles) Pin(ctx context.Context, clusterID string) error {
 	if _, err := files.job.Configure([]job.Setting{{Key: clusterIDSetting, Value: strconv.Quote(clusterID)}}, true); err != nil {
 		return err
 	}
+	return files.deliver(ctx, clusterIDSetting)
+}
 
+func (files *restoreFiles) Relist(ctx context.Context, c restoration.Cluster) error {
+	if err := files.open(ctx, files.f.Hosts().JobOptions(files.runner, false)); err != nil {
+		return err
+	}
+	if err := files.list(c); err != nil {
+		return err
+	}
+
+	files.job.Tx.NewEdition()
+	if err := files.Publish(); err != nil {
+		return err
+	}
+	return files.deliver(ctx, "the member list")
+}
+
+// deliver installs the directory's change to what on the hosts. It fails only for those that take part in the restore.
+func (files *restoreFiles) deliver(ctx context.Context, what string) error {
 	outcomes, err := files.job.Deliver(ctx)
 	left := slices.DeleteFunc(outcomes, func(o job.Outcome) bool {
-		return o.Done() || o.State == job.Empty || slices.Contains(files.restore.Without, o.Member)
+		takesPart := slices.ContainsFunc(files.restore.Members, func(m bundle.Member) bool { return m.Name == o.Member })
+		return o.Done() || o.State == job.Empty || !takesPart
 	})
 	if err == nil && len(left) > 0 {
-		return errors.New(clusterIDSetting + " is not set on all hosts: " + describe(left))
+		return errors.New(what + " is not set on all hosts: " + describe(left))
 	}
 	return err
 }

@@ -44,6 +44,9 @@ type restoreState struct {
 	// record is peer.ProbeReply.RestoreRecord.
 	record atomic.Pointer[[]byte]
 
+	// id is the api.Identity.RestoreID that the directory had at the start.
+	id string
+
 	// oldData is the JSON of the old data on this host, once it has been read.
 	oldData      atomic.Pointer[[]byte]
 	readsOldData bool
@@ -91,6 +94,14 @@ func (s *Seeker) RestoreStatus() (restorer, stage string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.restorer, s.mu.stage
+}
+
+// RestoreID returns the value for api.Identity.RestoreID. It does not block.
+func (s *Seeker) RestoreID() string {
+	if s.opts.Dir.Member().ID != 0 {
+		return ""
+	}
+	return s.restore.id
 }
 
 func (s *Seeker) setRestoreStatus(restorer, stage string) {

@@ -131,6 +131,9 @@ type Seeker struct {
 func New(opts Options) *Seeker {
 	s := &Seeker{opts: opts, log: opts.Logger, invited: make(chan struct{}, 1)}
 	s.mu.calledBy = opts.Dir.Awaited()
+	if opts.Dir.Member().ID == 0 {
+		s.restore.id = opts.Dir.RestoreID()
+	}
 	s.readPermission()
 	s.loadRestoreRecord()
 	stored := opts.Dir.Invitation()

@@ -76,6 +76,7 @@ func (m *Member) Status() Status {
 	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
 	s.Identity.ManualBootstrap = m.opts.ManualBootstrap
 	s.Identity.Restorer, s.Identity.RestoreStage = m.seeker.RestoreStatus()
+	s.Identity.RestoreID = m.seeker.RestoreID()
 	s.Identity.JoinsOnly = m.seeker.JoinsOnly() && s.Identity.Restorer == ""
 	if !m.opts.Cluster.IsZero() {
 		s.Identity.Configured = m.opts.Cluster.String()
