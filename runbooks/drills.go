@@ -164,6 +164,8 @@ func roster(s api.Status) (leader api.Region, followers []api.Region, err error)
 	switch {
 	case leader.Name == "":
 		return leader, nil, errors.New("the cluster has no leader")
+	case s.Quorum.Spare < 1 && len(s.Drains) > 0:
+		return leader, nil, errors.New(s.Drains[0].Text() + ", so the cluster cannot spare another member")
 	case s.Quorum.Spare < 1 && byCopies:
 		return leader, nil, fmt.Errorf("%s, and a drill needs 2: see shards.copies", words.ShardCopies(copies))
 	case s.Quorum.Spare < 1 && s.Quorum.Voters >= 3:

@@ -26,6 +26,9 @@ func spare(s Input) measured {
 	if copies, limits := s.LimitingCopies(); limits {
 		detail += "; " + words.ShardCopies(copies)
 	}
+	if len(s.Drains) > 0 {
+		detail += "; " + s.Drains[0].Text()
+	}
 	return measured{value: new(int64(q.Spare)), detail: detail, minor: s.Level() == api.HealthOK}
 }
 

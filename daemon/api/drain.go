@@ -23,7 +23,7 @@ const (
 )
 
 // Drain records that a member is about to be stopped. Forecasts treat the member as down until it has restarted and
-// caught up, the drain expires, or an operator ends it.
+// caught up, the drain expires, or an operator ends it. Each owner, which is a Holder or else a By and Key, has its own drain.
 type Drain struct {
 	Member   string `json:"member"`
 	MemberID string `json:"member_id"`
@@ -39,7 +39,7 @@ type Drain struct {
 	ExpiresAt time.Time `json:"expires_at"`
 }
 
-// DrainRequest is the body of POST /cluster/members/drain. Repeating it extends the drain.
+// DrainRequest is the body of POST /cluster/members/drain. Repeating it extends the caller's drain.
 type DrainRequest struct {
 	Name string `json:"name"`
 	// Holder identifies a caller that needs the member to itself, such as one rolling restart. The request is refused
@@ -58,7 +58,12 @@ type DrainRequest struct {
 
 // UndrainRequest is the body of POST /cluster/members/undrain.
 type UndrainRequest struct {
-	Name   string `json:"name"`
+	Name string `json:"name"`
+	// By is who asks, for the timeline.
+	By string `json:"by,omitempty"`
+	// Owner and Holder, if set, end only the drains with that By and Holder. Otherwise all of the member's drains end.
+	Owner  string `json:"owner,omitempty"`
+	Holder string `json:"holder,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
 }
 

@@ -176,6 +176,11 @@ func (n *narration) line(r record) (line Line, isShown bool) {
 		about(f.ID, f.Name, r.Text)
 	case journal.DrainEnded:
 		about(f.ID, f.Name, r.Text)
+		if isDue := f.UntilMS != 0 && r.At.UnixMilli() >= f.UntilMS; isDue && !f.Restarted {
+			line.Text += ", because the drain has expired"
+		}
+	case journal.DrainCancelled:
+		about(f.ID, f.Name, r.Text)
 
 	case journal.Joined:
 		line.Text = fmt.Sprintf("joined with %s of data from %s", words.Bytes(f.Bytes), n.nameOf(f.From, ""))

@@ -224,8 +224,10 @@ func (d *drain) record(ctx context.Context, look *drainLook) (err error) {
 	}
 
 	isWarned := slices.ContainsFunc(look.checks, func(c api.Check) bool { return c.Code == checkSharedDrain })
-	if d.recorded != nil && !isWarned { // The other drain may be newer than the status.
-		look.checks = append(look.checks, d.sharedWarning(*d.recorded)...)
+	if d.recorded != nil && !isWarned { // Another drain may be newer than the status in look.
+		if s := kit.ReadHealth(ctx, d.client); s != nil {
+			look.checks = append(look.checks, d.sharedWarning(s.Drains...)...)
+		}
 	}
 
 	_, isLost := errors.AsType[*client.LostError](err)

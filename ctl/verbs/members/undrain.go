@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/drains"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -22,28 +23,47 @@ func newUndrainCmd(f *kit.Factory) *cobra.Command {
 when the member has restarted and caught up, or when it expires, so you only need this command
 if the member is not going to be stopped after all. Leadership does not move back.
 
-If someone else has drained the member, check with them first. "tidalctl status" shows who it was.
+Each operator has their own drain. If you have drained the member, the command ends only your
+drain. Otherwise it ends those of the others, so check with them first: "tidalctl status" shows who
+they are, and "tidalctl events" will show that you ended them.
 
-Exit 0: the member is not drained.`,
+Exit 0: the drain has ended, or there was none.`,
 		Example:           "  tidalctl members undrain eu-west --dry-run\n  tidalctl members undrain eu-west --yes",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
+			operator := drains.Operator(f.Env)
 			doubt := "it is unknown whether " + name + " is still drained"
 			return kit.Perform(cmd, o, "the drain of "+name+" was not ended", func(c *client.Client, _ string) kit.Change[api.Drained] {
+				var kept []api.Drain
 				return kit.Change[api.Drained]{
 					Doubt:       doubt,
 					Question:    "End the drain of " + name + "?",
-					Summary:     func(_ context.Context, s *api.Status) []string { return drainsOf(name, s) },
+					Summary:     func(_ context.Context, s *api.Status) []string { return undrainSummary(name, operator, s) },
 					NeedsLeader: true,
-					Do:          kit.Sending(c.Undrain, api.UndrainRequest{Name: name, DryRun: o.DryRun}),
+					Do: func(ctx context.Context) (api.Drained, client.Source, error) {
+						s, source, err := c.Status(ctx)
+						if err != nil {
+							return api.Drained{}, source, err
+						}
+
+						req := api.UndrainRequest{Name: name, DryRun: o.DryRun}
+						_, kept = splitDrains(name, operator, s)
+						if drains.KnowsOwners(s) {
+							req.By = operator
+						}
+						if len(kept) > 0 {
+							req.Owner = operator
+						}
+						return c.Undrain(ctx, req)
+					},
 					Unknown: func(lost *client.LostError, _ error) error {
 						return ctl.Doubtful(doubt, lost, "tidalctl status")
 					},
 					Document: func(ended api.Drained, source client.Source, s *api.Status) output.Document {
-						return undrainDocument(ended, o.DryRun, source, s)
+						return undrainDocument(ended, kept, o.DryRun, source, s)
 					},
 				}
 			})
@@ -54,15 +74,34 @@ Exit 0: the member is not drained.`,
 	return cmd
 }
 
-// drainsOf describes the drains of the named member. s may be nil.
-func drainsOf(name string, s *api.Status) (lines []string) {
+// splitDrains returns the drains of the named member that an undrain by operator ends, and those that it keeps.
+func splitDrains(name, operator string, s api.Status) (ended, kept []api.Drain) {
+	var own, others []api.Drain
+	for _, d := range s.Drains {
+		switch {
+		case d.Member != name:
+		case d.By == operator:
+			own = append(own, d)
+		default:
+			others = append(others, d)
+		}
+	}
+
+	if len(own) == 0 {
+		return others, nil
+	}
+	return own, others
+}
+
+// undrainSummary describes the drains that an undrain by operator ends. s may be nil.
+func undrainSummary(name, operator string, s *api.Status) (lines []string) {
 	if s == nil {
 		return nil
 	}
-	for _, d := range s.Drains {
-		if d.Member == name {
-			lines = append(lines, d.Text()+".")
-		}
+
+	ended, _ := splitDrains(name, operator, *s)
+	for _, d := range ended {
+		lines = append(lines, d.Text()+".")
 	}
 	return lines
 }
@@ -72,20 +111,26 @@ type undrainAnswer struct {
 	OK     bool `json:"ok"`
 	DryRun bool `json:"dry_run,omitempty"`
 	api.Drained
+	// Kept lists the drains that other operators still have on the member.
+	Kept   []api.Drain `json:"kept,omitempty"`
 	Checks []api.Check `json:"checks"`
 	kit.Observed
 }
 
-func undrainDocument(ended api.Drained, dryRun bool, source client.Source, s *api.Status) output.Document {
+func undrainDocument(ended api.Drained, kept []api.Drain, dryRun bool, source client.Source, s *api.Status) output.Document {
 	note := ended.Name + " is not drained; nothing changed"
 	effect := ended.Name + " is not drained, so nothing would change"
 	if ended.Drain != nil {
 		note = ended.Name + " is no longer drained"
 		effect = ended.Drain.Text() + ", and that drain would end"
 	}
+	if len(kept) > 0 {
+		note = "your drain has ended, but " + kept[0].Text()
+		effect += ", but " + kept[0].Text() + " too"
+	}
 
 	checks := kit.WithEffect([]api.Check{}, dryRun, "%s", effect)
-	a := undrainAnswer{OK: true, DryRun: dryRun, Drained: ended, Checks: checks, Observed: kit.SeenBy(source, s)}
+	a := undrainAnswer{OK: true, DryRun: dryRun, Drained: ended, Kept: kept, Checks: checks, Observed: kit.SeenBy(source, s)}
 	return output.Document{Kind: "undrain", Value: a, Names: []string{ended.Name}, View: func(bool) output.View {
 		v := kit.Head(s)
 		if dryRun {

@@ -104,3 +104,21 @@ func TestDrain_DoesNotCoverTheReplacementOfALostDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestOf_CanLoseCountsDrainedMembersAsDown(t *testing.T) {
+	for name, c := range map[string]struct {
+		picture Picture
+		want    int
+	}{
+		"one of three":          {withDrains(cluster(3), "c"), 0},
+		"one of five":           {withDrains(cluster(5), "c"), 1},
+		"the leader of five":    {withDrains(cluster(5), "a"), 1},
+		"one of five, twice":    {withDrains(cluster(5), "c", "c"), 1},
+		"one that has stopped":  {withDrains(withStopped(cluster(5), "c"), "c"), 1},
+		"one of a shard's pair": {withDrains(withShard(cluster(5), "b", "c"), "c"), 0},
+	} {
+		if got := Of(c.picture, Change{}).Now.Quorum.Spare; got != c.want {
+			t.Errorf("%s: can lose %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -86,6 +86,12 @@ func Of(p Picture, c Change) Result {
 	return r
 }
 
+// SpareWithoutDrained returns how many more members the cluster can lose once its drained members have stopped.
+func (p Picture) SpareWithoutDrained() int {
+	rest := p.withStopped(slices.DeleteFunc(slices.Clone(p.Drains), p.isSuperseded))
+	return rest.settle(rest.Leader, false).outlook().Quorum.Spare
+}
+
 // reseedWait describes what a reseed would wait for. The leader only lets a voter close its replica while the
 // others form a majority.
 func (s settled) reseedWait() string {
@@ -240,6 +246,9 @@ func (s settled) outlook() api.Outlook {
 		reliable = append(reliable, count(holders, func(m Member) bool { return m.InTime }))
 	}
 	o.Quorum.Spare = api.CanLose(o.Quorum.Spare, reliable)
+	if len(s.Drains) > 0 {
+		o.Quorum.Spare = min(o.Quorum.Spare, s.SpareWithoutDrained())
+	}
 
 	o.Text = s.describe(o)
 	return o

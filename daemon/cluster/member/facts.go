@@ -170,13 +170,15 @@ func rosterFacts(was, now membership.Roster) []journal.Fact {
 // drainFacts returns the events for the drains that have begun or ended between two rosters.
 func drainFacts(was, now membership.Roster) (facts []journal.Fact) {
 	isIn := func(r membership.Roster, d membership.Drain) bool {
-		other, found := r.DrainOf(d.Member)
+		other, found := r.OwnDrain(d)
 		return found && other.Since == d.Since
 	}
 
 	for _, d := range was.Drains {
 		if m, isMember := now.Member(d.Member); isMember && !isIn(now, d) {
-			facts = append(facts, journal.DrainEnded{ID: m.ID, Name: m.Name, SinceMS: d.Since, Restarted: m.BootEpoch > d.BootEpoch})
+			facts = append(facts, journal.DrainEnded{
+				ID: m.ID, Name: m.Name, SinceMS: d.Since, UntilMS: d.Until, Owner: was.Describe(d).Who(), Restarted: m.BootEpoch > d.BootEpoch,
+			})
 		}
 	}
 	for _, d := range now.Drains {

@@ -51,6 +51,8 @@ type Change struct {
 	Forecast *forecast.Result
 	// Drain is the drain that was recorded or ended, if any.
 	Drain *api.Drain
+	// Ended lists all drains that an Undrain has ended.
+	Ended []membership.Drain
 }
 
 // Plan holds the options that all changes to a member share. The zero value makes the change, without any override.

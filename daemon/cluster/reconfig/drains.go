@@ -2,6 +2,7 @@ package reconfig
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api/forecast"
@@ -23,9 +24,20 @@ func (c *Coordinator) Drain(ctx context.Context, name string, o DrainOptions) (C
 	return c.do(ctx, func() (*Request, error) { return c.BeginDrain(name, o) })
 }
 
-// Undrain ends the drain of a member. It succeeds if there is none. Error: *membership.UnknownMemberError.
-func (c *Coordinator) Undrain(ctx context.Context, name string, dryRun bool) (Change, error) {
-	return c.do(ctx, func() (*Request, error) { return c.BeginUndrain(name, dryRun) })
+// UndrainOptions varies Undrain.
+type UndrainOptions struct {
+	// Owner and Holder, if set, select the drains with that By and Holder.
+	Owner, Holder string
+	DryRun        bool
+}
+
+func (o UndrainOptions) spares(d membership.Drain) bool {
+	return o.Owner != "" && d.By != o.Owner || o.Holder != "" && d.Holder != o.Holder
+}
+
+// Undrain ends drains of a member. It succeeds if there are none. Error: *membership.UnknownMemberError.
+func (c *Coordinator) Undrain(ctx context.Context, name string, o UndrainOptions) (Change, error) {
+	return c.do(ctx, func() (*Request, error) { return c.BeginUndrain(name, o) })
 }
 
 // BeginDrain begins a Drain.
@@ -50,7 +62,12 @@ func (c *Coordinator) BeginDrain(name string, o DrainOptions) (*Request, error) 
 			record = v.Drain(d)
 		}
 
-		if recorded, found := record.Roster.DrainOf(who.ID); found {
+		// If d was displaced, the member's longest drain stands for it.
+		if all := record.Roster.DrainsOf(who.ID); len(all) > 0 {
+			recorded, found := record.Roster.OwnDrain(d)
+			if !found {
+				recorded = all[0]
+			}
 			out.Drain = new(record.Roster.Describe(recorded))
 		}
 		return record, nil
@@ -58,7 +75,7 @@ func (c *Coordinator) BeginDrain(name string, o DrainOptions) (*Request, error) 
 }
 
 // BeginUndrain begins an Undrain.
-func (c *Coordinator) BeginUndrain(name string, dryRun bool) (*Request, error) {
+func (c *Coordinator) BeginUndrain(name string, o UndrainOptions) (*Request, error) {
 	return c.ask(&Request{decide: func(v membership.View, out *Change) (membership.Record, error) {
 		named := v.Roster.AllNamed(name)
 		if len(named) == 0 {
@@ -66,17 +83,18 @@ func (c *Coordinator) BeginUndrain(name string, dryRun bool) (*Request, error) {
 		}
 
 		for _, who := range named {
-			d, found := v.Roster.DrainOf(who.ID)
-			if !found {
+			ended := slices.DeleteFunc(v.Roster.DrainsOf(who.ID), o.spares)
+			if len(ended) == 0 {
 				continue
 			}
 
 			out.Member = who
-			out.Drain = new(v.Roster.Describe(d))
-			if dryRun {
+			out.Drain = new(v.Roster.Describe(ended[0]))
+			if o.DryRun {
 				return membership.Record{}, errDryRun
 			}
-			return v.Undrain(who.ID), nil
+			out.Ended = ended
+			return v.Undrain(ended...), nil
 		}
 		return membership.Record{}, errNothingToSettle
 	}})

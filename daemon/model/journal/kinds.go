@@ -48,6 +48,7 @@ const (
 	KindWritesRejected     Kind = "outbox_rejected"
 	KindDrained            Kind = "member_drained"
 	KindDrainEnded         Kind = "drain_ended"
+	KindDrainCancelled     Kind = "drain_cancelled"
 
 	// Those that only a stream has: they are made for one reader and not kept.
 	KindHeartbeat  Kind = "heartbeat"
@@ -126,6 +127,7 @@ func Kinds() []Spec {
 		{MemberRemoved{}, LevelInfo, "A member was removed. With `replaced`, a new member has its name"},
 		{MemberDrained{}, LevelInfo, "An operator or a rolling restart is about to stop a member"},
 		{DrainEnded{}, LevelInfo, "A drain has ended: the member has restarted, the drain has expired, or an operator has ended it"},
+		{DrainCancelled{}, LevelInfo, "An operator or a drill has ended a drain. The leader records who it was"},
 		{LearnerExpired{}, LevelWarn, "A learner was removed because it never connected"},
 		{AddressChanged{}, LevelInfo, "A member's addresses have changed"},
 		{RemovalGivenUp{}, LevelWarn, "A removed member has not confirmed its removal in time. It is only notified again if it connects"},

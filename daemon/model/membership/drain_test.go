@@ -44,13 +44,13 @@ func TestDraining_RefusesOnlyWhatDoesHarmWithAnotherDrain(t *testing.T) {
 	}
 }
 
-func TestDrain_ExtendsButNeverShortensOrTakesOver(t *testing.T) {
+func TestDrain_ExtendsButNeverShortens(t *testing.T) {
 	v := testView(3)
-	v = v.apply(t, v.Drain(drainFor(2, "run", time.Hour)))
+	v = v.apply(t, v.Drain(drainFor(2, "", time.Hour)))
 	v.Now = v.Now.Add(time.Second)
 	v = v.apply(t, v.Drain(drainFor(2, "", time.Minute)))
 
-	want := drainFor(2, "run", time.Hour)
+	want := drainFor(2, "", time.Hour)
 	want.BootEpoch = 1
 	want.Since = noon.UnixMilli()
 	if !slices.Equal(v.Roster.Drains, []Drain{want}) {
@@ -58,9 +58,49 @@ func TestDrain_ExtendsButNeverShortensOrTakesOver(t *testing.T) {
 	}
 }
 
+// A run that fails shortens its own drain. Members without ident.CapOwners accept only one drain for each member.
+func TestRenew_NeverShortensAnotherOwnersDrain(t *testing.T) {
+	for activated, want := range map[ident.Capabilities]int{ident.Required: 1, ident.Supported: 2} {
+		v := testView(3)
+		v.Activated = activated
+		v = v.apply(t, v.Drain(drainFor(2, "run", 30*time.Second)))
+		v = v.apply(t, v.Drain(drainFor(2, "", time.Hour)))
+
+		failed := drainFor(2, "run", 5*time.Second)
+		failed.BootEpoch = 1
+		v = v.apply(t, v.Renew(failed))
+		if decoded, err := DecodeRoster(v.Roster.Encode()); err != nil || len(decoded.Drains) != want {
+			t.Errorf("%s: the drains are %+v, want %d; error: %v", activated, decoded.Drains, want, err)
+		}
+
+		v.Now = noon.Add(time.Minute)
+		if ended := v.endDrains(); !ended.Empty() {
+			v = v.apply(t, ended)
+		}
+		if left := v.Roster.Drains; len(left) != 1 || left[0].Holder != "" || left[0].Until != noon.Add(time.Hour).UnixMilli() {
+			t.Errorf("%s: after a minute, the drains are %+v", activated, left)
+		}
+	}
+}
+
+// A lease whose record has given way to a longer drain must not end with that drain.
+func TestRenew_RestoresADisplacedDrain(t *testing.T) {
+	v := testView(3)
+	v.Activated = ident.Required
+	v = v.apply(t, v.Drain(drainFor(2, "run", 30*time.Second)))
+	v = v.apply(t, v.Drain(drainFor(2, "", 31*time.Second)))
+
+	renewal := drainFor(2, "run", 35*time.Second)
+	renewal.BootEpoch = 1
+	if got, _ := v.Renew(renewal).Roster.OwnDrain(renewal); got.Until != renewal.Until {
+		t.Errorf("the drain ends at %d, want %d", got.Until, renewal.Until)
+	}
+}
+
 // A renewal that arrives after the restart must not drain the new process.
 func TestRenew_OnlyChangesTheHoldersOwnDrain(t *testing.T) {
 	v := testView(3)
+	v.Activated = ident.Supported
 	renewal := drainFor(2, "run", time.Second)
 	renewal.BootEpoch = 1
 	if !v.Renew(renewal).Empty() {
@@ -74,7 +114,7 @@ func TestRenew_OnlyChangesTheHoldersOwnDrain(t *testing.T) {
 		}
 	}
 
-	if got, _ := v.Renew(renewal).Roster.DrainOf(2); got.Until != renewal.Until {
+	if got, _ := v.Renew(renewal).Roster.OwnDrain(renewal); got.Until != renewal.Until {
 		t.Errorf("the drain ends at %d, want %d", got.Until, renewal.Until)
 	}
 }
@@ -108,8 +148,9 @@ func TestDuty_EndsADrain(t *testing.T) {
 func TestUndrain_RestoresTheEarlierEncoding(t *testing.T) {
 	v := testView(3)
 	v = v.apply(t, v.Drain(drainFor(2, "", time.Minute)))
-	v = v.apply(t, v.Undrain(2))
-	if version := v.Roster.Encode()[0]; version != rosterVersion || !v.Undrain(2).Empty() {
+	drains := v.Roster.Drains
+	v = v.apply(t, v.Undrain(drains...))
+	if version := v.Roster.Encode()[0]; version != rosterVersion || !v.Undrain(drains...).Empty() {
 		t.Errorf("the roster has the encoding %d and the drains %+v", version, v.Roster.Drains)
 	}
 }

@@ -99,7 +99,8 @@ type Roster struct {
 	Tombstones []Tombstone // by ID, ascending
 	// History is raised when a cluster is recovered after it lost its majority; see Recover.
 	History ident.History
-	// Drains are ordered by member, with at most one for each. They need ident.CapDrains.
+	// Drains are ordered by member, with at most one for each member and owner. They need ident.CapDrains, and several for
+	// one member need ident.CapOwners.
 	Drains []Drain
 }
 

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"unicode"
@@ -32,13 +33,8 @@ func decodeDrain(body []byte) (api.DrainRequest, error) {
 		return req, api.BadField("name", "is missing: the name of the member")
 	}
 
-	for _, text := range []struct{ field, value string }{{"holder", req.Holder}, {"by", req.By}, {"reason", req.Reason}} {
-		if size := len(text.value); size > api.MaxDrainText {
-			return req, api.BadField(text.field, "has %d bytes; the limit is %d", size, api.MaxDrainText).Exceeds(float64(size), api.MaxDrainText, "bytes")
-		}
-		if strings.ContainsFunc(text.value, unicode.IsControl) {
-			return req, api.BadField(text.field, "is %s; expected one line without control characters", quoted(text.value))
-		}
+	if err := cmp.Or(checkDrainText("holder", req.Holder), checkDrainText("by", req.By), checkDrainText("reason", req.Reason)); err != nil {
+		return req, err
 	}
 
 	for _, code := range req.Override {
@@ -49,7 +45,18 @@ func decodeDrain(body []byte) (api.DrainRequest, error) {
 	return req, within("duration_ms", req.DurationMS, api.MinDrainMS, api.MaxDrainMS)
 }
 
-// postUndrain ends a member's drain. It runs on the leader.
+// checkDrainText checks a text that is shown to other operators.
+func checkDrainText(field, value string) error {
+	if size := len(value); size > api.MaxDrainText {
+		return api.BadField(field, "has %d bytes; the limit is %d", size, api.MaxDrainText).Exceeds(float64(size), api.MaxDrainText, "bytes")
+	}
+	if strings.ContainsFunc(value, unicode.IsControl) {
+		return api.BadField(field, "is %s; expected one line without control characters", quoted(value))
+	}
+	return nil
+}
+
+// postUndrain ends a member's drains. It runs on the leader.
 func (s *commands) postUndrain(w http.ResponseWriter, r *request) error {
 	var req api.UndrainRequest
 	if err := record.Object(r.body, &req); err != nil {
@@ -57,6 +64,9 @@ func (s *commands) postUndrain(w http.ResponseWriter, r *request) error {
 	}
 	if req.Name == "" {
 		return api.BadField("name", "is missing: the name of the member")
+	}
+	if err := checkDrainText("by", req.By); err != nil {
+		return err
 	}
 
 	ended, err := s.ops.Undrain(r.Context(), req)

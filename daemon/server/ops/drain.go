@@ -7,6 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/cluster/reconfig"
+	"github.com/tidaldb/tidal/daemon/model/journal"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
@@ -31,11 +32,23 @@ func (o Membership) Drain(ctx context.Context, req api.DrainRequest) (api.Draine
 	return api.Drained{Name: req.Name, Drain: c.Drain}, err
 }
 
-// Undrain ends a drain. It runs on the leader, and is idempotent.
+// Undrain ends drains. It runs on the leader, and is idempotent.
 func (o Membership) Undrain(ctx context.Context, req api.UndrainRequest) (api.Drained, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, drainWithin, ErrTimeout)
 	defer cancel()
 
-	c, err := o.opts.Changes.Undrain(ctx, req.Name, req.DryRun)
-	return api.Drained{Name: req.Name, Drain: c.Drain}, err
+	c, err := o.opts.Changes.Undrain(ctx, req.Name, reconfig.UndrainOptions{Owner: req.Owner, Holder: req.Holder, DryRun: req.DryRun})
+	if err != nil {
+		return api.Drained{Name: req.Name}, err
+	}
+
+	// The roster only shows that a drain is gone, so only this member can record who ended it.
+	key := auth.KeyName(ctx)
+	for _, d := range c.Ended {
+		o.opts.Journal.AddFor(key, journal.DrainCancelled{
+			ID: d.Member, Name: req.Name, SinceMS: d.Since,
+			Owner: api.Drain{By: d.By, Key: d.Key}.Who(), By: api.Drain{By: req.By, Key: key}.Who(),
+		})
+	}
+	return api.Drained{Name: req.Name, Drain: c.Drain}, nil
 }

@@ -35,7 +35,7 @@ type Changes interface {
 	Remove(ctx context.Context, name string, o reconfig.RemoveOptions) (reconfig.Change, error)
 	Replace(ctx context.Context, name string, o reconfig.ReplaceOptions) (reconfig.Change, error)
 	Drain(ctx context.Context, name string, o reconfig.DrainOptions) (reconfig.Change, error)
-	Undrain(ctx context.Context, name string, dryRun bool) (reconfig.Change, error)
+	Undrain(ctx context.Context, name string, o reconfig.UndrainOptions) (reconfig.Change, error)
 	ResetShard(ctx context.Context, number int, dryRun bool) (reconfig.Change, error)
 }
 

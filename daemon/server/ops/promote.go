@@ -97,7 +97,7 @@ func (o Leadership) transfer(ctx context.Context, r Replica, target membership.M
 	}
 
 	why := api.Succession{Reason: api.SuccessionCommand, Op: out.Op}
-	if _, isDrained := o.opts.Member.Roster().DrainOf(s.Leader); isDrained || strings.HasPrefix(out.Op, api.DrainOperationPrefix) {
+	if isDrained := len(o.opts.Member.Roster().DrainsOf(s.Leader)) > 0; isDrained || strings.HasPrefix(out.Op, api.DrainOperationPrefix) {
 		why.Reason = api.SuccessionDrain
 	}
 	h, err := r.TransferLeader(ctx, target.ID, why)

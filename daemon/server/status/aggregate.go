@@ -188,6 +188,9 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 	lost, short := judgeShards(s.Shards, v.copiesWanted(s.Quorum.Voters))
 	s.Quorum.Spare = api.CanLose(s.Quorum.Spare, s.ReliableCopies())
 	s.Health = v.health(s.Quorum, s.Consistent, s.Regions, lost, short)
+	if len(s.Drains) > 0 {
+		s.Quorum.Spare = min(s.Quorum.Spare, forecast.PictureOf(s).SpareWithoutDrained())
+	}
 	return s
 }
 

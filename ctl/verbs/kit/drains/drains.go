@@ -8,12 +8,14 @@ import (
 	"errors"
 	"os"
 	"os/user"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 const (
@@ -42,6 +44,13 @@ func Operator(env func(string) string) string {
 		name += "@" + host
 	}
 	return strings.ToValidUTF8(name[:min(len(name), api.MaxDrainText)], "")
+}
+
+// KnowsOwners reports whether the leader in s accepts the fields of api.UndrainRequest that came with ident.CapOwners.
+func KnowsOwners(s api.Status) bool {
+	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
+		return r.IsLeader && ident.ParseCapabilities(r.Capabilities).Has(ident.CapOwners)
+	})
 }
 
 // Record sends one drain request. It returns an *UnrecordedError if drains are not available, and a *cmderr.RefusedError if

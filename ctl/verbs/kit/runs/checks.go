@@ -24,7 +24,7 @@ func HealthCheck(s api.Status) api.Check {
 	case len(late) > 0:
 		check.OK = false
 		check.Detail += "; writes would be delayed by " + strings.Join(late, ", ")
-	case v.CanLose == 0:
+	case v.CanLose == 0 && len(s.Drains) == 0: // A restart waits for the drains.
 		check.Warning, check.Detail = true, check.Detail+"; writes or shards are unavailable during each restart"
 	case len(v.Failed) > 0:
 		check.Warning, check.Detail = true, check.Detail+"; the check "+v.Failed[0].Check+" fails"

@@ -93,7 +93,7 @@ func (m *Member) Drain(context.Context, string, reconfig.DrainOptions) (reconfig
 }
 
 // Undrain implements ops.Changes.
-func (m *Member) Undrain(context.Context, string, bool) (reconfig.Change, error) {
+func (m *Member) Undrain(context.Context, string, reconfig.UndrainOptions) (reconfig.Change, error) {
 	_, err := m.verbs()
 	return reconfig.Change{}, err
 }
