@@ -111,13 +111,6 @@ func (e *exposure) spared(members []string) []string {
 	}
 
 	return slices.DeleteFunc(slices.Clone(members), func(member string) bool {
-		return slices.ContainsFunc(e.faults, func(f *faultSpan) bool { return f.reaches(member, len(members)) })
+		return slices.ContainsFunc(e.faults, func(f *faultSpan) bool { return slices.Contains(f.fault.Victims(len(members)), member) })
 	})
-}
-
-// reaches reports whether the fault affects member in a cluster of the given size. The majority side of a
-// partition is not affected.
-func (f *faultSpan) reaches(member string, size int) bool {
-	cutOff := func(side []string) bool { return 2*len(side) <= size && slices.Contains(side, member) }
-	return slices.Contains(f.fault.Members, member) || slices.ContainsFunc(f.fault.Sides, cutOff)
 }

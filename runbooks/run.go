@@ -189,6 +189,11 @@ type Run struct {
 	// Drain records that a step is about to stop a member, once the other operators' drains allow that. see receives what it
 	// is waiting for. It may be nil.
 	Drain func(ctx context.Context, member string, see func(string)) (Drain, error)
+	// Reserve drains a member that a drill's fault is about to affect, whatever else is drained, until release is called. The
+	// drain's holder must be Owner.Tag. It is nil if no one else uses the cluster.
+	Reserve func(ctx context.Context, member string) (release func(), _ error)
+	// Operator is who runs the drill, as in api.Drain.By.
+	Operator string
 	// Write starts the clients of a drill.
 	Write func(context.Context) (Writes, error)
 	// Beside runs the command line of a load or a probe in dir, and returns when all its processes have ended. Errors: those of
@@ -231,7 +236,9 @@ type Run struct {
 	stalls      stalls
 	exposure    exposure
 	verifier    verifier
-	hasActed    bool      // a step has run a command that may disturb the cluster
+	reserved    reservations
+	hasActed    bool // a step has run a command that may disturb the cluster
+	stepsBegan  time.Time
 	faultsEnded time.Time // with the last step
 
 	baseline    Baseline
@@ -282,6 +289,7 @@ func (r *Run) run(ctx context.Context) {
 	if r.end(before); before.Verdict != Pass {
 		return
 	}
+	r.awaitOtherRuns(ctx)
 	steps, err := r.plan(ctx)
 	if err != nil {
 		r.end(Result{Name: "plan the steps", Verdict: Inconclusive, Detail: err.Error(), LimitMS: cleanWithin.Milliseconds()})
@@ -437,6 +445,14 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	s, err := r.late(limited, s)
 	if err == nil {
 		err = r.checkRoles(limited, s)
+	}
+	if err == nil {
+		// The time for the drains is not the step's.
+		before := time.Now()
+		err = r.reserve(ctx, s)
+		start = start.Add(time.Since(before))
+		limited, cancel = context.WithDeadline(ctx, start.Add(s.Within))
+		defer cancel()
 	}
 	if err == nil {
 		err = context.Cause(ctx)

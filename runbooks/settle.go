@@ -22,6 +22,7 @@ const localRecoveryWithin = 2 * time.Minute
 func (r *Run) settle(interruptible context.Context) {
 	ctx := context.WithoutCancel(interruptible)
 	r.recoverCluster(ctx)
+	r.reserved.releaseAll()
 	if r.report.Verdict == Pass && r.breach == nil && r.Calm > 0 {
 		r.end(r.try(ctx, r.calm(stepCalmAgain)))
 	}

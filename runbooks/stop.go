@@ -45,6 +45,7 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		w.later += r.limited(s).Within + s.Hold + r.mostProlongation()
 	}
 	r.began = r.report.Verdict == Pass
+	r.stepsBegan = time.Now()
 	r.verifier.owner = r.Owner
 	r.verifier.before = r.exposure.cluster
 
@@ -237,6 +238,8 @@ func (r *Run) findBreach(left time.Duration) *breach {
 	}
 
 	switch missing := r.verifier.missing(); {
+	case r.verifier.obstacle() != "":
+		return &breach{name: StepFaults, detail: r.verifier.obstacle()}
 	case missing != "" && !r.Owner.Scripted:
 		return &breach{name: StepFaults, detail: missing}
 	case r.beside != nil && r.beside.loadHasEnded():

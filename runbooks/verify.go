@@ -1,6 +1,7 @@
 package runbooks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -48,6 +49,9 @@ type trackedFault struct {
 	cure    string    // as in harm.Effect
 	expires time.Time // zero if it does not
 
+	script *script // that has caused it; nil if the fault was predicted
+	boot   uint64  // of the member that a script has stopped
+
 	isPaused bool // the member's process is frozen
 	isSeen   bool
 	isOver   bool
@@ -86,14 +90,24 @@ type verifier struct {
 	faults   []*trackedFault
 	affected bool     // whether a step has had any effect on the cluster
 	foreign  []string // the ids of other owners' partitions that were seen
+	blocked  string   // describes another operator's drain that ends the drill
+
+	running *script           // the latest script, unless a predicted fault has followed it
+	boots   map[string]uint64 // the latest boot count of each member
 }
 
 // begin records that the command of a step, with the given effects, is about to run.
-func (v *verifier) begin(step string, effects []harm.Effect) {
+func (v *verifier) begin(s Step, effects []harm.Effect) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
-	v.step = step
+	v.step = s.Name
+	switch isScript := slices.ContainsFunc(effects, func(e harm.Effect) bool { return e.Unknown }); {
+	case isScript:
+		v.running = &script{step: s.Name, hasUndo: s.Undo != ""}
+	case slices.ContainsFunc(effects, harms):
+		v.running = nil
+	}
 	v.mayHeal = slices.ContainsFunc(effects, func(e harm.Effect) bool { return e.Unknown || e.Ends != "" })
 	for _, f := range v.faults {
 		ends := func(e harm.Effect) bool {
@@ -120,6 +134,9 @@ func (v *verifier) expect(effects []harm.Effect, began time.Time) {
 	defer v.mu.Unlock()
 
 	v.mayHeal = false
+	if v.running != nil && v.running.ended.IsZero() {
+		v.running.ended = time.Now()
+	}
 
 	// Partitions that appeared while the command ran are already tracked.
 	adopted := 0
@@ -169,6 +186,7 @@ func (v *verifier) observe(asked time.Time, s api.Status) {
 
 	v.affected = v.affected || differs(v.before, s)
 	v.adoptPartitions(asked, s)
+	v.adoptStops(asked, s)
 
 	for _, f := range v.faults {
 		if f.isOver || asked.Before(f.To) { // The status is older than the fault.
@@ -179,6 +197,9 @@ func (v *verifier) observe(asked time.Time, s api.Status) {
 		case present:
 			f.isSeen = true
 			f.To = asked
+		case f.script != nil:
+			f.isOver = true
+			f.EndedEarly = !f.released && f.wasCutShort(s, asked)
 		case known:
 			hasExpired := !f.expires.IsZero() && time.Until(f.expires) < expirySlack
 			f.isOver = true
@@ -249,14 +270,14 @@ func differs(before, now api.Status) bool {
 	})
 }
 
-// missing describes the first fault that ended before it should have, or returns "".
+// missing describes the first predicted fault that ended before it should have, or returns "".
 func (v *verifier) missing() string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
 	for _, f := range v.faults {
 		switch {
-		case !f.EndedEarly:
+		case !f.EndedEarly || f.script != nil:
 		case f.isSeen:
 			return fmt.Sprintf("the fault of %q was ended after %s, but not by a step", f.Step, tenths(f.To.Sub(f.From)))
 		default:
@@ -264,6 +285,20 @@ func (v *verifier) missing() string {
 		}
 	}
 	return ""
+}
+
+// block records why the drill must not go on. It ignores an empty reason.
+func (v *verifier) block(reason string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.blocked = cmp.Or(v.blocked, reason)
+}
+
+// obstacle returns the first reason that was passed to block, or "".
+func (v *verifier) obstacle() string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.blocked
 }
 
 // sawEffect reports whether any step has had an effect on the cluster.
@@ -321,6 +356,7 @@ func (r *Run) look(ctx context.Context) {
 	// Once the steps have been stopped, the drill itself is ending their faults.
 	if err == nil && ctx.Err() == nil {
 		r.verifier.observe(asked, s)
+		r.verifier.block(r.newDrainInTheWay(s))
 	}
 }
 
@@ -335,7 +371,7 @@ func (r *Run) verified(s Step, run func() Verdict) (warning string) {
 
 	began := time.Now()
 	effects := r.Effects(s.Command, r.members)
-	r.verifier.begin(s.Name, effects)
+	r.verifier.begin(s, effects)
 	if run() != Pass {
 		return ""
 	}
@@ -358,16 +394,20 @@ func (r *Run) endFaults() {
 	r.report.Faults = r.verifier.periods()
 
 	isCustom := r.Book.Runs == ""
+	doubt := cmp.Or(r.verifier.obstacle(), r.verifier.cutShort())
 	switch missing := r.verifier.missing(); {
+	case doubt != "":
+		result.Verdict = Inconclusive
+		result.Detail = doubt
 	case missing != "" && r.Owner.Scripted: // A script may have ended it in the background.
 		result.Warning = true
 		result.Detail = missing
 	case missing != "":
 		result.Verdict = Inconclusive
 		result.Detail = missing
-	case isCustom && !r.verifier.sawEffect() && r.report.Verdict == Pass:
-		result.Warning = true
-		result.Detail = "no step had an effect that the cluster's status shows, so the drill may have tested nothing"
+	case isCustom && !r.verifier.sawEffect() && !r.probeWasDisturbed() && r.report.Verdict == Pass && r.breach == nil:
+		result.Verdict = Inconclusive
+		result.Detail = "no step had an effect that the cluster's status or a probe shows, so the drill has tested nothing"
 	case len(r.report.Faults) == 0 && r.report.Verdict != Pass && !r.verifier.sawEffect():
 		result.Verdict = Skipped
 		result.Detail = "the drill ended before its first fault"
@@ -381,6 +421,18 @@ func (r *Run) endFaults() {
 	}
 	result.addDetail(describePeriods(r.report.Faults))
 	r.end(result)
+}
+
+// probeWasDisturbed reports whether a probe has failed since the steps began. A fault in the application's own network does
+// not show in the cluster's status.
+func (r *Run) probeWasDisturbed() bool {
+	if r.beside == nil {
+		return false
+	}
+
+	return slices.ContainsFunc(r.beside.probes, func(p *probing) bool {
+		return slices.ContainsFunc(p.series().Outages, func(o Outage) bool { return o.To.After(r.stepsBegan) })
+	})
 }
 
 // describePeriods lists the first few periods.

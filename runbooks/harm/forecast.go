@@ -34,6 +34,10 @@ type Effect struct {
 	Takes time.Duration
 	// Unknown means that the command may do anything.
 	Unknown bool
+	// Builtin means that a command with unknown effects is one of tidalctl's own, and not a script.
+	Builtin bool
+	// Checked means that the command makes its own safety checks, which obey drains.
+	Checked bool
 }
 
 // Forecast simulates a drill's steps and records the worst state that the cluster reaches. It assumes that

@@ -6,6 +6,7 @@ package harm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
@@ -19,6 +20,38 @@ type Fault struct {
 	Sides [][]string
 	// Slow means that the members or the links are only slowed down.
 	Slow bool
+}
+
+// Victims returns the members that f affects in a cluster of the given size. The majority side of a partition is not affected.
+func (f Fault) Victims(size int) []string {
+	victims := slices.Clone(f.Members)
+	for _, side := range f.Sides {
+		if 2*len(side) <= size {
+			victims = append(victims, side...)
+		}
+	}
+	return victims
+}
+
+// DrainInTheWay explains why the drains in s forbid a fault on members, or returns "". If members is empty, the fault may
+// affect any one member.
+func DrainInTheWay(s api.Status, members []string) string {
+	if len(s.Drains) == 0 {
+		return ""
+	}
+	if i := slices.IndexFunc(s.Drains, func(d api.Drain) bool { return slices.Contains(members, d.Member) }); i >= 0 {
+		return s.Drains[i].Text() + ", and a drill leaves such a member alone"
+	}
+
+	isHarmful := forecast.PictureOf(s).SpareWithoutDrained() < 1
+	if len(members) > 0 {
+		after := Of(s, Fault{Members: members}).After
+		isHarmful = len(after.Writers) == 0 || len(after.LostShards) > 0 || after.Late
+	}
+	if !isHarmful {
+		return ""
+	}
+	return s.Drains[0].Text() + ", so the cluster cannot spare another member"
 }
 
 // Of forecasts the result of adding faults to any that are already active in s.

@@ -76,11 +76,14 @@ func effectsOfTidalctl(f *kit.Factory, args, members []string) []harm.Effect {
 	case path == "promote" || path == "leader transfer":
 		return []harm.Effect{{Leader: strings.Join(named, "")}}
 	case path == "reseed":
-		return []harm.Effect{{Fault: harm.Fault{Members: named}, Brief: true}}
+		return []harm.Effect{{Fault: harm.Fault{Members: named}, Brief: true, Checked: true}}
 	case strings.HasPrefix(path, "faults "):
 		return effectsOnMembers(cmd, named)
+	default:
+		noun, _, _ := strings.Cut(path, " ")
+		isChecked := slices.Contains([]string{"members", "rolling", "config", "join", "start"}, noun)
+		return []harm.Effect{{Unknown: true, Builtin: true, Checked: isChecked}}
 	}
-	return []harm.Effect{{Unknown: true}}
 }
 
 // effectsOnMembers returns the effects of a "tidalctl faults" subcommand.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/drains"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/runbooks"
 )
@@ -35,6 +36,10 @@ func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run)
 	}
 	run.Command, run.Beside = sh.Run, sh.Beside
 	run.Relieve = s.relieve
+	if s.cluster == nil {
+		run.Operator = drains.Operator(o.f.Env)
+		run.Reserve = runs.Leases(o.f, s.client, "drill "+run.Book.Name).HeldBy(run.Owner.Tag).Reserve
+	}
 
 	journal, err := o.newJournal(s, run.Book)
 	switch {

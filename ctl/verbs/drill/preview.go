@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
 // confirm asks before drills run on the operator's cluster. --yes skips the question, but not the warnings.
@@ -133,6 +134,10 @@ func (o *drillOptions) previewOnCluster(ctx context.Context, names string) ([]ap
 		if err != nil {
 			checks = append(checks, api.Check{Code: d.Name, Detail: err.Error()})
 			continue
+		}
+		effects := func(line string) []harm.Effect { return effectsOf(o.f, line, memberNames(s)) }
+		if why := runbooks.DrainInTheWay(s, steps, effects); why != "" {
+			checks = append(checks, api.Check{Code: api.CheckDrained, Detail: why})
 		}
 		outlook, harmful := o.forecast(d, s, steps)
 		checks = append(checks, stepChecks(ctx, on, d.Name, steps, harmful)...)

@@ -151,7 +151,12 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 	}
 	plan.member = member
 	s.Addresses = c.TestAddresses(ctx, s)
-	plan.predicted = forecast.OfRestart(forecast.PictureOf(s), o.name, drains.Operator(o.f.Env))
+
+	picture := forecast.PictureOf(s)
+	if drill := runs.DrillTag(o.f); drill != "" {
+		picture.Drains = slices.DeleteFunc(slices.Clone(s.Drains), func(d api.Drain) bool { return d.Holder == drill })
+	}
+	plan.predicted = forecast.OfRestart(picture, o.name, drains.Operator(o.f.Env))
 	if plan.predicted.IsRepair { // Reading the setups would wait for the members that hang.
 		return plan, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit/drains"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
 // ResumeWithin is how long after an unfinished restart or drill a later command still returns leadership. After
@@ -71,8 +72,11 @@ func New(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Run
 // Leases returns the drains for one run of the current operator. reason is shown to other operators.
 func Leases(f *kit.Factory, c *client.Client, reason string) *drains.Leases {
 	warn := func(text string) { f.Note("warning: " + text) }
-	return drains.NewLeases(c, drains.Operator(f.Env), reason, f.Timeout(0), warn)
+	return drains.NewLeases(c, drains.Operator(f.Env), reason, f.Timeout(0), warn).HeldBy(DrillTag(f))
 }
+
+// DrillTag returns the tag of the drill whose step is running this command, or "". The command shares that drill's drains.
+func DrillTag(f *kit.Factory) string { return faults.ParseOwner(f.Env(faults.EnvOwner)).Tag }
 
 // UsesTLS reports whether endpoints are https URLs.
 func UsesTLS(endpoints []string) bool {
