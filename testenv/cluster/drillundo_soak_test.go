@@ -39,7 +39,7 @@ steps:
 			drill(0, "run mine.yaml --yes", -1, "warning: the majority may be lost", "")
 			drill(1, "undo --dry-run", 0, "printf 2", "")
 			drill(1, "run -- true", 64, "the drill mine, started at", "")
-			drill(1, "run --yes --max-pause none -- true", 0, `ok    undo "true"`, "21")
+			drill(1, "run --yes --max-pause none -- true", 21, `ok    undo "true"`, "21")
 		} else {
 			drill(0, "run mine.yaml --yes", 22, "the cluster is as it was found", "21")
 		}

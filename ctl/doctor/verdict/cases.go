@@ -165,10 +165,10 @@ func (s *situation) nameCures(f *found) {
 // the first has been down for goneTime. Members that went down more recently are appended, so that the advice
 // shows how many are missing.
 func absentees(s *situation) *found {
-	f := among(s.members(silent, not(restarting)))
+	f := among(s.members(silent, not(restarting), not(drained)))
 	if f != nil {
 		f.late = s.absence(s.row(f.members[0])) >= goneTime
-		f.members = append(f.members, s.members(restarting)...)
+		f.members = append(f.members, s.members(restarting, not(drained))...)
 		s.nameCures(f)
 	}
 	return f

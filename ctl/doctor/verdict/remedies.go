@@ -248,6 +248,7 @@ func repairs() []Remedy {
 			LaterLead: "If it is gone for good:",
 			find:      absentees,
 		},
+		drainedRemedy(),
 		remedyOf(doctor.Named("clock_skew"), "wrong_clock", with(because(api.ReasonClockSkew), not(silent))),
 		{
 			Code: "outbox_failed", Kind: Outside, Symptom: "A member is rejecting writes with `ack=local`.",

@@ -59,7 +59,11 @@ limit. Flags override a file's settings, except that --probe adds to its probes.
 
 With probes, a drill extends its faults until each probe has had a chance to fail. Built-in drills that
 isolate a member then isolate every other member in turn, and random kills each member once.
-A drill that fails because this machine stalled is inconclusive.
+A drill is inconclusive if it fails because this machine stalled, if it disturbed nothing, or if
+its fault did not last.
+
+A drill drains the members that it stops or impairs. It is inconclusive if it would touch a member
+that someone else has drained, or if the cluster cannot spare both.
 
 The built-in drills' faults expire on the members after 20s plus the hold time, even if tidalctl is
 killed. Members refuse faults that would break quorum, and need drills.enabled: true.
