@@ -107,7 +107,7 @@ func (o *memberRestart) run(ctx context.Context, hasExec bool) error {
 	}
 
 	run := runs.New(o.f, c.Endpoints(), c, runbooks.Runbook{Name: "restart"}, plan.args)
-	run.Drain = runs.Leases(o.f, c, "restart").Overriding(o.override).Drain
+	run.Drain = runs.Leases(o.f, c, "restart").Checked(o.override).Drain
 	if hosts != nil {
 		restartOnHosts(run, c, hosts)
 	}
@@ -139,7 +139,7 @@ func (o *memberRestart) run(ctx context.Context, hasExec bool) error {
 // plan reads the status, and checks the restart against it.
 func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan, error) {
 	plan := restartPlan{args: runbooks.Args{Restart: runs.FillIn(o.exec)}}
-	s, _, err := c.ProbedStatus(ctx)
+	s, err := o.readStatus(ctx, c)
 	if err != nil {
 		return o.planWithoutStatus(ctx, plan, err)
 	}
@@ -150,7 +150,6 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 		return plan, &cmderr.NotFoundError{Kind: "member", Name: o.name, Nearest: api.Nearest(o.name, kit.RegionNames(s.Regions)), Try: []string{"tidalctl members list"}}
 	}
 	plan.member = member
-	s.Addresses = c.TestAddresses(ctx, s)
 
 	picture := forecast.PictureOf(s)
 	if drill := runs.DrillTag(o.f); drill != "" {
@@ -167,6 +166,22 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 		plan.predicted.Checks = append(plan.predicted.Checks, api.Check{Code: checkRestartFails, Detail: found.Sentence(), Overridable: true})
 	}
 	return plan, nil
+}
+
+// readStatus returns the status, with fresh tests of the disks and addresses unless the member is down. They could not
+// forbid its restart, and would wait for it.
+func (o *memberRestart) readStatus(ctx context.Context, c *client.Client) (api.Status, error) {
+	s, _, err := c.Status(ctx)
+	if member, found := runningNamed(s.Regions, o.name); err != nil || !found || member.IsDown() {
+		return s, err
+	}
+
+	s, _, err = c.ProbedStatus(ctx)
+	if err != nil {
+		return s, err
+	}
+	s.Addresses = c.TestAddresses(ctx, s)
+	return s, nil
 }
 
 // planWithoutStatus completes plan if reading the status has failed with cause. Every member may hang, but it is also possible

@@ -67,7 +67,10 @@ func OfRestart(p Picture, name, operator string) Restart {
 		r.Checks = append(r.Checks, check)
 	}
 
-	r.Successor = result.Successor
+	// If a check is overridden, a transfer could be refused for the same reason. A leader also transfers when it shuts down.
+	if _, isRefused := Blocker(r.Checks, nil); !isRefused {
+		r.Successor = result.Successor
+	}
 	return r
 }
 

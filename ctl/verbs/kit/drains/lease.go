@@ -34,6 +34,7 @@ type Leases struct {
 	limit   time.Duration
 	warn    func(string)
 
+	isChecked     bool
 	isUnavailable bool
 }
 
@@ -52,9 +53,11 @@ func NewLeases(c *client.Client, by, reason string, limit time.Duration, warn fu
 	}
 }
 
-// Overriding returns l, which now ignores other operators' drains if checks includes api.CheckDrained.
-func (l *Leases) Overriding(checks []string) *Leases {
-	if slices.Contains(checks, api.CheckDrained) {
+// Checked returns l for a caller that has made its own safety checks, and so does not wait for a healthy cluster. The
+// leader still refuses a drain that collides with another one, unless override includes api.CheckDrained.
+func (l *Leases) Checked(override []string) *Leases {
+	l.isChecked = true
+	if slices.Contains(override, api.CheckDrained) {
 		l.request.Override = []string{api.CheckDrained}
 	}
 	return l
@@ -111,7 +114,7 @@ func (l *Leases) Drain(ctx context.Context, member string, see func(string)) (ru
 
 	req := l.request
 	req.Name = member
-	drain, err := Await(ctx, l.client, req, l.limit, see)
+	drain, err := l.record(ctx, req, see)
 	if l.noteUnavailable(err) {
 		return runbooks.Drain{}, nil
 	}
@@ -128,6 +131,13 @@ func (l *Leases) Drain(ctx context.Context, member string, see func(string)) (ru
 		}
 	}
 	return runbooks.Drain{BootEpoch: drain.BootEpoch, Release: release}, nil
+}
+
+func (l *Leases) record(ctx context.Context, req api.DrainRequest, see func(string)) (*api.Drain, error) {
+	if l.isChecked {
+		return Record(ctx, l.client, req)
+	}
+	return Await(ctx, l.client, req, l.limit, see)
 }
 
 // keepRenewing renews a drain in the background. No renewal is under way once stop has returned.
