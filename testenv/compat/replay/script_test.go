@@ -122,6 +122,8 @@ func writeScript(t *testing.T) []Step {
 	s.add("a reserved index", command.EncodeReserve(1))
 	s.erasures()
 
+	s.activate("owners", ident.CapOwners)
+
 	return s.steps
 }
 
