@@ -18,7 +18,7 @@ const CodeReleaseUnsupported = "release_unsupported"
 
 // anyReleaseCommands skip the version check, as do their subcommands. An operator needs them to inspect and back up an
 // old cluster before upgrading it.
-var anyReleaseCommands = []string{"version", "status", "upgrade", "backup save", "backup follow"}
+var anyReleaseCommands = []string{"version", "status", "wait", "upgrade", "backup save", "backup follow"}
 
 // acceptsAnyRelease reports whether cmd skips the version check.
 func acceptsAnyRelease(cmd *cobra.Command) bool {

@@ -73,6 +73,7 @@ func TestRelease_IsChecked(t *testing.T) {
 		{"a", "members remove c --confirm c", exitcode.Refused, true},
 		{"b", "status", exitcode.OK, true},
 		{"b", "version", exitcode.OK, false},
+		{"a", "wait --for=leader", exitcode.OK, false},
 		{"c", "wait --for=leader", exitcode.OK, false},
 		{"c", "feeds list", exitcode.NotFound, false},
 	} {
