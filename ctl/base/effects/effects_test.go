@@ -46,6 +46,7 @@ func TestRecord_TellsChangesFromOtherRequests(t *testing.T) {
 		{http.MethodPost, "/behind/a/proxy/sharded/search", "{}", api.EffectNone},
 		{http.MethodPost, "/feeds/index/subscribe", "", api.EffectNone},
 		{http.MethodPost, "/cluster/members/remove", `{"name":"a","dry_run":true}`, api.EffectNone},
+		{http.MethodPost, "/cluster/probe", "{}", api.EffectNone},
 		{http.MethodPost, "/deletions", `{"dry_run":true}`, api.EffectNone},
 
 		{http.MethodPost, "/cluster/members/remove", `{"name":"a"}`, api.EffectApplied},
