@@ -15,6 +15,9 @@ import (
 // probeTimeout limits a probe of the voters. The leader waits for at most half of it.
 const probeTimeout = 12 * time.Second
 
+// maxProbes limits the probes before one safety check. It allows for two leaders in a row with hung disks.
+const maxProbes = 3
+
 // Probe has the voters store an entry that has no effect, and reports those that do not.
 func (c *Client) Probe(ctx context.Context) (api.Probed, Source, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -24,18 +27,24 @@ func (c *Client) Probe(ctx context.Context) (api.Probed, Source, error) {
 
 // ProbedStatus is Status for a safety check. If the status counts on a leader and a quorum, it calls Probe, and then
 // reads the status again. If the probe is refused, for example without the operate role, it returns the status anyway.
+//
+// A leader whose own disk hangs is deposed during the probe, and its successor has no result, so the probe is repeated
+// in each new term.
 func (c *Client) ProbedStatus(ctx context.Context) (api.Status, Source, error) {
 	s, source, err := c.Status(ctx)
-	if err != nil || !hasMajority(s) {
-		return s, source, err
-	}
+	for range maxProbes {
+		if err != nil || !hasMajority(s) {
+			break
+		}
 
-	_, _, err = c.Probe(ctx)
-	_, isLost := errors.AsType[*LostError](err)
-	if err != nil && !isLost {
-		return s, source, nil
+		probedTerm := s.Term
+		_, _, _ = c.Probe(ctx) // The status shows the result, and a probe that fails may still have caused an election.
+		s, source, err = c.Status(ctx)
+		if s.Term == probedTerm {
+			break
+		}
 	}
-	return c.Status(ctx)
+	return s, source, err
 }
 
 // TestEndpoints tests each of the client's endpoints, and returns a value for api.Status.Addresses. It skips the

@@ -26,7 +26,7 @@ type probeEntry struct {
 }
 
 // unconfirmed returns the awaited members that lack p according to s, the leader's status. It omits those that are
-// already known to store nothing, because they do not respond, need a snapshot or have a full disk.
+// already known to store nothing, because they need a snapshot or have a full disk.
 func (p probeEntry) unconfirmed(s replica.Status) (ids []ident.MemberID) {
 	if s.Term != p.term {
 		return nil
@@ -35,7 +35,10 @@ func (p probeEntry) unconfirmed(s replica.Status) (ids []ident.MemberID) {
 	for _, id := range p.awaited {
 		follower := s.ProgressOf(id)
 		leaderLacks := id == s.Leader && s.Durable < p.index
-		followerLacks := follower.TakesWrites() && follower.Match < p.index
+
+		// NeedsSnapshot is also set for a member that has not responded in this term.
+		isExcused := follower.Active && follower.NeedsSnapshot || follower.Full
+		followerLacks := id != s.Leader && !isExcused && follower.Match < p.index
 		if leaderLacks || followerLacks {
 			ids = append(ids, id)
 		}
@@ -43,12 +46,21 @@ func (p probeEntry) unconfirmed(s replica.Status) (ids []ident.MemberID) {
 	return ids
 }
 
-// await returns when no member is unconfirmed, the proposal of p has failed, or ctx ends.
-func (p probeEntry) await(ctx context.Context, r *replica.Replica, proposed *replica.Change) {
+// pendingFor returns the unconfirmed members of p that are running. A member that cannot store the current term sends
+// no Raft responses, but it still reports, and the status counts it as up.
+func (m *Member) pendingFor(p probeEntry, s replica.Status) []ident.MemberID {
+	return slices.DeleteFunc(p.unconfirmed(s), func(id ident.MemberID) bool {
+		isRunning := id == s.Leader || s.ProgressOf(id).Active || m.monitor.Judge().Reports(id)
+		return !isRunning
+	})
+}
+
+// awaitProbe returns when no member is pending for p, its proposal has failed, or ctx ends.
+func (m *Member) awaitProbe(ctx context.Context, p probeEntry, r *replica.Replica, proposed *replica.Change) {
 	poll := time.NewTicker(probeEntryPoll)
 	defer poll.Stop()
 
-	for len(p.unconfirmed(r.Status())) > 0 {
+	for len(m.pendingFor(p, r.Status())) > 0 {
 		select {
 		case <-ctx.Done():
 			return
@@ -94,7 +106,7 @@ func (m *Member) ProbeVoters(ctx context.Context, also ...string) (unconfirmed [
 
 	ctx, cancel := context.WithTimeout(ctx, probeEntryWait)
 	defer cancel()
-	probe.await(ctx, r, proposed)
+	m.awaitProbe(ctx, probe, r, proposed)
 
 	// Raft drops proposals during a leadership transfer, and no member is to blame for that.
 	after := r.Status()
@@ -102,7 +114,7 @@ func (m *Member) ProbeVoters(ctx context.Context, also ...string) (unconfirmed [
 		return nil, nil
 	}
 
-	for _, id := range probe.unconfirmed(after) {
+	for _, id := range m.pendingFor(probe, after) {
 		m.failedProbes.add(id, probe)
 		unconfirmed = append(unconfirmed, roster.NameOf(id))
 	}

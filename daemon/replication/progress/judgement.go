@@ -34,6 +34,9 @@ func (j *Judgement) Late(id ident.MemberID) bool {
 	return !j.Of(id).InTime
 }
 
+// Reports reports whether measurements still arrive from member id, which shows that its process is running.
+func (j *Judgement) Reports(id ident.MemberID) bool { return j.members[id].tells() }
+
 // isUnconfirmed reports whether member id has failed to store the probe entry of the local member, as the leader.
 func (j *Judgement) isUnconfirmed(id ident.MemberID) bool {
 	return slices.Contains(j.Measured(j.self).Unconfirmed, id.String())

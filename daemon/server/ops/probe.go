@@ -38,15 +38,25 @@ func (s *shared) probe(ctx context.Context, also ...string) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	leader, err := s.opts.Self.Leader()
-	switch {
-	case leader.Self:
-		_, err = s.opts.Member.ProbeVoters(ctx, also...)
-	case leader.Addr != "":
-		request := proxy.Post(status.ClusterText(s.opts.Self.Cluster()), PathProbe, api.ProbeRequest{})
-		_, err = proxy.Ask[api.Probed](ctx, s.opts.Remote, leader.Addr, request)
-	}
-	if err != nil {
-		s.opts.Logger.Debug("voters not probed", slog.Any("err", err))
+	// A leader whose own disk hangs is deposed during the probe, and its successor has to repeat it.
+	var probedAddr string
+	for ctx.Err() == nil {
+		leader, err := s.opts.Self.Leader()
+		isUnprobedPeer := !leader.Self && leader.Addr != "" && leader.Addr != probedAddr
+		switch {
+		case leader.Self:
+			_, err = s.opts.Member.ProbeVoters(ctx, also...)
+		case isUnprobedPeer:
+			request := proxy.Post(status.ClusterText(s.opts.Self.Cluster()), PathProbe, api.ProbeRequest{})
+			_, err = proxy.Ask[api.Probed](ctx, s.opts.Remote, leader.Addr, request)
+		}
+		if err != nil {
+			s.opts.Logger.Debug("voters not probed", slog.Any("err", err))
+		}
+
+		if !isUnprobedPeer {
+			return
+		}
+		probedAddr = leader.Addr
 	}
 }
