@@ -17,6 +17,7 @@ type conn struct {
 	owner         *Process
 	peer          *conn
 	way           [2]string
+	port          [2]string // the key in Network.portCuts
 	local, remote net.Addr
 
 	wake     *sync.Cond
@@ -31,7 +32,8 @@ type conn struct {
 
 // stalled reports whether delivery is blocked by a partition or a stopped process.
 func (c *conn) stalled() bool {
-	return c.owner.net.cuts[c.way] || c.owner.stopped() || c.peer.owner.stopped()
+	cut := c.owner.net.cuts[c.way] || c.owner.net.portCuts[c.port]
+	return cut || c.owner.stopped() || c.peer.owner.stopped()
 }
 
 func (c *conn) Read(p []byte) (int, error) {

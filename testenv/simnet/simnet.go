@@ -31,6 +31,7 @@ type Network struct {
 	conns     map[*conn]bool
 	cuts      map[[2]string]bool // keyed by {dialler, listener}
 	closed    map[[2]string]bool // likewise; only new connections get no response
+	portCuts  map[[2]string]bool // keyed by {dialler, listening address}
 	links     map[[2]string]Link // keyed by {sender, receiver}
 	sent      map[[2]string]int  // byte counts, keyed by {sender, receiver}
 	random    *rand.Rand         // decides which packets are lost
@@ -43,13 +44,18 @@ func New() *Network {
 	return &Network{
 		listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[[2]string]bool{}, machines: map[string]string{},
 		closed: map[[2]string]bool{}, links: map[[2]string]Link{}, random: rand.New(rand.NewPCG(1, 1)), changed: make(chan struct{}),
-		sent: map[[2]string]int{},
+		sent: map[[2]string]int{}, portCuts: map[[2]string]bool{},
 	}
 }
 
 // SetCut blocks or unblocks all connections dialled from one machine to another, including established ones.
 func (n *Network) SetCut(from, to string, cut bool) {
 	n.change(func() { n.cuts[[2]string{from, to}] = cut })
+}
+
+// SetPortCut is like SetCut, but only affects the connections to one listening address.
+func (n *Network) SetPortCut(from, addr string, cut bool) {
+	n.change(func() { n.portCuts[[2]string{from, addr}] = cut })
 }
 
 // SetClosed starts or stops blackholing new connections from one machine to another. Established connections
@@ -138,7 +144,8 @@ func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 		n.mu.Lock()
 		changed, dead := n.changed, p.dead
 		way := [2]string{p.machine, n.machines[addr]}
-		blocked := p.stopped() || n.cuts[way] || n.closed[way] || host == DeadHost
+		cut := n.cuts[way] || n.portCuts[[2]string{p.machine, addr}]
+		blocked := p.stopped() || cut || n.closed[way] || host == DeadHost
 		var c *conn
 		if l := n.listeners[addr]; l != nil && !blocked && !dead {
 			c = l.connect(p)
@@ -188,8 +195,9 @@ type listener struct {
 func (l *listener) connect(from *Process) *conn {
 	n := l.owner.net
 	way, near := [2]string{from.machine, l.owner.machine}, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 49152}
-	client := &conn{owner: from, way: way, local: near, remote: l.addr, wake: sync.NewCond(&n.mu)}
-	server := &conn{owner: l.owner, way: way, local: l.addr, remote: near, wake: sync.NewCond(&n.mu), peer: client}
+	port := [2]string{from.machine, l.addr.String()}
+	client := &conn{owner: from, way: way, port: port, local: near, remote: l.addr, wake: sync.NewCond(&n.mu)}
+	server := &conn{owner: l.owner, way: way, port: port, local: l.addr, remote: near, wake: sync.NewCond(&n.mu), peer: client}
 	client.peer = server
 	n.conns[client], n.conns[server] = true, true
 	l.backlog = append(l.backlog, server)

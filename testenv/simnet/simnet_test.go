@@ -94,3 +94,42 @@ func TestConn_WritesSucceedUntilTheCloseHasArrived(t *testing.T) {
 		}
 	})
 }
+
+func TestNetwork_CutsOnePortForOneMachine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const clientPort, peerPort = "127.0.0.1:1", "127.0.0.1:2"
+		n := New()
+		server := n.Process("server")
+		for _, addr := range []string{clientPort, peerPort} {
+			if _, err := server.Listen(addr); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dial := func(machine, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return n.Process(machine).Dial(ctx, "tcp", addr)
+		}
+
+		n.SetPortCut("a", clientPort, true)
+		if _, err := dial("a", clientPort); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a dial to the cut port: %v", err)
+		}
+		if _, err := dial("a", peerPort); err != nil {
+			t.Errorf("a dial to another port: %v", err)
+		}
+		established, err := dial("b", clientPort)
+		if err != nil {
+			t.Fatalf("a dial from another machine: %v", err)
+		}
+
+		n.SetPortCut("b", clientPort, true)
+		server.Kill()
+		if err := established.SetReadDeadline(time.Now().Add(time.Second)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := established.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the end of a connection has passed the cut: %v", err)
+		}
+	})
+}
