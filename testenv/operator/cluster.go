@@ -41,6 +41,7 @@ type machine struct {
 	wiped           bool // its disk was lost during the incident
 	removed         bool // it runs, and is no longer a member; it counts as gone
 	hangs           bool // its disk hangs
+	failing         bool // its disk fails every sync
 	filled          bool
 	spent           bool // its disk is too full even for a deletion
 	wrongKey        bool
@@ -51,8 +52,10 @@ type machine struct {
 	sickSince       time.Time // when the grey failure or disk hang started
 	starts          []time.Time
 	skew            time.Duration
-	unseen          bool // the operator's own network does not reach it
+	unseen          bool   // the operator's own network does not reach it
+	openPort        func() // opens its closed client port; nil if the port is open
 	rejoin          bool
+	seeded          bool   // it starts with seeds although it is declared, because no member has its address
 	queueGivenUp    bool   // the operator has accepted the loss of its queued writes
 	awaitsJoin      bool   // it starts without seeds, and waits for tidalctl join
 	clusterID       string // its cluster_id setting
@@ -74,6 +77,7 @@ type cluster struct {
 	random      *rand.Rand
 	began       time.Time
 	machines    []*machine // in the order of Fault.Machine
+	spares      []*machine // unused machines
 	file        string     // the members of the topology file
 	cuts        map[[2]*machine]bool
 	web         *http.Transport // the operator's transport
@@ -116,6 +120,9 @@ func startCluster(t *testing.T, out reporter, site Site, in Incident) *cluster {
 			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.GRPC, m.HTTP)
 		}
 	}
+	if in.Spare {
+		c.spares = append(c.spares, &machine{name: "spare", Addresses: site.Add("spare")})
+	}
 	c.buildWorld()
 	t.Cleanup(c.traffic.stop)
 
@@ -154,7 +161,7 @@ func (c *cluster) awaitHealthy(what string) (s kit.Judged) {
 }
 
 func (c *cluster) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	if slices.ContainsFunc(c.machines, func(m *machine) bool { return m.HTTP == addr && m.unseen }) {
+	if slices.ContainsFunc(c.machines, func(m *machine) bool { return m.HTTP == addr && m.unseen && m.openPort == nil }) {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
 	}
 	return c.site.Dial(ctx, network, addr)
@@ -233,7 +240,7 @@ func (c *cluster) start(m *machine) error {
 		flags.AdvertiseGRPC = m.GRPC
 	}
 	for _, other := range c.machines {
-		if other != m && (!m.declared || m.rejoin) && !m.awaitsJoin {
+		if other != m && (!m.declared || m.rejoin || m.seeded) && !m.awaitsJoin {
 			flags.Seeds = append(flags.Seeds, c.url(other))
 		}
 	}
@@ -262,6 +269,7 @@ func (c *cluster) kill(m *machine) {
 		c.site.Kill(m.name)
 	}
 	m.running, m.paused, m.hangs = false, false, false
+	m.failing = false
 	if m.sickness == ReadsHang || m.sickness == LogBlocked {
 		c.cure(m)
 	}
@@ -309,14 +317,22 @@ func (c *cluster) endpoints() (urls []string) {
 
 // tidalctl runs a command, and returns its exit code and its output or, if it has none, its errors.
 func (c *cluster) tidalctl(args ...string) (exit int, output string) {
+	exit, out, errs := c.prepareTidalctl(args...)()
+	if exit != exitcode.OK {
+		return exit, out + errs
+	}
+	return exit, cmp.Or(out, errs)
+}
+
+// prepareTidalctl returns a function that runs a command, and may be called from another goroutine.
+func (c *cluster) prepareTidalctl(args ...string) func() (exit int, stdout, stderr string) {
 	streams, out, errs := iostreams.Test()
 	env := map[string]string{contexts.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
 	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web}
-	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
-	if exit != exitcode.OK {
-		return exit, out.String() + errs.String()
+	return func() (int, string, string) {
+		exit := ctl.Run(c.t.Context(), f, verbs.All, args)
+		return exit, out.String(), errs.String()
 	}
-	return exit, cmp.Or(out.String(), errs.String())
 }
 
 // status returns what tidalctl status prints. If no member responds, the observer is empty.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,7 +50,7 @@ type credentials struct {
 // createCredentials makes an API key, and a certificate for all machines.
 func (c *cluster) createCredentials() credentials {
 	var hosts []string
-	for _, m := range c.machines {
+	for _, m := range slices.Concat(c.machines, c.spares) {
 		for _, addr := range []string{m.HTTP, m.GRPC} {
 			host, _, err := net.SplitHostPort(addr)
 			if err != nil {

@@ -10,7 +10,8 @@
 //   - Write and read through every member. The probes must predict the results, the paging metrics must agree
 //     with the verdict, and doctor must not report ok for anything that the incident broke.
 //   - Do exactly what `next` recommends. For advice of kind "outside", perform the manual repair, and fail if
-//     the named members do not have that fault. Also fail if waiting does not help within the stated time.
+//     the named members do not have that fault. If it names `tidalctl members restart`, use that command for the
+//     members that are hung or stopped. Also fail if waiting does not help within the stated time.
 //
 // At each step, promtool also evaluates the alerts' expressions on the members' metrics. The results must agree with doctor's
 // checks before an alert would fire.
@@ -34,6 +35,15 @@
 // compares the outcome with the dry run's forecast of which member leads and which accept writes. A rejected
 // command must change nothing.
 //
+// PlayWindow tests planned changes in a maintenance window, when no client's write reveals a fault. In an idle
+// cluster, disks hang or fail, client ports close while the peer ports work, and members accept ack=local writes
+// behind a partition. Some clusters have their client ports on a network that the members cannot reach, which
+// must raise no alarm. After a lull, the operator takes a member out of service, or starts a new machine under the
+// name of a partitioned member. Clients that could have written before the change must be able to write after it,
+// and after a long lull the status must name each broken disk and closed port. The operator then follows the advice
+// as above. Once the partitions have healed, each queued write must arrive exactly once. Windows run only in fake
+// time.
+//
 // The operator works on a Site. Simulated runs complete daemons under testing/synctest, on testenv/simnet and
 // testenv/simfs. Unlike testenv/sim, it includes HTTP, gRPC and tidalctl, so faults affect status requests
 // too. The trade-off is that the seed determines the incident but not goroutine scheduling. Processes runs
@@ -44,8 +54,8 @@
 // At most one machine per incident gets a throttled or lossy link. If a majority did, every possible leader
 // would have only bad links, and no measurement could locate the cause.
 //
-// When a new kind of failure is reported, add it to the table in faults.go or links.go so that it is tested
-// in combination with the others.
+// When a new kind of failure is reported, add it to the table in faults.go, links.go or window.go so that it is
+// tested in combination with the others.
 //
 // # The crossing test
 //

@@ -54,7 +54,7 @@ func (c *cluster) checkEvents() {
 	told := slices.ContainsFunc(all, func(e event) bool { return tells(e, fault, victim) })
 	isUnhealthy := victim.hangs || victim.filled && victim.spent || c.needsAdvice(victim) || !victim.running
 	onlyLags := fault == ThinLink && c.Faults[0].Machine >= c.Voters // The lag of a non-voter is not an incident.
-	if isUnhealthy && !onlyLags && !told {
+	if isUnhealthy && !victim.removed && !onlyLags && !told {
 		c.fail("no event tells that %s has the fault %s:\n%s", victim.name, fault, describe(all))
 	}
 
@@ -68,6 +68,9 @@ func (c *cluster) checkEvents() {
 
 // tells reports whether e describes the given fault on m.
 func tells(e event, fault Kind, m *machine) bool {
+	if fault == DiskFails {
+		return e.Kind == "quarantined" && e.Member == m.name
+	}
 	if e.about.Name != m.name {
 		return false
 	}

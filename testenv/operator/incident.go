@@ -19,6 +19,7 @@ type Incident struct {
 	LogKeep   string // the setting replication.log_keep; 1MiB if empty
 	Faults    []Fault
 
+	Spare   bool   // the site has an unused machine, which the certificate covers
 	Keys    bool   // the cluster has API keys, including a limited one, but no TLS
 	Copies  int    // the setting shards.copies
 	Names   string // the prefix of the machines' names, which must differ between the clusters on a site; "m" if empty

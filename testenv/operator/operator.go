@@ -36,16 +36,25 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 		c.ledger.writeToShards()
 	}
 	c.settle()
+	return c.resolve()
+}
+
+// resolve checks the verdict and follows its advice until the cluster is healthy. It returns the advice codes.
+func (c *cluster) resolve() (codes []string) {
 	spareChecks := 2 // These checks are slow. The first runs during the incident, if the verdict says that more members can fail.
 	for step := range mostSteps {
 		if !c.twoClusters {
 			c.checkMembers()
-			c.checkMetrics()
+			if !c.hasClosedPort() { // Only the members that the operator reaches are scraped, which may be none of the voters.
+				c.checkMetrics()
+			}
 			c.checkFindings()
 			c.checkConsole(c.status())
 		}
 		s := c.checkWrites()
-		if s.Verdict.CanLose > 0 && spareChecks > 0 && (step == 0 || c.random.IntN(3) == 0) {
+		// "Can lose" is about the quorum and the shards, and does not promise that clients can reach the remaining members.
+		hasSpare := s.Verdict.CanLose > 0 && !c.hasClosedPort()
+		if hasSpare && spareChecks > 0 && (step == 0 || c.random.IntN(3) == 0) {
 			spareChecks--
 			c.checkSpare(s)
 			s = c.checkWrites()
@@ -79,7 +88,7 @@ func (c *cluster) hasWork(next *verdict.Advice) bool {
 		return false
 	}
 	switch next.Code {
-	case "reload_failed", "slow_member", "writes_slow", "restarts_often", "connections_fail":
+	case "reload_failed", "slow_member", "writes_slow", "restarts_often", "connections_fail", "client_access":
 		return true
 	case "given_up":
 		return !c.allGone(next.Members)
@@ -211,7 +220,7 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	harmless := func(r api.Region) int {
 		m := c.named(r.Name)
 		cut := slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
-		if cut || m.filled || m.hangs || m.brokenKey || m.deleted || m.sickness != "" {
+		if cut || m.filled || m.hangs || m.failing || m.brokenKey || m.deleted || m.sickness != "" {
 			return 1
 		}
 		return 0
@@ -250,6 +259,9 @@ func (c *cluster) checkCured(s kit.Judged) {
 		c.fail("a healthy cluster of %d voters can lose %d, want %d", s.Quorum.Voters, s.Verdict.CanLose, want)
 	}
 	c.checkNoSickVoter(s)
+	if c.hasClosedPort() {
+		c.fail("the verdict is %s without advice, and clients cannot reach a member", s.Verdict.Level)
+	}
 	if c.Shards && !c.ledger.write(sharded) {
 		c.fail("a healthy cluster refuses a write to a shard")
 	}
@@ -284,8 +296,9 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 		c.run(next.Command, s)
 		c.settle()
 	case verdict.Outside:
+		restarted := c.restartAsAdvised(next)
 		switch isGone := c.allGone(next.Members); {
-		case c.act(next):
+		case c.act(next) || restarted:
 		case isGone && next.IfGone != "":
 			c.run(next.IfGone, s)
 		case isGone && len(s.Steps) > 1:

@@ -19,9 +19,10 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		"shard_down":           c.revive,
 		"no_response":          c.revive,
 		"cut_off":              c.reconnect,
+		"client_access":        c.openClientPort,
 		"learner_links":        c.reconnect,
 		"no_room":              c.makeRoom,
-		"disk_failed":          c.makeRoom,
+		"disk_failed":          c.repairFailedDisk,
 		"disk_hangs":           c.repairDisk,
 		"wrong_key":            c.correctKey,
 		"reload_failed":        c.correctKey,
@@ -170,7 +171,19 @@ func (c *cluster) reconnect(m *machine) (repaired bool) {
 	}
 	repaired = m.hasBadLink() && c.cure(m) || repaired || m.unseen
 	m.unseen = false
+	c.openClientPort(m)
 	return repaired
+}
+
+// openClientPort lets clients connect to m again, and reports whether its port was closed.
+func (c *cluster) openClientPort(m *machine) bool {
+	if m.openPort == nil {
+		return false
+	}
+	m.openPort()
+	m.openPort = nil
+	m.unseen = false
+	return true
 }
 
 // makeRoom removes the files of other programs. If the incident has rewritten all data, a member may have filled its disk with
@@ -192,12 +205,18 @@ func (c *cluster) repairDisk(m *machine) bool {
 	if m.sickness == SlowSyncs || m.sickness == ReadsHang {
 		return c.cure(m)
 	}
-	if !m.hangs {
+	if !m.hangs && !m.failing {
 		return false
 	}
 	c.site.SetDisk(m.name, DiskFault{})
 	m.hangs = false
+	m.failing = false
 	return true
+}
+
+// repairFailedDisk removes the cause of a disk error, which may also be a lack of space.
+func (c *cluster) repairFailedDisk(m *machine) bool {
+	return m.failing && c.repairDisk(m) || c.makeRoom(m)
 }
 
 func (c *cluster) correctKey(m *machine) bool {

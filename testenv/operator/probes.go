@@ -23,6 +23,11 @@ func (c *cluster) visible() []*machine {
 	return slices.DeleteFunc(slices.Clone(c.machines), func(m *machine) bool { return !c.runs(m) || m.gone || m.unseen })
 }
 
+// hasClosedPort reports whether the client port of a member is closed.
+func (c *cluster) hasClosedPort() bool {
+	return slices.ContainsFunc(c.machines, func(m *machine) bool { return m.openPort != nil && !m.gone })
+}
+
 // runs reports whether a machine has a process that is not paused for good.
 func (c *cluster) runs(m *machine) bool { return m.running && !m.paused }
 

@@ -121,7 +121,7 @@ func (m *machine) slowed() bool {
 func (c *cluster) needsAdvice(m *machine) bool {
 	switch m.sickness {
 	case "":
-		return m.hangs
+		return m.hangs || m.failing
 	case LogBlocked, MissedRotation:
 		return false
 	case ReadsHang: // With shards, the read that waits may be that of a compaction which holds up nothing.

@@ -24,6 +24,9 @@ import (
 
 const simulatedDir = "/data"
 
+// clientHost is the machine of the operator and the clients.
+const clientHost = "client"
+
 // Simulated is an in-memory Site. It must be created inside a testing/synctest bubble.
 type Simulated struct {
 	t        *testing.T
@@ -34,10 +37,13 @@ type Simulated struct {
 	hosts      sync.Map // the IP address of each host name
 	lookupTime atomic.Int64
 	dead       DeadAddress // set before any member starts
+	separate   bool        // the members cannot reach each other's client ports
 }
 
 type simulatedMachine struct {
+	host    string // its name on the network, which Rename does not change
 	listens string // for peers
+	serves  string // for clients
 	disk    *disk
 	log     tail
 	process *simnet.Process
@@ -51,7 +57,7 @@ type simulatedMachine struct {
 // NewSimulated returns a site without machines, which ends with the test.
 func NewSimulated(t *testing.T) *Simulated {
 	network := simnet.New()
-	s := &Simulated{t: t, network: network, client: network.Process("client"), machines: map[string]*simulatedMachine{}}
+	s := &Simulated{t: t, network: network, client: network.Process(clientHost), machines: map[string]*simulatedMachine{}}
 	t.Cleanup(func() {
 		s.client.Kill()
 		for name := range s.machines {
@@ -64,12 +70,51 @@ func NewSimulated(t *testing.T) *Simulated {
 
 // Add implements Site.
 func (s *Simulated) Add(name string) Addresses {
-	s.machines[name] = &simulatedMachine{}
+	s.machines[name] = &simulatedMachine{host: name}
 	s.Wipe(name)
 	host := fmt.Sprint("127.0.0.", len(s.machines))
 	s.machines[name].listens = host + ":9601"
+	s.machines[name].serves = host + ":9501"
 	s.hosts.Store(name+".test", host)
-	return Addresses{HTTP: host + ":9501", GRPC: name + ".test:9601", Metrics: host + ":9701"}
+	if s.separate {
+		for other := range s.machines {
+			s.SetClientPortForMembers(other, true)
+		}
+	}
+	return Addresses{HTTP: s.machines[name].serves, GRPC: name + ".test:9601", Metrics: host + ":9701"}
+}
+
+// Rename changes the member name by which a machine is identified. Its addresses, links and process are unaffected.
+func (s *Simulated) Rename(from, to string) {
+	s.machines[to] = s.machines[from]
+	delete(s.machines, from)
+}
+
+// hostOf returns the name by which the network identifies a machine. The clients' machine has no other.
+func (s *Simulated) hostOf(name string) string {
+	if m, exists := s.machines[name]; exists {
+		return m.host
+	}
+	return name
+}
+
+// SeparateNetworks puts the client ports on a network that the other members cannot reach, so no member can join through a
+// seed. Call it before Add.
+func (s *Simulated) SeparateNetworks() { s.separate = true }
+
+// SetClientPortForClients starts or stops dropping the packets between the clients and a member's client port.
+func (s *Simulated) SetClientPortForClients(name string, closed bool) {
+	s.network.SetPortCut(clientHost, s.machines[name].serves, closed)
+}
+
+// SetClientPortForMembers starts or stops dropping the packets between the other members and a member's client port. With
+// separate networks, they are always dropped.
+func (s *Simulated) SetClientPortForMembers(name string, closed bool) {
+	for other, m := range s.machines {
+		if other != name {
+			s.network.SetPortCut(m.host, s.machines[name].serves, closed || s.separate)
+		}
+	}
 }
 
 // SetLookupTime implements Site.
@@ -104,7 +149,9 @@ func (s *Simulated) Dial(ctx context.Context, network, addr string) (net.Conn, e
 }
 
 // NewProcess returns the network access of a program that runs beside the named member, and shares its link faults.
-func (s *Simulated) NewProcess(name string) *simnet.Process { return s.network.Process(name) }
+func (s *Simulated) NewProcess(name string) *simnet.Process {
+	return s.network.Process(s.hostOf(name))
+}
 
 // Start implements Site.
 func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
@@ -117,7 +164,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	}
 	// Members that start in the same nanosecond would tick, and campaign, in step.
 	pass(13 * time.Millisecond)
-	m.process = s.network.Process(flags.Name)
+	m.process = s.network.Process(m.host)
 	d, err := daemon.New(daemon.Options{
 		Config: settings, Version: "simulated", FS: m.disk, Listen: m.process.Listen, Dial: m.process.Dial,
 		LookupHost: s.lookupHost, MaxConnections: mostClients, ReservedIndexes: 1000,
@@ -135,7 +182,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 		m.starver.Stop()
 		m.process.Kill()
 		m.disk = m.disk.afterKill()
-		s.SetDisk(flags.Name, DiskFault{})
+		m.setDisk(DiskFault{})
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = d.Stop(ctx) // What it does reaches neither the network nor the disk of the next process.
@@ -184,13 +231,19 @@ func (s *Simulated) RealTime() bool { return false }
 func (s *Simulated) SetLogBlocked(string, bool) {}
 
 // SetLink implements Site.
-func (s *Simulated) SetLink(from, to string, link simnet.Link) { s.network.SetLink(from, to, link) }
+func (s *Simulated) SetLink(from, to string, link simnet.Link) {
+	s.network.SetLink(s.hostOf(from), s.hostOf(to), link)
+}
 
 // SetCut implements Site.
-func (s *Simulated) SetCut(from, to string, cut bool) { s.network.SetCut(from, to, cut) }
+func (s *Simulated) SetCut(from, to string, cut bool) {
+	s.network.SetCut(s.hostOf(from), s.hostOf(to), cut)
+}
 
 // SetClosed implements Site.
-func (s *Simulated) SetClosed(from, to string, closed bool) { s.network.SetClosed(from, to, closed) }
+func (s *Simulated) SetClosed(from, to string, closed bool) {
+	s.network.SetClosed(s.hostOf(from), s.hostOf(to), closed)
+}
 
 // Wipe implements Site.
 func (s *Simulated) Wipe(name string) {
@@ -211,8 +264,9 @@ func (s *Simulated) Fill(name string, free int64) {
 }
 
 // SetDisk implements Site.
-func (s *Simulated) SetDisk(name string, fault DiskFault) {
-	m := s.machines[name]
+func (s *Simulated) SetDisk(name string, fault DiskFault) { s.machines[name].setDisk(fault) }
+
+func (m *simulatedMachine) setDisk(fault DiskFault) {
 	if m.release != nil {
 		m.disk.SetFault(nil)
 		m.release()
@@ -224,7 +278,7 @@ func (s *Simulated) SetDisk(name string, fault DiskFault) {
 
 	released := make(chan struct{})
 	m.release = func() { close(released) }
-	m.disk.delay(fault, released)
+	m.disk.inject(fault, released)
 }
 
 // ReadsWait implements Site.

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -55,10 +56,10 @@ type identified struct {
 // Fd implements vfs.File.
 func (f identified) Fd() uintptr { return f.fd }
 
-// delay blocks the calls affected by fault, at most until released is closed. It only slows log syncs and
+// inject fails or blocks the calls affected by fault, at most until released is closed. It only slows log syncs and
 // hangs table reads, because other files are used under locks and the fake clock cannot advance while a
 // goroutine waits for a lock.
-func (d *disk) delay(fault DiskFault, released <-chan struct{}) {
+func (d *disk) inject(fault DiskFault, released <-chan struct{}) {
 	d.SetFault(func(op simfs.Op) (f simfs.Fault) {
 		syncsLog := op.Kind == simfs.OpSync && path.Ext(op.Path) == ".wal"
 		readsTable := op.Kind == simfs.OpRead && path.Ext(op.Path) == ".sst"
@@ -69,6 +70,8 @@ func (d *disk) delay(fault DiskFault, released <-chan struct{}) {
 				defer d.waitingReads.Add(-1)
 				<-released
 			}
+		case op.Kind == simfs.OpSync && fault.SyncsFail:
+			f.Err = syscall.EIO
 		case syncsLog && fault.SyncsHang:
 			f.Before = func() { <-released }
 		case syncsLog && fault.SyncTime > 0:

@@ -26,6 +26,7 @@ type Addresses struct{ HTTP, GRPC, Metrics string }
 type DiskFault struct {
 	SyncTime  time.Duration // how long each log sync takes
 	SyncsHang bool
+	SyncsFail bool // only on a Simulated site
 	ReadsHang bool // reads from the state store hang
 }
 
