@@ -7,6 +7,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
+// ClientAccess is the name of the check that fails if a running member does not respond at a client address.
+const ClientAccess = "client_access"
+
 // outageLimit is how long writes may stop without a page, in milliseconds. It allows for an election or a leadership
 // transfer. The rest of 30 seconds goes to the next disk test of an idle member, a scrape and a rule evaluation.
 const outageLimit = 8_000

@@ -72,7 +72,7 @@ var memberSymptoms = []Symptom{
 		}},
 	},
 	{
-		Name: "client_access", Severity: Ticket,
+		Name: ClientAccess, Severity: Ticket,
 		measure: failedAddresses, from: testedAddresses,
 		Title:   "A member does not respond at a client address",
 		Means:   "tidalctl tests each of its endpoints, and doctor also tests the client address that each voter advertises. An endpoint that fails while the members are running usually means a closed port or a wrong --http address. A failure at an address that tidalctl does not use is only a warning, because clients may be on another network.",

@@ -50,8 +50,9 @@ func membersView(j kit.Judged, wide bool) output.View {
 		Headline: kit.Headline(s.Quorum, s.Leader, s.Term),
 		Notes:    doctor.Reasons(s.Health.Reasons),
 	}
-	if j.Verdict.Healthy { // otherwise the checks repeat the reasons
-		for _, f := range j.Verdict.Failed {
+	for _, f := range j.Verdict.Failed {
+		// In an unhealthy cluster, the checks repeat the reasons. But no member can report a failed client address.
+		if j.Verdict.Healthy || f.Check == doctor.ClientAccess {
 			v.Notes = append(v.Notes, doctor.Reasons([]api.Reason{{Code: f.Check, Member: strings.Join(f.Members, ", "), Detail: f.Detail}})...)
 		}
 	}

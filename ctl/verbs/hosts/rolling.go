@@ -130,7 +130,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	}
 
 	s.Addresses = c.TestAddresses(ctx, s)
-	if access := doctor.Named("client_access").Check(doctor.Input{Status: s}); access.Bad() {
+	if access := doctor.Named(doctor.ClientAccess).Check(doctor.Input{Status: s}); access.Bad() {
 		o.f.Note("warning: " + access.Detail + "; clients may have no member to use while another one restarts")
 	}
 
