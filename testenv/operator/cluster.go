@@ -54,6 +54,7 @@ type machine struct {
 	skew            time.Duration
 	unseen          bool   // the operator's own network does not reach it
 	openPort        func() // opens its closed client port; nil if the port is open
+	delisted        bool   // the operator has dropped it from the endpoints
 	rejoin          bool
 	seeded          bool   // it starts with seeds although it is declared, because no member has its address
 	queueGivenUp    bool   // the operator has accepted the loss of its queued writes
@@ -307,10 +308,12 @@ func (c *cluster) setCut(from, to *machine, cut bool) {
 	c.cuts[[2]*machine{from, to}] = cut
 }
 
-// endpoints returns the URLs of all machines in a random order.
+// endpoints returns the operator's endpoints in a random order.
 func (c *cluster) endpoints() (urls []string) {
 	for _, i := range c.random.Perm(len(c.machines)) {
-		urls = append(urls, c.url(c.machines[i]))
+		if m := c.machines[i]; !m.delisted {
+			urls = append(urls, c.url(m))
+		}
 	}
 	return urls
 }

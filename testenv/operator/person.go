@@ -38,6 +38,8 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 	switch next.Code {
 	case "restarts_often":
 		return c.endCrashLoops(next)
+	case "client_access":
+		acted = c.delistGoneMachines()
 	case "keeps_failing":
 		return c.endRelapses(next)
 	case "writes_slow": // No member is slower than the others, so the person looks at all.
@@ -173,6 +175,17 @@ func (c *cluster) reconnect(m *machine) (repaired bool) {
 	m.unseen = false
 	c.openClientPort(m)
 	return repaired
+}
+
+// delistGoneMachines drops the machines that are gone from the operator's endpoints, and reports whether there were any.
+func (c *cluster) delistGoneMachines() (acted bool) {
+	for _, m := range c.machines {
+		if m.gone && !m.delisted {
+			m.delisted = true
+			acted = true
+		}
+	}
+	return acted
 }
 
 // openClientPort lets clients connect to m again, and reports whether its port was closed.

@@ -56,6 +56,10 @@ func reportedWindows() map[string]Window {
 			Incident: Incident{Seed: 50, Voters: 3, Secure: true, Faults: []Fault{{PortClosed, 1}}},
 			Lull:     clientPortGoal, Change: drain, Target: 0,
 		},
+		"ClosedPortsInADegradedCluster": {
+			Incident: Incident{Seed: 1043, Voters: 5, Faults: []Fault{{NoRoute, 4}, {NoRoute, 2}, {Stranded, 1}, {Stranded, 3}}},
+			Lull:     clientPortGoal, Change: restartCommand + " {}", Target: 0,
+		},
 		"ReplacementOfAStrandedFollower": {
 			Incident: Incident{Seed: 2, Voters: 3, Shards: true, Spare: true, Faults: []Fault{{Stranded, 2}}},
 			Lull:     10 * time.Second, Change: newMachine, Target: 2,

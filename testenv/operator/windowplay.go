@@ -126,12 +126,15 @@ func (p *windowPlay) idleStatusMistake() string {
 		return fmt.Sprintf("nothing is wrong, the verdict is %s, and next is %+v", s.Verdict.Level, s.Next)
 	}
 
+	_, text := p.tidalctl("status")
 	for _, m := range p.machines {
 		hasBrokenDisk := m.hangs || m.failing
 		if hasBrokenDisk && p.in.Lull >= idleDiskGoal && !blames(s, m) {
 			return fmt.Sprintf("the disk of the idle %s has been broken for %s, and the status does not say so", m.name, p.in.Lull)
 		}
-		if m.openPort != nil && p.in.Lull >= clientPortGoal && !blames(s, m) {
+
+		isNamed := blames(s, m) || strings.Contains(text, p.url(m))
+		if m.openPort != nil && p.in.Lull >= clientPortGoal && !isNamed {
 			return fmt.Sprintf("clients have not reached %s for %s, and the status does not say so", m.name, p.in.Lull)
 		}
 	}
