@@ -67,7 +67,7 @@ func (c *cluster) resolve() (codes []string) {
 			s = c.checkOneVerdict()
 		}
 		if s.Verdict.Healthy && !c.hasWork(s.Next) {
-			if c.restartDeleted() || c.showsSymptomsSoon() {
+			if c.restartDeleted() || c.showsSymptomsSoon() || c.outwaitsFailedRequests(s) {
 				continue
 			}
 			c.checkCured(s)
@@ -106,6 +106,17 @@ func (c *cluster) showsSymptomsSoon() bool {
 		s := c.status()
 		return !s.Verdict.Healthy || c.hasWork(s.Next)
 	})
+}
+
+// outwaitsFailedRequests reports whether a closed client port gets advice once the requests that failed earlier in the incident
+// are no longer recent. Until then, the advice is about those requests.
+func (c *cluster) outwaitsFailedRequests(s kit.Judged) bool {
+	const memory = 5 * time.Minute
+	isAboutRequests := s.Next != nil && (s.Next.Code == "requests_fail" || s.Next.Code == "requests_failed")
+	if !isAboutRequests || !c.hasClosedPort() {
+		return false
+	}
+	return within(memory+settleTime, settleTime, func() bool { return c.hasWork(c.status().Next) })
 }
 
 // restartDeleted restarts the members whose deleted directories have done no harm so far, and reports whether there were any.
