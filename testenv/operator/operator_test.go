@@ -27,6 +27,7 @@ var reported = map[string]struct {
 	"CutOffEndpoint":         {Incident{Voters: 3, Faults: []Fault{{Isolated, 1}}}, "cut_off"},
 	"CutBetweenFollowers":    {Incident{Voters: 3, Faults: []Fault{{LinkCut, 1}}}, "cut_off"},
 	"OperatorWithMinority":   {Incident{Voters: 3, Faults: []Fault{{Marooned, 1}}}, "majority_down"},
+	"UnseenNonVoter":         {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{Marooned, 1}}}, "majority_down"},
 	"HalfFullDisk":           {Incident{Voters: 3, Faults: []Fault{{DiskHalfFull, 2}}}, ""},
 	"ReplacementWithoutRoom": {Incident{Voters: 3, Faults: []Fault{{DiskLost, 1}, {DiskHalfFull, 1}}}, "no_room"},
 	"KeyOfTheOnlyVoter":      {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{WrongKey, 0}}}, "wrong_key"},

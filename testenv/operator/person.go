@@ -172,7 +172,6 @@ func (c *cluster) reconnect(m *machine) (repaired bool) {
 		c.setCut(other, m, false)
 	}
 	repaired = m.hasBadLink() && c.cure(m) || repaired || m.unseen
-	m.unseen = false
 	c.openClientPort(m)
 	return repaired
 }
@@ -188,15 +187,16 @@ func (c *cluster) delistGoneMachines() (acted bool) {
 	return acted
 }
 
-// openClientPort lets clients connect to m again, and reports whether its port was closed.
+// openClientPort lets clients connect to m again, and reports whether they could not before.
 func (c *cluster) openClientPort(m *machine) bool {
-	if m.openPort == nil {
-		return false
+	if m.openPort != nil {
+		m.openPort()
+		m.openPort = nil
 	}
-	m.openPort()
-	m.openPort = nil
+
+	wasUnseen := m.unseen
 	m.unseen = false
-	return true
+	return wasUnseen
 }
 
 // makeRoom removes the files of other programs. If the incident has rewritten all data, a member may have filled its disk with
