@@ -105,7 +105,7 @@ func TestCommands_AreTheSameInEveryOutput(t *testing.T) {
 		"-c prod doctor":                  "tidalctl -c prod backup save ",
 		"-c prod doctor -o json":          "tidalctl -c prod backup save ",
 		"-c prod status":                  "tidalctl -c prod members remove ap-south",
-		"-c prod top --once":              "tidalctl -c prod wait --for=healthy",
+		"-c prod top --once":              "tidalctl -c prod members restart ap-south",
 		"-c prod members show us-eest":    "tidalctl -c prod members list",
 		"-c dead members list -o json":    "tidalctl -c dead --endpoint http://HOST:",
 		"-c dead promote us-east":         "tidalctl -c dead promote us-east --yes",
@@ -128,7 +128,7 @@ func TestCommands_OfARecording(t *testing.T) {
 	}
 	io, out, _ := iostreams.Test()
 	ctl.Run(t.Context(), withContexts(t, io, twoContexts), verbs.All, []string{"top", "--once", "--replay", file})
-	if want := "tidalctl --endpoint " + url + " wait --for=healthy"; !strings.Contains(out.String(), want) {
+	if want := "tidalctl --endpoint " + url + " members restart ap-south"; !strings.Contains(out.String(), want) {
 		t.Errorf("no %q in\n%s", want, out)
 	}
 }
