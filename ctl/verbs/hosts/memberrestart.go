@@ -82,6 +82,10 @@ member did not come back in time (2m, or --timeout). 6: a check failed; nothing 
 
 func (o *memberRestart) run(ctx context.Context, hasExec bool) error {
 	notDone := o.name + " was not restarted"
+	if err := o.f.MayChange(); err != nil && !o.dryRun {
+		return ctl.Failed(notDone, err)
+	}
+
 	hosts, err := hostsUnless(o.f, hasExec)
 	if err != nil {
 		return ctl.Failed(notDone, err)

@@ -116,6 +116,10 @@ changed.`,
 
 func runRolling(ctx context.Context, o *rollingOptions) error {
 	const notDone = "no member was restarted"
+	if err := o.f.MayChange(); err != nil && !o.DryRun {
+		return ctl.Failed(notDone, err)
+	}
+
 	endpoints, _, err := o.f.Target()
 	if err != nil {
 		return ctl.Failed(notDone, err)

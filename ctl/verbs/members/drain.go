@@ -94,6 +94,11 @@ leadership has already moved.`,
 			if err := d.checkFlags(); err != nil {
 				return err
 			}
+
+			// The checks append a probe entry, which a refused command must not do.
+			if err := d.f.MayChange(); err != nil && !d.dryRun {
+				return d.failed(err)
+			}
 			return d.run(cmd.Context())
 		},
 	}
