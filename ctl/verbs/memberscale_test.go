@@ -61,6 +61,7 @@ func TestMembersScale(t *testing.T) {
 		{remove, nil, 0, 1, "removed db-1"},
 		{remove, nil, 0, 1, "only copy of queued ack=local writes"},
 		{remove, []api.Code{api.CodeChangeInProgress}, 0, 2, "removed db-1"},
+		{remove, []api.Code{api.CodeUnsafeRemoval, api.CodeBadLinks, api.CodeOverloaded}, 0, 4, "removed db-1"},
 		{remove, []api.Code{api.CodeRemoved}, exitcode.Refused, 1, "were not scaled"},
 		{"db --voters 1 --dry-run", nil, 0, 0, "would remove: db-1"},
 		{"db --voters 3 --confirm=db --override=healthy", []api.Code{api.CodeRemoved}, exitcode.Refused, 1, "were not scaled"}, // It promotes db-1.
@@ -77,4 +78,20 @@ func TestMembersScale(t *testing.T) {
 			t.Errorf("%s: exit %d after %d changes, want %d after %d and %q\n%s%s", c.args, exit, changes.Load(), c.exit, c.changes, c.want, out, errs)
 		}
 	}
+}
+
+// The chart runs the command with --prepare before a rollout, and also with --override=healthy before a rollback.
+func TestMembersScale_RefusesARolloutThatAMemberWouldNotSurvive(t *testing.T) {
+	m := startNamedMachines(t, []string{"db-0", "db-1", "db-2"}, 2*year, func(*machines) {})
+	const scale = "members scale db --confirm=db --voters "
+	m.want(0, scale+"3 --prepare", "can be changed now")
+
+	m.write("db-1/api.keys", "on-call read,opreate "+onCallKey+"\n")
+	m.want(exitcode.Refused, scale+"3 --prepare", "restart_fails", "db-1 would not come back", "nothing changed")
+	m.want(exitcode.Refused, scale+"3 --prepare --dry-run", "restart_fails")
+	m.want(exitcode.Refused, scale+"1 --prepare", "restart_fails")
+	m.want(0, "status -o json", `"voters": 3`)
+
+	m.want(0, scale+"3 --prepare --override=healthy", "can be changed now")
+	m.want(0, scale+"3", "match the replica count")
 }

@@ -48,10 +48,14 @@ type machines struct {
 // The authority is a year old, and expires after authorityLasts.
 func startMachines(t *testing.T, authorityLasts time.Duration, prepare func(*machines)) *machines {
 	t.Helper()
+	return startNamedMachines(t, []string{"a", "b", "c"}, authorityLasts, prepare)
+}
+
+func startNamedMachines(t *testing.T, names []string, authorityLasts time.Duration, prepare func(*machines)) *machines {
+	t.Helper()
 	testenv.Slow(t)
 	m := &machines{t: t, dir: t.TempDir()}
 	ca := authtest.NewAgedCA(t, m.dir, "ca", year, authorityLasts)
-	names := []string{"a", "b", "c"}
 
 	// The limits are so long that a busy machine causes no finding.
 	m.topology = "election: {tick: 20ms, election_ticks: 150}\nstatus: {member: 10s}\nforward: {connect: 10s, request: 20s, fan_out: 10s}\n" +

@@ -170,7 +170,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	if o.DryRun && !healthy.OK {
 		return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
 	}
-	survives, err := restartChecks(doctor.Input{Status: s, Setups: setups}, o.Override)
+	survives, err := kit.RestartChecks(doctor.Input{Status: s, Setups: setups}, o.Override)
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -303,33 +303,6 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 		}
 		return output.View{Notes: slices.Concat(viewmodel.Forecast(worst), runs.Warnings(checks...), []string{"dry run: nothing changed"}), Sections: []output.Section{t}}
 	}}
-}
-
-// restartChecks returns doctor's restart checks, or a refusal if one fails and is not overridden. An unknown
-// result is only a warning, because the restart may be what repairs a member that cannot report.
-func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
-	var checks []api.Check
-	var refusal *cmderr.RefusedError
-	var warnedUnknown bool
-	for _, f := range doctor.BeforeRollingRestart(in) {
-		gate := slices.Contains(doctor.RestartGates(), f.Check)
-		check := api.Check{Code: f.Check, OK: true, Detail: f.Sentence(), Overridable: gate}
-		check.Warning = f.Bad() || f.OK == nil && !warnedUnknown
-		warnedUnknown = warnedUnknown || f.OK == nil
-		checks = append(checks, check)
-
-		switch {
-		case !gate || !f.Fails() || slices.Contains(override, f.Check):
-		case refusal == nil:
-			refusal = &cmderr.RefusedError{Code: f.Check, Detail: f.Sentence(), Try: []string{"tidalctl doctor", f.Command}}
-		default:
-			refusal.Detail += " " + f.Sentence()
-		}
-	}
-	if refusal != nil {
-		return nil, refusal
-	}
-	return checks, nil
 }
 
 // notHealthy returns a retryable refusal of a rolling restart.

@@ -68,7 +68,7 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 		return err
 	}
 	setups := f.ReadSetups(ctx, c, s)
-	checks, err := restartChecks(doctor.Input{Status: s, Setups: setups}, nil)
+	checks, err := kit.RestartChecks(doctor.Input{Status: s, Setups: setups}, nil)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/contexts"
 	"github.com/tidaldb/tidal/ctl/doctor"
@@ -89,4 +90,31 @@ func ownCertificates(selection *contexts.Selection) []api.Certificate {
 	}
 	chain, _ := x509.ParseCertificates(slices.Concat(credentials.TLS.Certificates[0].Certificate...)) // The members accepted the chain, so it parses.
 	return auth.DescribeCertificates(chain)
+}
+
+// RestartChecks returns doctor's restart checks, or a refusal if one fails and is not overridden. An unknown
+// result is only a warning, because the restart may be what repairs a member that cannot report.
+func RestartChecks(in doctor.Input, override []string) ([]api.Check, error) {
+	var checks []api.Check
+	var refusal *cmderr.RefusedError
+	var warnedUnknown bool
+	for _, f := range doctor.BeforeRollingRestart(in) {
+		gate := slices.Contains(doctor.RestartGates(), f.Check)
+		check := api.Check{Code: f.Check, OK: true, Detail: f.Sentence(), Overridable: gate}
+		check.Warning = f.Bad() || f.OK == nil && !warnedUnknown
+		warnedUnknown = warnedUnknown || f.OK == nil
+		checks = append(checks, check)
+
+		switch {
+		case !gate || !f.Fails() || slices.Contains(override, f.Check):
+		case refusal == nil:
+			refusal = &cmderr.RefusedError{Code: f.Check, Detail: f.Sentence(), Try: []string{"tidalctl doctor", f.Command}}
+		default:
+			refusal.Detail += " " + f.Sentence()
+		}
+	}
+	if refusal != nil {
+		return nil, refusal
+	}
+	return checks, nil
 }

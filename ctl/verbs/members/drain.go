@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -56,7 +55,7 @@ type drain struct {
 
 func newDrainCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("drain", "The result of a drain, or its checks: members drain.", drainAnswer{})
-	d := &drain{f: f, hook: shutdownHook{lookup: net.DefaultResolver.LookupHost}}
+	d := &drain{f: f, hook: shutdownHook{lookup: lookupService}}
 	cmd := &cobra.Command{
 		Use:   "drain NAME",
 		Short: "Prepare a member for shutdown or maintenance",

@@ -2,8 +2,6 @@ package members
 
 import (
 	"context"
-	"errors"
-	"net"
 	"os"
 	"time"
 
@@ -78,6 +76,5 @@ func (h *shutdownHook) isUninstalled(ctx context.Context) bool {
 	defer cancel()
 
 	_, err := h.lookup(ctx, h.ifResolves)
-	failure, ok := errors.AsType[*net.DNSError](err)
-	return ok && failure.IsNotFound
+	return isNoSuchHost(err)
 }

@@ -4,17 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
@@ -53,17 +54,19 @@ func newMembersScaleCmd(f *kit.Factory) *cobra.Command {
 Voters are named NAME-0, NAME-1 and so on, and non-voters NAME-non-voter-0 and so on. Other
 members are left alone. The Helm chart runs this command in its hooks.
 
-Before you change the replica count, run it with --prepare. It waits until the cluster is
-healthy, demotes the surplus voters, and waits for their shards to move. Those members still
-serve clients, but are now safe to stop. With --override=healthy, the command also succeeds
-if no member responds for 20 seconds, so that a rollback can bring them back.
+Before you change the replica count or start a rollout, run it with --prepare. It waits until
+the cluster is healthy, and refuses if a member would not come back after a restart. It then
+demotes the surplus voters, and waits for their shards to move. Those members still serve
+clients, but are now safe to stop. --override=healthy skips both checks, and also succeeds if
+no member responds for 20 seconds, so that a rollback can bring them back.
 
 Afterwards, run it without --prepare. It removes each surplus member once it has stopped,
 promotes any demoted members that are staying, and waits until all new members have joined
 and the cluster is healthy. Both forms remove unreachable surplus members, and both are safe
 to run again.
 
-Exit 0: done. 6: a change was refused. 124: the command timed out.`,
+Exit 0: done. 6: a check failed, or a change was refused for good. 124: the command timed out.
+Refusals that may pass, such as for a lagging voter, are retried until then.`,
 		Example: `  tidalctl members scale tidal --voters 3 --dry-run
   tidalctl members scale tidal --voters 3 --prepare --confirm=tidal
   tidalctl members scale tidal --voters 3 --non-voters 2 --confirm=tidal`,
@@ -82,7 +85,7 @@ Exit 0: done. 6: a change was refused. 124: the command timed out.`,
 	flags.IntVar(&o.voters, "voters", 0, "the desired voter `count`")
 	flags.IntVar(&o.nonVoters, "non-voters", 0, "the desired non-voter `count` (default: leave non-voters alone)")
 	flags.BoolVar(&o.prepare, "prepare", false, "only prepare the cluster for a new replica count")
-	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name does not resolve, as before the first installation")
+	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name does not exist, as before the first installation")
 	flags.StringArrayVar(&o.override, "override", nil, "continue even if this `check` fails: healthy")
 	flags.StringVar(&o.confirmed, "confirm", "", "confirm with the StatefulSet's `name` instead of typing it")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the steps and change nothing")
@@ -116,12 +119,14 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 	// Resolve the name before creating the client, because its key and certificates may not exist before the
 	// first installation either.
 	if o.ifResolves != "" {
-		err := resolve(ctx, net.DefaultResolver.LookupHost, o.ifResolves, o.patience())
+		err := resolve(ctx, lookupService, o.ifResolves, o.patience())
 		if ctx.Err() != nil {
 			return ctl.Failed(notScaled, context.Cause(ctx))
 		}
-		if err != nil {
-			answer.Skipped = fmt.Sprintf("%s has no address (%v), so no member is running", o.ifResolves, err)
+
+		// A DNS failure says nothing about the members, so the command goes on, and needs them to respond.
+		if isNoSuchHost(err) {
+			answer.Skipped = o.ifResolves + " does not exist, so no member is running"
 			return o.f.Printer().Print(scaleDocument(answer, nil))
 		}
 	}
@@ -135,6 +140,12 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 		if err != nil {
 			return ctl.Failed(notScaled, err)
 		}
+		if goal.checksRestarts() {
+			if err := o.checkRestarts(ctx, c, s); err != nil {
+				return ctl.Failed(notScaled, err)
+			}
+		}
+
 		answer.Steps = append(answer.Steps, goal.steps(s)...)
 		for _, step := range answer.Steps {
 			o.warnOfQueue(step)
@@ -174,8 +185,7 @@ func (o *scaleOptions) patience() time.Duration {
 	return min(scalePatience, o.f.Timeout(scaleTimeout)/2)
 }
 
-// resolve returns an error if host does not resolve. Resolvers report a missing name in many ways, some of
-// which look like a brief outage, so every error except "no such host" is retried for up to patience.
+// resolve returns an error if host does not resolve. It retries every error except "no such host" for up to patience.
 func resolve(ctx context.Context, lookup func(context.Context, string) ([]string, error), host string, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -184,8 +194,7 @@ func resolve(ctx context.Context, lookup func(context.Context, string) ([]string
 
 	for {
 		_, err := lookup(ctx, host)
-		failure, ok := errors.AsType[*net.DNSError](err)
-		isFinal := err == nil || ok && failure.IsNotFound
+		isFinal := err == nil || isNoSuchHost(err)
 		if isFinal || client.Sleep(ctx, scalePause) != nil {
 			return err
 		}
@@ -231,8 +240,13 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 	seen, began, awaitsNewMember := runbooks.NoResponse, false, false
 	// A rollback may be what brings the members back.
 	maySkip, skipAt := goal.prepare && goal.anyHealth, time.Now().Add(o.patience())
+	needsRestartCheck := goal.checksRestarts()
 	for deadline.Err() == nil {
 		s, err := goal.read(deadline, c)
+		if err == nil && needsRestartCheck && isSettled(goal.steps(s)) {
+			err = o.checkRestarts(deadline, c, s)
+			needsRestartCheck = err != nil
+		}
 		if err == nil {
 			maySkip = false
 			steps := goal.steps(s)
@@ -275,6 +289,17 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
 }
 
+// checkRestarts returns a refusal if a rollout would break a member or the cluster, by the gates of "rolling restart".
+func (o *scaleOptions) checkRestarts(ctx context.Context, c *client.Client, s scaleState) error {
+	in := doctor.Input{Status: s.Status, Setups: o.f.ReadSetups(ctx, c, s.Status)}
+	if err := ctx.Err(); err != nil {
+		return err // Members that had no time to report would only count as warnings.
+	}
+
+	_, err := kit.RestartChecks(in, nil)
+	return err
+}
+
 // progressOf describes the first step. If that step is waiting for the cluster to become healthy, it also
 // lists the members being waited for, since they may be the cause.
 func progressOf(steps []scaleStep) string {
@@ -289,8 +314,11 @@ func progressOf(steps []scaleStep) string {
 
 // mayPass reports whether err is transient, so that a retry may succeed.
 func mayPass(err error) bool {
-	_, lost := errors.AsType[*client.LostError](err)
-	return lost || client.Transient(err) || client.HasCode(err, api.CodeChangeInProgress)
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); ok {
+		// After a pod has restarted, name servers return its old address for a while.
+		return refused.Code == "connections_fail"
+	}
+	return client.Retryable(err) || client.Transient(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // scaleFailed wraps err for a run that did not reach its goal. began is true if the run may have changed the

@@ -37,6 +37,9 @@ type scaleGoal struct {
 	anyHealth bool
 }
 
+// checksRestarts reports whether the members must be able to restart. A rollback is exempt, because it may be the cure.
+func (g scaleGoal) checksRestarts() bool { return g.prepare && !g.anyHealth }
+
 // scaleState is the cluster as "members scale" sees it.
 type scaleState struct {
 	api.Status
@@ -107,6 +110,14 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 		steps = append(steps, scaleStep{Action: scaleWait, Detail: "the health is " + v.Level + ": " + strings.Join(strings.Fields(why), " ")})
 	}
 	return slices.Concat(steps, roles, waits)
+}
+
+// isSettled reports whether steps describe a healthy cluster that has no stopped members left to remove.
+func isSettled(steps []scaleStep) bool {
+	return !slices.ContainsFunc(steps, func(step scaleStep) bool {
+		awaitsHealth := step.Action == scaleWait && step.Member == ""
+		return awaitsHealth || step.Action == "remove"
+	})
 }
 
 // awaitJoin returns the step that waits for a new member.
