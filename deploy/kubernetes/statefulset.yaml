@@ -27,7 +27,7 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 28860
       topologySpreadConstraints:   # two members on one node would fail together
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -66,6 +66,20 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
+          lifecycle:
+            # The disruption budget does not apply to rollouts, so a voter keeps running until the cluster can spare it.
+            preStop:
+              exec:
+                command:
+                  - /usr/bin/tidalctl
+                  - members
+                  - drain
+                  - --on-shutdown
+                  - --if-resolves=tidal-peers   # the Service is gone after an uninstall
+                  - --timeout=8h
+                  - --for=1m
+                  - --reason=its pod is terminating
+                  - --yes
           # The probes use the metrics port, which is plain HTTP even if the API uses TLS, because the kubelet has no client certificate.
           readinessProbe:   # a voter that cannot serve writes leaves the Service, and uses up the disruption budget
             httpGet: {path: /readyz/writes, port: metrics}

@@ -36,7 +36,25 @@ func changesUnderLoad(t *testing.T, n *node) {
 	r.underLoad("growth", func() {
 		r.mustUpgrade("--reuse-values --set replicas=5")
 		r.awaitReady(5)
-		r.mustUpgrade("--reuse-values --set replicas=3")
+	})
+
+	// A node drain evicts the pods of hooks like any others.
+	r.underLoad("shrink", func() {
+		upgraded := make(chan error, 1)
+		go func() {
+			_, err := r.upgrade("--reuse-values --set replicas=3")
+			upgraded <- err
+		}()
+
+		// The surplus pods take a while to drain their connections, and the last hook waits for that.
+		until(t, func() error {
+			pod, err := r.try("kubectl -n tidal get pod -l job-name=tidal-after --field-selector status.phase=Running -o jsonpath='{.items[0].metadata.name}'")
+			if err != nil {
+				return err
+			}
+			return r.evict(pod, false)
+		})
+		must(t, <-upgraded)
 	})
 }
 
@@ -60,7 +78,6 @@ func rolloutOverlapsWithAnEviction(t *testing.T, n *node) {
 	})
 
 	// Two of the members could never be spared, and must not wait for that.
-	r.run("helm -n tidal upgrade tidal ./tidal -f values.yaml --set quorumWait=1h --wait --timeout 10m")
 	r.run("helm -n tidal uninstall tidal")
 	r.run("kubectl -n tidal wait --for=delete pod -l app.kubernetes.io/name=tidal --timeout 3m")
 }

@@ -94,7 +94,7 @@ networkPolicy:
   enabled: false
   monitoringNamespace: monitoring   # The namespace that is allowed to reach the metrics port.
 
-quorumWait: 0s         # How long a terminating voter keeps running if the cluster cannot spare it. Use 2m in production.
+quorumWait: 8h         # How long a terminating voter keeps running if the cluster cannot spare it. It should outlast node maintenance.
 
 hooks:                 # Helm hooks that check cluster health and update the membership when you scale.
   enabled: true

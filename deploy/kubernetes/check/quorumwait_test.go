@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-// The wait is opt-in, because a drill that deletes two pods expects both to stop.
-func TestQuorumWait_AddsAHookToTheVotersOnRequest(t *testing.T) {
+func TestQuorumWait_AddsAHookToTheVotersUnlessItIsZero(t *testing.T) {
 	for values, want := range map[string]struct {
 		hooks       int
 		gracePeriod string
 	}{
-		"nonVoters.enabled=true":               {0, "60"},
+		"nonVoters.enabled=true":               {1, "28860"},
+		"nonVoters.enabled=true,quorumWait=0s": {0, "60"},
 		"nonVoters.enabled=true,quorumWait=2m": {1, "180"},
 	} {
 		out, err := offline(t, "template", "tidal", chart, "--set", values)

@@ -15,7 +15,7 @@
 {{- define "tidal.backupSecret" }}{{ .Values.backup.credentialsSecret | default (printf "%s-backup" (include "tidal.name" .)) }}{{ end }}
 
 {{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
-{{- define "tidal.quorumWait" }}{{ .Values.quorumWait | default "0s" }}{{ end }}
+{{- define "tidal.quorumWait" }}{{ .Values.quorumWait | default "8h" }}{{ end }}
 {{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "4m" }}{{ end }}
 
 {{/* Converts a duration such as 1m30s to seconds. */}}
@@ -87,6 +87,15 @@ metadata:
     helm.sh/hook-weight: {{ .weight | default 0 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
+{{- end }}
+
+{{/* A hook Job fails with its command, but starts over if Kubernetes evicts or preempts its pod. Every hook is safe to repeat. */}}
+{{- define "tidal.hookRetries" -}}
+backoffLimit: 0
+podFailurePolicy:
+  rules:
+    - action: Ignore
+      onPodConditions: [{type: DisruptionTarget, status: "True"}]
 {{- end }}
 
 {{/* A pod's scheduling constraints. Takes a dict with nodeSelector and tolerations. */}}

@@ -1,7 +1,7 @@
 {{- /*
 The steps around a change, for Helm, Flux and Argo CD. Argo CD runs the hook of an upgrade before the first installation too,
 so that hook starts without its Secrets, and does nothing unless a member has an address. If Helm sees a ready member, a
-failure of DNS must not skip that hook. A rollback is the way out of a broken rollout, so its first hook does not wait for health.
+stale answer from DNS must not skip that hook. A rollback is the way out of a broken rollout, so its first hook does not wait for health.
 
 The hook before an upgrade connects as the running members demand, which need not be as the new values say.
 */ -}}
@@ -23,7 +23,7 @@ The hook before an upgrade connects as the running members demand, which need no
 ---
 {{ include "tidal.hook" (dict "root" $ "job" .job "events" .events) }}
 spec:
-  backoffLimit: 0   # the command retries until its own timeout
+  {{- include "tidal.hookRetries" $ | nindent 2 }}
   activeDeadlineSeconds: {{ add (include "tidal.seconds" $.Values.hooks.timeout) (include "tidal.seconds" (include "tidal.startTimeout" $)) }}
   template:
     metadata:

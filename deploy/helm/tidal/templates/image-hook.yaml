@@ -5,7 +5,7 @@ does nothing else than start the image, and its name says what is wrong.
 {{- if .Values.hooks.enabled -}}
 {{ include "tidal.hook" (dict "root" . "job" "pull-image" "events" "pre-install,pre-upgrade" "weight" -2) }}
 spec:
-  backoffLimit: 0
+  {{- include "tidal.hookRetries" . | nindent 2 }}
   activeDeadlineSeconds: {{ include "tidal.seconds" (include "tidal.startTimeout" .) }}
   template:
     metadata:

@@ -2,7 +2,7 @@
 {{- if .Values.hooks.enabled -}}
 {{ include "tidal.hook" (dict "root" . "job" "check-settings" "events" "pre-install,pre-upgrade" "weight" -1) }}
 spec:
-  backoffLimit: 0
+  {{- include "tidal.hookRetries" . | nindent 2 }}
   activeDeadlineSeconds: {{ include "tidal.seconds" (include "tidal.startTimeout" .) }}
   template:
     metadata:
