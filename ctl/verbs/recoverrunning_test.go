@@ -15,6 +15,11 @@ import (
 // memberWithoutLog serves what ap-south does while it has no log. With an id, it has been admitted and is waiting for its snapshot.
 func memberWithoutLog(t *testing.T, id string) (url string) {
 	t.Helper()
+	return memberWithStatus(t, api.LocalStatus{Name: "ap-south", ID: id, ClusterID: "c0ffee"})
+}
+
+func memberWithStatus(t *testing.T, status api.LocalStatus) (url string) {
+	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderMember, "ap-south")
 
@@ -22,7 +27,7 @@ func memberWithoutLog(t *testing.T, id string) (url string) {
 		switch r.URL.Path {
 		case "/healthz":
 		case "/cluster/status/local":
-			body = api.LocalStatus{Name: "ap-south", ID: id, ClusterID: "c0ffee"}
+			body = status
 		default:
 			problem := api.NewProblem(api.CodeNotReady, "replica closed")
 			w.Header().Set("Content-Type", api.ProblemType)
@@ -65,5 +70,17 @@ func TestRecover_SaysThatNoMemberHasALog(t *testing.T) {
 	namesCause := strings.Contains(errs, "no member that responds has a log") && !strings.Contains(errs, "no endpoint responded")
 	if exit != exitcode.Unreachable || !namesCause || !strings.Contains(errs, "tidald inspect") {
 		t.Errorf("recover plan exits with %d\n%s", exit, errs)
+	}
+}
+
+// The old data is beside the data directory, and a recovery would remove its member for good.
+func TestRecover_RefusesWhileARestoreIsUnfinished(t *testing.T) {
+	t.Parallel()
+	emptied := memberWithStatus(t, api.LocalStatus{Name: "ap-south", Identity: &api.Identity{RestoreID: "r1"}})
+	file := filepath.Join(t.TempDir(), "plan.json")
+
+	exit, out, errs := run(t, []string{survivor(t).url, emptied}, "recover", "plan", "--out", file)
+	if exit != exitcode.Refused || !strings.Contains(errs, "restore_unfinished") || !strings.Contains(errs, "hosts restore --abandon") {
+		t.Errorf("recover plan exits with %d\n%s%s", exit, out, errs)
 	}
 }

@@ -15,6 +15,19 @@ func IsRunning(p api.RecoverPlan, m api.RecoverMember, statuses []api.LocalStatu
 	return slices.ContainsFunc(statuses, func(s api.LocalStatus) bool { return s.ClusterID == p.ClusterID && s.ID == m.ID })
 }
 
+// UnfinishedRestore returns the id of a restore that has emptied a voter whom p gives up, and that voter's name. Its data
+// is not lost, but has been moved aside. Both results are empty if there is no such voter.
+func UnfinishedRestore(p api.RecoverPlan, statuses []api.LocalStatus) (id, voter string) {
+	for _, s := range statuses {
+		isEmptied := s.Identity != nil && s.Identity.RestoreID != ""
+		isGivenUp := slices.ContainsFunc(p.GivesUp, func(m api.RecoverMember) bool { return m.Name == s.Name && m.Role == api.RoleVoter })
+		if isEmptied && isGivenUp {
+			return s.Identity.RestoreID, s.Name
+		}
+	}
+	return "", ""
+}
+
 // NoneHasLog reports whether there are statuses, and each is that of a member without log entries.
 func NoneHasLog(statuses []api.LocalStatus) bool {
 	hasLog := func(s api.LocalStatus) bool {

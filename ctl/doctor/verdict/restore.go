@@ -41,8 +41,11 @@ func unfinishedRestore(s *situation) *found {
 	isEmptied := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.RestoreID != "" }
 	knowsRestorer := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.Restorer != "" }
 
+	// A member that the restore has left out, or not reached, still reports the old cluster.
+	isWhyClusterIsDown := s.ClusterID == "" || s.Leader == nil && len(s.voters(isEmptied)) > 0
+
 	f := among(s.members(isEmptied))
-	if f == nil || s.ClusterID != "" || len(s.members(knowsRestorer)) > 0 {
+	if f == nil || !isWhyClusterIsDown || len(s.members(knowsRestorer)) > 0 {
 		return nil
 	}
 	f.value = s.first(isEmptied).Identity.RestoreID

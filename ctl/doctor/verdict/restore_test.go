@@ -60,3 +60,24 @@ func TestNext_NamesARestoreThatHasOnlyEmptiedTheDisks(t *testing.T) {
 		t.Errorf("the advice is %+v", got)
 	}
 }
+
+// A member that the restore has left out still belongs to the old cluster, and sees only that the others' disks are empty.
+func TestNext_DoesNotCallTheDataOfAnUnfinishedRestoreLost(t *testing.T) {
+	t.Parallel()
+	emptied := &api.Identity{Declared: true, JoinsOnly: true, RestoreID: "r1"}
+	s := api.Status{
+		ClusterID: "old", Quorum: api.Quorum{Voters: 3, Up: 1, Needed: 2},
+		Health: api.Health{Level: api.HealthCritical, Reasons: []api.Reason{
+			{Code: api.ReasonNoLeader}, {Code: api.ReasonEmpty, Member: "a"}, {Code: api.ReasonEmpty, Member: "b"},
+		}},
+		Regions: []api.Region{
+			{Name: "a", Role: api.RoleVoter, Reachable: true, Identity: emptied},
+			{Name: "b", Role: api.RoleVoter, Reachable: true, Identity: emptied},
+			{Name: "c", Role: api.RoleVoter, Reachable: true},
+		},
+	}
+
+	if got := OfStatus(s).Next; got.Code != "restore_unfinished" {
+		t.Errorf("the advice is %+v", got)
+	}
+}

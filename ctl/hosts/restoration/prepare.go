@@ -81,7 +81,7 @@ func Prepare(ctx context.Context, c Cluster, o Options) (*Restore, error) {
 	repeats := o.repeats(r.Former)
 	switch {
 	case r.Found == Served && repeats:
-		return r, r.resumeEnded(unready)
+		return r, r.resumeEnded(ctx)
 	case r.Found.IsUnfinished() && !repeats && o.Again != r.Former.ID:
 		return nil, unfinished(r.Former)
 	case unready != nil:
@@ -150,17 +150,22 @@ func (r *Restore) inspect(ctx context.Context, members []bundle.Member) error {
 }
 
 // resumeEnded adopts an attempt that has served, unless nothing is left to do for it.
-func (r *Restore) resumeEnded(unready error) error {
+func (r *Restore) resumeEnded(ctx context.Context) error {
 	if r.reports.isFinished(r.Former) {
 		return alreadyRestored(r.Former)
 	}
-	if unready != nil {
+
+	// The new roster has a non-voter only once it has joined, so the attempt's own members are inspected too.
+	current := Cluster{Members: r.Members}
+	absent := slices.DeleteFunc(slices.Clone(r.Former.Members), func(m bundle.Member) bool { return current.Has(m.Name) })
+	if unready := r.inspect(ctx, slices.Concat(r.Members, absent)); unready != nil {
 		r.warn("", []string{"no step is completed on " + unready.Error()})
 	}
 
 	r.Plan = r.Former
-	r.Members = r.emptied()
-	return nil
+	hasLeft := func(m bundle.Member) bool { return !current.Has(m.Name) && r.Report(m).HasData }
+	r.Members = slices.DeleteFunc(r.emptied(), hasLeft)
+	return context.Cause(ctx)
 }
 
 // nextAttempt returns a plan that follows r.Former, and has neither a target nor members yet.

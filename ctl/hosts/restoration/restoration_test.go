@@ -343,6 +343,31 @@ func TestRestore_StartsAMemberThatTheOthersHaveLeftBehind(t *testing.T) {
 	w.expectData("new1 ABN")
 }
 
+// The voters can finish on their own, and their roster has a non-voter only once it has joined.
+func TestRestore_StartsANonVoterThatTheNewRosterLacks(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Await)
+	w.machine("d").running = false
+	w.settle()
+	w.write("N")
+	w.unjoined = "d"
+
+	w.expectRefusal(restoration.Options{Source: latest, HasLeader: true}, restoration.CodeAlreadyRestored)
+	w.expectData("new1 ABN")
+}
+
+func TestRestore_DoesNotStartAMemberThatHasLeftSince(t *testing.T) {
+	w := newWorld(t)
+	w.killBefore(restoration.Finish)
+	w.machine("d").running = false
+	w.unjoined = "d"
+
+	w.expectRefusal(restoration.Options{Source: latest, HasLeader: true}, restoration.CodeAlreadyRestored)
+	if w.machine("d").running {
+		t.Error("the rerun has started a removed member")
+	}
+}
+
 func TestRestore_AnInterruptedLastStepDoesNotCaptureTheNextRestore(t *testing.T) {
 	interrupted := func() *world {
 		w := newWorld(t)

@@ -45,6 +45,7 @@ type world struct {
 	reader       string   // the only member whose host can read the store
 	pinned       string   // cluster_id in the directory
 
+	unjoined string          // a member that the roster lacks
 	relisted []bundle.Member // the members that have been put back in the directory
 
 	// voters holds each cluster's voters, and ledger the writes that it has started with or acknowledged.
@@ -102,7 +103,9 @@ func (w *world) prepare(o restoration.Options) (*restoration.Restore, *files, er
 
 	c := restoration.Cluster{List: list, PinsCluster: w.pinned != ""}
 	for _, m := range w.machines {
-		c.Members = append(c.Members, m.member)
+		if m.member.Name != w.unjoined {
+			c.Members = append(c.Members, m.member)
+		}
 	}
 
 	prepare := restoration.Prepare

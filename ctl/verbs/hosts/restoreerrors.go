@@ -128,6 +128,7 @@ func (o *restoreOptions) unfinished(r *restoration.Restore, err error) error {
 	switch {
 	case o.Abandon:
 		e.What = "the restore is not completely abandoned"
+		e.Try = []string{o.line(o.Again, r.Without)}
 	case r.ClusterID == "":
 		e.Try = append(e.Try, abandonAdvice)
 	default:

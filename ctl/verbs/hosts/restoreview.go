@@ -129,7 +129,7 @@ func restoreLossCheck(r *restoration.Restore) api.Check {
 	switch running.ClusterID {
 	case "":
 	case point.ClusterID:
-		lost += fmt.Sprintf("; the running members have reached index %d", running.Index)
+		lost += fmt.Sprintf("; the running members have reached index %d, and accept writes until they are stopped", running.Index)
 	default:
 		lost += fmt.Sprintf(", and so will every write to the running cluster %.8s, because the backup is from cluster %.8s", running.ClusterID, point.ClusterID)
 	}

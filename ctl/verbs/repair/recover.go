@@ -169,6 +169,13 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil {
 		return ctl.Failed(notMade, &cmderr.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}
+	if id, voter := recovery.UnfinishedRestore(p, running); id != "" {
+		return ctl.Failed(notMade, &cmderr.RefusedError{
+			Code: "restore_unfinished", Detail: "the restore " + id + " has moved the data of " + voter + " aside, and is unfinished; rerun or abandon it",
+			Try: []string{"tidalctl hosts restore --abandon --dry-run"},
+		})
+	}
+
 	p = recovery.ExplainRunning(p, running)
 	answer := search.complete(ctx, f, c, p, views, running)
 	if errors.Is(ctx.Err(), context.Canceled) {
