@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -23,6 +24,8 @@ type Quarantine struct {
 	// Reopens: a call of the disk has failed, and nothing is known to be damaged. The member opens its data again as soon
 	// as the disk works.
 	Reopens bool
+	// IsLost is set if the replica's files were deleted while it ran, which leaves nothing for a reseed to replace.
+	IsLost bool
 }
 
 // QuarantinedError refuses a request to a replica whose data must not be served.
@@ -58,6 +61,7 @@ func (q *quarantines) enter(o *Opening, next *Quarantine) {
 	if c.stored() {
 		if err := q.decision.take(string(c), detail, o.durable()); err != nil { // the next round tries again
 			q.opts.Logger.Error("quarantine not stored", slog.String("cause", string(c)), slog.Any("err", err))
+			_, next.IsLost = errors.AsType[*datadir.LostGroupError](err)
 		}
 	}
 	next.Since = q.opts.Now()

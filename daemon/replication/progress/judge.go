@@ -115,10 +115,10 @@ func sendClientsAway(members []Member, all []api.MemberProgress, majority int) {
 	}
 }
 
-// writesHaveStopped reports whether the leader is stalled, or too many voters are stalled to leave a
-// majority.
+// writesHaveStopped reports whether the leader is stalled, too many voters are stalled to leave a majority, or
+// all voters are quarantined.
 func writesHaveStopped(members []Member, majority int) bool {
-	moving := 0
+	moving, sound := 0, 0
 	for _, m := range members {
 		if m.Leader && m.standsStill() {
 			return true
@@ -126,8 +126,11 @@ func writesHaveStopped(members []Member, majority int) bool {
 		if m.Voter && !m.standsStill() {
 			moving++
 		}
+		if isQuarantined := m.Measured != nil && m.Measured.Quarantined; m.Voter && !isQuarantined {
+			sound++
+		}
 	}
-	return moving < majority
+	return moving < majority || sound == 0
 }
 
 // standsStill reports whether writes have waited on m for twice StuckMS while m has applied nothing, which

@@ -113,7 +113,7 @@ func endsWith(q *lifecycle.Quarantine, manual bool) string {
 		return api.EndsWithReopen
 	case q.Cause == lifecycle.CauseUpgradeRequired:
 		return api.EndsWithUpgrade
-	case !q.Cause.Conduct().Heals:
+	case q.IsLost, !q.Cause.Conduct().Heals:
 		return api.EndsWithReplacement
 	case manual:
 		return api.EndsWithManualReseed
