@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/base/reach"
 )
 
@@ -33,7 +34,7 @@ func (c *Client) Probe(ctx context.Context) (api.Probed, Source, error) {
 func (c *Client) ProbedStatus(ctx context.Context) (api.Status, Source, error) {
 	s, source, err := c.Status(ctx)
 	for range maxProbes {
-		if err != nil || !hasMajority(s) {
+		if err != nil || !hasMajority(s) || !canProbe(s) {
 			break
 		}
 
@@ -45,6 +46,15 @@ func (c *Client) ProbedStatus(ctx context.Context) (api.Status, Source, error) {
 		}
 	}
 	return s, source, err
+}
+
+// canProbe reports whether the observer and the leader in s know the probe. An older member would count each attempt as a
+// failed request, and so raise a false alarm during an upgrade.
+func canProbe(s api.Status) bool {
+	return !slices.ContainsFunc(s.Regions, func(r api.Region) bool {
+		isOld := len(r.Capabilities) > 0 && !ident.ParseCapabilities(r.Capabilities).Has(ident.CapOwners)
+		return isOld && (r.IsLeader || r.Name == s.Observer)
+	})
 }
 
 // TestEndpoints tests each of the client's endpoints, and returns a value for api.Status.Addresses. It skips the

@@ -15,10 +15,11 @@ const restartCommand = "members restart"
 
 // restartByCommand runs "members restart" for m, and plays the part of its service manager. It calls whileDown between the
 // stop and the start, which do not happen if the command refuses.
-func (c *cluster) restartByCommand(m *machine, whileDown func()) (exit int, output string, restarted bool) {
+func (c *cluster) restartByCommand(m *machine, whileDown func(), flags ...string) (exit int, output string, restarted bool) {
 	// A shell command can only reach a simulated machine through a file.
 	request := filepath.Join(c.dir, "systemctl-"+m.name)
-	run := c.prepareTidalctl(append(strings.Fields(restartCommand), m.name, "--exec", "touch "+request, "--yes")...)
+	args := append(strings.Fields(restartCommand), m.name, "--exec", "touch "+request, "--yes")
+	run := c.prepareTidalctl(append(args, flags...)...)
 
 	done := make(chan struct{})
 	c.t.Cleanup(func() { <-done })
@@ -60,6 +61,11 @@ func (c *cluster) restartAsAdvised(next verdict.Advice) (acted bool) {
 
 		exit, output, restarted := c.restartByCommand(m, func() {})
 		c.note("tidalctl %s %s exits with %d", restartCommand, name, exit)
+
+		// A hung majority looks like one beyond a partition. The person looks at the machine, and knows better.
+		if !restarted && strings.Contains(strings.Join(strings.Fields(output), " "), "may still be working") {
+			exit, output, restarted = c.restartByCommand(m, func() {}, "--override", "quorum")
+		}
 
 		// Another fault may keep the member from becoming ready, but none is a reason to leave it down.
 		if !restarted || exit != exitcode.OK && len(c.Faults) == 1 {

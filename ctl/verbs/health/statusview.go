@@ -86,7 +86,8 @@ func membersView(j kit.Judged, wide bool) output.View {
 		v.Notes = append(v.Notes, fmt.Sprintf("can lose %d: the log can lose %d, but %s", s.Quorum.Spare, s.Quorum.Up-s.Quorum.Needed, words.ShardCopies(copies)))
 	}
 	for _, t := range s.Tombstones {
-		if slices.Contains(j.Verdict.Next.Members, t.Name) { // the advice says what to do
+		// The advice says what to do, but a member that has not heard of its removal may still be queueing writes.
+		if t.Notified && slices.Contains(j.Verdict.Next.Members, t.Name) {
 			continue
 		}
 		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t)))

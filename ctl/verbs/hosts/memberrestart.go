@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit/runs"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/base/reach"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
@@ -55,6 +56,8 @@ A member that hangs or is stopped is restarted at once, as is any member of a cl
 no writes. Otherwise, the command first checks that the cluster can spare the member, and that the
 member could start with its current files. It drains the member, and moves leadership away and back
 if necessary. It refuses to restart a member that someone else has drained, except during an outage.
+If a majority of the voters is silent, it may be working beyond a partition, so restarting one of
+them needs --override quorum.
 
 In a cluster created by "tidalctl init", the command connects to the host as configured with
 "tidalctl hosts set". Otherwise it needs --exec, a shell command that runs on this machine. {name} is
@@ -111,7 +114,7 @@ func (o *memberRestart) run(ctx context.Context, hasExec bool) error {
 	}
 
 	run := runs.New(o.f, c.Endpoints(), c, runbooks.Runbook{Name: "restart"}, plan.args)
-	run.Drain = runs.Leases(o.f, c, "restart").Checked(o.override).Drain
+	run.Drain = runs.Leases(o.f, c, "restart").Checked(o.leaseOverrides(plan)).Drain
 	if hosts != nil {
 		restartOnHosts(run, c, hosts)
 	}
@@ -140,6 +143,16 @@ func (o *memberRestart) run(ctx context.Context, hasExec bool) error {
 	return o.f.Finish(o.document(plan, report))
 }
 
+// leaseOverrides returns the checks that the leader must skip when it records the restart's drain. It would take the
+// operator's own drain of the member for a rival's, whereas plan has already checked for those of others.
+func (o *memberRestart) leaseOverrides(plan restartPlan) []string {
+	isOfMember := func(d api.Drain) bool { return d.Member == o.name }
+	if plan.status != nil && slices.ContainsFunc(plan.status.Drains, isOfMember) {
+		return []string{api.CheckDrained}
+	}
+	return o.override
+}
+
 // plan reads the status, and checks the restart against it.
 func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan, error) {
 	plan := restartPlan{args: runbooks.Args{Restart: runs.FillIn(o.exec)}}
@@ -160,6 +173,11 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 		picture.Drains = slices.DeleteFunc(slices.Clone(s.Drains), func(d api.Drain) bool { return d.Holder == drill })
 	}
 	plan.predicted = forecast.OfRestart(picture, o.name, drains.Operator(o.f.Env))
+	if silent := silentMajority(s); slices.Contains(silent, o.name) {
+		unknown := o.unknownQuorum(strings.Join(silent, ", ") + " do not respond here, but are a majority, and may still be working")
+		checks := slices.DeleteFunc(plan.predicted.Checks, func(c api.Check) bool { return c.Code == api.CheckQuorum })
+		plan.predicted.Checks = append(checks, unknown)
+	}
 	if plan.predicted.IsRepair { // Reading the setups would wait for the members that hang.
 		return plan, nil
 	}
@@ -212,12 +230,33 @@ func (o *memberRestart) planWithoutStatus(ctx context.Context, plan restartPlan,
 	}
 
 	// Without --exec, the host drains the member first if it can reach a working cluster.
-	isCheckedOnHost := err == nil && o.exec == ""
-	plan.predicted = forecast.Restart{IsRepair: true, Checks: []api.Check{{
-		Code: api.CheckQuorum, OK: isCheckedOnHost, Warning: isCheckedOnHost, Overridable: true,
-		Detail: "no member responds, so it is unknown whether the cluster depends on " + o.name,
-	}}}
+	check := o.unknownQuorum("no member responds")
+	check.OK = err == nil && o.exec == ""
+	check.Warning = check.OK
+
+	plan.predicted = forecast.Restart{IsRepair: true, Checks: []api.Check{check}}
 	return plan, nil
+}
+
+// unknownQuorum returns the failing check for a restart that may stop a cluster which this machine cannot see.
+func (o *memberRestart) unknownQuorum(why string) api.Check {
+	return api.Check{Code: api.CheckQuorum, Overridable: true, Detail: why + ", so it is unknown whether the cluster depends on " + o.name}
+}
+
+// silentMajority returns the voters in s that are down but not known to be stopped, if there are enough of them for a quorum.
+func silentMajority(s api.Status) (names []string) {
+	for _, r := range s.Regions {
+		isStopped := r.Error != nil && r.Error.Code == string(reach.Refused)
+		if r.Role == api.RoleVoter && r.IsDown() && !isStopped {
+			names = append(names, r.Name)
+		}
+	}
+
+	// A restart of the only voter always interrupts writes, and is allowed anyway.
+	if len(names) < max(s.Quorum.Needed, 2) {
+		return nil
+	}
+	return names
 }
 
 // runningNamed returns the member with the given name. During a replacement, it prefers the one that responds.
