@@ -16,6 +16,10 @@ func threeVoters(steps ...Step) History { return History{Seed: 1, Voters: 3, Ste
 
 // fixedFailures are histories that once broke an invariant.
 var fixedFailures = map[string]History{
+	"a reseeded log cannot rebuild a lost shard": {Seed: 381011, Voters: 3, Copies: 2, Steps: []Step{
+		{Action: "recover apply", Pick: 515}, {Action: "reseed", Pick: 99}, {Action: "recover apply", Pick: 738},
+	}},
+
 	"removing a member loses its queued writes":       threeVoters(Step{Action: "members demote"}, Step{Action: "partition"}, Step{Action: "members remove"}),
 	"two drains stop two members at once":             threeVoters(Step{Action: "members drain", Overlaps: true}, Step{Action: "members drain", Pick: 15}),
 	"two rolling restarts overlap":                    threeVoters(Step{Action: "rolling restart", Overlaps: true}, Step{Action: "rolling restart"}),

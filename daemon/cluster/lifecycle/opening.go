@@ -26,6 +26,8 @@ type Opening struct {
 	Stager     *snapshot.Stager
 	Quarantine *Quarantine // nil: the data is sound
 
+	voidsAfter uint64 // apply.Machine.VoidsAfter when the state was opened
+
 	closeState func() error // stager and state, after the replica; nil: not open
 	closeLog   func() error // after it; nil: not open
 	endScrub   func()       // before both; nil: not open
@@ -35,6 +37,10 @@ type Opening struct {
 func (o *Opening) TakesPart() bool {
 	return o.Replica != nil && (o.Quarantine == nil || o.Quarantine.Cause.Conduct().Votes)
 }
+
+// FirstReplayable returns the first entry from which a shard can be rebuilt, for a log that begins at first. That is a later
+// one after a reseed that has kept the log, if the new state has the void records for only a shorter log.
+func (o *Opening) FirstReplayable(first uint64) uint64 { return max(first, o.voidsAfter+1) }
 
 // durable is the last entry that the replica has made durable; zero where it is closed.
 func (o *Opening) durable() ident.EntryID {
@@ -153,6 +159,7 @@ func (m *Maintainer) tryOpen(o *Opening, verify func(*state.Store) error) error 
 		return &stateError{err}
 	}
 	machine.LogFirst = log.FirstIndex
+	o.voidsAfter = machine.VoidsAfter()
 	if err := m.opts.OnOpen(store); err != nil {
 		return &stateError{err}
 	}

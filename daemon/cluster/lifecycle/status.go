@@ -19,6 +19,8 @@ type Status struct {
 	Installing bool           // closed while its data is replaced
 	Reseed     *ReseedStatus  // nil: none is pending
 	Install    *InstallStatus // nil: nothing is being fetched
+	// FirstReplayable is the first log entry from which a shard can be rebuilt.
+	FirstReplayable uint64
 	// Manual: a reseed waits for an operator.
 	Manual bool
 	// Closed: the replica takes no part in raft. It is not open, or its log is not sound.
@@ -61,6 +63,7 @@ func (m *Maintainer) Status() (Status, bool) {
 	}
 	if s.Manual = !m.decision.allowed(); o.Replica != nil {
 		s.Replica = o.Replica.Status()
+		s.FirstReplayable = o.FirstReplayable(s.Replica.First)
 	}
 	r := &m.reseeder
 	r.mu.Lock()

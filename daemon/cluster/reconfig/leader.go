@@ -78,7 +78,7 @@ func (l *leader) reconcile(o *lifecycle.Opening, s replica.Status) {
 		return // the roster of an entry is applied, but its configuration is not in force yet
 	}
 	l.shards.follow(placement, o.Store.Position().Applied.Index)
-	l.shards.first = o.Log.FirstIndex()
+	l.shards.first = o.FirstReplayable(o.Log.FirstIndex())
 	if p := l.proposed; p != nil && (!p.applied || s.ConfAsOf < p.index) {
 		if v.Now.Sub(p.began) > l.opts.Patience {
 			finishAll(l.requests.take(func(x *Request) bool { return !x.patient }), &membership.ChangeInProgressError{Waits: "waits to be committed: " + p.String()})

@@ -111,7 +111,7 @@ func (c *Coordinator) BeginReset(number int, base ident.EntryID, dryRun bool) (*
 type shards struct {
 	placement shard.Placement // in force; zero: there are no shards
 	since     uint64          // the last entry that this member had applied when it found the placement
-	first     uint64          // the first index of the log
+	first     uint64          // the first entry from which the log can rebuild a shard
 	copies    func(p shard.Placement, number int) []copies.Holder
 	laggards  func() []ident.MemberID
 	offers    func(member ident.MemberID, number int) bool

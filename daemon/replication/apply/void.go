@@ -17,6 +17,9 @@ func (m *Machine) loadVoids(view *state.View) error {
 	return err
 }
 
+// VoidsAfter returns the index after which the state has the void records of every entry. It must not be called while m applies entries.
+func (m *Machine) VoidsAfter() uint64 { return m.voidsAfter }
+
 // VoidSpan returns the entries whose void records are in view. Change feeds can read only these entries.
 func VoidSpan(view *state.View) (entity.VoidSpan, error) {
 	now := view.Position().Applied.Index

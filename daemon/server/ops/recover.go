@@ -26,12 +26,13 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 	if r, err := o.opts.Replica(); err == nil {
 		local := o.opts.Self.Local()
 		v.Copies = slices.DeleteFunc(v.Copies, func(n int) bool { c, _ := copyIn(local, n); return c.State != api.CopyReady })
-		rs := r.Status()
-		for i, x := range s.Placement.Shards {
-			if rs.First <= x.Begin().Index+1 && s.Quarantine == nil {
-				v.InLog = append(v.InLog, i+1)
+		for _, x := range local.Shards {
+			if x.InLog {
+				v.InLog = append(v.InLog, x.Shard)
 			}
 		}
+
+		rs := r.Status()
 		v.CommitIndex = rs.Commit
 		v.LeaderLast, _ = status.LastContact(rs, o.opts.Now())
 	}

@@ -38,7 +38,7 @@ func inLog(s shard.Shard, m member.Status) bool {
 	if m.Data == nil || m.Data.Closed || m.Data.Quarantine != nil {
 		return false
 	}
-	return m.Data.Replica.First <= s.Begin().Index+1
+	return m.Data.FirstReplayable <= s.Begin().Index+1
 }
 
 func copyOf(name string, o copies.Own) api.ShardCopy {
