@@ -28,13 +28,13 @@ func (w *world) expectRefusal(o restoration.Options, code string) (again string)
 	return w.expectCode(err, code).Again
 }
 
-func (w *world) expectCode(err error, code string) *restoration.RefusedError {
+func (w *world) expectCode(err error, code string) restoration.RefusedError {
 	w.t.Helper()
 	refused, ok := errors.AsType[*restoration.RefusedError](err)
 	if !ok || refused.Code != code {
 		w.t.Fatalf("the command returned %v, want the refusal %s", err, code)
 	}
-	return refused
+	return *refused
 }
 
 func (w *world) expectData(want string) {
