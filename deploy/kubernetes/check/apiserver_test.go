@@ -250,7 +250,9 @@ func (c controlPlane) neverSkipsTheHook(t *testing.T) {
 	const namespace = "skips"
 	c.install(t, namespace)
 	skippable := func() int {
-		return strings.Count(c.run(t, "", "helm", "-n", namespace, "upgrade", "tidal", chart, "--dry-run=server"), "--if-resolves")
+		// The voters' preStop hook has the same flag.
+		rendered := c.run(t, "", "helm", "-n", namespace, "upgrade", "tidal", chart, "--dry-run=server", "--set=quorumWait=0s")
+		return strings.Count(rendered, "--if-resolves")
 	}
 	if n := skippable(); n != 2 {
 		t.Errorf("without a ready member, %d hooks can be skipped, want those before an upgrade and a rollback", n)

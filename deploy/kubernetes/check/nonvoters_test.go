@@ -85,6 +85,11 @@ func TestNonVoters_RunLikeTheVoters(t *testing.T) {
 	}
 	want.Containers[0].Args = slices.Insert(args, slices.Index(args, "--seed=http://tidal:9500"), "--non-voter")
 	want.Containers[0].ReadinessProbe.HTTPGet.Path = "/readyz" // They serve reads without a majority.
+
+	// No quorum depends on them, so they stop without waiting.
+	want.Containers[0].Lifecycle = nil
+	want.TerminationGracePeriodSeconds = new(int64(60))
+
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the pods of the non-voters are\n%+v\nwant\n%+v", got, want)
 	}
