@@ -392,6 +392,17 @@ func (c *cluster) requireDestroyed(loss string, least int) {
 	}
 }
 
+// lastPromised returns the index up to which plan says that no acknowledged write is lost.
+func lastPromised(plan api.RecoverPlan) uint64 {
+	for _, line := range plan.MayLose {
+		var index uint64
+		if _, err := fmt.Sscanf(line, "Writes after index %d,", &index); err == nil {
+			return index
+		}
+	}
+	return plan.Last.Index
+}
+
 // recover makes a plan and applies it, as the output of the plan says.
 func (c *cluster) recover(s kit.Judged) {
 	c.requireDestroyed("the cluster is recovered", s.Quorum.Voters-s.Quorum.Needed+1)
@@ -410,6 +421,6 @@ func (c *cluster) recover(s kit.Judged) {
 			c.fail("the recovery gives up %s, which has its data", m.name)
 		}
 	}
-	c.ledger.recovered(plan.Last.Index)
+	c.ledger.recovered(lastPromised(plan))
 	c.mustRun("recover", "apply", file, "--confirm="+plan.Survivor.Name)
 }

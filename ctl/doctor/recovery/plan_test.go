@@ -179,7 +179,7 @@ func TestMayLose_CountsOneInTheSingular(t *testing.T) {
 	t.Parallel()
 	v := api.RecoverView{Name: "edge", Last: api.EntryRef{Index: 9}, CommitIndex: 8, LeaderLast: new(uint64(10))}
 	said := strings.Join(mayLose(v, 1), "\n")
-	for _, want := range []string{"if the only voter acknowledged them", "At least 1 entry,", "The entry after index 8"} {
+	for _, want := range []string{"Writes after index 8, if the only voter acknowledged them", "At least 1 entry,", "The entry after index 8"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("no %q in\n%s", want, said)
 		}
