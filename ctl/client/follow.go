@@ -196,13 +196,18 @@ func (c *Client) members(ctx context.Context) ([]*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Clone(c.endpoints)
+	return withPlaces(c.endpoints, places), nil
+}
+
+// withPlaces returns a copy of endpoints, followed by those of places that it lacks.
+func withPlaces(endpoints []*url.URL, places []Place) []*url.URL {
+	all := slices.Clone(endpoints)
 	for _, p := range places {
 		for _, u := range p.endpoints {
 			all = with(all, u)
 		}
 	}
-	return all, nil
+	return all
 }
 
 // rediscover asks the member at working for the current members. It returns a client for that endpoint, those

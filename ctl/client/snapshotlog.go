@@ -144,6 +144,11 @@ func (l *LogReader) findMembers(ctx context.Context) error {
 		slices.SortStableFunc(places, func(a, b Place) int { return snapshotRank(s, a) - snapshotRank(s, b) })
 	}
 	l.places = places
+
+	// While no member serves the log, followMembership does not run. A member that has joined meanwhile may be the only one
+	// to survive, so its address is kept even if a later response lacks it.
+	l.c = l.c.at(withPlaces(l.c.endpoints, places)...)
+	l.current.Store(l.c)
 	return nil
 }
 
