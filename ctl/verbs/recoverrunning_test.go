@@ -83,4 +83,16 @@ func TestRecover_RefusesWhileARestoreIsUnfinished(t *testing.T) {
 	if exit != exitcode.Refused || !strings.Contains(errs, "restore_unfinished") || !strings.Contains(errs, "hosts restore --abandon") {
 		t.Errorf("recover plan exits with %d\n%s%s", exit, out, errs)
 	}
+
+	// The plan may have been made while the emptied member was still stopped.
+	alone := survivor(t).url
+	if exit, out, errs := run(t, []string{alone}, "recover", "plan", "--out", file); exit != exitcode.OK {
+		t.Fatalf("recover plan exits with %d\n%s%s", exit, out, errs)
+	}
+	for _, flag := range []string{"--dry-run", "--confirm=us-west"} {
+		exit, out, errs := run(t, []string{alone, emptied}, "recover", "apply", file, flag)
+		if exit != exitcode.Refused || !strings.Contains(errs, "restore_unfinished") {
+			t.Errorf("recover apply %s exits with %d\n%s%s", flag, exit, out, errs)
+		}
+	}
 }

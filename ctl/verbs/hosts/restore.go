@@ -171,7 +171,7 @@ func (o *restoreOptions) prepare(ctx context.Context, d *setup.Dir) (*restoratio
 	files := &restoreFiles{f: o.f, runner: runner, original: d}
 	cluster, err := files.survey(ctx)
 	if err == nil && !o.Abandon {
-		err = files.requireStopped(o.Without, "stop it, or restore it too")
+		err = files.requireStopped(o.Without, "stop tidald and tidal-backup on its host, or keep it by omitting --without; if a restore without it is unfinished, --abandon that first")
 	}
 	if err != nil {
 		return nil, nil, err
@@ -193,7 +193,7 @@ func (o *restoreOptions) prepare(ctx context.Context, d *setup.Dir) (*restoratio
 	}
 
 	// An unfinished restore may have left out more members than this command line does.
-	if err := files.requireStopped(r.Without, "the unfinished restore leaves it out, so stop it"); err != nil {
+	if err := files.requireStopped(r.Without, "the unfinished restore leaves it out, so stop tidald and tidal-backup on its host, or keep it with --abandon"); err != nil {
 		return nil, nil, err
 	}
 

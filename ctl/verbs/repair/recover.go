@@ -169,11 +169,8 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil {
 		return ctl.Failed(notMade, &cmderr.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}
-	if id, voter := recovery.UnfinishedRestore(p, running); id != "" {
-		return ctl.Failed(notMade, &cmderr.RefusedError{
-			Code: "restore_unfinished", Detail: "the restore " + id + " has moved the data of " + voter + " aside, and is unfinished; rerun or abandon it",
-			Try: []string{"tidalctl hosts restore --abandon --dry-run"},
-		})
+	if err := refuseDuringRestore(p, running); err != nil {
+		return ctl.Failed(notMade, err)
 	}
 
 	p = recovery.ExplainRunning(p, running)
@@ -191,6 +188,18 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	}
 	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
 	return f.Printer().Print(planDocument(answer))
+}
+
+// refuseDuringRestore returns a refusal if p gives up a voter whose data an unfinished restore has only moved aside.
+func refuseDuringRestore(p api.RecoverPlan, running []api.LocalStatus) error {
+	id, voter := recovery.UnfinishedRestore(p, running)
+	if id == "" {
+		return nil
+	}
+	return &cmderr.RefusedError{
+		Code: "restore_unfinished", Detail: "the restore " + id + " has moved the data of " + voter + " aside, and is unfinished; rerun or abandon it",
+		Try: []string{"tidalctl hosts restore --abandon --dry-run"},
+	}
 }
 
 // askMembers returns the views of the members that have a log, and the statuses of all that are running. The error is that of
@@ -298,6 +307,15 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 	if err := f.ConfirmName(ctx, confirmed, p.Survivor.Name, ctl.Lines(planSummary(p)...)); err != nil {
 		return ctl.Failed(notDone, err)
 	}
+
+	// The survivor cannot check this, because an emptied member no longer counts as the one that the plan gives up.
+	lookup, endLookup := context.WithTimeout(ctx, client.ReadTimeout)
+	running := c.LocalStatuses(lookup)
+	endLookup()
+	if err := refuseDuringRestore(p, running); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+
 	ctx, cancel := f.Within(ctx, recoverTimeout)
 	defer cancel()
 	answer, err := c.Recover(ctx, p)
@@ -425,6 +443,10 @@ func previewRecover(f *kit.Factory) kit.Preview {
 		if err != nil {
 			return nil, err
 		}
+		if err := refuseDuringRestore(p, running); err != nil {
+			return nil, err
+		}
+
 		kit.WouldAsk(ctx, p.Survivor.Name)
 		return planChecks(p, views, running), nil
 	}
