@@ -37,12 +37,13 @@ type crossing struct {
 	backups   backups
 	agents    []*agent // one for each machine that has been a member, if the history has agents
 
-	members     map[string]bool        // the machines that have been seen in the member list
-	restarts    map[*machine]time.Time // the machines that are rebooting, and since when
-	faultless   bool                   // no fault was injected since the last checkpoint
-	isolated    string                 // the member that the latest partition command has isolated
-	recent      []string               // the tags of what has happened since the last checkpoint
-	checkpoints []checkpoint           // those of the current cluster
+	members       map[string]bool        // the machines that have been seen in the member list
+	rosterVersion uint64                 // of the last roster that trackMembers has believed
+	restarts      map[*machine]time.Time // the machines that are rebooting, and since when
+	faultless     bool                   // no fault was injected since the last checkpoint
+	isolated      string                 // the member that the latest partition command has isolated
+	recent        []string               // the tags of what has happened since the last checkpoint
+	checkpoints   []checkpoint           // those of the current cluster
 }
 
 // view is what clients know about the cluster. It is immutable.
@@ -231,10 +232,17 @@ func votersIn(roster api.Members) (voters int) {
 // trackMembers turns off the machines that have left the cluster, and tells the clients about the others.
 func (x *crossing) trackMembers() {
 	roster := x.roster()
+
+	// A member that has just restarted reports an old roster until it has replayed its log.
+	isCurrent := len(roster.Members) > 0 && (roster.Leader != nil || roster.Version >= x.rosterVersion)
+	if isCurrent {
+		x.rosterVersion = roster.Version
+	}
+
 	v := &view{cluster: x.cluster}
 	for _, m := range x.machines {
 		isListed := roleOf(roster, m) != ""
-		if x.members[m.name] && !isListed && len(roster.Members) > 0 && !m.removed {
+		if x.members[m.name] && !isListed && isCurrent && !m.removed {
 			x.tell("%s has left the cluster, and is turned off", m.name)
 			m.removed, m.gone = true, true
 			x.cure(m)
