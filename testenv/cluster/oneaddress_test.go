@@ -74,7 +74,7 @@ func (s *session) operate() {
 	}
 	for _, job := range []string{
 		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled", "members add d",
-		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync", "hosts restore /store",
+		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync", "hosts restore /store", "members restart c",
 	} {
 		s.exits(exitcode.Usage, job, "tidalctl init") // So do these.
 	}
