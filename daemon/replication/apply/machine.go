@@ -143,13 +143,21 @@ func New(store *state.Store) (*Machine, error) {
 	}
 	view := store.NewView()
 	defer view.Close()
+
+	// This comes first, because the records of a newer version would otherwise look like damage.
+	var err error
+	if m.features, err = Features(view); err != nil {
+		return nil, err
+	}
+	if err := understood(m.features); err != nil {
+		return nil, err
+	}
+
 	if m.pos.Digest.Version != entity.DigestVersion { // a new member, or written by an older binary
-		var err error
 		if m.pos.Digest, err = Digest(view, 1); err != nil {
 			return nil, fmt.Errorf("digest the state at %s: %w", m.pos.Applied, err)
 		}
 	}
-	var err error
 	if m.collections, err = LoadSchemas(view); err != nil {
 		return nil, err
 	}
@@ -168,12 +176,6 @@ func New(store *state.Store) (*Machine, error) {
 	}
 	m.roster = roster.Version
 	m.history = roster.History
-	if m.features, err = Features(view); err != nil {
-		return nil, err
-	}
-	if err := understood(m.features); err != nil {
-		return nil, err
-	}
 	if m.placement, err = Placement(view); err != nil {
 		return nil, err
 	}

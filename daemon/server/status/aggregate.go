@@ -431,6 +431,9 @@ func (v *view) region(r *Report) api.Region {
 	}
 	out.Quarantine = g.Quarantine
 	out.ReseedRequired, out.Reseed, out.Install = g.ReseedRequired, g.Reseed, g.Install
+	if q := v.upgradeQuarantine(r); q != nil {
+		out.Quarantine, out.ReseedRequired, out.Reseed, out.Install = q, false, nil, nil
+	}
 	out.Digest, out.Check, out.Scrub, out.Kept = g.Digest, g.Check, g.Scrub, g.Kept
 	if g.State == stateClosed {
 		return out // its positions are not known, its lag stays the worst case
