@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -146,7 +147,7 @@ func (f *Factory) clientOf(endpoints []string, fromEnv bool, timeout time.Durati
 	c, err := client.New(client.Options{
 		Endpoints:   endpoints,
 		Credentials: lastUsable,
-		UserAgent:   "tidalctl/" + f.Build.Version,
+		UserAgent:   f.UserAgent(),
 		Timeout:     timeout,
 		Transport:   f.Transport,
 		Wrap:        f.Observed,
@@ -366,4 +367,9 @@ func (f *Factory) ContextInUse() (string, error) {
 		return "", &ActionError{What: "no context is in use", Err: errors.New(why), Exit: exitcode.NotFound, Try: []string{"tidalctl context list"}}
 	}
 	return c.Name, nil
+}
+
+// UserAgent returns the User-Agent header of tidalctl's requests to members.
+func (f *Factory) UserAgent() string {
+	return "tidalctl/" + f.Build.Version + " (" + runtime.GOOS + "/" + runtime.GOARCH + ")"
 }

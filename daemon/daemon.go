@@ -91,6 +91,7 @@ type Daemon struct {
 	apiKeys  *auth.KeySet   // nil: everyone may
 	tls      *auth.TLS      // nil: plain text
 	dir      *datadir.Dir
+	marker   clusterMarker
 	journal  *journal.Journal
 	audit    *journal.Audit
 	history  *history.Store

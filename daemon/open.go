@@ -101,6 +101,7 @@ func (d *Daemon) Start() error {
 	d.runUntilStopped("reload", d.reloader.Run)
 	d.runUntilStopped("event hub", d.runHub)
 	d.runUntilStopped("vitals", d.self.SampleVitals)
+	d.followMarker()
 	d.sampleUpkeep()
 	d.keepBackupRecord()
 	d.advanceIdleFeeds()
@@ -195,11 +196,13 @@ func (d *Daemon) makeMember() error {
 	})
 	self := c.Self()
 	d.reads = data.NewPool()
+	d.marker.path = c.MarkerFile
+	d.marker.read()
 	d.member = member.New(member.Options{
 		Reads: d.reads, Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: c.Topology, Restore: d.restoreOptions(), Asides: d.findAsides, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
-		ManualBootstrap: c.Membership.Bootstrap == "manual",
+		ManualBootstrap: c.Membership.Bootstrap == "manual", Marker: d.marker.Name,
 		ReservedIndexes: cmp.Or(d.opts.ReservedIndexes, recovery.DefaultReservedIndexes),
 		Join: member.JoinOptions{
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),
@@ -408,6 +411,7 @@ func (d *Daemon) makeSurface() error {
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	h.AwaitBaseline = func(ctx context.Context) error { return d.member.AwaitBaseline(ctx, c.Replication.QuorumTimeout) }
+	h.InChart = c.MarkerFile != ""
 	h.Backups = d.backups
 	h.Policies = d.policies
 	h.KeepAlive = c.HTTP.IdleTimeout

@@ -102,6 +102,7 @@ var minorSymptoms = []Symptom{
 		Steps: []string{
 			"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows",
 			"or set membership.bootstrap to manual, as tidalctl init does",
+			"on Kubernetes without the chart's hooks, create the ConfigMap tidal-created instead, which needs no restart",
 			"with bundles, make that change in the cluster directory, run tidalctl bundle write, and install the bundles",
 			"restart the declared voters, one at a time",
 		},

@@ -11,9 +11,11 @@ type Identity struct {
 	Configured string `json:"configured,omitempty"`
 	// Declared is set if the topology file declares the member as a voter, so that it could create a cluster with an empty disk.
 	Declared bool `json:"declared,omitempty"`
-	// ManualBootstrap is set if membership.bootstrap is manual, so that an empty disk creates no cluster.
+	// ManualBootstrap is set if an empty disk creates no cluster, because membership.bootstrap is manual or there is a Marker.
 	ManualBootstrap bool `json:"manual_bootstrap,omitempty"`
-	// JoinsOnly is set if that setting keeps the member, which has an empty disk, from creating a cluster now.
+	// Marker is the name of the Kubernetes ConfigMap which shows that the cluster has been created, if there is one.
+	Marker string `json:"marker,omitempty"`
+	// JoinsOnly is set if ManualBootstrap keeps the member, which has an empty disk, from creating a cluster now.
 	JoinsOnly bool `json:"joins_only,omitempty"`
 	// Awaited is the id of the existing cluster that a member with an empty disk is waiting for, if any.
 	Awaited string `json:"awaited,omitempty"`

@@ -207,6 +207,6 @@ func symptomExplanations() []Explanation {
 			[]string{"in every member's auth.key_file, rewrite the line as NAME ROLES KEY or comment it out with #", "with bundles, edit api.keys in the cluster directory instead, run tidalctl bundle write, and install the bundles", "tidalctl doctor"}},
 		{"cluster_id", []string{AboutWarning}, "The cluster_id setting is missing",
 			"If the declared voters lose their disks while no other member can reach them, they will bootstrap a second, empty cluster.",
-			[]string{"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows", "or set membership.bootstrap to manual, as tidalctl init does", "with bundles, make that change in the cluster directory, run tidalctl bundle write, and install the bundles", "restart the declared voters, one at a time"}},
+			[]string{"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows", "or set membership.bootstrap to manual, as tidalctl init does", "on Kubernetes without the chart's hooks, create the ConfigMap tidal-created instead, which needs no restart", "with bundles, make that change in the cluster directory, run tidalctl bundle write, and install the bundles", "restart the declared voters, one at a time"}},
 	}
 }

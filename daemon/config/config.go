@@ -44,6 +44,9 @@ const EnvDefaultHTTP = "TIDAL_DEFAULT_HTTP"
 // EnvHoldUpgrade names the variable that sets Config.HoldUpgrade.
 const EnvHoldUpgrade = "TIDAL_HOLD_UPGRADE"
 
+// EnvMarkerFile names the variable that sets Config.MarkerFile.
+const EnvMarkerFile = "TIDAL_MARKER_FILE"
+
 // maxFileBytes bounds the topology file.
 const maxFileBytes = 1 << 20
 
@@ -84,6 +87,9 @@ type Config struct {
 
 	// ClusterID says that this cluster exists: the member creates none and joins no other. Zero: it is not set.
 	ClusterID ident.ClusterID
+
+	// MarkerFile is the path of a file that appears once the cluster exists. From then on, the member creates no cluster.
+	MarkerFile string
 
 	// HoldUpgrade keeps the way back to the release before open until the upgrade is finalized. It has no flag and no key in the
 	// file, because that release would refuse to start with either.
@@ -369,6 +375,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		},
 	}
 	c.Drills.ThrottleFile = getenv(api.EnvThrottleFile)
+	c.MarkerFile = getenv(EnvMarkerFile)
 	c.HoldUpgrade = option{EnvHoldUpgrade, getenv(EnvHoldUpgrade)}.isTrue(ps)
 	c.ClusterID, c.Log = doc.clusterID(getenv, ps), logOptions(flags, getenv, ps)
 	c.TLS, c.Events = doc.tls(ps), doc.events(ps)

@@ -82,6 +82,12 @@ func unpermittedCluster(s *situation) *found {
 	return among(s.members(joinsOnly))
 }
 
+// lostVolumes is unpermittedCluster for members whose marker shows that their cluster has existed.
+func lostVolumes(s *situation) *found {
+	hasMarker := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.Marker != "" }
+	return when(len(s.members(hasMarker)) > 0, unpermittedCluster(s))
+}
+
 // loopbackBesideOthers finds voters with a loopback address while all other voters are waiting for them with
 // empty disks. The value is the first such address.
 func loopbackBesideOthers(s *situation) *found {

@@ -146,3 +146,22 @@ func TestNext_NamesALoopbackAddressBesideOtherHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestNext_AdvisesARestoreAfterAllVolumesAreLost(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	s.ClusterID, s.Leader = "", nil
+	scenes.Because(&s, api.HealthCritical, api.ReasonNoLeader, "", "")
+	for i := range s.Regions {
+		s.Regions[i].Identity = &api.Identity{Declared: true, JoinsOnly: true, Marker: "tidal-created"}
+	}
+	if next := verdict.OfStatus(s).Next; next.Code != "volumes_lost" {
+		t.Errorf("the advice is %+v", next)
+	}
+
+	// A member that does not respond may still have its volume.
+	s.Regions[2].Reachable, s.Regions[2].Identity = false, nil
+	if next := verdict.OfStatus(s).Next; next.Code == "volumes_lost" {
+		t.Errorf("the advice is %+v", next)
+	}
+}

@@ -64,6 +64,11 @@ func blockers() []Remedy {
 			find: unfinishedRestore,
 		},
 		{
+			Code: "volumes_lost", Kind: Outside, Symptom: "On Kubernetes, all members of a cluster that had data have started with empty volumes.",
+			Action: "All volumes were lost. Restore a backup as another release", Lead: "Details:", Command: "tidalctl why {member}",
+			find: lostVolumes,
+		},
+		{
 			Code: "not_permitted", Kind: Outside, Symptom: "All members have empty disks, have found no existing cluster, and are not allowed to bootstrap one.",
 			Action: "These disks are empty", Lead: "Restore or, for a new cluster, run on each host:",
 			Command: "tidalctl start --new-cluster",

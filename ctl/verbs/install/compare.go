@@ -49,7 +49,7 @@ func connectWith(f *kit.Factory, endpoints []string, files map[string][]byte) (*
 
 	return client.New(client.Options{
 		Endpoints: endpoints, Token: keyfile.ClientKey(files[bundle.OperatorKey]), TLS: secure,
-		UserAgent: "tidalctl/" + f.Build.Version, Timeout: f.Timeout(0), Transport: f.Transport, Wrap: f.Observed,
+		UserAgent: f.UserAgent(), Timeout: f.Timeout(0), Transport: f.Transport, Wrap: f.Observed,
 	})
 }
 

@@ -38,10 +38,29 @@ func (s *Seeker) Awaited() ident.ClusterID {
 	return cmp.Or(s.opts.Cluster, s.mu.calledBy)
 }
 
-// JoinsOnly reports whether this member would bootstrap a new cluster, but is held back because
-// Options.Manual is set and no operator has given permission.
+// JoinsOnly reports whether this member would bootstrap a new cluster, but is held back by Options.Manual or
+// Options.Marker, and no operator has given permission.
 func (s *Seeker) JoinsOnly() bool {
-	return s.opts.Manual && !s.joins() && !s.permitted.Load() && !s.restore.isStaged.Load()
+	needsPermission := s.opts.Manual || s.Marker() != ""
+	return needsPermission && !s.joins() && !s.permitted.Load() && !s.restore.isStaged.Load()
+}
+
+// Marker returns the result of Options.Marker, or "" if that is nil.
+func (s *Seeker) Marker() string {
+	if s.opts.Marker == nil {
+		return ""
+	}
+	return s.opts.Marker()
+}
+
+// whyJoinsOnly explains JoinsOnly to an operator, with the way out.
+func (s *Seeker) whyJoinsOnly() string {
+	if marker := s.Marker(); marker != "" {
+		return s.opts.DataDir + " is empty, but the ConfigMap " + marker + " shows that this cluster had data, so this member only joins; " +
+			"if all volumes are lost, restore a backup as another release, or delete that ConfigMap to start with no data"
+	}
+	return s.opts.DataDir + " is empty and membership.bootstrap is manual, so this member only joins; " +
+		"if no member has data and a new cluster is wanted, run tidalctl start --new-cluster on each host"
 }
 
 // readPermission checks the data directory for the bootstrap permission file and a staged backup, and caches the result. Granting

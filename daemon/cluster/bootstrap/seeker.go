@@ -64,6 +64,9 @@ type Options struct {
 	Cluster ident.ClusterID
 	// Manual keeps the member from creating a cluster unless its directory permits that.
 	Manual bool
+	// Marker returns the name of a record outside the data directory which shows that the cluster has been created, or "". Such a
+	// record has the effect of Manual. Marker must not block, and may be nil.
+	Marker func() string
 	// AwaitCalls returns when the members of an existing cluster have had time to call this one. It may be nil.
 	AwaitCalls func(context.Context)
 
@@ -330,8 +333,7 @@ func (s *Seeker) setWaiting(w []membership.Waiting) {
 		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: fmt.Sprintf("cluster %s exists, so this member will not create one; "+
 			"to start over or to use --restore, stop all members of that cluster, unset cluster_id, and empty %s and the other data directories", awaited, s.opts.DataDir)})
 	} else if len(w) > 0 && s.JoinsOnly() && !s.Joining() && restorer == "" {
-		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: s.opts.DataDir + " is empty and membership.bootstrap is manual, so this member " +
-			"only joins; if no member has data and a new cluster is wanted, run tidalctl start --new-cluster on each host"})
+		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: s.whyJoinsOnly()})
 	}
 	s.mu.Lock()
 	s.mu.waiting = w

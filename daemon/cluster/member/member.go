@@ -94,6 +94,8 @@ type Options struct {
 	AwaitCalls func(context.Context)
 	// ManualBootstrap is bootstrap.Options.Manual.
 	ManualBootstrap bool
+	// Marker is bootstrap.Options.Marker.
+	Marker func() string
 	// Join is for a member that no file declares, whose Declared is empty, or that lost its disk.
 	Join JoinOptions
 
@@ -316,8 +318,8 @@ func (m *Member) newSeeker() *bootstrap.Seeker {
 	return bootstrap.New(bootstrap.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Name: o.Name, GRPCAddr: o.GRPCAddr, HTTPAddr: o.HTTPAddr,
 		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities, Cluster: o.Cluster, AwaitCalls: o.AwaitCalls,
-		Manual: o.ManualBootstrap,
-		Seeds:  o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
+		Manual: o.ManualBootstrap, Marker: o.Marker,
+		Seeds: o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
 		Probe: m.prober.probePatiently, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
 		AskErasures: m.prober.askErasures, FetchShard: m.prefetchCopy, LogOptions: logs.LogOptions,
 		Leave: m.removal.store, Gone: func() bool { return m.removal.gone() != nil },

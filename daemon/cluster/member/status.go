@@ -74,7 +74,8 @@ func (m *Member) Status() Status {
 		Freeing: m.freeing.Load(),
 	}
 	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
-	s.Identity.ManualBootstrap = m.opts.ManualBootstrap
+	s.Identity.Marker = m.seeker.Marker()
+	s.Identity.ManualBootstrap = m.opts.ManualBootstrap || s.Identity.Marker != ""
 	s.Identity.Restorer, s.Identity.RestoreStage = m.seeker.RestoreStatus()
 	s.Identity.RestoreID = m.seeker.RestoreID()
 	s.Identity.JoinsOnly = m.seeker.JoinsOnly() && s.Identity.Restorer == ""

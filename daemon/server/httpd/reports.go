@@ -40,8 +40,11 @@ func (s *reports) localStatus(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, s.self.Local())
 }
 
-func (s *reports) members(w http.ResponseWriter, _ *request) error {
-	return writeJSON(w, http.StatusOK, s.self.Members())
+func (s *Server) members(w http.ResponseWriter, r *request) error {
+	if err := s.refuseOldHook(r); err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, s.opts.Self.Members())
 }
 
 func (s *reports) healthz(w http.ResponseWriter, _ *request) error {

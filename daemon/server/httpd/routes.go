@@ -181,7 +181,7 @@ func (s *Server) routes() []route {
 		{"GET", status.PathSamples, here, []string{"seconds"}, 0, auth.Read, "200; members only", s.reports.getSamples},
 		{"GET", status.PathFeedReport, here, nil, 0, auth.Read, "200; members only", s.getFeedReport},
 		{"GET", status.PathFeedRound, here, nil, 0, auth.Read, "200; members only", s.getFeedRound},
-		{"GET", "/cluster/members", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.members)},
+		{"GET", "/cluster/members", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.members)},
 		{"POST", "/cluster/join", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.join},
 		{"POST", "/cluster/seeds", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.seeds},
 		{"POST", "/cluster/members/promote", commandOnLeader, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.memberVerb(ops.VerbPromote)},

@@ -76,6 +76,9 @@ type Options struct {
 	// Serves reports whether clients should stay with this member. It is called for each request. nil: they should.
 	Serves func() bool
 
+	// InChart is set if the member runs in a pod of the Helm chart; see refuseOldHook.
+	InChart bool
+
 	// Backups is the member's record of backups. nil: it keeps none.
 	Backups *upkeep.Backups
 	// Policies keeps the backup policies and leases. nil: the member has none.
