@@ -3,9 +3,21 @@ package drift
 import (
 	"fmt"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
+
+// UpgradePath is the code of the check that the cluster can be upgraded one member at a time.
+const UpgradePath = "upgrade_path"
+
+// CheckUpgradePath returns the result of UpgradeObstacle as a refusal, or nil if there is no obstacle.
+func CheckUpgradePath(s api.Status, upgrade *api.Upgrade) error {
+	if obstacle := UpgradeObstacle(s, upgrade); obstacle != "" {
+		return &cmderr.RefusedError{Code: UpgradePath, Detail: obstacle, Try: []string{"tidalctl upgrade status"}}
+	}
+	return nil
+}
 
 // UpgradeObstacle explains why the cluster in s cannot be upgraded to this version one member at a time. It returns ""
 // if it can. upgrade describes the cluster's capabilities, and is nil if no member has reported them.

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/drains"
@@ -138,7 +139,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		o.f.Note("warning: " + access.Detail + "; clients may have no member to use while another one restarts")
 	}
 
-	if !slices.Contains(o.Override, checkUpgradePath) {
+	if !slices.Contains(o.Override, drift.UpgradePath) {
 		if err := checkUpgrade(ctx, c, s); err != nil {
 			return ctl.Failed(notDone, err)
 		}

@@ -14,24 +14,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
-// checkUpgradePath is the code of the check that the cluster can be upgraded one member at a time.
-const checkUpgradePath = "upgrade_path"
-
 // checkUnnamedKeys is the code of the check that this version accepts the key files of older members.
 const checkUnnamedKeys = "unnamed_keys"
 
 // overridable returns the checks that "rolling restart --override" accepts.
-func overridable() []string { return append(doctor.RestartGates(), checkUpgradePath, checkUnnamedKeys) }
+func overridable() []string {
+	return append(doctor.RestartGates(), drift.UpgradePath, checkUnnamedKeys)
+}
 
 // checkUpgrade refuses a rolling restart after which the first member would not become ready, if it came back with this version.
 func checkUpgrade(ctx context.Context, c *client.Client, s api.Status) error {
 	// If this request fails, the members' versions are still checked. The health check reports a member that does not respond.
 	local, _, _ := c.LocalStatus(ctx)
-
-	if obstacle := drift.UpgradeObstacle(s, local.Upgrade); obstacle != "" {
-		return &cmderr.RefusedError{Code: checkUpgradePath, Detail: obstacle, Try: []string{"tidalctl upgrade status"}}
-	}
-	return nil
+	return drift.CheckUpgradePath(s, local.Upgrade)
 }
 
 // checkOldKeyFiles refuses a rolling restart if a member of the last release has key file lines with a single field.

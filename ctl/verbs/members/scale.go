@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ type scaleOptions struct {
 	f                 *kit.Factory
 	voters, nonVoters int
 	prepare, dryRun   bool
+	sameVersion       bool
 	confirmed         string
 	ifResolves        string
 	override          []string
@@ -65,6 +67,10 @@ promotes any demoted members that are staying, and waits until all new members h
 and the cluster is healthy. Both forms remove unreachable surplus members, and both are safe
 to run again.
 
+--same-version says that the pods are to run the same version as this tidalctl. With --prepare,
+the command then refuses if that version cannot read the cluster's data. Without it, the command
+waits until every member runs that version, and finalizes a held upgrade as its last step.
+
 Exit 0: done. 6: a check failed, or a change was refused for good. 124: the command timed out.
 Refusals that may pass, such as for a lagging voter, are retried until then.`,
 		Example: `  tidalctl members scale tidal --voters 3 --dry-run
@@ -85,6 +91,7 @@ Refusals that may pass, such as for a lagging voter, are retried until then.`,
 	flags.IntVar(&o.voters, "voters", 0, "the desired voter `count`")
 	flags.IntVar(&o.nonVoters, "non-voters", 0, "the desired non-voter `count` (default: leave non-voters alone)")
 	flags.BoolVar(&o.prepare, "prepare", false, "only prepare the cluster for a new replica count")
+	flags.BoolVar(&o.sameVersion, "same-version", false, "check or finalize an upgrade of the pods to this tidalctl's version")
 	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name does not exist, as before the first installation")
 	flags.StringArrayVar(&o.override, "override", nil, "continue even if this `check` fails: healthy")
 	flags.StringVar(&o.confirmed, "confirm", "", "confirm with the StatefulSet's `name` instead of typing it")
@@ -96,7 +103,7 @@ Refusals that may pass, such as for a lagging voter, are retried until then.`,
 // goal validates the flags and returns the desired state.
 func (o *scaleOptions) goal(name string, withNonVoters bool) (scaleGoal, error) {
 	const try = "tidalctl members scale tidal --voters 3 --dry-run"
-	g := scaleGoal{sets: []memberSet{{name, o.voters, true}}, prepare: o.prepare, anyHealth: len(o.override) > 0}
+	g := scaleGoal{sets: []memberSet{{name, o.voters, true}}, prepare: o.prepare, anyHealth: len(o.override) > 0, sameVersion: o.sameVersion}
 	if o.voters < 1 || o.voters > maxSetSize {
 		return g, kit.BadArgument(fmt.Sprintf("--voters is %d; expected 1 to %d", o.voters, maxSetSize), try)
 	}
@@ -215,7 +222,14 @@ func (g scaleGoal) read(ctx context.Context, c *client.Client) (scaleState, erro
 	for _, m := range roster.Members {
 		state.holders[m.Name] = m.HoldShards
 	}
-	return state, g.fits(s)
+	if err := g.fits(s); err != nil || !g.sameVersion {
+		return state, err
+	}
+
+	if state.upgrade, err = readCapabilities(ctx, c); err != nil || !g.prepare {
+		return state, err
+	}
+	return state, g.checkVersion(state)
 }
 
 // fits returns an error if no member belongs to g's voter set, which indicates a wrong name or the wrong
@@ -257,13 +271,18 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 			awaitsNewMember = slices.ContainsFunc(steps, func(step scaleStep) bool { return step == awaitJoin(step.Member) })
 			progress.Show(seen)
 			if step := steps[0]; step.Action != scaleWait {
-				var done api.MemberChanged
-				done, _, err = c.ChangeMember(deadline, step.Action, api.MemberRequest{Name: step.Member, OperationID: client.NewOperationID()})
+				var changed bool
+				changed, err = step.take(deadline, c)
 				_, refused := errors.AsType[*client.ProblemError](err)
 				began = began || !refused
-				if err == nil && done.Index != 0 {
+				if err == nil && changed {
 					answer.Steps = append(answer.Steps, step)
 					o.warnOfQueue(step)
+				}
+
+				// A failure after this point would make Helm roll back to a version that can no longer run.
+				if err == nil && step.Action == scaleFinalize {
+					return &s.Status, nil
 				}
 			}
 		}
@@ -287,6 +306,17 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 		seen += "; if it was removed earlier, it needs an empty volume"
 	}
 	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
+}
+
+// take carries out a step that is not a wait, and reports whether it has changed anything.
+func (step scaleStep) take(ctx context.Context, c *client.Client) (changed bool, err error) {
+	if step.Action == scaleFinalize {
+		_, _, err = c.FinalizeUpgrade(ctx)
+		return err == nil, err
+	}
+
+	done, _, err := c.ChangeMember(ctx, step.Action, api.MemberRequest{Name: step.Member, OperationID: client.NewOperationID()})
+	return done.Index != 0, err
 }
 
 // checkRestarts returns a refusal if a rollout would break a member or the cluster, by the gates of "rolling restart".
@@ -348,13 +378,13 @@ func scaleDocument(a scaleAnswer, s *api.Status) output.Document {
 	a.ClusterHealth = kit.HealthOf(s)
 	var names, notes []string
 	for _, step := range a.Steps {
-		if step.Action != scaleWait {
+		if step.Action != scaleWait && step.Member != "" {
 			names = append(names, step.Member)
 		}
 		if a.DryRun {
 			notes = append(notes, "would "+step.Action+": "+step.Detail)
 		} else {
-			notes = append(notes, step.Action+"d "+step.Member)
+			notes = append(notes, step.Action+"d "+cmp.Or(step.Member, "the upgrade"))
 		}
 	}
 	switch {

@@ -35,6 +35,8 @@ type scaleGoal struct {
 	prepare bool
 	// anyHealth is set if the cluster need not be healthy.
 	anyHealth bool
+	// sameVersion is set if the members are to run the version of this program.
+	sameVersion bool
 }
 
 // checksRestarts reports whether the members must be able to restart. A rollback is exempt, because it may be the cure.
@@ -45,14 +47,16 @@ type scaleState struct {
 	api.Status
 	// holders is the set of non-voters that are configured to hold shard replicas.
 	holders map[string]bool
+	// upgrade has the cluster's capabilities. It is read only for scaleGoal.sameVersion.
+	upgrade api.Upgrade
 }
 
-// scaleWait is the action for a step that only waits. All other actions are membership changes.
+// scaleWait is the action for a step that only waits. All other actions change the cluster.
 const scaleWait = "wait"
 
 // scaleStep is a change to one member, or a condition to wait for.
 type scaleStep struct {
-	Action string `json:"action"` // demote, promote, remove or wait
+	Action string `json:"action"` // demote, promote, remove, finalize or wait
 	Member string `json:"member,omitempty"`
 	Detail string `json:"detail"`
 }
@@ -109,7 +113,13 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 		why := cmp.Or(strings.Join(doctor.Reasons(s.Health.Reasons), "; "), doctor.Voters(s.Quorum))
 		steps = append(steps, scaleStep{Action: scaleWait, Detail: "the health is " + v.Level + ": " + strings.Join(strings.Fields(why), " ")})
 	}
-	return slices.Concat(steps, roles, waits)
+	steps = slices.Concat(steps, roles, waits)
+
+	// Finalizing cannot be undone, so it comes after everything that could fail.
+	if g.sameVersion && !g.prepare {
+		steps = append(steps, g.upgradeSteps(state)...)
+	}
+	return steps
 }
 
 // isSettled reports whether steps describe a healthy cluster that has no stopped members left to remove.

@@ -24,7 +24,7 @@ func statusOf(members ...string) scaleState {
 		}
 		s.Regions = append(s.Regions, r)
 	}
-	return scaleState{s, holders}
+	return scaleState{Status: s, holders: holders}
 }
 
 func TestScaleGoal_Steps(t *testing.T) {
