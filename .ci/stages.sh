@@ -181,7 +181,7 @@ stage_kubernetes() {
 
 stage_kubelet() {
   debian iproute2 openssl
-  soak -timeout 30m ./testenv/kubelet
+  soak -timeout 60m ./testenv/kubelet
 }
 
 stage_ranking() {

@@ -112,7 +112,7 @@ func TestBackupRestore_StagesOnlyInTheFirstPodOfANewCluster(t *testing.T) {
 		"a restart":                 {pod: "tidal-0", has: "groups", want: []string{"groups"}},
 		"a restart before restored": {pod: "tidal-0", has: "restore", want: []string{"restore"}},
 		"a lost volume":             {pod: "tidal-0", has: "restore.partial", peers: cluster.URL},
-		"all volumes lost":          {pod: "tidal-0", has: "restore.partial", marker: "tidal-restored"},
+		"all volumes lost":          {pod: "tidal-0", has: "restore.partial", marker: "tidal-created"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -131,7 +131,7 @@ func TestBackupRestore_StagesOnlyInTheFirstPodOfANewCluster(t *testing.T) {
 
 			io, _, stderr := iostreams.Test()
 			f := newFactory(t, io, []string{c.peers})
-			addEnv(f, map[string]string{"POD_NAME": c.pod, "RESTORED_MARKER": c.marker})
+			addEnv(f, map[string]string{"POD_NAME": c.pod, "CLUSTER_MARKER": c.marker})
 			if exit := ctl.Run(t.Context(), f, verbs.All, strings.Fields(line)); exit != 0 {
 				t.Fatalf("exit %d\n%s", exit, stderr)
 			}

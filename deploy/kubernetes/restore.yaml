@@ -27,8 +27,8 @@ spec:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: BUCKET_SECRET_DIR, value: /run/tidal/bucket}
-            - name: RESTORED_MARKER
-              valueFrom: {configMapKeyRef: {name: tidal-restored, key: name, optional: true}}
+            - name: CLUSTER_MARKER
+              valueFrom: {configMapKeyRef: {name: tidal-created, key: name, optional: true}}
             - {name: TIDALCTL_ENDPOINTS, value: "http://tidal:9500,http://tidal-reads:9500"}
             - {name: TIDALCTL_TOKEN_FILE, value: /run/tidal/keys/operator.key}
           terminationMessagePolicy: FallbackToLogsOnError

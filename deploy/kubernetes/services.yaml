@@ -17,6 +17,7 @@ kind: Service
 metadata:
   name: tidal-reads
 spec:
+  type: ClusterIP
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: tidal}
   ports:

@@ -127,7 +127,8 @@ func (i image) lostMajority(t *testing.T) {
 // rendered returns the workloads of the chart by their names, its tidal.yaml, and the names in the certificate of the members.
 func rendered(t *testing.T, settings string) (workloads map[string]workload, config string, hosts []string) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "helm", "template", "tidal", files+"helm/tidal", "--set="+settings, "--kubeconfig="+filepath.Join(t.TempDir(), "none"))
+	cmd := exec.CommandContext(t.Context(), "helm", "template", "tidal", files+"helm/tidal", "--set="+settings,
+		"--api-versions=batch/v1/Job", "--kubeconfig="+filepath.Join(t.TempDir(), "none"))
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%s: %v", cmd, err)

@@ -189,7 +189,7 @@ func TestSoak_MembersStart(t *testing.T) {
 // operatorKey is a key of the API.
 const operatorKey = "0123456789abcdef0123456789abcdef"
 
-// secret returns the files that docs/operate/kubernetes.md has the operator make.
+// secret returns the files that docs/reference/chart.md has the operator make.
 func secret(dir string) map[string]string {
 	return map[string]string{dir + "/peer.key": strings.Repeat("k", 32), dir + "/operator.key": operatorKey, dir + "/api.keys": "operator read,write,operate " + operatorKey}
 }

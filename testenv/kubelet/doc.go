@@ -5,5 +5,5 @@
 // The node runs in its own namespaces with no external network access (see node/node.sh). The tests need
 // root, Debian 12 on amd64, cgroup v1 and micromamba, and are skipped otherwise.
 //
-//	go test -tags soak -v -timeout 30m ./testenv/kubelet [-revision COMMIT]
+//	go test -tags soak -v -timeout 60m ./testenv/kubelet [-revision COMMIT]
 package kubelet

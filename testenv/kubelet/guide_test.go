@@ -7,17 +7,31 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv/compat"
 )
 
 func TestSoak_TheChartOnANode(t *testing.T) {
 	n := startNode(t)
 	startBucket(t, n)
 
-	// The scenarios mostly wait, so they run at once, whatever -parallel says.
-	scenarios := map[string]func(*testing.T, *node){
+	playAtOnce(t, n, map[string]func(*testing.T, *node){
 		"changes": changesUnderLoad, "stale": podReturnsAtANewAddress, "certificates": clientCertificatesComeAndGo, "cut": budgetFollowsTheLinks,
 		"overlap": rolloutOverlapsWithAnEviction, "backups": agentsSaveToABucket, "restore": restoreBesideTheOldRelease,
-	}
+	})
+}
+
+func TestSoak_TheChartFromTheFirstDay(t *testing.T) {
+	n := startNode(t)
+	n.build(t, "released", compat.Latest, "released")
+
+	playAtOnce(t, n, map[string]func(*testing.T, *node){
+		"keys": keysComeAndGo, "volumes": volumesAreLost, "upgrade": upgradeFromTheLastRelease, "template": scaleDownWithoutHooks,
+	})
+}
+
+// playAtOnce runs scenarios side by side, whatever -parallel says, because they mostly wait.
+func playAtOnce(t *testing.T, n *node, scenarios map[string]func(*testing.T, *node)) {
 	done := make(chan struct{})
 	for name, play := range scenarios {
 		go func() {

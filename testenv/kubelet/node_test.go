@@ -58,8 +58,8 @@ func startNode(t *testing.T) *node {
 	must(t, err)
 	n.pid = strings.TrimSpace(n.pid)
 
-	n.copySource(t)
-	n.run(t, "bash inside.sh build && cp -r source/deploy/helm/tidal .")
+	n.build(t, "source", *revision, "dev")
+	n.run(t, "cp -r source/deploy/helm/tidal .")
 	return n
 }
 
@@ -67,20 +67,22 @@ func (n *node) script(args ...string) *exec.Cmd {
 	return exec.Command("bash", append([]string{"node/node.sh", n.dir}, args...)...)
 }
 
-func (n *node) copySource(t *testing.T) {
-	source := filepath.Join(n.dir, "source")
+// build copies a commit, or the work tree if that is "", to a directory of the node, and makes the image localhost/tidal:TAG.
+func (n *node) build(t *testing.T, dir, commit, tag string) {
+	source := filepath.Join(n.dir, dir)
 	must(t, os.Mkdir(source, 0o755))
 	pack := `git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T -`
-	if *revision != "" {
+	if commit != "" {
 		pack = `git archive "$2"`
 	}
 
 	// The build has no network, so it needs all modules in the cache.
-	unpack := exec.Command("sh", "-c", pack+` | tar -x -C "$1" && go -C "$1" mod download`, "sh", source, *revision)
+	unpack := exec.Command("sh", "-c", pack+` | tar -x -C "$1" && go -C "$1" mod download`, "sh", source, commit)
 	unpack.Dir = "../.."
 	if out, err := unpack.CombinedOutput(); err != nil {
 		t.Fatalf("copy the source: %v\n%s", err, out)
 	}
+	n.run(t, "bash inside.sh build "+dir+" "+tag)
 }
 
 // try runs a script of bash on the node, and returns all its output.

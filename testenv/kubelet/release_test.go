@@ -26,21 +26,25 @@ resources: {requests: {cpu: 20m}, limits: {memory: 512Mi}}
 backup: {resources: {requests: {cpu: 10m, memory: 32Mi}}}
 `
 
-// guideCommands returns the block of commands in the guide that has a text.
-func guideCommands(t *testing.T, with string) string {
-	page, err := os.ReadFile("../../docs/operate/kubernetes.md")
+// documented returns the first block of commands that has a text, on a page of the manual.
+func documented(t *testing.T, page, with string) string {
+	text, err := os.ReadFile("../../docs/" + page)
 	must(t, err)
-	for _, block := range regexp.MustCompile("(?s)```[a-z]*\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+	for _, block := range regexp.MustCompile("(?s)```[a-z]*\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 		if strings.Contains(block[1], with) {
 			return strings.ReplaceAll(block[1], "REGISTRY", "localhost")
 		}
 	}
-	t.Fatalf("the guide has no commands with %q", with)
+	t.Fatalf("%s has no commands with %q", page, with)
 	return ""
 }
 
-// install follows the first block of the guide. prepare runs just before Helm, and values are added to values.yaml.
-func install(t *testing.T, n *node, namespace, prepare, values string) *release {
+func guideCommands(t *testing.T, with string) string {
+	return documented(t, "operate/kubernetes.md", with)
+}
+
+// newRelease prepares a directory with the chart, and installs nothing.
+func newRelease(t *testing.T, n *node, namespace string) *release {
 	r := &release{t, n, namespace}
 	must(t, os.Mkdir(filepath.Join(n.dir, namespace), 0o755))
 	r.run("cp -r ../tidal .")
@@ -49,9 +53,14 @@ func install(t *testing.T, n *node, namespace, prepare, values string) *release 
 			state, _ := r.try("kubectl -n tidal get pods,jobs -o wide; kubectl -n tidal exec tidal-0 -- tidalctl status")
 			t.Log(state)
 		}
-		_, _ = r.try("kubectl -n tidal delete statefulsets,deployments --all") // The node ends anyway.
+		_, _ = r.try("kubectl -n tidal delete services,statefulsets,deployments --all") // The node ends anyway.
 	})
+	return r
+}
 
+// install follows the first block of the guide. prepare runs just before Helm, and values are added to values.yaml.
+func install(t *testing.T, n *node, namespace, prepare, values string) *release {
+	r := newRelease(t, n, namespace)
 	before, helm, _ := strings.Cut(guideCommands(t, "create namespace"), "helm -n")
 	r.run(before + "kubectl label namespace tidal pod-security.kubernetes.io/enforce=restricted\n" + prepare)
 	r.addValues(smallValues + values)
@@ -70,6 +79,12 @@ func (r *release) run(script string) string {
 	out, err := r.try(script)
 	must(r.t, err)
 	return out
+}
+
+// tidalctl runs a command in the first pod.
+func (r *release) tidalctl(args string) string {
+	r.t.Helper()
+	return r.run("kubectl -n tidal exec tidal-0 -- tidalctl " + args)
 }
 
 func (r *release) addValues(values string) { r.run("cat >> values.yaml << 'END'\n" + values + "\nEND") }

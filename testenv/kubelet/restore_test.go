@@ -41,13 +41,13 @@ func restoreBesideTheOldRelease(t *testing.T, n *node) {
 	r.run(inNew + "items set newer n=1 --replace --yes")
 
 	// The first pod joins the others without the store, even if the hook has not marked the restore as finished.
-	r.run("kubectl -n tidal get configmap tidal-2-restored")
-	r.run("kubectl -n tidal delete configmap/tidal-2-restored secret/tidal-backup")
+	r.run("kubectl -n tidal get configmap tidal-2-created")
+	r.run("kubectl -n tidal delete configmap/tidal-2-created secret/tidal-backup")
 	r.loseVolumes("tidal-2-0")
 	r.run("kubectl -n tidal wait --for=condition=Ready pod/tidal-2-0 --timeout 5m")
 	r.run(inNew + "items show newer")
 
-	r.run(secret + "; kubectl -n tidal create configmap tidal-2-restored --from-literal=name=tidal-2-restored")
+	r.run(secret + "; kubectl -n tidal create configmap tidal-2-created --from-literal=name=tidal-2-created")
 	r.loseVolumes("tidal-2-0", "tidal-2-1", "tidal-2-2")
 	r.run("kubectl -n tidal wait --for=condition=Initialized pod/tidal-2-{0,1,2} --timeout 5m")
 	if log := r.run("kubectl -n tidal logs tidal-2-0 -c fetch"); !strings.Contains(log, "the restore has finished") {

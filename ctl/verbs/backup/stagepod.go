@@ -14,8 +14,8 @@ const (
 	envPodName = "POD_NAME"
 	// envSecretDir names the directory in which the bucket's Secret is mounted, which is empty if that is missing.
 	envSecretDir = "BUCKET_SECRET_DIR"
-	// envRestoredMarker names the ConfigMap that marks a restore as finished. It is set only if that exists.
-	envRestoredMarker = "RESTORED_MARKER"
+	// envClusterMarker names the ConfigMap which shows that the cluster has been created. It is set only if that exists.
+	envClusterMarker = "CLUSTER_MARKER"
 )
 
 // prepareInPod decides whether an init container stages the backup. Every voter's pod runs it at each start for as
@@ -42,7 +42,7 @@ func (s *stageOptions) prepareInPod(ctx context.Context) (reason string, _ error
 	}
 
 	// The volume is new. An unfinished copy would keep the member from joining the others.
-	if marker := s.f.Env(envRestoredMarker); marker != "" {
+	if marker := s.f.Env(envClusterMarker); marker != "" {
 		return "the ConfigMap " + marker + " shows that the restore has finished; if all volumes are lost, restore a current backup", dir.RemovePartial()
 	}
 	if members, err := s.roster(ctx); err == nil && members.ClusterID != "" {

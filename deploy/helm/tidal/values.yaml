@@ -12,11 +12,11 @@ image:
 replicas: 3            # Number of voting members.
 initialMembers: 3      # Number of voters at bootstrap, and the minimum for replicas. Never change it after installing.
 
-# The Secret that contains peer.key, api.keys, operator.key and backup.key. The chart does not generate keys, because they
-# would change every time it is rendered.
-keysSecret: ""         # Defaults to NAME-keys.
+# Your own Secret with peer.key, api.keys, operator.key and backup.key. By default, helm install generates NAME-keys, unless
+# that exists already.
+keysSecret: ""
 
-config: {}             # Extra tidal.yaml settings, such as cluster_id. See docs/configuration.md.
+config: {}             # Extra tidal.yaml settings, such as shards.count. See docs/configuration.md.
 env: []                # Extra environment variables for the members, such as TIDAL_LOG_FORMAT.
 extraVolumes: []       # Extra volumes, for files that config refers to.
 extraVolumeMounts: []
@@ -40,6 +40,9 @@ podLabels: {}          # Extra labels for member pods.
 podAnnotations: {}
 
 service:               # The client-facing Service, called NAME.
+  type: ClusterIP
+  annotations: {}
+readsService:          # NAME-reads, which still serves reads without a quorum.
   type: ClusterIP
   annotations: {}
 
@@ -96,7 +99,7 @@ networkPolicy:
 
 quorumWait: 8h         # How long a terminating voter keeps running if the cluster cannot spare it. It should outlast node maintenance.
 
-hooks:                 # Helm hooks that check cluster health and update the membership when you scale.
+hooks:                 # Helm hooks that check cluster health, update the membership when you scale, and finalize upgrades.
   enabled: true
   timeout: 4m          # Keep this below Helm's --timeout.
   startTimeout: 4m     # How long a hook's pod may take to be scheduled and pull its image.

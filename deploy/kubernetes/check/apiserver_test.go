@@ -31,6 +31,7 @@ func TestControlPlane(t *testing.T) {
 	t.Run("turns TLS on", c.turnsTLSOn)
 	t.Run("keeps the settings of running pods", c.keepsSettings)
 	t.Run("never skips the hook for ready members", c.neverSkipsTheHook)
+	t.Run("generates keys only once", c.generatesKeysOnlyOnce)
 	t.Run("prints the log of a passing test", c.printsTheLogOfATest)
 }
 

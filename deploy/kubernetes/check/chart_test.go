@@ -21,7 +21,7 @@ var options = map[string]string{
 	"storage": "storage.size=1Ti,storage.className=fast,resources.limits.memory=8192Mi,resources.limits.cpu=4",
 	"settings": "config.auth.rates.shop=100,config.shards.count=16,config.state.cache=1GiB,config.events.retain=1h30m,keysSecret=keys,env[0].name=TIDAL_LOG_FORMAT,env[0].value=json," +
 		"extraVolumes[0].name=hub,extraVolumes[0].secret.secretName=hub,extraVolumeMounts[0].name=hub,extraVolumeMounts[0].mountPath=/run/hub",
-	"service":      "service.type=LoadBalancer,service.annotations.a=b",
+	"service":      "service.type=LoadBalancer,service.annotations.a=b,readsService.type=NodePort,readsService.annotations.c=d",
 	"own-secret":   "tls.enabled=true,tls.secretName=own,tls.clientSecretName=clients",
 	"cert-manager": "tls.enabled=true,tls.certManager.enabled=true,tls.certManager.dnsNames[0]=tidal.example",
 	"non-voters":   "nonVoters.enabled=true,nonVoters.nodeSelector.region=eu,nonVoters.tolerations[0].operator=Exists",
@@ -48,10 +48,13 @@ func combinations() map[string][]string {
 	return all
 }
 
-// render returns the manifests of a release.
+// withHooks tells Helm about the API server's kinds, as Argo CD does. The chart has no hooks otherwise.
+const withHooks = "--api-versions=batch/v1/Job"
+
+// render returns the manifests of a release, with its hooks.
 func render(t *testing.T, release string, flags ...string) string {
 	t.Helper()
-	out, err := offline(t, append([]string{"template", release, chart, "--namespace=tidal"}, flags...)...)
+	out, err := offline(t, append([]string{"template", release, chart, "--namespace=tidal", withHooks}, flags...)...)
 	if err != nil {
 		t.Fatalf("helm template %s: %v\n%s", flags, err, out)
 	}
@@ -212,7 +215,7 @@ func TestChart_LetsEnvReplaceTheMemoryLimit(t *testing.T) {
 
 // helm upgrade --reuse-values takes the defaults of the former chart, which lack the values that were added since.
 func TestChart_RendersWithoutLaterValues(t *testing.T) {
-	if render(t, "tidal", "--set=serviceAccountName=null,runAsUser=null,affinity=null,nonVoters.affinity=null,backup.agents=null") != render(t, "tidal") {
+	if render(t, "tidal", "--set=serviceAccountName=null,runAsUser=null,affinity=null,nonVoters.affinity=null,readsService=null,backup.agents=null") != render(t, "tidal") {
 		t.Error("the chart renders differently without the later values than with their defaults")
 	}
 }

@@ -141,7 +141,8 @@ func TestManifests_FitTogether(t *testing.T) {
 	}
 	for _, v := range pod.Spec.Volumes {
 		volumes[v.Name] = true
-		if v.ConfigMap != nil && m.configs[v.ConfigMap.Name].Data["tidal.yaml"] == "" {
+		isRequiredConfigMap := v.ConfigMap != nil && v.ConfigMap.Optional == nil
+		if isRequiredConfigMap && m.configs[v.ConfigMap.Name].Data["tidal.yaml"] == "" {
 			t.Errorf("volume %s: ConfigMap %s has no tidal.yaml", v.Name, v.ConfigMap.Name)
 		}
 	}

@@ -17,7 +17,7 @@ func TestChart_KeepsTheTestPodUntilHelmHasReadItsLog(t *testing.T) {
 		file := copied + "/" + template
 		write(t, file, strings.ReplaceAll(read(t, file), ".Capabilities.HelmVersion.Version", `"`+version+`"`))
 
-		out, err := offline(t, "template", "tidal", copied, "--show-only="+template)
+		out, err := offline(t, "template", "tidal", copied, withHooks, "--show-only="+template)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}

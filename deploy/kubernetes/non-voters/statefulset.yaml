@@ -66,6 +66,10 @@ spec:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: GOMEMLIMIT, value: 1843MiB}   # 90% of the memory limit below
+            # The ConfigMap tidal-created appears once the cluster exists; see docs/reference/chart.md.
+            - {name: TIDAL_MARKER_FILE, value: /run/tidal/marker/name}
+            - name: TIDAL_HOLD_UPGRADE
+              valueFrom: {configMapKeyRef: {name: tidal-created, key: hold-upgrade, optional: true}}
             # For kubectl exec tidal-non-voter-0 -- tidalctl status
             - {name: TIDALCTL_ENDPOINTS, value: "http://127.0.0.1:9500"}
             - {name: TIDALCTL_TOKEN_FILE, value: /run/tidal/keys/operator.key}
@@ -101,11 +105,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tidal}
             - {name: config, mountPath: /etc/tidal}
+            - {name: marker, mountPath: /run/tidal/marker}
             - {name: tmp, mountPath: /tmp}
             - {name: keys, mountPath: /run/tidal/keys}
       volumes:
         - name: config
           configMap: {name: tidal}
+        - name: marker
+          configMap: {name: tidal-created, optional: true}
         - name: tmp   # for tidalctl, which restores a collection there
           emptyDir: {}
         - name: keys

@@ -196,7 +196,7 @@ make_pause_image() {
   offer localhost/pause:1
 }
 
-# build makes localhost/tidal:dev from the unchanged Dockerfile in /work/source. Busybox with the machine's Go stands in for its base.
+# build DIR TAG makes localhost/tidal:TAG from the unchanged Dockerfile in DIR. Busybox with the machine's Go stands in for its base.
 build() {
   local base name
   base=$(buildah from scratch)
@@ -204,13 +204,13 @@ build() {
   buildah copy -q "$base" /etc/ssl/certs /etc/ssl/certs
   buildah config --env PATH=/go/root/bin:/bin --env GOCACHE=/go/cache --env GOMODCACHE=/go/modules --env GOTMPDIR=/etc \
     --env GOPROXY=off --env GOTOOLCHAIN=local "$base"
-  buildah commit -q --rm "$base" "localhost/$(grep -o 'golang:[0-9.]*' source/deploy/container/Dockerfile)"
+  buildah commit -q --rm "$base" "localhost/$(grep -o 'golang:[0-9.]*' "$1/deploy/container/Dockerfile")"
 
   # The network "host" is that of the node.
   buildah build --format docker --pull-never --build-arg BUILDPLATFORM=linux/amd64 \
     --network host --ulimit "nofile=$(ulimit -Hn)" --ulimit "nproc=$(ulimit -Hu)" \
-    -v /go/root:/go/root:ro -v /go/modules:/go/modules:ro -v /go/cache:/go/cache -f source/deploy/container/Dockerfile -t localhost/tidal:dev source
-  offer localhost/tidal:dev
+    -v /go/root:/go/root:ro -v /go/modules:/go/modules:ro -v /go/cache:/go/cache -f "$1/deploy/container/Dockerfile" -t "localhost/tidal:$2" "$1"
+  offer "localhost/tidal:$2"
 }
 
 case $1 in

@@ -13,6 +13,24 @@
 {{- define "tidal.keysSecret" }}{{ .Values.keysSecret | default (printf "%s-keys" (include "tidal.name" .)) }}{{ end }}
 {{- define "tidal.tlsSecret" }}{{ .Values.tls.secretName | default (printf "%s-tls" (include "tidal.name" .)) }}{{ end }}
 {{- define "tidal.backupSecret" }}{{ .Values.backup.credentialsSecret | default (printf "%s-backup" (include "tidal.name" .)) }}{{ end }}
+{{- define "tidal.marker" }}{{ include "tidal.name" . }}-created{{ end }}
+
+{{/*
+Not empty if the chart is to have hooks. Helm, Flux and Argo CD tell the chart which kinds the API server has. A plain
+"helm template" does not, and its output usually goes to kubectl, which would run all hooks at once.
+*/}}
+{{- define "tidal.runsHooks" }}{{ if .Capabilities.APIVersions.Has "batch/v1/Job" }}true{{ end }}{{ end }}
+{{- define "tidal.hasHooks" }}{{ if .Values.hooks.enabled }}{{ include "tidal.runsHooks" . }}{{ end }}{{ end }}
+
+{{/* Not empty if Helm can see that a voter is ready. */}}
+{{- define "tidal.isReady" -}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace (include "tidal.name" .) | dig "status" "readyReplicas" 0 | int }}true{{ end -}}
+{{- end }}
+
+{{/* Not empty if the values hold upgrades until an operator finalizes them. */}}
+{{- define "tidal.holdsUpgrades" -}}
+{{- range .Values.env }}{{ if and (eq .name "TIDAL_HOLD_UPGRADE") (not (has (toString .value | lower) (list "" "0" "false" "no"))) }}true{{ end }}{{ end -}}
+{{- end }}
 
 {{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
 {{- define "tidal.quorumWait" }}{{ .Values.quorumWait | default "8h" }}{{ end }}

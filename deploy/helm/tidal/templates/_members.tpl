@@ -125,6 +125,12 @@ spec:
             {{- if not (has "GOMEMLIMIT" $names) }}
             - {name: GOMEMLIMIT, value: {{ div (mul $mebibytes 9) 10 }}MiB}   # 90% of the memory limit below
             {{- end }}
+            # The ConfigMap {{ include "tidal.marker" .root }} appears once the cluster exists; see docs/reference/chart.md.
+            - {name: TIDAL_MARKER_FILE, value: /run/tidal/marker/name}
+            {{- if not (has "TIDAL_HOLD_UPGRADE" $names) }}
+            - name: TIDAL_HOLD_UPGRADE
+              valueFrom: {configMapKeyRef: {name: {{ include "tidal.marker" .root }}, key: hold-upgrade, optional: true}}
+            {{- end }}
             # For kubectl exec {{ $set }}-0 -- tidalctl status
             {{- $secure := printf "https://$(POD_NAME).%s-peers:9500,https://localhost.%s-peers:9500" $set $set }}
             {{- $self := ternary $secure "http://127.0.0.1:9500" $values.tls.enabled }}
@@ -175,11 +181,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tidal}
             - {name: config, mountPath: /etc/tidal}
+            - {name: marker, mountPath: /run/tidal/marker}
             - {name: tmp, mountPath: /tmp}
             {{- include "tidal.secretMounts" .root | nindent 12 }}
             {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         {{- include "tidal.configVolume" .root | nindent 8 }}
+        - name: marker
+          configMap: {name: {{ include "tidal.marker" .root }}, optional: true}
         - name: tmp   # for tidalctl, which restores a collection there
           emptyDir: {}
         - name: keys

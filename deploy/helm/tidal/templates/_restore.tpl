@@ -24,8 +24,8 @@ to start once the operator has deleted it.
     - name: POD_NAME
       valueFrom: {fieldRef: {fieldPath: metadata.name}}
     - {name: BUCKET_SECRET_DIR, value: /run/tidal/bucket}
-    - name: RESTORED_MARKER
-      valueFrom: {configMapKeyRef: {name: {{ $name }}-restored, key: name, optional: true}}
+    - name: CLUSTER_MARKER
+      valueFrom: {configMapKeyRef: {name: {{ include "tidal.marker" . }}, key: name, optional: true}}
     {{- include "tidal.ctlEnv" (dict "root" . "key" "operator.key" "endpoints" (printf "%s://%s:9500,%s://%s-reads:9500" $scheme $name $scheme $name)) | nindent 4 }}
     {{- if .Values.backup.caSecret }}{{ include "tidal.bucketCAEnv" . | nindent 4 }}{{ end }}
   terminationMessagePolicy: FallbackToLogsOnError

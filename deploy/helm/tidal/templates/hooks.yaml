@@ -4,17 +4,22 @@ so that hook starts without its Secrets, and does nothing unless a member has an
 stale answer from DNS must not skip that hook. A rollback is the way out of a broken rollout, so its first hook does not wait for health.
 
 The hook before an upgrade connects as the running members demand, which need not be as the new values say.
+
+Every hook runs the image of the revision that Helm is moving to. So the first one can tell whether that image can read the
+data, and the last one whether all members run it, which finalizes an upgrade.
 */ -}}
-{{- if .Values.hooks.enabled }}
+{{- if include "tidal.hasHooks" . }}
 {{- $name := include "tidal.name" . }}
 {{- $access := include "tidal.runningAccess" . | fromJson | merge (pick .Values "fullnameOverride") }}
 {{- $running := dict "Release" .Release "Values" $access }}
 {{- $ifResolves := printf "--if-resolves=%s-peers" $name }}
-{{- $isReady := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "status" "readyReplicas" 0 | int | lt 0 }}
+{{- $beforeUpgrade := list "--prepare" "--same-version" }}
+{{- if not (include "tidal.isReady" .) }}{{ $beforeUpgrade = append $beforeUpgrade $ifResolves }}{{ end }}
+{{- $after := include "tidal.holdsUpgrades" . | empty | ternary (list "--same-version") list }}
 {{- range list
-  (dict "job" "before-upgrade" "events" "pre-upgrade" "access" $running "flags" ($isReady | ternary (list "--prepare") (list "--prepare" $ifResolves)))
-  (dict "job" "before-rollback" "events" "pre-rollback" "flags" (list "--prepare" $ifResolves "--override=healthy"))
-  (dict "job" "after" "events" "post-install,post-upgrade,post-rollback" "flags" list) }}
+  (dict "job" "before-upgrade" "events" "pre-upgrade" "access" $running "flags" $beforeUpgrade)
+  (dict "job" "before-rollback" "events" "pre-rollback" "flags" (list "--prepare" "--same-version" $ifResolves "--override=healthy"))
+  (dict "job" "after" "events" "post-install,post-upgrade,post-rollback" "flags" $after) }}
 {{- $root := .access | default $ }}
 {{- $endpoints := list }}
 {{- range until (int $.Values.initialMembers) }}

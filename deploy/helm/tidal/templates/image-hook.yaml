@@ -2,7 +2,7 @@
 Helm names a hook that has failed, but not why its pod has not started, and Kubernetes deletes that pod at the deadline. So the first hook
 does nothing else than start the image, and its name says what is wrong.
 */ -}}
-{{- if .Values.hooks.enabled -}}
+{{- if include "tidal.hasHooks" . -}}
 {{ include "tidal.hook" (dict "root" . "job" "pull-image" "events" "pre-install,pre-upgrade" "weight" -2) }}
 spec:
   {{- include "tidal.hookRetries" . | nindent 2 }}

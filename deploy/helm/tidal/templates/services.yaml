@@ -8,7 +8,7 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ .Values.service.type }}
+  type: {{ .Values.service.type | default "ClusterIP" }}
   selector: {app.kubernetes.io/name: {{ $name }}}
   ports:
     - {name: http, port: 9500, targetPort: http}
@@ -19,7 +19,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-reads
+  {{- with (.Values.readsService).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  type: {{ (.Values.readsService).type | default "ClusterIP" }}
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: {{ $name }}}
   ports:

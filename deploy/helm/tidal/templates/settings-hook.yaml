@@ -1,5 +1,5 @@
 {{- /* The schema knows the names and types of the settings. Their ranges, and the rules between them, are known to tidald alone. */ -}}
-{{- if .Values.hooks.enabled -}}
+{{- if include "tidal.hasHooks" . -}}
 {{ include "tidal.hook" (dict "root" . "job" "check-settings" "events" "pre-install,pre-upgrade" "weight" -1) }}
 spec:
   {{- include "tidal.hookRetries" . | nindent 2 }}

@@ -1,4 +1,5 @@
 {{- /* For "helm test". The image has no shell, so each step is a container. The import also reuses a collection that a failed test has left. */ -}}
+{{- if include "tidal.runsHooks" . }}
 {{- $name := include "tidal.name" . }}
 {{- $collection := printf "%s-helm-test" $name }}
 {{- $endpoint := printf "%s://%s:9500" (include "tidal.scheme" .) $name }}
@@ -47,3 +48,4 @@ spec:
       downwardAPI:
         items: [{path: items.csv, fieldRef: {fieldPath: "metadata.annotations['{{ $name }}/items']"}}]
     {{- include "tidal.ctlVolumes" (dict "root" . "key" "operator.key" "path" "operator.key") | nindent 4 }}
+{{- end }}
