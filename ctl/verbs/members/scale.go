@@ -226,7 +226,8 @@ func (g scaleGoal) read(ctx context.Context, c *client.Client) (scaleState, erro
 		return state, err
 	}
 
-	if state.upgrade, err = readCapabilities(ctx, c); err != nil || !g.prepare {
+	state.upgrade, err = readCapabilities(ctx, c)
+	if err != nil || !g.prepare {
 		return state, err
 	}
 	return state, g.checkVersion(state)
