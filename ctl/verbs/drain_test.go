@@ -27,6 +27,8 @@ type drainable struct {
 	alsoDown string
 	// drainedTransfers is how many leadership transfers are refused, because someone has just drained the successor.
 	drainedTransfers int
+	// isBroken makes the member that responds refuse drains, as if it could not forward them to the leader.
+	isBroken bool
 
 	mu       sync.Mutex
 	began    time.Time
@@ -57,6 +59,13 @@ func (d *drainable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewDecoder(r.Body).Decode(&req) // The test notices an empty name.
 		d.leader, d.promoted = req.Region, append(d.promoted, req.Region)
 		response = api.Promoted{OK: true, Leader: &req.Region}
+	case "/cluster/members/drain":
+		response = d.status()
+		if d.isBroken {
+			w.Header().Set("Content-Type", api.ProblemType)
+			w.WriteHeader(http.StatusServiceUnavailable)
+			response = api.NewProblem(api.CodeQuarantined, "db3 is quarantined")
+		}
 	case "/cluster/members":
 		response = api.Members{Leader: new(d.leader)}
 	case "/cluster/members/remove": // A member fails between the two steps.
@@ -152,6 +161,16 @@ func TestDrain_OnShutdownWaitsOnlyWhileThatKeepsWritesAvailable(t *testing.T) {
 		if took < c.least || took > c.most {
 			t.Errorf("%s: it took %s, want %s to %s", name, took, c.least, c.most)
 		}
+	}
+}
+
+// A pod's hook asks its own member. If that is broken, replacing the pod is the cure, and must not take hours.
+func TestDrain_OnShutdownDoesNotWaitForABrokenMemberToRecordIt(t *testing.T) {
+	testenv.Slow(t)
+	cluster := &drainable{voters: 3, down: "db3", isBroken: true}
+	_, out, errs, took := runInFakeTime(t, cluster, "members", "drain", "db3", "--on-shutdown", "--yes", "--timeout", "10m")
+	if took > 20*time.Second || !strings.Contains(errs, "db3 already accepts no writes") {
+		t.Errorf("it took %s:\n%s%s", took, out, errs)
 	}
 }
 

@@ -192,7 +192,7 @@ func (d *drain) await(ctx context.Context) (drainLook, error) {
 			return look, err
 		}
 
-		if err := d.hook.reasonToGiveUp(ctx, look.result.Now); err != nil {
+		if err := d.hook.reasonToGiveUp(ctx, d.name, look.result.Now, found); err != nil {
 			return look, err
 		}
 

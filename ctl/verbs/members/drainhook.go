@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
@@ -11,8 +12,8 @@ import (
 )
 
 const (
-	// outageGrace is how long a shutdown hook keeps waiting in a cluster that accepts no writes. It outlasts an
-	// election, and a member that misses a few heartbeats.
+	// outageGrace is how long a shutdown hook keeps waiting if the cluster or its own member accepts no writes. It
+	// outlasts an election, and a member that misses a few heartbeats.
 	outageGrace = 10 * time.Second
 
 	// lookupTimeout keeps a slow name server from delaying the polls of a drain.
@@ -26,7 +27,7 @@ type shutdownHook struct {
 	ifResolves string
 	lookup     func(context.Context, string) ([]string, error)
 
-	outageSince time.Time // zero while the cluster accepts writes
+	futileSince time.Time // zero while waiting keeps writes available
 }
 
 // member returns the name of the member to drain. A hook defaults to the host name, because Kubernetes does not expand
@@ -42,21 +43,29 @@ func (h *shutdownHook) member(args []string) (string, error) {
 	return os.Hostname()
 }
 
-// reasonToGiveUp returns an error if there is no point in waiting any longer. now describes the cluster while the member
-// is still running.
-func (h *shutdownHook) reasonToGiveUp(ctx context.Context, now api.Outlook) error {
+// reasonToGiveUp returns an error if there is no point in waiting any longer. now describes the cluster while the named member
+// is still running, and isNeeded says whether a check forbids stopping it.
+func (h *shutdownHook) reasonToGiveUp(ctx context.Context, name string, now api.Outlook, isNeeded bool) error {
 	if !h.isEnabled {
 		return nil
 	}
 
+	// In both cases, the restart may be the cure. The hook talks to its own member, which cannot record a drain if it is broken.
+	futile := ""
 	switch {
-	case len(now.Writers) > 0:
-		h.outageSince = time.Time{}
-	case h.outageSince.IsZero():
-		h.outageSince = time.Now()
-	case time.Since(h.outageSince) >= outageGrace:
-		// The restart may be what ends the outage.
-		return &cmderr.RefusedError{Code: api.CheckQuorum, Detail: "the cluster already accepts no writes", Try: []string{"tidalctl status"}}
+	case len(now.Writers) == 0:
+		futile = "the cluster already accepts no writes"
+	case !isNeeded && !slices.Contains(now.Writers, name):
+		futile = name + " already accepts no writes, and the cluster can spare it"
+	}
+
+	switch {
+	case futile == "":
+		h.futileSince = time.Time{}
+	case h.futileSince.IsZero():
+		h.futileSince = time.Now()
+	case time.Since(h.futileSince) >= outageGrace:
+		return &cmderr.RefusedError{Code: api.CheckQuorum, Detail: futile, Try: []string{"tidalctl status"}}
 	}
 
 	if h.isUninstalled(ctx) {

@@ -21,7 +21,7 @@ func TestShutdownHook_GivesUpOnlyIfTheNameDoesNotExist(t *testing.T) {
 		lookup := func(context.Context, string) ([]string, error) { return nil, c.lookupError }
 		hook := shutdownHook{isEnabled: true, ifResolves: "tidal-peers", lookup: lookup}
 
-		err := hook.reasonToGiveUp(t.Context(), api.Outlook{Writers: []string{"db1"}})
+		err := hook.reasonToGiveUp(t.Context(), "db1", api.Outlook{Writers: []string{"db1"}}, true)
 		if givesUp := err != nil; givesUp != c.givesUp {
 			t.Errorf("%s: got %v, want to give up: %t", name, err, c.givesUp)
 		}
