@@ -234,7 +234,12 @@ func noLeader(l Leader) *api.Problem {
 	if l.ID == 0 {
 		return api.NewProblem(api.CodeNoLeader, fmt.Sprintf("no leader is known in term %d", l.Term))
 	}
-	return api.NewProblem(api.CodeNoLeader, fmt.Sprintf("%s, leader of term %d, no longer leads, and no other leader is known", l.Name, l.Term))
+
+	name := l.Name
+	if l.Self {
+		name = "this member"
+	}
+	return api.NewProblem(api.CodeNoLeader, fmt.Sprintf("%s, leader of term %d, no longer leads, and no other leader is known", name, l.Term))
 }
 
 func leaderUnreached(l Leader, err *UnreachedError) *api.Problem {
