@@ -20,20 +20,20 @@ type clusterMarker struct {
 	name atomic.Pointer[string]
 }
 
-// Name returns what the file holds, which is the name of its ConfigMap, or "" if there is no file. It never blocks.
-func (m *clusterMarker) Name() string {
-	if name := m.name.Load(); name != nil {
-		return *name
+// open returns a function that never blocks, and reports what the file at path holds: the name of its ConfigMap, or "" if
+// there is no file. It returns nil if path is empty.
+func (m *clusterMarker) open(path string) func() string {
+	if path == "" {
+		return nil
 	}
-	return ""
+
+	m.path = path
+	m.read()
+	return func() string { return *m.name.Load() }
 }
 
-// read updates Name. A file that is empty or unreadable still counts, under its path.
+// read reads the file again. One that is empty or unreadable still counts, under its path.
 func (m *clusterMarker) read() {
-	if m.path == "" {
-		return
-	}
-
 	text, err := os.ReadFile(m.path)
 	name := strings.TrimSpace(string(text))
 	if name == "" && !errors.Is(err, fs.ErrNotExist) {

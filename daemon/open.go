@@ -196,13 +196,11 @@ func (d *Daemon) makeMember() error {
 	})
 	self := c.Self()
 	d.reads = data.NewPool()
-	d.marker.path = c.MarkerFile
-	d.marker.read()
 	d.member = member.New(member.Options{
 		Reads: d.reads, Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: c.Topology, Restore: d.restoreOptions(), Asides: d.findAsides, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
-		ManualBootstrap: c.Membership.Bootstrap == "manual", Marker: d.marker.Name,
+		ManualBootstrap: c.Membership.Bootstrap == "manual", Marker: d.marker.open(c.MarkerFile),
 		ReservedIndexes: cmp.Or(d.opts.ReservedIndexes, recovery.DefaultReservedIndexes),
 		Join: member.JoinOptions{
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),

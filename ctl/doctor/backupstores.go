@@ -148,7 +148,11 @@ func agentsOf(s api.Status, store api.BackupStore) storeAgents {
 		default:
 			texts = append(texts, offer.Failure)
 		}
-		failed[offer.Failure] = append(failed[offer.Failure], agent.Agent)
+
+		// On Kubernetes, all agents have the same name.
+		if !slices.Contains(failed[offer.Failure], agent.Agent) {
+			failed[offer.Failure] = append(failed[offer.Failure], agent.Agent)
+		}
 	}
 
 	for _, text := range texts {

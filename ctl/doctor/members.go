@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -214,6 +215,10 @@ func unnamedKeys(s Input) measured {
 	return m
 }
 
+// markerDelay is how long after a new cluster's start its pods may still lack the marker. The chart creates that once the
+// cluster is healthy, and the kubelet takes up to 90 seconds to mount it.
+const markerDelay = 3 * time.Minute
+
 // withoutClusterID counts the members that could create a second cluster after they have lost their disks.
 func withoutClusterID(s Input) measured {
 	if s.Health.Has(api.ReasonOtherCluster) {
@@ -221,8 +226,14 @@ func withoutClusterID(s Input) measured {
 	}
 	var found tally
 	for _, r := range s.Regions {
-		if id := r.Identity; id != nil && id.Declared && id.Configured == "" && !id.ManualBootstrap && s.ClusterID != "" {
+		id := r.Identity
+		couldCreate := id != nil && id.Declared && id.Configured == "" && !id.ManualBootstrap && s.ClusterID != ""
+		switch {
+		case !couldCreate:
+		case !id.AwaitsMarker:
 			found.add(r.Name, "set cluster_id: "+s.ClusterID)
+		case Uptime(r) >= markerDelay:
+			found.add(r.Name, "create the cluster marker ConfigMap, which pods see within 90 seconds")
 		}
 	}
 	return found.measured()

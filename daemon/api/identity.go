@@ -15,6 +15,8 @@ type Identity struct {
 	ManualBootstrap bool `json:"manual_bootstrap,omitempty"`
 	// Marker is the name of the Kubernetes ConfigMap which shows that the cluster has been created, if there is one.
 	Marker string `json:"marker,omitempty"`
+	// AwaitsMarker is set if the member is looking for such a ConfigMap, and has not seen it yet.
+	AwaitsMarker bool `json:"awaits_marker,omitempty"`
 	// JoinsOnly is set if ManualBootstrap keeps the member, which has an empty disk, from creating a cluster now.
 	JoinsOnly bool `json:"joins_only,omitempty"`
 	// Awaited is the id of the existing cluster that a member with an empty disk is waiting for, if any.

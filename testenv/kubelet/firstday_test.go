@@ -39,7 +39,7 @@ func keysComeAndGo(t *testing.T, n *node) {
 	keys := r.get("secret tidal-keys", "{.data}")
 	r.mustUpgrade("")
 	r.run("helm -n tidal rollback tidal 1 --wait")
-	r.run("helm -n tidal uninstall tidal --wait; kubectl -n tidal wait --for=delete pod -l app.kubernetes.io/name=tidal --timeout 3m")
+	r.run("helm -n tidal uninstall tidal --wait --cascade foreground")
 	r.run("helm -n tidal install tidal ./tidal -f values.yaml --wait")
 	if r.get("secret tidal-keys", "{.data}") != keys {
 		t.Error("Helm has changed the keys")
@@ -51,12 +51,9 @@ func keysComeAndGo(t *testing.T, n *node) {
 func volumesAreLost(t *testing.T, n *node) {
 	r := install(t, n, "volumes", "", "")
 	r.underLoad("one", func() { r.run(guideCommands(t, "data-tidal-1 --wait")) })
-	until(t, func() error {
-		if out, _ := r.try("kubectl -n tidal exec tidal-0 -- tidalctl doctor"); strings.Contains(out, "second cluster") {
-			return fmt.Errorf("doctor still warns:\n%s", out)
-		}
-		return nil
-	})
+	if out, _ := r.try("kubectl -n tidal exec tidal-0 -- tidalctl doctor"); strings.Contains(out, "explain cluster_id") {
+		t.Errorf("doctor warns:\n%s", out)
+	}
 
 	r.loseVolumes("tidal-0", "tidal-1", "tidal-2")
 	until(t, func() error {
@@ -70,6 +67,6 @@ func volumesAreLost(t *testing.T, n *node) {
 	}
 
 	// A new release is a new cluster.
-	r.run("helm -n tidal uninstall tidal --wait; kubectl -n tidal wait --for=delete pod -l app.kubernetes.io/name=tidal --timeout 3m")
+	r.run("helm -n tidal uninstall tidal --wait --cascade foreground")
 	r.run("helm -n tidal install tidal ./tidal -f values.yaml --wait")
 }

@@ -3,6 +3,7 @@
 package kubelet
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,6 +39,8 @@ func upgradeFromTheLastRelease(t *testing.T, n *node) {
 	if out, err := r.try(rollback); err == nil || !strings.Contains(out, "can no longer read the data") {
 		t.Errorf("the rollback was not refused with its cause: %s", out)
 	}
+	r.run(guideCommands(t, "helm -n tidal history"))
+	r.mustUpgrade("")
 	if after := boots(); after != before {
 		t.Errorf("the refused rollback has changed the members' boots from %s to %s", before, after)
 	}
@@ -51,7 +54,8 @@ func upgradeFromTheLastRelease(t *testing.T, n *node) {
 			}
 			return nil
 		})
-		r.mustUpgrade("--no-hooks")
+		r.mustUpgrade("--no-hooks --wait=hookOnly")
+		r.run("kubectl -n tidal delete pod tidal-2 --grace-period=5")
 		r.tidalctl("wait healthy --timeout 2m")
 	})
 }
@@ -83,7 +87,7 @@ func scaleDownWithoutHooks(t *testing.T, n *node) {
 		r.tidalctl("members scale tidal --voters 3 --confirm=tidal")
 		until(t, func() error {
 			if r.get("pod tidal-1 --ignore-not-found", "{.metadata.uid}") == evicted {
-				return fmt.Errorf("the evicted voter still runs")
+				return errors.New("the evicted voter still runs")
 			}
 			return nil
 		})

@@ -94,7 +94,7 @@ func kubernetesSteps(r restorePlan, identity string) []restoreStep {
 		install+" --set-literal "+words.Quote("restore.from="+store+"@"+r.Target), "kubectl -n tidal exec tidal-2-0 -- tidalctl status")
 	l.add("If the new release replaces the old one, point your applications at the Services tidal-2 and tidal-2-reads. "+
 		"Then uninstall the old release, which keeps its volumes, and take over its store. For a copy, such as staging, run tidalctl backup disable instead:",
-		"helm -n tidal uninstall tidal --wait",
+		"helm -n tidal uninstall tidal --wait --cascade foreground",
 		"kubectl -n tidal exec tidal-2-0 -- tidalctl backup enable "+words.Quote(store)+" --override="+otherCluster)
 	return l.steps
 }

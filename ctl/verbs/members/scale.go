@@ -31,8 +31,6 @@ const (
 	scalePatience = 20 * time.Second
 	// maxSetSize bounds --voters and --non-voters, far above the size of any cluster.
 	maxSetSize = 1000
-
-	notScaled = "the members were not scaled"
 )
 
 // scaleOptions are the flags of "members scale".
@@ -128,7 +126,7 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 	if o.ifResolves != "" {
 		err := resolve(ctx, lookupService, o.ifResolves, o.patience())
 		if ctx.Err() != nil {
-			return ctl.Failed(notScaled, context.Cause(ctx))
+			return ctl.Failed(o.notDone(), context.Cause(ctx))
 		}
 
 		// A DNS failure says nothing about the members, so the command goes on, and needs them to respond.
@@ -139,17 +137,17 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 	}
 	c, err := o.f.Client(client.ReadTimeout)
 	if err != nil {
-		return ctl.Failed(notScaled, err)
+		return ctl.Failed(o.notDone(), err)
 	}
 	if o.dryRun {
 		kit.WouldAsk(ctx, name)
 		s, err := goal.read(ctx, c)
 		if err != nil {
-			return ctl.Failed(notScaled, err)
+			return ctl.Failed(o.notDone(), err)
 		}
 		if goal.checksRestarts() {
 			if err := o.checkRestarts(ctx, c, s); err != nil {
-				return ctl.Failed(notScaled, err)
+				return ctl.Failed(o.notDone(), err)
 			}
 		}
 
@@ -170,7 +168,7 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 		return append(lines, "Surplus members are removed once they have stopped. This cannot be undone.")
 	})
 	if err != nil {
-		return ctl.Failed(notScaled, err)
+		return ctl.Failed(o.notDone(), err)
 	}
 	s, err := o.reach(ctx, c, goal, &answer)
 	if err != nil {
@@ -289,7 +287,7 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 		}
 		if err != nil && deadline.Err() == nil {
 			if !mayPass(err) {
-				return nil, scaleFailed(began, err)
+				return nil, o.failed(began, err)
 			}
 			if maySkip && time.Now().After(skipAt) {
 				answer.Skipped = "no member responds, so none can be prepared"
@@ -301,12 +299,12 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 		_ = client.Sleep(deadline, scalePause) // The loop ends with the deadline.
 	}
 	if ctx.Err() != nil {
-		return nil, scaleFailed(began, context.Cause(ctx))
+		return nil, o.failed(began, context.Cause(ctx))
 	}
 	if awaitsNewMember { // Waiting for a join is normal when scaling up, so give this hint only on timeout.
 		seen += "; if it was removed earlier, it needs an empty volume"
 	}
-	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
+	return nil, o.failed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
 }
 
 // take carries out a step that is not a wait, and reports whether it has changed anything.
@@ -352,13 +350,21 @@ func mayPass(err error) bool {
 	return client.Retryable(err) || client.Transient(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// scaleFailed wraps err for a run that did not reach its goal. began is true if the run may have changed the
+// notDone is the headline of an error. With --prepare, the command also guards rollouts that scale nothing.
+func (o *scaleOptions) notDone() string {
+	if o.prepare {
+		return "the cluster is not ready for the change"
+	}
+	return "the members were not scaled"
+}
+
+// failed wraps err for a run that did not reach its goal. began is true if the run may have changed the
 // membership.
-func scaleFailed(began bool, err error) error {
+func (o *scaleOptions) failed(began bool, err error) error {
 	if began {
 		return ctl.Doubtful("the members were only partly scaled; run the same command to resume", err, "tidalctl members list")
 	}
-	return ctl.Failed(notScaled, err)
+	return ctl.Failed(o.notDone(), err)
 }
 
 // scaleAnswer is the output of "members scale".

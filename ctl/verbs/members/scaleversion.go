@@ -20,7 +20,7 @@ const scaleFinalize = "finalize"
 func (g scaleGoal) checkVersion(s scaleState) error {
 	if unknown := lackedOf(s.upgrade.Active, ident.Supported.Names()); len(unknown) > 0 {
 		const format = "the cluster uses capabilities that this version lacks (%s), so it cannot read the data; " +
-			"keep the current image, or restore a backup from before the upgrade as another release"
+			"Helm leaves a refused rollback pending, so after one, roll back to the revision that helm history shows as deployed"
 		return &cmderr.RefusedError{
 			Code:   string(api.CodeCapabilityMissing),
 			Detail: fmt.Sprintf(format, strings.Join(unknown, ", ")),

@@ -75,6 +75,7 @@ func (m *Member) Status() Status {
 	}
 	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
 	s.Identity.Marker = m.seeker.Marker()
+	s.Identity.AwaitsMarker = m.opts.Marker != nil && s.Identity.Marker == ""
 	s.Identity.ManualBootstrap = m.opts.ManualBootstrap || s.Identity.Marker != ""
 	s.Identity.Restorer, s.Identity.RestoreStage = m.seeker.RestoreStatus()
 	s.Identity.RestoreID = m.seeker.RestoreID()

@@ -29,7 +29,7 @@ func (s *Server) refuseOldHook(r *request) error {
 	}
 
 	return api.NewProblem(api.CodeCapabilityMissing, "the upgrade from "+ident.LastRelease+" is finalized, so that version can no longer read the data; "+
-		"keep the current image, or restore a backup from before the upgrade as another release")
+		"Helm leaves a refused rollback pending, so now roll back to the revision that helm history shows as deployed")
 }
 
 // isOldTidalctl reports whether a User-Agent header is from tidalctl of ident.LastRelease or earlier. Later versions add

@@ -36,6 +36,14 @@ func TestChart_LeavesAHoldInTheValuesToTheOperator(t *testing.T) {
 	}
 }
 
+func TestChart_ChecksTheLiteralVariablesBeforeARollout(t *testing.T) {
+	const env = `--set-json=env=[{"name": "TIDAL_LOG_FORMAT", "value": "jsn"}, {"name": "A", "value": "$(POD_NAME)"},
+		{"name": "B", "valueFrom": {"secretKeyRef": {"name": "later", "key": "b"}}}]`
+	if got := podOf(t, "tidal-check-settings", env).Spec.Containers[0].Env; len(got) != 1 || got[0].Value != "jsn" {
+		t.Errorf("the hook has the variables %v", got)
+	}
+}
+
 func (c controlPlane) generatesKeysOnlyOnce(t *testing.T) {
 	const namespace = "keys"
 	generates := func(verb string, flags ...string) bool {

@@ -55,6 +55,9 @@ spec:
         {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         {{- with include "tidal.configAnnotation" .root }}{{ nindent 8 . }}{{ end }}
+        {{- if and $restores (not (hasKey $values.podAnnotations "kubectl.kubernetes.io/default-container")) }}
+        kubectl.kubernetes.io/default-container: tidald
+        {{- end }}
         {{- merge (dict) $values.podAnnotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9090") | toYaml | nindent 8 }}
     spec:
       {{- include "tidal.pod" .root | nindent 6 }}

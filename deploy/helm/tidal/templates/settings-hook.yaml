@@ -17,6 +17,12 @@ spec:
         - name: check
           image: {{ include "tidal.image" . }}
           command: [/usr/bin/tidald, config, check, /etc/tidal/tidal.yaml, --settings-only]
+          {{- /* References could need a Secret that does not exist yet, or the members' own variables. */}}
+          {{- $literals := list }}
+          {{- range .Values.env }}{{ if and .value (not (contains "$(" (toString .value))) }}{{ $literals = append $literals . }}{{ end }}{{ end }}
+          {{- with $literals }}
+          env: {{- toYaml . | nindent 12 }}
+          {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests: {cpu: 10m, memory: 32Mi}
