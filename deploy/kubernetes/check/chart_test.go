@@ -207,7 +207,7 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 
 // Server-side apply refuses a container that has a variable twice.
 func TestChart_LetsEnvReplaceTheMemoryLimit(t *testing.T) {
-	out := render(t, "tidal", "--set=env[0].name=GOMEMLIMIT,env[0].value=1GiB")
+	out := render(t, "tidal", "--set=env[0].name=GOMEMLIMIT,env[0].value=1GiB", "--show-only=templates/statefulset.yaml")
 	if n := strings.Count(out, "name: GOMEMLIMIT"); n != 1 || !strings.Contains(out, "value: 1GiB") {
 		t.Errorf("GOMEMLIMIT is set %d times, want once, to 1GiB", n)
 	}

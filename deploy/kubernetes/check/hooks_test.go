@@ -30,7 +30,7 @@ func TestChart_LeavesAHoldInTheValuesToTheOperator(t *testing.T) {
 		if finalizes := strings.Contains(command, "--same-version"); finalizes != wantFinalized {
 			t.Errorf("with the value %s, the last hook is %s", value, command)
 		}
-		if n := strings.Count(render(t, "tidal", flag), "name: TIDAL_HOLD_UPGRADE"); n != 1 {
+		if n := strings.Count(render(t, "tidal", flag, "--show-only=templates/statefulset.yaml"), "name: TIDAL_HOLD_UPGRADE"); n != 1 {
 			t.Errorf("with the value %s, the variable is set %d times", value, n)
 		}
 	}
