@@ -136,6 +136,9 @@ const CapResend Capabilities = 1 << 33
 // CapOwners covers rosters in which a member has several drains, one for each owner, and requests that end only some of them.
 const CapOwners Capabilities = 1 << 34
 
+// CapSync covers the deletion of an item that keeps its signals, its embedding and its place in histories.
+const CapSync Capabilities = 1 << 35
+
 // LastRelease is the only earlier release whose members can run in one cluster with this version.
 const LastRelease = "0.8.0"
 
@@ -146,13 +149,13 @@ const Required = CapBase | CapSearch | CapEvents | CapShards | CapInteractions |
 
 // Supported is what this binary understands. A release that adds capabilities must have an eager one among them, because
 // its activation is what finalizes an upgrade.
-const Supported = Required | CapDated | CapResend | CapOwners
+const Supported = Required | CapDated | CapResend | CapOwners | CapSync
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
 	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets | CapRanking | CapDrains | CapPurge | CapRepeats | CapBrowsing |
-	CapDated | CapResend | CapOwners
+	CapDated | CapResend | CapOwners | CapSync
 
 // Baseline are the eager capabilities of LastRelease. A leader activates them unconditionally, and a member serves no data until
 // its state has them. Code that handles requests can therefore assume them. Code that applies log entries cannot.
@@ -194,7 +197,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
-	"secrets", "ranking", "drains", "purge", "repeats", "browsing", "dated", "resend", "owners",
+	"secrets", "ranking", "drains", "purge", "repeats", "browsing", "dated", "resend", "owners", "sync",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".
