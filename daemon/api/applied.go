@@ -15,6 +15,9 @@ const CapabilityPurge = "purge"
 // CapabilityDated is active in clusters that accept Change.KeepLater.
 const CapabilityDated = "dated"
 
+// CapabilitySync is active in clusters that accept Change.KeepActivity.
+const CapabilitySync = "sync"
+
 // CapabilityResend is active in clusters that track which totals a merge has replaced.
 const CapabilityResend = "resend"
 

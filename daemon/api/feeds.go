@@ -190,6 +190,8 @@ type Change struct {
 	Reweigh bool `json:"reweigh,omitempty"`
 	// KeepLater marks the deletion of a user that removes only what the user did up to At.
 	KeepLater bool `json:"keep_later,omitempty"`
+	// KeepActivity marks the deletion of an item that keeps its totals, its embedding and its places in histories.
+	KeepActivity bool `json:"keep_activity,omitempty"`
 
 	Totals map[string]Total `json:"totals,omitempty"` // by signal
 	Phase  string           `json:"phase,omitempty"`  // of a snapshot: begin or end

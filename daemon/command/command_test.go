@@ -42,6 +42,8 @@ func drawRecord(t *rapid.T) command.Record {
 		return command.HardNeg{Collection: collection, Item: text("item"), User: text("user"), Hide: rapid.Bool().Draw(t, "hide")}
 	case uint8(command.RecordDelete):
 		return command.Delete{Collection: collection, ID: text("id")}
+	case uint8(command.RecordWithdraw):
+		return command.Delete{Collection: collection, ID: text("id"), KeepsActivity: true}
 	case uint8(command.RecordOutbox):
 		return drawOutbox(t)
 	case uint8(command.RecordIndex):

@@ -238,7 +238,7 @@ func (r *Records) HardNeg() HardNeg {
 // Delete returns the current record.
 func (r *Records) Delete() Delete {
 	r.unread = false
-	return r.d.delete()
+	return r.d.delete(r.kind)
 }
 
 // DeleteUser returns the current record.
@@ -273,8 +273,8 @@ func (r *Records) Record() Record {
 		return r.d.embedding()
 	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
 		return r.d.hardNeg(r.kind)
-	case RecordDelete:
-		return r.d.delete()
+	case RecordDelete, RecordWithdraw:
+		return r.d.delete(r.kind)
 	case RecordOutbox:
 		return r.d.outbox()
 	case RecordOutboxForget:
@@ -332,7 +332,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
 		h := r.HardNeg()
 		return h.Collection, h.Item
-	case RecordDelete:
+	case RecordDelete, RecordWithdraw:
 		d := r.Delete()
 		return d.Collection, d.ID
 	case RecordTotals, RecordExactTotals:
@@ -411,6 +411,8 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapPurge
 		case RecordDatedDeleteUser, RecordDatedHardNeg:
 			f.Needs |= ident.CapDated
+		case RecordWithdraw:
+			f.Needs |= ident.CapSync
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordDeleteCollection, RecordSweep, RecordExactTotals:
@@ -529,8 +531,8 @@ func (d *decoder) skip(kind RecordKind) {
 		d.embedding()
 	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
 		d.hardNeg(kind)
-	case RecordDelete:
-		d.delete()
+	case RecordDelete, RecordWithdraw:
+		d.delete(kind)
 	case RecordCollection, RecordSharded:
 		d.schema()
 	case RecordOutbox:
@@ -612,8 +614,8 @@ func (d *decoder) hardNeg(kind RecordKind) HardNeg {
 	return h
 }
 
-func (d *decoder) delete() Delete {
-	return Delete{Collection: d.collection(), ID: d.Alias()}
+func (d *decoder) delete(kind RecordKind) Delete {
+	return Delete{Collection: d.collection(), ID: d.Alias(), KeepsActivity: kind == RecordWithdraw}
 }
 
 func (d *decoder) readIndex() Index {

@@ -1,10 +1,13 @@
 package command
 
+// DeletesItem reports whether records of kind k are a Delete.
+func (k RecordKind) DeletesItem() bool { return k == RecordDelete || k == RecordWithdraw }
+
 // deletes reports whether records of kind k only remove data. Unhiding an item does not qualify, because the
 // unhide is stored.
 func (k RecordKind) deletes() bool {
 	switch k {
-	case RecordDelete, RecordDeleteUser, RecordTimedDeleteUser, RecordDatedDeleteUser, RecordBuryUser, RecordPurgeHistory,
+	case RecordDelete, RecordWithdraw, RecordDeleteUser, RecordTimedDeleteUser, RecordDatedDeleteUser, RecordBuryUser, RecordPurgeHistory,
 		RecordEventTrim, RecordEventForget, RecordOutboxForget, RecordDeleteCollection, RecordSweep:
 		return true
 	}

@@ -56,6 +56,8 @@ const (
 	RecordSweep            RecordKind = 23
 	RecordAmend            RecordKind = 24
 	RecordExactTotals      RecordKind = 25 // a RecordTotals in which each type ends with its mantissa, u64
+
+	RecordWithdraw RecordKind = 33 // a Delete with KeepsActivity, encoded like a RecordDelete
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -119,6 +121,7 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordPurgeHistory), "purge_history", ident.CapPurge},
 		{ScopeRecord, uint8(RecordDatedDeleteUser), "dated_delete_user", ident.CapDated},
 		{ScopeRecord, uint8(RecordDatedHardNeg), "dated_hardneg", ident.CapDated},
+		{ScopeRecord, uint8(RecordWithdraw), "withdraw", ident.CapSync},
 	}
 }
 

@@ -89,6 +89,8 @@ type HardNeg struct {
 type Delete struct {
 	Collection string // empty is DefaultCollection; decoding always gives a name
 	ID         string
+	// KeepsActivity deletes only the item. Its totals, its embedding and its places in histories count again if it returns.
+	KeepsActivity bool
 }
 
 // Index makes members index items that are pending, at most Most of them. It takes effect before the other records of
@@ -265,7 +267,11 @@ func (h HardNeg) append(b []byte) []byte {
 }
 
 func (d Delete) append(b []byte) []byte {
-	b = appendCollection(append(b, byte(RecordDelete)), d.Collection)
+	kind := RecordDelete
+	if d.KeepsActivity {
+		kind = RecordWithdraw
+	}
+	b = appendCollection(append(b, byte(kind)), d.Collection)
 	return appendText(b, d.ID)
 }
 

@@ -100,11 +100,7 @@ func interactionsIn(view *state.View, c entity.CollectionID, records [][]byte) (
 		}
 		for ; !stored.Empty(); stored = stored.Rest() {
 			x := stored.First()
-			key := entity.AppendNumberKey(nil, c, x.Item)
-			if x.Item >= entity.FirstAlias {
-				key = entity.AliasKey(c, x.Item)
-			}
-			id, exists, err := view.Get(key)
+			id, exists, err := entity.HistoryItemID(view.Get, c, x.Item)
 			if err != nil {
 				return nil, err
 			}

@@ -55,6 +55,11 @@ func (d *Decoder) Change(line []byte) (err error) {
 			of.collection, err = d.id(f)
 		case "item":
 			of.item, err = d.id(f)
+		case "keep_activity":
+			// A withdrawal changes only what the item's row in a snapshot shows, like a write of the item.
+			if kind == api.KindDelete && string(f.value) == "true" {
+				of.kind = api.KindItem
+			}
 		}
 		if err != nil {
 			return err
@@ -218,23 +223,43 @@ func (d *Decoder) originalTime(kind string, fields []field) (int64, error) {
 
 // datedDeletion adds the deletion of a user from a line with the field keep_later. at is the line's time.
 func (d *Decoder) datedDeletion(fields []field, at int64) error {
-	i := slices.IndexFunc(fields, func(f field) bool { return f.name == "keep_later" })
-	flag := string(fields[i].value)
-	keepsLater := flag == "true"
-
+	keepsLater, fields, err := cutFlag(fields, "keep_later")
 	switch {
-	case !keepsLater && flag != "false":
-		return api.BadField("keep_later", "%s is neither true nor false", api.Shortened(flag))
+	case err != nil:
+		return err
 	case keepsLater && !d.Dated:
 		return api.NewProblem(api.CodeCapabilityMissing, "keep_later needs the dated capability, which the log does not use yet")
 	case keepsLater && at == 0:
 		return d.missing("at")
 	}
-	return d.deletion(api.KindDeleteUser, slices.Delete(fields, i, i+1), command.DeleteUser{At: at, KeepsLater: keepsLater})
+	return d.deletion(api.KindDeleteUser, fields, command.DeleteUser{At: at, KeepsLater: keepsLater})
+}
+
+// cutFlag returns the value of a boolean field, which is false if it is missing, and the other fields.
+func cutFlag(fields []field, name string) (isSet bool, others []field, _ error) {
+	i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+	if i < 0 {
+		return false, fields, nil
+	}
+
+	text := string(fields[i].value)
+	if text != "true" && text != "false" {
+		return false, nil, api.BadField(name, "%s is neither true nor false", api.Shortened(text))
+	}
+	return text == "true", slices.Delete(fields, i, i+1), nil
 }
 
 // deletion adds the deletion of an item, or of a user. For a user, it completes the record ofUser.
 func (d *Decoder) deletion(kind string, fields []field, ofUser command.DeleteUser) error {
+	keepsActivity := false
+	if kind == api.KindDelete {
+		var err error
+		keepsActivity, fields, err = cutFlag(fields, "keep_activity")
+		if err != nil {
+			return err
+		}
+	}
+
 	names := []string{"item"}
 	if kind == api.KindDeleteUser {
 		names[0] = "user"
@@ -249,7 +274,7 @@ func (d *Decoder) deletion(kind string, fields []field, ofUser command.DeleteUse
 
 	collection := cmp.Or(c.collection, d.Collection)
 	if kind == api.KindDelete {
-		d.Out.Add(command.Delete{Collection: collection, ID: c.item})
+		d.Out.Add(command.Delete{Collection: collection, ID: c.item, KeepsActivity: keepsActivity})
 		return nil
 	}
 

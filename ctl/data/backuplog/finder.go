@@ -120,7 +120,7 @@ func (f *finder) record(r *command.Records) {
 		if c := f.visit(embedding.Collection); c != nil && c.settings != nil && c.settings.Dimension == 0 {
 			c.settings.Dimension = len(embedding.Vector) / floatBytes
 		}
-	case command.RecordDelete:
+	case command.RecordDelete, command.RecordWithdraw:
 		if name := r.Delete().Collection; f.lists(r, name) {
 			f.deleted[subject{name, ItemsDeleted}]++
 		}

@@ -276,6 +276,9 @@ func (a *applier) refused(r load.Refusal) error {
 		return saltConflict(restartWithoutHistories)
 	case refusedDatedDeletion(r):
 		return errWithoutDatedDeletions
+	case c.KeepActivity && (r.Code == api.CodeCapabilityMissing || r.Code == api.CodeBadRequest):
+		return errors.New("the target cannot delete an item and keep its activity until its upgrade is finalized; " +
+			"finish the upgrade, and rerun the command with --again --merge")
 	case r.Code == api.CodeUnknownCollection:
 		return fmt.Errorf("the collection %q is gone from the target; pass --again to start over", c.Collection)
 	}

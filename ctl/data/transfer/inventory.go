@@ -62,6 +62,11 @@ func (v *inventory) add(c api.Change) {
 	case api.KindSchema:
 		v.hadEmbeddings = v.hadEmbeddings || c.Schema != nil && c.Schema.Dimension != 0
 	case api.KindDelete:
+		if c.KeepActivity {
+			item.hasItem = false
+			v.items[c.Item] = item
+			return
+		}
 		delete(v.items, c.Item)
 		delete(v.users, c.Item)
 	case api.KindDeleteCollection:

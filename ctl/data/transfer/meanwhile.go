@@ -91,8 +91,10 @@ func (l *ledger) add(c api.Change) {
 		for i := range l.byItem[item] {
 			l.byItem[item][i].replaced = true
 		}
-	case api.KindDelete: // The signals of an item are deleted with it.
-		delete(l.byItem, item)
+	case api.KindDelete:
+		if !c.KeepActivity { // The signals of an item are deleted with it.
+			delete(l.byItem, item)
+		}
 	case api.KindDeleteCollection:
 		l.forget(c.Collection)
 	case api.KindApplied:

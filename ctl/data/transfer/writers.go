@@ -72,7 +72,11 @@ func (t *attribution) add(c api.Change) {
 	case api.KindEmbedding:
 		item.embedding.add(isSource)
 	case api.KindDelete:
-		*item = itemWriters{}
+		if c.KeepActivity {
+			item.attrs = itemWriters{}.attrs
+		} else {
+			*item = itemWriters{}
+		}
 	}
 }
 
@@ -155,7 +159,7 @@ func (s *Source) deletions(ctx context.Context, collection, after string) (delet
 	err := s.changes(ctx, query, after, func(c api.Change) {
 		switch {
 		case c.Collection != collection:
-		case c.Kind == api.KindDelete:
+		case c.Kind == api.KindDelete: // After a withdrawal, the merge loads the activity again.
 			found.items[c.Item] = true
 		case c.Kind == api.KindDeleteCollection:
 			found.hasCollection = true

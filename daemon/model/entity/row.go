@@ -194,7 +194,7 @@ func (r *Row) Decode(b []byte) error {
 		}
 	}
 	if r.Alias = 0; flags&rowAliased != 0 {
-		if r.Alias = d.U32(); r.Alias < FirstAlias {
+		if r.Alias = d.U32(); r.Alias == 0 {
 			d.Failf("alias %d", r.Alias)
 		}
 	}

@@ -2,7 +2,9 @@ package panel
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -25,6 +27,8 @@ type Requester struct {
 	history history
 	records [][]byte          // that history was read from
 	aliases map[uint32][]byte // cached alias blocks
+	// hasFormerNumbers is set if the collection has withdrawn items, so that a number in a history may be an alias too.
+	hasFormerNumbers bool
 }
 
 // Given is a request's seed item together with its number. Its ID is not filled in.
@@ -52,6 +56,9 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Requester, err
 	h, records, err := p.historyOf(hash)
 	p.history = h
 	p.records = records
+	if err == nil && len(records) > 0 {
+		p.hasFormerNumbers, err = hasFormerNumbers(view, c)
+	}
 	if err == nil {
 		p.Items, err = p.all(h)
 	}
@@ -211,9 +218,26 @@ func (h history) through() (at int64) {
 
 // number resolves item, a number or an alias, to its number, or 0 if there is no such item.
 func (p *Requester) number(item uint32) (uint32, error) {
-	if item < entity.FirstAlias {
+	if item >= entity.FirstAlias {
+		return p.aliased(item)
+	}
+	if !p.hasFormerNumbers {
 		return item, nil
 	}
+
+	successor, err := p.aliased(item)
+	return cmp.Or(successor, item), err
+}
+
+// hasFormerNumbers reports whether any item of c has a former number as its alias.
+func hasFormerNumbers(view *state.View, c entity.CollectionID) (bool, error) {
+	it := view.Iter(entity.FormerNumberBounds(c))
+	found := it.First()
+	return found, errors.Join(it.Error(), it.Close())
+}
+
+// aliased returns the number of the item with this alias, or 0 if there is none.
+func (p *Requester) aliased(item uint32) (uint32, error) {
 	at, offset := entity.AliasPlace(item)
 	block, ok := p.aliases[at]
 	if !ok {

@@ -36,6 +36,8 @@ type Panel struct {
 
 	index   index
 	numbers []uint32 // item numbers by alias - FirstAlias; 0 if there is no such item
+	// successors holds the current numbers of items that were withdrawn and have returned, by their former numbers.
+	successors []uint32
 
 	latest      uint32 // time of the newest interest, excluding the reserve
 	latestEnded bool   // latest may be too high
@@ -100,12 +102,18 @@ func (p *Panel) History(user User) (History, bool) {
 }
 
 // SetNumber maps alias to an item number, or to no item if number is 0.
-func (p *Panel) SetNumber(alias, number uint32) { *element(&p.numbers, alias-FirstAlias) = number }
+func (p *Panel) SetNumber(alias, number uint32) {
+	if alias < FirstAlias {
+		*element(&p.successors, alias) = number
+		return
+	}
+	*element(&p.numbers, alias-FirstAlias) = number
+}
 
 // number resolves an Interest's item to its number, or 0 if there is no such item.
 func (p *Panel) number(item uint32) uint32 {
 	if item < FirstAlias {
-		return item
+		return cmp.Or(lookUp(p.successors, item), item)
 	}
 	return lookUp(p.numbers, item-FirstAlias)
 }
@@ -125,7 +133,7 @@ const MostEntryBytes = 112
 func (p *Panel) Bytes() int64 {
 	const userBytes, entryBytes = 48 + 30, 9 // including map and queue overhead and unused capacity
 	entries := p.inside.entries + p.reserve.entries
-	return int64(userBytes*len(p.users)+entryBytes*entries+4*cap(p.numbers)) + p.index.bytes(p.inside.entries)
+	return int64(userBytes*len(p.users)+entryBytes*entries+4*cap(p.numbers)+4*cap(p.successors)) + p.index.bytes(p.inside.entries)
 }
 
 // admit returns the member for h, or false if the user has too few interests or ranks below a user who was

@@ -40,7 +40,8 @@ const (
 // User is the beginning of the salted hash of a user, which is the same in all shards.
 type User uint64
 
-// FirstAlias is the lowest value that names an item by an alias, and not by its number. An item always has the same name.
+// FirstAlias is the lowest value that names an item by an alias, and not by its number. An item always has the same name,
+// so one that was withdrawn and has returned is still named by its former number.
 const FirstAlias = 1 << 31
 
 // Interest is an entry of a panel.

@@ -70,7 +70,10 @@ func (t *txn) commitAliases() error {
 				return err
 			}
 		}
-		if is != 0 && r.row.Number != 0 && (was != is || r.number != r.row.Number) {
+
+		isNewForItem := was != is && r.row.Number != 0
+		isRenumbered := r.number != r.row.Number
+		if is != 0 && (isNewForItem || isRenumbered) {
 			if err := t.bind(c, is, r.row.Number); err != nil {
 				return err
 			}

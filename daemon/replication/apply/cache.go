@@ -34,12 +34,13 @@ type cachedRow struct {
 	stored bool
 	sum    state.Sum
 
-	// dirty reports that the row, its item or its embedding was changed since the last commit. cleared
-	// reports that the item was deleted: the commit removes its item and embedding unless they were written
-	// since.
+	// dirty reports that the row, its item or its embedding was changed since the last commit. removed and
+	// cleared report that its item and its embedding were deleted: the commit removes them unless they were
+	// written since.
 	//
-	// Invariant: dirty if item, embedding or cleared is set.
+	// Invariant: dirty if item, embedding, removed or cleared is set.
 	dirty   bool
+	removed bool
 	cleared bool
 
 	// bare reports that the collection had no embeddings when the item got its number.

@@ -105,7 +105,7 @@ func (t *txn) commitRow(r *cachedRow) {
 
 // commitItem writes the item of r, if it has changed. REQUIRES: rerank was not called yet.
 func (t *txn) commitItem(r *cachedRow) (err error) {
-	if r.item == nil && !r.cleared {
+	if r.item == nil && !r.removed {
 		return nil
 	}
 	t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
@@ -147,7 +147,8 @@ func (t *txn) commitRest(r *cachedRow) error {
 		}
 	}
 	// Release the item's attributes and the vector: they alias the entry.
-	r.item, r.embedding, r.cleared, r.dirty = nil, nil, false, false
+	r.item, r.embedding = nil, nil
+	r.removed, r.cleared, r.dirty = false, false, false
 	t.m.rows.resize(r)
 	return nil
 }

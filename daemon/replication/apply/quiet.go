@@ -53,7 +53,7 @@ func isInternal(r command.Records) bool {
 	case command.RecordIndex, command.RecordSweep, command.RecordCentres, command.RecordOutboxForget,
 		command.RecordEvent, command.RecordEventTrim, command.RecordEventForget:
 		return true
-	case command.RecordItem, command.RecordDelete:
+	case command.RecordItem, command.RecordDelete, command.RecordWithdraw:
 		collection, _ := r.Subject()
 		return strings.HasPrefix(collection, api.ReservedPrefix)
 	case command.RecordCollection:

@@ -62,7 +62,7 @@ type Effect struct {
 func (x *Effect) place() entity.Place { return entity.Place{Index: x.id.Index, Record: x.seq - 1} }
 
 // DeletesItem reports whether the record deletes an item.
-func (x *Effect) DeletesItem() bool { return x.record.Kind() == command.RecordDelete }
+func (x *Effect) DeletesItem() bool { return x.record.Kind().DeletesItem() }
 
 // AllSlots is the slot of a record that changes items in every shard.
 const AllSlots = -1
@@ -347,7 +347,7 @@ func (w *writer) effect(r command.Records, anonymous bool) (err error) {
 	case command.RecordHardNeg, command.RecordTimedHardNeg, command.RecordDatedHardNeg:
 		h := r.HardNeg()
 		_, err = w.hide(schemas[h.Collection], h)
-	case command.RecordDelete:
+	case command.RecordDelete, command.RecordWithdraw:
 		d := r.Delete()
 		_, err = w.clear(schemas[d.Collection], d)
 	case command.RecordInteraction, command.RecordTimedInteraction:

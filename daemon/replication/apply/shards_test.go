@@ -94,7 +94,7 @@ func TestCopy_HasWhatAReplicatedCollectionHas(t *testing.T) {
 						case 7:
 							r = command.HardNeg{Collection: c, Item: id, User: user, Hide: n%2 == 0}
 						case 8:
-							r = command.Delete{Collection: c, ID: id}
+							r = command.Delete{Collection: c, ID: id, KeepsActivity: n == 2}
 							if n == 1 {
 								r = command.DeleteUser{Collection: c, User: user}
 							}

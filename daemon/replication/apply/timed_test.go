@@ -69,11 +69,15 @@ func TestInteractions_DoNotDependOnArrival(t *testing.T) {
 		for i := range rapid.IntRange(1, 25).Draw(rt, "entries") {
 			id := rapid.SampledFrom(items).Draw(rt, "item")
 			var r command.Record
-			switch rapid.IntRange(0, 7).Draw(rt, "kind") {
-			case 0, 1:
+			switch rapid.IntRange(0, 10).Draw(rt, "kind") {
+			case 0, 1, 8:
 				r, exists[id] = doc(id, `{}`), true
 			case 2:
 				r, exists[id], signals[id] = command.Delete{ID: id}, false, nil
+			case 9:
+				r, exists[id] = command.Delete{ID: id, KeepsActivity: true}, false
+			case 10: // The scrub compares its code with the item's current number.
+				r = command.Embedding{Item: id, Vector: []byte("\x00\x00\x80\x3f")}
 			default:
 				s := view(id)
 				s.User, s.Type = "u", rapid.SampledFrom([]string{"view", "view", "shown", "no"}).Draw(rt, "type")

@@ -41,7 +41,7 @@ func Replaced(newView func() *state.View, write []byte) int {
 	defer func() { _ = view.Close() }() // Applying the write will meet the same error.
 	var sampled, seen int
 	for records.Next() {
-		if kind := records.Kind(); kind != command.RecordItem && kind != command.RecordDelete {
+		if kind := records.Kind(); kind != command.RecordItem && !kind.DeletesItem() {
 			continue
 		}
 		seen++

@@ -140,7 +140,7 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.embedding(records.Embedding())
 	case command.RecordHardNeg, command.RecordTimedHardNeg, command.RecordDatedHardNeg:
 		return w.hardNeg(records.HardNeg())
-	case command.RecordDelete:
+	case command.RecordDelete, command.RecordWithdraw:
 		return w.deleteItem(records.Delete())
 	case command.RecordOutboxForget:
 		return w.forget(records.OutboxForget())
@@ -448,6 +448,10 @@ func (w *writer) clear(c *entity.Collection, d command.Delete) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
+	if d.KeepsActivity {
+		return w.withdraw(c, r)
+	}
+
 	had := r.row.Exists || len(r.row.Totals) > 0 || r.row.Alias != 0
 	r.row.Alias = 0
 	if !had {
@@ -455,19 +459,42 @@ func (w *writer) clear(c *entity.Collection, d command.Delete) (done, error) {
 			return done{}, err
 		}
 	}
+	if err := w.removeItem(c, r); err != nil {
+		return done{}, err
+	}
+	r.row.Totals, r.row.Recent = r.row.Totals[:0], entity.Recent{}
+	r.cleared, r.embedding = true, nil
+	return done{void: !had}, nil
+}
+
+// withdraw deletes the item of r, and leaves the row as if its signals and its embedding had arrived before the item.
+func (w *writer) withdraw(c *entity.Collection, r *cachedRow) (done, error) {
+	if !r.row.Exists {
+		return done{void: true}, nil
+	}
+
+	// Histories name the item by its number, which it will not get again.
+	if r.row.Alias == 0 && r.row.Number < entity.FirstAlias {
+		r.row.Alias = r.row.Number
+	}
+	return done{}, w.removeItem(c, r)
+}
+
+// removeItem deletes the attributes of r's item, and takes it out of the index.
+func (w *writer) removeItem(c *entity.Collection, r *cachedRow) error {
 	if r.row.Number != 0 {
 		before, err := w.itemOf(r)
 		if err == nil {
 			err = w.reindex(c, r, before, nil)
 		}
 		if err != nil {
-			return done{}, err
+			return err
 		}
 	}
-	r.row.Exists, r.row.Number, r.row.Totals = false, 0, r.row.Totals[:0]
-	r.row.Start, r.row.Recent = entity.Mass{}, entity.Recent{}
-	r.cleared, r.item, r.embedding = true, nil, nil
-	return done{void: !had}, nil
+
+	r.row.Exists, r.row.Number, r.row.Start = false, 0, entity.Mass{}
+	r.removed, r.item = true, nil
+	return nil
 }
 
 // embedded reports whether the item of r has an embedding.

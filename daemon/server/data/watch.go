@@ -96,7 +96,7 @@ func (ws *watches) note(write []byte) {
 	for records := command.MakeRecords(write); records.Next(); {
 		collection, id := TargetOf(records)
 		switch kind := records.Kind(); {
-		case kind == command.RecordItem, kind == command.RecordDelete, id == settingsID && kind != command.RecordDeleteCollection:
+		case kind == command.RecordItem, kind.DeletesItem(), id == settingsID && kind != command.RecordDeleteCollection:
 			for _, of := range [...]watched{{collection, id}, {collection, ""}} {
 				for w := range ws.active[of] {
 					w.note(id)

@@ -146,7 +146,7 @@ func (s *Server) routes() []route {
 		{"GET", "/items", inRegion, append([]string{"collection", "filter", "limit", "next", "fields"}, readParams...), 0, auth.Read, "200", s.reads.listItems},
 		{"PATCH", "/items/{id}", writeOnLeader, append(conditional("collection", "attrs"), writeParams...), api.MaxBodyBytes, auth.Write, "200", s.writes.whole(s.writes.patchItem)},
 		{"POST", "/deletions", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "200", s.writes.whole(s.writes.deleteItems)},
-		{"DELETE", "/items/{id}", writeOnLeader, append(conditional("collection"), writeParams...), 0, auth.Write, "204, even if it did not exist", s.writes.deleteItem},
+		{"DELETE", "/items/{id}", writeOnLeader, append(conditional("collection", "keep_activity"), writeParams...), 0, auth.Write, "204, even if it did not exist", s.writes.deleteItem},
 		{"POST", "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one signal: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindSignal, s.writes.records(api.KindSignal, noContent))},
 		{"POST", "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one embedding: 204; an array: 200", s.writes.records(api.KindEmbedding, noContent)},
 		{"POST", "/hardnegs", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindHardNeg, s.writes.records(api.KindHardNeg, noContent))},

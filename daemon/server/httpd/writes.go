@@ -247,8 +247,13 @@ func (s *writes) deleteItem(w http.ResponseWriter, r *request) error {
 	if err = cmp.Or(err, api.CheckWritable("collection", collection)); err != nil {
 		return err
 	}
+	keepsActivity, err := r.params.flag("keep_activity")
+	if err != nil {
+		return err
+	}
+
 	var d record.Decoder
-	d.Out.Add(command.Delete{Collection: collection, ID: id})
+	d.Out.Add(command.Delete{Collection: collection, ID: id, KeepsActivity: keepsActivity})
 	res, err := s.writeOne(w, r, &d)
 	if err != nil {
 		return err

@@ -154,9 +154,10 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 			c.Op = api.OpHide
 		}
 		setTime(&c, r.At)
-	case command.RecordDelete:
+	case command.RecordDelete, command.RecordWithdraw:
 		r := records.Delete()
 		c.Kind, c.Collection, c.Item = api.KindDelete, r.Collection, r.ID
+		c.KeepActivity = r.KeepsActivity
 	case command.RecordDeleteUser, command.RecordTimedDeleteUser, command.RecordDatedDeleteUser:
 		r := records.DeleteUser()
 		c.Kind, c.Collection, c.User = api.KindDeleteUser, r.Collection, r.User

@@ -110,11 +110,7 @@ func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []stri
 	}
 
 	for _, x := range slices.AppendSeq(slices.Collect(interactions.All()), repeats.All()) {
-		key := entity.AppendNumberKey(nil, c, x.Item)
-		if x.Item >= entity.FirstAlias {
-			key = entity.AliasKey(c, x.Item)
-		}
-		id, ok, err := view.Get(key)
+		id, ok, err := entity.HistoryItemID(view.Get, c, x.Item)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -81,6 +81,9 @@ func text(c *api.Change) []byte {
 	if c.KeepLater {
 		b = append(b, `,"keep_later":true`...)
 	}
+	if c.KeepActivity {
+		b = append(b, `,"keep_activity":true`...)
+	}
 	b = appendField(b, `,"user_hash":`, c.UserHash)
 	b = appendField(b, `,"salt":`, c.Salt)
 	if c.TS != nil {

@@ -124,6 +124,9 @@ func writeScript(t *testing.T) []Step {
 
 	s.activate("owners", ident.CapOwners)
 
+	s.activate("sync", ident.CapSync)
+	s.withdrawals()
+
 	return s.steps
 }
 
