@@ -125,7 +125,7 @@ func (s *site) importCatalogue() {
 	if s.day > 0 {
 		args = append(args, "--delete-missing", fmt.Sprint("--confirm=", s.replacedItems()))
 		for n := s.firstItem() - s.replacedItems(); n < s.firstItem(); n++ {
-			s.ledger.delete(products, itemID(n))
+			s.ledger.withdraw(products, itemID(n))
 		}
 	}
 	s.ctl(args...)

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -67,6 +68,9 @@ func (l *ledger) delete(collection, item string) {
 	delete(l.rows, rowKey{collection, item})
 }
 
+// withdraw deletes an item, and keeps its signals.
+func (l *ledger) withdraw(collection, item string) { l.put(collection, item, product{}) }
+
 func (l *ledger) deleteCollection(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +93,11 @@ func (l *ledger) apply(c api.Change) error {
 			l.update(c.Collection, c.Item, func(r *row) { r.signals[signal] = total.Count })
 		}
 	case api.KindDelete:
-		l.delete(c.Collection, c.Item)
+		if c.KeepActivity {
+			l.withdraw(c.Collection, c.Item)
+		} else {
+			l.delete(c.Collection, c.Item)
+		}
 	case api.KindDeleteCollection:
 		l.deleteCollection(c.Collection)
 	}
@@ -103,7 +111,7 @@ func (l *ledger) scan(collection string, matches func(product) bool) map[string]
 
 	ids := map[string]bool{}
 	for key, r := range l.rows {
-		if key.collection == collection && matches(r.attrs) {
+		if key.collection == collection && r.attrs != (product{}) && matches(r.attrs) {
 			ids[key.item] = true
 		}
 	}
@@ -118,13 +126,13 @@ func (l *ledger) compare(other *ledger) error {
 	defer other.mu.Unlock()
 
 	for key, want := range l.rows {
-		got := other.rows[key]
-		if got == nil || !want.permits(got) {
+		got := cmp.Or(other.rows[key], &row{}) // A snapshot has no row for a withdrawn item without signals.
+		if !want.permits(got) {
 			return fmt.Errorf("item %s in %s is %v, want %v", key.item, key.collection, got, want)
 		}
 	}
 	for key, got := range other.rows {
-		if l.rows[key] == nil {
+		if l.rows[key] == nil && !new(row).permits(got) {
 			return fmt.Errorf("item %s in %s is %v, and should not exist", key.item, key.collection, got)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/data/load"
@@ -27,6 +28,9 @@ type Comparison struct {
 
 	file  *Catalog
 	stock Stock
+	// stored describes the existing items that the file has, and unchanged counts those that Changed has left out.
+	stored    fingerprints
+	unchanged atomic.Uint64
 	// outdated counts the items in which a merge changes an attribute but not its copies in the variants.
 	// stale holds those attributes.
 	outdated uint64
@@ -45,7 +49,7 @@ type Comparison struct {
 // Compare returns an empty Comparison for c.
 func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
-		file: c, Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
+		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
 		stale: map[string]bool{}, lost: map[string]bool{}, unvaried: map[string]bool{},
 	}
 }
@@ -76,6 +80,7 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	}
 	c.Existing++
 	given, values := e.shape.Value(), c.stock.Add(attrs)
+	c.remember(id, attrs, given)
 	hasRows := given.has(c.file.runes[variantsName])
 	if choices.Merge && !hasRows {
 		c.compareVariants(id, values[variantsName], given)
@@ -220,10 +225,10 @@ func (c *Comparison) Warnings() (warnings []string) {
 	return warnings
 }
 
-// Deletions returns the POST /ingest lines that delete the missing items.
+// Deletions returns the POST /ingest lines that delete the missing items, but keep what users did with them.
 func (c *Comparison) Deletions() iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
-		start := append(appendQuoted([]byte(`{"kind":"delete","collection":`), c.file.mapping.choices.Collection), `,"item":`...)
+		start := append(appendQuoted([]byte(`{"kind":"delete","keep_activity":true,"collection":`), c.file.mapping.choices.Collection), `,"item":`...)
 		for _, id := range c.Missing {
 			if !yield(load.Line{Text: append(appendQuoted(start, id), '}'), Raw: []byte(id)}, nil) {
 				return

@@ -33,6 +33,11 @@ func factLine(collection string, fact api.Applied) api.Change {
 	return api.Change{Kind: api.KindApplied, Collection: collection, Applied: []api.Applied{fact}}
 }
 
+// CanKeepActivity reports whether the cluster accepts api.Change.KeepActivity.
+func (c *Cluster) CanKeepActivity(ctx context.Context) (bool, error) {
+	return c.uses(ctx, api.CapabilitySync)
+}
+
 // uses reports whether the named capability is active in the cluster. It is not enough that all members support it,
 // because the upgrade may be held. It returns a *client.ReleaseError if the cluster runs an unsupported release.
 func (c *Cluster) uses(ctx context.Context, capability string) (bool, error) {

@@ -2,20 +2,15 @@ package move
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/importer"
-	"github.com/tidaldb/tidal/ctl/data/load"
 	tabular "github.com/tidaldb/tidal/ctl/data/table"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -89,6 +84,7 @@ func (r *importRun) compare(ctx context.Context) error {
 		}
 		for _, item := range page.Items {
 			r.comparison.Add(item.ID, item.Attrs)
+			r.newestVersion = max(r.newestVersion, item.Version)
 			last = item.ID
 		}
 		work.Done += uint64(len(page.Items))
@@ -118,6 +114,7 @@ func (r *importRun) compare(ctx context.Context) error {
 			defer mu.Unlock()
 			if err == nil {
 				r.comparison.Add(id, item.Attrs)
+				r.newestVersion = max(r.newestVersion, item.Version)
 			}
 			work.Done++
 			meter.Update(work)
@@ -142,54 +139,7 @@ func (r *importRun) checkCatalog(ctx context.Context) (warnings []string, _ erro
 	if err := r.compare(ctx); err != nil && !client.HasCode(err, api.CodeUnknownCollection) {
 		return nil, err
 	}
-	return r.comparison.Warnings(), nil
-}
-
-// checkComplete rejects --delete-missing if the file is empty or has unreadable rows, whose items would be
-// deleted by mistake.
-func (r *importRun) checkComplete() error {
-	cause := "the file has no rows"
-	switch c := r.catalog; {
-	case c.Refused > 0:
-		cause = fmt.Sprintf("%s would be refused, and the first is %v", words.Plural(c.Refused, "row"), c.FirstRefused)
-	case c.Len() > 0:
-		return nil
-	}
-	return &cmderr.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
-}
-
-// confirmDeletion requires the number of items to delete as confirmation, so that a script given a truncated
-// file deletes nothing.
-func (r *importRun) confirmDeletion(ctx context.Context, summary ctl.Summary) error {
-	n := len(r.comparison.Missing)
-	sentence := fmt.Sprintf("%s missing from the file will be deleted permanently, with signals and embeddings", words.Plural(n, "item"))
-	err := r.f.ConfirmName(ctx, r.confirmed, strconv.Itoa(n), func(ctx context.Context) []string { return append(summary(ctx), sentence) })
-	if usage, ok := errors.AsType[*cmderr.UsageError](err); ok {
-		if usage.Code == "confirmation_wrong" {
-			usage.Detail = fmt.Sprintf("--confirm=%s does not match", r.confirmed)
-		}
-		usage.Detail = sentence + "; " + usage.Detail
-	}
-	return err
-}
-
-// deleteMissing deletes the items that compare found in the collection but not in the file.
-func (r *importRun) deleteMissing(ctx context.Context) error {
-	meter, total := r.f.Meter("deleting", showEvery), uint64(len(r.comparison.Missing))
-	defer meter.Clear()
-	result, err := load.Run(ctx, r.client, load.Job{
-		Collection: r.choices.Collection,
-		Progress:   func(so load.Result) { meter.Update(kit.Work{Unit: "items", Done: so.Lines, Total: total}) },
-		Refused: func(line load.Refusal) error {
-			return api.NewProblem(line.Code, fmt.Sprintf("item %q: %s", line.Raw, line.Detail))
-		},
-	}, r.comparison.Deletions())
-	if err != nil {
-		what := fmt.Sprintf("the items were imported, but the deletion stopped after %s; it is safe to run it again", words.Plural(result.Applied, "item"))
-		return &ctl.ActionError{What: what, Err: err, Effect: api.EffectApplied}
-	}
-	r.answer.Result.Deleted, r.answer.Result.Index = result.Applied, max(r.answer.Result.Index, result.Index)
-	return nil
+	return r.comparison.Warnings(), r.checkMissing(ctx)
 }
 
 // importItems summarizes the effect of an item import on the collection.

@@ -49,12 +49,13 @@ type importRun struct {
 	earlier api.Source // the import being resumed, or zero
 	answer  importAnswer
 
-	catalog    *importer.Catalog    // nil if the file has signals
-	comparison *importer.Comparison // nil unless the file has items that were compared with the collection
-	sample     importer.Stock       // existing items, sampled when importing a delimited item file
-	kept       map[string]tabular.Type
-	wrapped    bool             // keep Extended JSON values as objects
-	guesses    importer.Guesses // guesses about the format, from this file and earlier ones
+	catalog       *importer.Catalog    // nil if the file has signals
+	comparison    *importer.Comparison // nil unless the file has items that were compared with the collection
+	newestVersion uint64               // of the compared items; a read at this index includes the unchanged ones
+	sample        importer.Stock       // existing items, sampled when importing a delimited item file
+	kept          map[string]tabular.Type
+	wrapped       bool             // keep Extended JSON values as objects
+	guesses       importer.Guesses // guesses about the format, from this file and earlier ones
 }
 
 // run analyses the file at path, shows a preview, and imports the file once the user confirms.
@@ -486,6 +487,13 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if anonymous != nil {
 		lines = anonymous.counting(lines, r.earlier.Lines)
 	}
+	if r.comparison != nil {
+		lines = r.comparison.Changed(lines)
+		job.Progress = func(sent load.Result) {
+			sent.Lines += r.comparison.Unchanged()
+			r.meter.settled(sent)
+		}
+	}
 	result, err := load.Run(ctx, r.client, job, lines)
 	if err == nil && result.Source != "" {
 		err = tail.Store(ctx, r.client, job.Collection, result.Source)
@@ -497,6 +505,11 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	}
 	result.Applied -= min(repeated, result.Applied) // An item counts once, however many rows have its id.
 	r.answer.complete(result, refused, time.Since(start))
+	if r.comparison != nil {
+		r.answer.Result.Unchanged = r.comparison.Unchanged()
+		r.answer.Result.Imported += r.answer.Result.Unchanged
+		r.answer.Result.Index = max(r.answer.Result.Index, r.newestVersion)
+	}
 	if anonymous != nil {
 		r.answer.Result.Anonymized = anonymous.count
 	}

@@ -30,12 +30,15 @@ as numbers, but 007 stays a string. Additional rows with the same id, which shop
 for variants and images, are merged into the item.
 
 Existing items are replaced, and the preview lists any attributes they would lose. --merge
-updates only the attributes in the file. --delete-missing also deletes items that are not in
-the file. To confirm that, give the number of items to delete, which --dry-run shows.` + refused,
+updates only the attributes in the file. Items that would not change are not written again.
+
+--delete-missing also deletes items that are not in the file. Their signals and embeddings
+stay, and count again if they return. So that a truncated file cannot empty the collection,
+limit their share with --max-missing, or confirm their number, which --dry-run shows.` + refused,
 			Example: `  tidalctl import items movies.csv --collection movies --list genres
   tidalctl import items products.csv.gz --id-column ean --text zip --dry-run
   tidalctl import items prices.csv --merge
-  tidalctl import items products.csv --delete-missing --confirm=12`,
+  tidalctl import items products.csv --delete-missing --max-missing 5% --yes`,
 		}),
 		newImportTableCmd(f, importer.Signals, &cobra.Command{
 			Short: "Load events or ratings from a file, exactly once",
@@ -62,10 +65,11 @@ numbered column per component, such as d0 and d1.` + refused,
 
 // tableImport holds the options for one import command.
 type tableImport struct {
-	kind     importer.Kind
-	form     tabular.Options
-	choices  importer.Choices
-	halfLife time.Duration // 0 if not given
+	kind       importer.Kind
+	form       tabular.Options
+	choices    importer.Choices
+	halfLife   time.Duration // 0 if not given
+	maxMissing share
 
 	source, refused, confirmed string
 	again, dryRun, yes         bool
@@ -102,7 +106,8 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	case importer.Items:
 		flags.BoolVar(&t.choices.Merge, "merge", false, "update only the attributes in the file, and keep the rest")
 		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "with --merge, columns whose empty cells remove the attribute, separated by commas")
-		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete items that are not in the file")
+		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete items that are not in the file, but keep their signals in case they return")
+		flags.Var(&t.maxMissing, "max-missing", "with --delete-missing, refuse the file if it lacks more than this share of the items, such as 5%")
 		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
 	case importer.Signals:
 		flags.StringVar(&t.source, "source", "", "the name under which the cluster tracks its position in the file (default: derived from the first event)")
@@ -180,6 +185,9 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	}
 	if t.choices.ClearEmpty != nil && !t.choices.Merge {
 		return kit.BadArgument("--clear-empty is for --merge; other imports remove the attribute of every empty cell")
+	}
+	if t.maxMissing.isGiven && !t.choices.DeleteMissing {
+		return kit.BadArgument("--max-missing is for --delete-missing")
 	}
 	if flags.Changed("confirm") && !t.choices.DeleteMissing {
 		return kit.BadArgument("--confirm is for --delete-missing; other imports take --yes")

@@ -53,9 +53,11 @@ type importAnswer struct {
 // importResult counts the rows of an import.
 type importResult struct {
 	Imported uint64 `json:"imported"`
-	Skipped  uint64 `json:"skipped"` // already sent by an earlier import
-	Refused  uint64 `json:"refused"`
-	Deleted  uint64 `json:"deleted"` // items deleted by --delete-missing
+	// Unchanged counts the imported items that were already stored as they are, and were not written again.
+	Unchanged uint64 `json:"unchanged"`
+	Skipped   uint64 `json:"skipped"` // already sent by an earlier import
+	Refused   uint64 `json:"refused"`
+	Deleted   uint64 `json:"deleted"` // items deleted by --delete-missing
 	// Anonymized counts the signals without a timestamp that were imported without their user, who has been deleted.
 	Anonymized uint64 `json:"anonymized"`
 	// RefusedEarlier counts the skipped rows that were rejected in the earlier import. RefusedFile includes
@@ -254,6 +256,9 @@ func importDocument(a importAnswer) output.Document {
 		v := output.View{Headline: fmt.Sprintf("imported %s into %q in %s", words.Plural(r.Imported, strings.TrimSuffix(a.Kind, "s")), a.Collection, kit.Age(r.TookMS))}
 		if a.Items != nil && a.Items.Losing > 0 {
 			v.Notes = append(v.Notes, "dropped attributes from "+words.Plural(a.Items.Losing, "item"))
+		}
+		if r.Unchanged > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("wrote %s, and left %s unchanged", words.Count(r.Imported-r.Unchanged), words.Count(r.Unchanged)))
 		}
 		if r.Deleted > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("deleted %s missing from the file", words.Plural(r.Deleted, "item")))
