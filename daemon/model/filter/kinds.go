@@ -15,7 +15,7 @@ const (
 	Numbers    Kinds = 1 << iota // including numeric strings
 	Times                        // including dates
 	Texts                        // strings that are neither numbers nor timestamps
-	DigitTexts                   // Texts that start with a digit, such as "12 kg"
+	DigitTexts                   // Texts that start with a number, such as "12 kg" or "-5%"
 	Booleans
 
 	AllKinds = Numbers | Times | Texts | Booleans
@@ -30,6 +30,7 @@ var kindSpans = []struct {
 	{Times, value.KindTime.Lowest(), value.KindTime.Highest()},
 	{Texts, value.KindText.Lowest(), value.KindText.Highest()},
 	{DigitTexts, value.AbbreviateText("0"), value.AbbreviateText(":") - 1},
+	{DigitTexts, value.AbbreviateText("-0"), value.AbbreviateText("-:") - 1},
 	{Booleans, value.KindBool.Lowest(), value.KindBool.Highest()},
 }
 
@@ -57,7 +58,7 @@ func (k Kinds) Overlaps(low, high value.Abbreviation) bool {
 }
 
 // Kinds returns the kinds of scalars for which c, which must not be a group, makes sense. Other kinds satisfy
-// c only by an accident of byte order: every timestamp in this century sorts above the bound 1700000000.
+// c only by an accident of byte order: every timestamp sorts below the bound "yesterday".
 func (c Condition) Kinds() (kinds Kinds) {
 	if c.Any {
 		return AllKinds
@@ -91,12 +92,13 @@ func isBoolean(text string) bool { return text == "true" || text == "false" }
 var beginningOfTime = regexp.MustCompile(`^(\d{0,4}$|\d{4}-)`)
 
 func (r Range) kinds() Kinds {
-	kinds := Texts
-	if r.interval().numeric {
-		kinds = Numbers | DigitTexts
+	switch x := r.interval(); {
+	case x.years:
+		return Numbers | DigitTexts | Times
+	case x.numeric:
+		return Numbers | DigitTexts
+	case beginningOfTime.MatchString(r.From) && beginningOfTime.MatchString(r.To):
+		return Texts | Times
 	}
-	if beginningOfTime.MatchString(r.From) && beginningOfTime.MatchString(r.To) {
-		kinds |= Times
-	}
-	return kinds
+	return Texts
 }

@@ -14,14 +14,14 @@ func TestCondition_NamesTheKindsThatItMakesSenseWith(t *testing.T) {
 	const (
 		numbers   = `7 "60000.00" `
 		times     = `"2021-05-01" "2021-05-01T10:00:00Z" `
-		digitText = `"9kg" `
+		digitText = `"9kg" "-5%" `
 		texts     = digitText + `"$19" ":" "true" `
 		booleans  = `true `
 	)
 	scalars := strings.Fields(numbers + times + texts + booleans)
 
 	// In these, the bytes of a number or a time can happen to be within the bounds.
-	accidental := []string{"a>50k", "a>1700000000", "a<yesterday", "a>=2021-01-01", "a<2022-01-01T00:00Z", "a:2021-04..2021-06"}
+	accidental := []string{"a>50k", "a<yesterday", "a>=2021-01-01", "a<2022-01-01T00:00Z", "a:2021-04..2021-06"}
 
 	for text, want := range map[string]string{
 		"a:*":                 numbers + times + texts + booleans,

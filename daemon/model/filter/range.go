@@ -9,9 +9,11 @@ import (
 
 // Range matches the values between two bounds. An empty bound is open-ended.
 //
-// Numeric bounds are compared with numbers and numeric strings. A bound with a time of day is compared with
-// timestamps and dates as an instant. Everything else is compared bytewise, so a date bound applies to each
-// timestamp's day as written, in its own time zone.
+// Numeric bounds are compared with numbers, numeric strings, and the number in a quantity such as "750 ml". If they
+// are years, they also apply to strings that start with a year. They match no other string.
+//
+// A bound with a time of day is compared with timestamps and dates as an instant. Everything else is compared
+// bytewise, so a date bound applies to each timestamp's day as written, in its own time zone.
 type Range struct {
 	From string `json:"From"`
 	To   string `json:"To"`
@@ -25,14 +27,25 @@ type interval struct {
 	Range
 	from, to value.Value
 	numeric  bool // every bound is a number
+	years    bool // every bound is a four-digit year
 	timely   bool // at least one bound is a timestamp or a date
 }
 
 func (r Range) interval() interval {
 	x := interval{Range: r, from: value.ReadBound(r.From), to: value.ReadBound(r.To)}
 	x.numeric = (r.From == "" || x.from.Kind == value.KindNumber) && (r.To == "" || x.to.Kind == value.KindNumber)
+	x.years = (r.From == "" || isYear(r.From)) && (r.To == "" || isYear(r.To))
 	x.timely = x.from.Kind == value.KindTime || x.to.Kind == value.KindTime
 	return x
+}
+
+const yearDigits = len("2006")
+
+func isYear(text string) bool { return len(text) == yearDigits && startsWithYear(text) }
+
+// startsWithYear reports whether text starts with exactly four digits.
+func startsWithYear(text string) bool {
+	return len(text)-len(strings.TrimLeft(text, "0123456789")) == yearDigits
 }
 
 // isReversed reports whether x's lower bound is greater than its upper bound.
@@ -69,16 +82,29 @@ func (x *interval) compare(v, bound *value.Value) int {
 }
 
 func (x *interval) has(v *value.Value) bool {
-	beginsWithDigit := v.Text != "" && '0' <= v.Text[0] && v.Text[0] <= '9'
 	switch {
 	case v.Kind == value.KindBool, !v.Quoted && !x.numeric:
 		return false
-	case x.numeric && v.Kind != value.KindNumber && !beginsWithDigit:
-		return false // "unknown" is not above 10, but "2021-05-01" is above 2020
+	case x.numeric && v.Kind != value.KindNumber:
+		return x.hasText(v)
 	case x.timely && v.Text == "":
 		return false // A missing timestamp is not in the past.
 	}
+	return x.encloses(v)
+}
 
+// hasText reports whether x, whose bounds are numbers, contains a string that is not a number.
+func (x *interval) hasText(v *value.Value) bool {
+	if amount, ok := v.Amount(); ok {
+		return x.encloses(&amount)
+	}
+
+	// Years have a fixed width, so their byte order is their numeric order. "2021-05-01" lies between 2021 and 2022.
+	return x.years && startsWithYear(v.Text) && x.encloses(v)
+}
+
+// encloses reports whether v lies between x's bounds.
+func (x *interval) encloses(v *value.Value) bool {
 	if x.From != "" {
 		if order := x.compare(v, &x.from); order < 0 || order == 0 && x.Above {
 			return false

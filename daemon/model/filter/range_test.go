@@ -1,6 +1,7 @@
 package filter_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,39 @@ func TestRange_ComparesTimesInAnySpelling(t *testing.T) {
 			if got := f.Matches(id, []byte(`{"at":"`+at+`"}`)); got != strings.Contains(want, id) {
 				t.Errorf("%s holds for %q: %t", text, at, got)
 			}
+		}
+	}
+}
+
+func TestRange_NumericBoundsCompareOnlyNumbers(t *testing.T) {
+	t.Parallel()
+	values := []string{"-5%", "5%", "25 %", "100%", "2.5 m²", "1,5 l", "3 for 2", "1.2.10", "2021-05-01", "2021/05", "30000-1", "n/a"}
+
+	for text, want := range map[string][]string{
+		"a>=20":        {"25 %", "100%"},
+		"a<20":         {"-5%", "5%", "2.5 m²"},
+		"a:5..5":       {"5%"},
+		"a<0":          {"-5%"},
+		"a>1767225600": nil,
+
+		// Years also apply to strings that start with a year.
+		"a:2020..2022": {"2021-05-01", "2021/05"},
+		"a>2021":       {"2021-05-01", "2021/05"},
+		"a:2020..2021": nil,
+	} {
+		f, err := filter.Parse(text)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+
+		var got []string
+		for _, v := range values {
+			if f.Matches("id", []byte(`{"a":"`+v+`"}`)) {
+				got = append(got, v)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s matches %q, want %q", text, got, want)
 		}
 	}
 }

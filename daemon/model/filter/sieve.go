@@ -40,8 +40,8 @@ func (x *interval) spanIn(k value.Kind) span {
 	switch {
 	case k == value.KindNumber && !x.numeric: // Only quoted numbers can match, and they are compared bytewise.
 		return span{anywhereIn(k), anywhereIn(k)}
-	case k == value.KindText && x.numeric: // Only strings that start with a digit can match.
-		digits := edge{value.AbbreviateText("0"), value.AbbreviateText(":")}
+	case k == value.KindText && x.numeric: // Only strings that start with a number can match.
+		digits := edge{value.AbbreviateText("-0"), value.AbbreviateText(":")}
 		return span{digits, digits}
 	}
 

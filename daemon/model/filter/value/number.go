@@ -24,6 +24,23 @@ func parseNumber(s string) (float64, bool) {
 	return f, err == nil || math.IsInf(f, 0)
 }
 
+// Amount returns the number in a quantity such as "750 ml" or "-5%": a decimal number, followed by a unit that has no
+// digits. It returns false for other strings, such as "1,5 l" and "3 for 2", whose first number is not their value.
+func (v *Value) Amount() (Value, bool) {
+	unsigned := strings.TrimPrefix(v.Text, "-")
+	if unsigned == "" || !isDigit(unsigned[0]) {
+		return Value{}, false
+	}
+
+	unit := strings.TrimLeft(unsigned, "0123456789.")
+	if strings.ContainsAny(unit, "0123456789") {
+		return Value{}, false
+	}
+
+	amount := Read(strings.TrimSuffix(v.Text, unit))
+	return amount, amount.Kind == KindNumber
+}
+
 // compareNumbers compares a and b numerically, falling back to their decimal digits when they are too large
 // for a float64 to distinguish.
 func compareNumbers(a, b *Value) int {
