@@ -104,7 +104,7 @@ type Schema struct {
 	Attributes map[string]string     `json:"attributes,omitempty"` // string, number, bool or strings; at most 64
 	Dimension  int                   `json:"dimension,omitempty"`  // of embeddings; default: that of the first one
 	Search     *SearchSettings       `json:"search,omitempty"`
-	// Analysis is the version of the analysis of texts, from 1 to 4. Another one than the present indexes the items again.
+	// Analysis is the version of the analysis of texts, from 1 to 5. Another one than the present indexes the items again.
 	// Default: the present one, and the latest for a new collection.
 	Analysis int `json:"analysis,omitempty"`
 	// PersonalFeeds says whether the last items that each user interacted with are stored. Default: the present

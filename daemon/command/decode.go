@@ -457,6 +457,9 @@ func settingsNeed(s entity.Schema) (needs ident.Capabilities) {
 	if s.NeedsProse() {
 		needs |= ident.CapProse
 	}
+	if s.NeedsSync() {
+		needs |= ident.CapSync
+	}
 	return needs
 }
 

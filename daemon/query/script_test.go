@@ -96,6 +96,7 @@ func featuresOf(t *testing.T, d *datadriven.TestData, argument string) ident.Cap
 		2: ident.CapInteractions | ident.CapFinding | ident.CapChanges,
 		3: ident.CapInteractions | ident.CapFinding | ident.CapChanges | ident.CapTitles,
 		4: ident.CapInteractions | ident.CapFinding | ident.CapChanges | ident.CapTitles | ident.CapProse,
+		5: ident.CapInteractions | ident.CapFinding | ident.CapChanges | ident.CapTitles | ident.CapProse | ident.CapSync,
 	}[version]
 }
 

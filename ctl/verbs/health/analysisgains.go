@@ -50,7 +50,7 @@ func compareAnalyses(settings api.CollectionAnswer, items []json.RawMessage) (g 
 		if slices.ContainsFunc(before, func(s string) bool { return text.IsTime(s) && !slices.Contains(after, s) }) {
 			g.Times++
 		}
-		if slices.ContainsFunc(after, func(s string) bool { return hasCompound(analyzer, s) }) {
+		if version < text.Version4 && slices.ContainsFunc(after, func(s string) bool { return hasCompound(analyzer, s) }) {
 			g.Compounds++
 		}
 	}

@@ -38,7 +38,7 @@ func adviseOnAnalyses(ctx context.Context, f *kit.Factory, c *client.Client, s *
 	ctx, cancel := context.WithTimeout(ctx, kit.OldAnalysisTimeout)
 	defer cancel()
 	names := kit.CollectionsWithOldAnalysis(ctx, c)
-	if len(names) == 0 || !usesProse(ctx, c) {
+	if len(names) == 0 || !supportsLatestAnalysis(ctx, c) {
 		return nil
 	}
 
@@ -52,9 +52,9 @@ func adviseOnAnalyses(ctx context.Context, f *kit.Factory, c *client.Client, s *
 	return all
 }
 
-func usesProse(ctx context.Context, c *client.Client) bool {
+func supportsLatestAnalysis(ctx context.Context, c *client.Client) bool {
 	best, err := c.UpgradeStatus(ctx)
-	return err == nil && best.Upgrade != nil && slices.Contains(best.Upgrade.Active, ident.CapProse.String())
+	return err == nil && best.Upgrade != nil && slices.Contains(best.Upgrade.Active, ident.CapSync.String())
 }
 
 func adviseOnAnalysis(ctx context.Context, c *client.Client, name string) (analysisAdvice, error) {

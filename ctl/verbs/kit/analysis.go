@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// LatestAnalysis is the analyzer version that new collections get once the prose capability is active.
-	LatestAnalysis = 4
+	// LatestAnalysis is the analyzer version that new collections get once the sync capability is active.
+	LatestAnalysis = 5
 	// OldAnalysisTimeout limits the time spent looking for collections with an older analyzer version, since
 	// upgrading them is optional.
 	OldAnalysisTimeout = 2 * time.Second

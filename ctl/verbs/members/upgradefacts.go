@@ -30,7 +30,7 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 	if facts.hasDirectory || isHostWithBundle(f) {
 		facts.oldBundles = membersWithOldBundles(ctx, c, a.status)
 	}
-	if a.leader && slices.Contains(a.Active, ident.CapProse.String()) {
+	if a.leader && slices.Contains(a.Active, ident.CapSync.String()) {
 		facts.oldAnalysis = kit.CollectionsWithOldAnalysis(ctx, c)
 	}
 

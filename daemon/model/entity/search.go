@@ -59,7 +59,21 @@ func (s *Search) weight(name []byte) int {
 func (s *Schema) AnalysesAlike(o *Schema) bool {
 	settings := s.Searched()
 	readsAlike := s.Links == o.Links && s.Plain == o.Plain || s.Analysis < text.Version3 // Earlier versions search all links and markup.
-	return s.Analysis == o.Analysis && readsAlike && !settings.reindexes(o.Searched())
+	return s.effectiveAnalysis() == o.effectiveAnalysis() && readsAlike && !settings.reindexes(o.Searched())
+}
+
+// effectiveAnalysis returns the earliest analyzer version that gives items the same terms as s does.
+func (s *Schema) effectiveAnalysis() text.Version {
+	if s.Analysis == text.Version5 && !s.searchesNumbers() {
+		return text.Version4
+	}
+	return s.Analysis
+}
+
+// searchesNumbers reports whether numbers are indexed like strings. That takes a list of fields, because every price
+// and quantity would match a query otherwise.
+func (s *Schema) searchesNumbers() bool {
+	return s.Analysis >= text.Version5 && len(s.Searched().Fields) > 0
 }
 
 // SearchesAlike reports whether both schemas have the same fields, language and settings for links and markup.
@@ -75,6 +89,9 @@ func (s *Schema) NeedsTitles() bool { return s.Analysis >= text.Version3 || s.Li
 func (s *Schema) NeedsProse() bool {
 	return s.Analysis >= text.Version4 || s.Plain || text.IsLaterLanguage(s.Searched().Language)
 }
+
+// NeedsSync reports whether s has settings that the log may only have if it uses the capability sync.
+func (s *Schema) NeedsSync() bool { return s.Analysis >= text.Version5 }
 
 // NamedAnalysis returns the version of the analysis that a declaration names. If it names none, a collection keeps its version, and a
 // new one gets the latest.

@@ -41,7 +41,7 @@ func (s *TextSource) IsIn(attribute string) bool { return string(s.attribute) ==
 // longest searched field on its path, such as "author.name" or "author". Since version 3, only visible text
 // is returned: markup is stripped, as are links unless the settings keep them. Since version 4, a timestamp
 // is returned as empty unless it is a title, its attribute is named like a code, or the settings list its
-// path.
+// path. Since version 5, the numbers in the listed fields count as strings.
 func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
 	return c.TextsWithin(attrs, len(attrs), nil)
 }
@@ -52,8 +52,11 @@ func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
 func (c *Collection) TextsWithin(attrs []byte, bytes int, beyond func(stored []byte)) iter.Seq2[string, TextSource] {
 	return func(yield func(string, TextSource) bool) {
 		w := textWalk{collection: c, settings: c.Searched(), yield: yield, room: bytes, beyond: beyond}
+		w.searchesNumbers = c.searchesNumbers()
+
 		for name, value := range Members(attrs) {
-			if value[0] != '"' && value[0] != '[' && value[0] != '{' {
+			mayHaveText := value[0] == '"' || value[0] == '[' || value[0] == '{'
+			if !mayHaveText && !w.isSearchedNumber(value) {
 				continue
 			}
 			if !w.maySearch(name) {
@@ -144,6 +147,8 @@ type textWalk struct {
 	settings   Search
 	yield      func(string, TextSource) bool
 
+	searchesNumbers bool
+
 	room   int // see TextsWithin
 	beyond func(stored []byte)
 }
@@ -156,6 +161,11 @@ func (w *textWalk) maySearch(name []byte) bool {
 		}
 	}
 	return len(w.settings.Fields) == 0
+}
+
+// isSearchedNumber reports whether value is a number, and the collection searches the numbers in its fields.
+func (w *textWalk) isSearchedNumber(value []byte) bool {
+	return w.searchesNumbers && (value[0] == '-' || '0' <= value[0] && value[0] <= '9')
 }
 
 // sourceOf returns the TextSource for path, which is a top-level attribute or a searched field.
@@ -181,6 +191,8 @@ func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 	switch {
 	case value[0] == '"':
 		return from.Weight == 0 || w.take(value[1:len(value)-1], from)
+	case w.isSearchedNumber(value):
+		return from.Weight == 0 || w.take(AppendNumber(nil, value), from)
 	case depth == maxTextDepth:
 	case value[0] == '[' && (nested || depth == 0):
 		for element := range Elements(value) {

@@ -24,9 +24,11 @@ const (
 	// indexes the parts of camel-case names, and long numbers without their separators. It requires the prose
 	// capability.
 	Version4
+	// Version5 indexes the numbers in the fields that the settings list. It requires the sync capability.
+	Version5
 
 	// Latest is the default version for new collections.
-	Latest = Version4
+	Latest = Version5
 )
 
 // Number returns v's user-facing number, which starts at 1.

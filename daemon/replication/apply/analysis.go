@@ -16,6 +16,8 @@ func (m *Machine) analysis() text.Version { return latestAnalysis(m.features) }
 // latestAnalysis returns the analyzer version that new collections get when features are active.
 func latestAnalysis(features ident.Capabilities) text.Version {
 	switch {
+	case features.Has(ident.CapSync):
+		return text.Version5
 	case features.Has(ident.CapProse):
 		return text.Version4
 	case features.Has(ident.CapTitles):

@@ -117,6 +117,35 @@ func TestAnalysis_ActivatingTheFourthMovesNoCollection(t *testing.T) {
 	}
 }
 
+func TestAnalysis_Version5SearchesTheNumbersInFields(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, ident.Baseline)
+	wantStatus(t, n.do("PUT", "/collections/default", `{"search":{"fields":{"title":3,"ean":1}}}`), http.StatusOK)
+	wantStatus(t, n.do("POST", "/items", `[{"id":"jam","title":"Plum jam","ean":4006381333931,"stock":77}]`), http.StatusOK)
+
+	wantFound := func(q, want string) {
+		t.Helper()
+		if got := foundIDs(t, n, url.Values{"q": {q}}); got != want {
+			t.Errorf("%s finds %q, want %q", q, got, want)
+		}
+	}
+
+	n.member.Activate(t, ident.Eager)
+	wantAnalysis(t, n, "default", 4)
+	wantFound("4006381333931", "")
+
+	wantStatus(t, n.do("PATCH", "/collections/default", `{"analysis":5}`), http.StatusOK)
+	wantStatus(t, n.do("POST", "/items", `[{"id":"tea","title":"Green tea","ean":5000157024671}]`), http.StatusOK)
+	wantFound("5000157024671", "tea")
+
+	// A write that changes only a number changes the item's terms.
+	wantStatus(t, n.do("POST", "/items", `[{"id":"tea","title":"Green tea","ean":7394376616037,"stock":77}]`), http.StatusOK)
+	wantFound("7394376616037", "tea")
+	wantFound("5000157024671", "")
+	wantFound("77", "")
+}
+
 // drawSettings returns settings that a log with some features takes.
 func drawSettings(t *rapid.T, features ident.Capabilities) map[string]any {
 	name := rapid.SampledFrom([]string{"title", "a.b", "größe", `<"&>`, "with space"})
@@ -153,7 +182,8 @@ func drawSettings(t *rapid.T, features ident.Capabilities) map[string]any {
 	maybe(settings, "panel_entries", ident.CapCatalog, rapid.IntRange(10_000, 100_000_000).Draw(t, "panel"))
 	maybe(settings, "like_min_users", ident.CapCatalog, rapid.IntRange(1, 100).Draw(t, "users"))
 	maybe(settings, "history_retention", ident.CapLasting, duration.Draw(t, "retention"))
-	maybe(settings, "analysis", ident.CapAnalyses, rapid.IntRange(1, text.Latest.Number()).Draw(t, "analysis"))
+	maybe(settings, "analysis", ident.CapAnalyses, rapid.IntRange(1, text.Version4.Number()).Draw(t, "analysis"))
+	maybe(settings, "analysis", ident.CapSync, rapid.IntRange(1, text.Latest.Number()).Draw(t, "later analysis"))
 	return settings
 }
 
