@@ -47,7 +47,10 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 	if err != nil {
 		return nil, err
 	}
-	return &File{Mapping: m, reader: r}, nil
+
+	f := &File{Mapping: m, reader: r}
+	f.keepDistinctIDs()
+	return f, nil
 }
 
 // isExportHeader reports whether row is the header line of a tidalctl export. It ignores unknown fields,

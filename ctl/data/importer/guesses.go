@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/ctl/data/table"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // maxGuessBytes limits the size of a stored guess's value, so that all guesses fit in one note.
@@ -48,6 +49,7 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 		key := guess.Key()
 		switch earlier, known := next[key]; {
 		case len(guess.Value) > maxGuessBytes:
+		case guess.Flag == table.UnitGuess && !known && !next.hasRoomForUnit(guess):
 		case guess.Given || !known || earlier == "" && guess.Scope == "":
 			next[key] = guess.Value
 		case earlier == "" || earlier == guess.Value || bare(earlier) == bare(guess.Value) && guess.Flag != "decimal":
@@ -62,6 +64,13 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 		}
 	}
 	return next, slices.Compact(warnings)
+}
+
+// hasRoomForUnit reports whether g can record the unit of another column. A file can have any number of those, so they
+// must leave half of the note to the other guesses.
+func (g Guesses) hasRoomForUnit(unit table.Guess) bool {
+	text, _ := json.Marshal([]any{g, unit.Key(), unit.Value}) // Strings can always be encoded.
+	return len(text) <= api.MaxMarkBytes/2
 }
 
 // Guesses returns the decisions made while reading f. s must be nil unless f contains signals.

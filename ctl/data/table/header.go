@@ -216,7 +216,7 @@ func (r *Reader) openDelimited(w window) error {
 	r.nameColumns(names)
 	d.columns = r.columns
 	d.units = unitsLine(d.lookAhead())
-	return nil
+	return d.checkEscapes()
 }
 
 // unitsLine detects a second header row with units, and returns its line number or 0. Such a row starts with

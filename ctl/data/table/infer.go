@@ -26,6 +26,9 @@ type column struct {
 
 	placeholders []string // See AddPlaceholder.
 
+	holdsCodes  bool // Its numbers are codes; see areDigitCodes.
+	keepsFloats bool // See KeepFloatIDs.
+
 	kept      bool   // The type was kept from earlier values.
 	inherited string // The flag and value inherited from earlier files, if any.
 
@@ -83,9 +86,6 @@ type evidence struct {
 	shortYear                   example // A value such as 4/13/25, which is a date only if the date order is given.
 	eitherMark                  example // A number whose value depends on the mark.
 	fractional                  example // A number that is not spelled as an integer.
-	priced                      example // A number with a currency.
-	currency                    string  // The currency of priced.
-	otherCurrency               example
 	quoted                      example // A number in a JSON string.
 	dayFirst, monthFirst        example
 	eitherOrder                 example
@@ -93,6 +93,10 @@ type evidence struct {
 	localClock                  example // A time of day without an offset.
 	localISO                    example // An ISO 8601 timestamp without an offset, or an object or array that contains one.
 	separator                   byte    // The separator of dates whose order is ambiguous, or 0.
+
+	units  unitEvidence
+	digits digitEvidence
+	breaks breakEvidence
 
 	code                codeEvidence
 	singles             int // Cells in single quotes.
@@ -117,18 +121,17 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	if !c.isJSON() && e.bracketed.line == 0 && isUnknownArray(text) {
 		e.bracketed.keep(line, text)
 	}
-	amount, currency := withoutCurrency(text)
+	e.digits.add(line, c, text)
+
+	amount, u := withoutUnit(text)
 	switch {
 	case c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, amount):
 		e.notNumber.keep(line, text)
-	case currency != "":
-		e.priced.keep(line, text)
-		e.currency = cmp.Or(e.currency, currency)
-		if currency != e.currency {
-			e.otherCurrency.keep(line, text)
-		}
-	case c.json != nil && !c.isJSON():
+	case u.symbol == "" && c.json != nil && !c.isJSON():
 		e.quoted.keep(line, text)
+	default:
+		e.units.add(line, text, u)
+		e.code.measured = e.code.measured || u.symbol != ""
 	}
 	if _, ok := parseBoolean(text); ok {
 		e.booleans++
@@ -158,6 +161,7 @@ func (e *evidence) addQuoting(line int, c *cell) {
 	if c.hasEscape() {
 		e.escaped.keep(line, c.text)
 	}
+	e.breaks.add(line, c)
 }
 
 func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
@@ -280,7 +284,7 @@ func (e *evidence) infer(name string, mark byte) Type {
 		return Empty
 	case e.objects == n:
 		return Any
-	case e.otherCurrency.line > 0, e.code.areCodes(name):
+	case e.units.conflict().line > 0, e.units.areLabels(name), e.code.areCodes(name), e.areDigitCodes(name):
 	case e.point == n && mark != ',', e.comma == n && mark != '.':
 		return Number
 	case e.booleans == n:
@@ -332,6 +336,7 @@ func (r *Reader) settle() {
 		}
 		c.order = cmp.Or(r.opts.DateOrder, c.seen.order(), order)
 		r.inherit(c)
+		c.holdsCodes = c.seen.areDigitCodes(c.Name)
 		if c.Type == Empty {
 			c.Type = c.seen.infer(c.Name, c.mark)
 		}
@@ -340,6 +345,10 @@ func (r *Reader) settle() {
 
 // ambiguity returns an error if the look-ahead leaves it unclear how to parse c's values.
 func (r *Reader) ambiguity(c *column) error {
+	if err := r.checkUnit(c); err != nil {
+		return err
+	}
+
 	e, dated := &c.seen, c.Type == Time || c.Type == Date
 	var at example
 	var err error
@@ -403,17 +412,28 @@ func (c *column) notes(opts *Options) []string {
 	if e.rounded.line > 0 && !c.chosen && codeName.MatchString(c.Name) {
 		add("Column %q has %s, which a spreadsheet has rounded, so its last digits are lost; save that column as text.", c.Name, e.rounded)
 	}
+	if c.hasEscapedBreaks(opts) {
+		add(`Column %q has \n for line breaks, as in %s; --escape none keeps it as text.`, c.Name, e.breaks.first)
+	}
+	units := &e.units
 	inferredText := c.Type == Text && !c.chosen
 	dateNote := c.dateNote()
 	switch {
 	case dateNote != "":
 		add("%s", dateNote)
-	case c.kept && c.Type == Text && e.numbers == e.values && e.priced.line > 0:
-		add("Column %q is text, like its earlier values, so range filters on amounts such as %s give wrong results; --number %s reads them as numbers.", c.Name, e.priced, name)
+	case c.holdsCodes && c.kept && c.Type == Number:
+		add("Column %q has numbers, like its earlier values, so a search finds its codes only if search.fields lists it; --text %s reads them as text.", c.Name, name)
+	case c.holdsCodes && c.Type == Any && !c.chosen && e.quoted.line == 0 && e.codes == 0:
+		add("Column %q has numbers, so a search finds its codes only if search.fields lists it; --text %s reads them as text.", c.Name, name)
+	case c.kept && c.Type == Text && e.numbers == e.values && units.isMeasure:
+		add("Column %q is text, like its earlier values, so amounts such as %s are not sorted by size; --number %s reads them as numbers.", c.Name, units.first, name)
+	case c.kept && c.Type == Text && e.numbers == e.values && units.first.line > 0:
+		add("Column %q is text, like its earlier values, so range filters on amounts such as %s give wrong results; --number %s reads them as numbers.", c.Name, units.first, name)
 	case c.kept:
 		add("Column %q has the type %s, like its earlier values; --text, --number and --list choose another.", c.Name, c.Type)
 	case inferredText && e.numbers == e.values && e.code.areCodes(c.Name):
 		add("Column %q is text because %s looks like a code; --number %s reads numbers.", c.Name, e.code.first, name)
+	case inferredText && (c.holdsCodes || units.areLabels(c.Name)): // The column's type needs no explanation.
 	case c.Type == Number && !c.chosen && e.code.first.line > 0 && !e.code.measured:
 		add("Column %q has numbers such as %s; --text %s keeps them as codes.", c.Name, e.code.first, name)
 	case inferredText && e.times == e.values && e.shortYear.line > 0:
@@ -424,18 +444,24 @@ func (c *column) notes(opts *Options) []string {
 		add("Column %q is text because an apostrophe marks %s as text; --number %s reads numbers.", c.Name, e.guarded, name)
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
 		add("Column %q is text because %s is not a number; --number %s reads numbers and refuses such rows.", c.Name, e.notNumber, name)
-	case inferredText && e.numbers == e.values && e.otherCurrency.line > 0:
-		add("Column %q is text because %s and %s have different currencies; --number %s reads the amounts without them.", c.Name, e.priced, e.otherCurrency, name)
-	case c.Type == Number && !c.chosen && e.priced.line > 0:
-		add("Column %q has amounts such as %s, which become numbers without the currency; --text %s keeps them.", c.Name, e.priced, name)
-	case c.Type == Any && !c.chosen && 2*e.numbers >= e.values && e.priced.line > 0:
-		add("Column %q has amounts such as %s, which stay text, so range filters on them give wrong results; --number %s converts them.", c.Name, e.priced, name)
+	case inferredText && e.numbers == e.values && units.isMeasure && units.conflict().line > 0:
+		add("Column %q is text because %s and %s have different units; convert them to one unit for range filters and sorts.", c.Name, units.first, units.conflict())
+	case inferredText && e.numbers == e.values && units.other.line > 0:
+		add("Column %q is text because %s and %s have different currencies; --number %s reads the amounts without them.", c.Name, units.first, units.other, name)
+	case c.Type == Number && !c.chosen && units.first.line > 0:
+		add("Column %q has amounts such as %s, which become numbers without the %s; --text %s keeps them.", c.Name, units.first, units.kind(), name)
+	case c.Type == Any && !c.chosen && 2*e.numbers >= e.values && units.isMeasure:
+		add("Column %q has amounts such as %s, which stay text, so they are not sorted by size; --number %s converts them.", c.Name, units.first, name)
+	case c.Type == Any && !c.chosen && 2*e.numbers >= e.values && units.first.line > 0:
+		add("Column %q has amounts such as %s, which stay text, so range filters on them give wrong results; --number %s converts them.", c.Name, units.first, name)
 	case c.Type == Any && !c.chosen && e.codes == 0 && 2*e.numbers >= e.values && e.quoted.line > 0:
 		add("Column %q has numbers in quotes, such as %s, which stay text; --number %s converts them.", c.Name, e.quoted, name)
 	case inferredText && e.numbers == e.values && e.byPoint.line > 0 && e.byComma.line > 0:
 		add("Column %q is text because it has both %s and %s; --number %s with --decimal reads one form and refuses the other.", c.Name, e.byPoint, e.byComma, name)
 	case inferredText && e.numbers == e.values && e.values > 0:
 		add("Column %q is text because its numbers use a different decimal mark from the rest of the file; --decimal chooses the mark.", c.Name)
+	case c.id && c.dropsFloatZero() && e.digits.float.line > 0:
+		add("Column %q has ids such as %s, which are read without the .0; --text %s keeps them as written.", c.Name, e.digits.float, name)
 	case c.Type == Text && c.chosen && e.fractional.line > 0:
 		add("Column %q keeps %s as it is written; check that no program has reformatted it as a number.", c.Name, e.fractional)
 	case c.Type == Time && e.noOffset.line > 0 && !opts.zoneGiven:

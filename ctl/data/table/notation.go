@@ -91,7 +91,8 @@ func (c *column) isChosenText() bool { return c.Type == Text && c.chosen }
 
 // keepsPlaceholders reports whether c stores placeholders such as NULL as strings.
 func (c *column) keepsPlaceholders() bool {
-	return c.Type == Any || c.Type == Text && (c.chosen || c.kept || !c.seen.areTimes())
+	mayHaveWords := !c.seen.areTimes() && !c.holdsCodes
+	return c.Type == Any || c.Type == Text && (c.chosen || c.kept || mayHaveWords)
 }
 
 // sighting records how one column uses one notation in the look-ahead.

@@ -53,6 +53,8 @@ func groupSeparator(b []byte, mark byte) int {
 // copied without loss of precision, except that a number with an exponent goes through a float64. If b is not
 // a number, dst is returned unchanged.
 func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
+	b = withoutDashedFraction(b, mark)
+
 	var buf [64]byte
 	switch last := len(b) - 1; {
 	case last < 2:
@@ -71,6 +73,38 @@ func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	return appendPlainNumber(dst, b, mark)
 }
 
+// dashes are the characters that stand for zero in prices.
+const dashes = "-–—"
+
+// withoutDashedFraction strips the end of a whole amount such as 2,- or 2.–.
+func withoutDashedFraction(b []byte, mark byte) []byte {
+	if len(b) == 0 || isDigit(b[len(b)-1]) {
+		return b
+	}
+
+	rest := bytes.TrimRight(b, dashes)
+	whole, hasMark := bytes.CutSuffix(rest, []byte{mark})
+	if len(rest) == len(b) || !hasMark || bytes.IndexByte(whole, mark) >= 0 {
+		return b
+	}
+	return whole
+}
+
+// appendLakhs moves the two-digit groups of an Indian number such as 1,24,999 from b to dst. b starts at the first comma.
+// It does nothing unless exactly one group of three digits follows them.
+func appendLakhs(dst, b []byte) (out, rest []byte) {
+	hasGroup := func(b []byte, digits int) bool { return len(b) > 0 && b[0] == ',' && countDigits(b[1:]) == digits }
+
+	out, rest = dst, b
+	for hasGroup(rest, 2) {
+		out, rest = append(out, rest[1:3]...), rest[3:]
+	}
+	if !hasGroup(rest, 3) || hasGroup(rest[4:], 3) {
+		return dst, b
+	}
+	return out, rest
+}
+
 // maxCurrencyBytes is the maximum length of a currency symbol or code.
 const maxCurrencyBytes = 16
 
@@ -86,14 +120,11 @@ var currencySign = regexp.MustCompile(`^(?:` + strings.Join([]string{
 
 // withoutCurrency splits b into an amount and a leading or trailing currency, if there is one.
 func withoutCurrency(b []byte) (amount []byte, currency string) {
-	outsideAmount := func(r rune) bool {
-		return !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune(".,'’()+-−，．", r)
-	}
-	start := bytes.IndexFunc(b, outsideAmount)
+	start := bytes.IndexFunc(b, isOutsideAmount)
 	if start < 0 || len(b) > maxTimeLength {
 		return b, ""
 	}
-	last := bytes.LastIndexFunc(b, outsideAmount)
+	last := bytes.LastIndexFunc(b, isOutsideAmount)
 	_, size := utf8.DecodeRune(b[last:])
 	end := last + size
 	if bytes.HasPrefix(b[end:], []byte(".")) && currencySign.Match(b[start:end+1]) {
@@ -101,7 +132,10 @@ func withoutCurrency(b []byte) (amount []byte, currency string) {
 	}
 
 	before, unit, after := bytes.TrimSpace(b[:start]), b[start:end], bytes.TrimSpace(b[end:])
-	if len(unit) > maxCurrencyBytes || len(after) > 0 && len(before) > 0 && string(before) != "-" {
+	isInsideAmount := len(before) > 0 && len(after) > 0
+	followsSign := string(before) == "-" || string(before) == "("
+	isInBrackets := bytes.HasPrefix(before, []byte("(")) && string(after) == ")"
+	if len(unit) > maxCurrencyBytes || isInsideAmount && !followsSign && !isInBrackets {
 		return b, ""
 	}
 
@@ -117,7 +151,21 @@ func withoutCurrency(b []byte) (amount []byte, currency string) {
 	if !bytes.ContainsAny(amount, ".,") && (isAttached && inLetters || isOneOf(unit, "ALL", "AWG", "CUP", "GEL", "MOP", "PEN", "TOP")) {
 		return b, ""
 	}
-	return amount, string(unit)
+	return plainAmount(amount), string(unit)
+}
+
+// plainAmount rewrites the spellings that are numbers only beside a currency.
+func plainAmount(amount []byte) []byte {
+	last := len(amount) - 1
+	switch {
+	case last < 0:
+		return amount
+	case len(bytes.Trim(amount, dashes)) == 0: // Excel's accounting format shows zero as "$ -".
+		return []byte("0")
+	case amount[0] == '(' && amount[last] == ')':
+		return slices.Concat([]byte("-"), bytes.TrimSpace(amount[1:last]))
+	}
+	return bytes.TrimSuffix(amount, []byte("/-")) // Rupees are often written as Rs. 499/-.
 }
 
 // isCurrencyCode reports whether s is an ISO 4217 code, such as USD.
@@ -144,6 +192,9 @@ func appendPlainNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	}
 	mayGroup := n >= 1 && n <= 3 && b[0] != '0'
 	out, b = append(out, digits...), b[n:]
+	if mayGroup && n <= 2 && mark == '.' {
+		out, b = appendLakhs(out, b)
+	}
 	if size := groupSeparator(b, mark); size > 0 && mayGroup {
 		for separator := b[:size]; bytes.HasPrefix(b, separator); b = b[size+3:] {
 			if countDigits(b[size:]) != 3 {

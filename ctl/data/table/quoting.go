@@ -2,6 +2,8 @@ package table
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -84,6 +86,34 @@ func (d *delimited) otherDialect(b []byte, broken bool) (flags string, end int) 
 	return "", 0
 }
 
+// checkEscapes returns an error if --escape backslash breaks rows of a file that is well-formed without it. Such a file
+// doubles its quotes, and the parts of a broken row could pass for rows.
+func (d *delimited) checkEscapes() error {
+	backslashBeforeQuotes := []byte{'\\', d.quote, d.quote}
+	if !d.backslash || !bytes.Contains(d.buf[d.pos:], backslashBeforeQuotes) {
+		return nil
+	}
+
+	broken := firstRefusal(d.lookAhead())
+	plain := *d
+	plain.backslash = false
+	if broken == nil || firstRefusal(plain.lookAhead()) != nil {
+		return nil
+	}
+	return fmt.Errorf(`line %d: the file doubles its quotes, so --escape backslash breaks this row; remove the flag, since \n is read as a line break without it`, broken.Line)
+}
+
+// firstRefusal returns the first invalid row in the look-ahead, or nil.
+func firstRefusal(ahead source) *RowError {
+	for range lookAheadRows {
+		if _, err := ahead.next(); err != nil {
+			refusal, _ := errors.AsType[*RowError](err)
+			return refusal
+		}
+	}
+	return nil
+}
+
 // inSingleQuotes reports whether c was parsed as unquoted but is enclosed in single quotes.
 func (c cell) inSingleQuotes() bool {
 	return !c.quoted && c.json == nil && len(c.text) > 1 && c.text[0] == '\'' && c.text[len(c.text)-1] == '\''
@@ -101,7 +131,12 @@ func (r *Reader) quotingNotes() {
 	var escaped, single, bare, quoted example
 	for _, c := range slices.Backward(r.columns) {
 		e := &c.seen
-		escaped, single, bare, quoted = e.escaped.or(escaped), e.single.or(single), e.bareQuote.or(bare), e.inQuotes.or(quoted)
+		single, bare, quoted = e.single.or(single), e.bareQuote.or(bare), e.inQuotes.or(quoted)
+		if c.hasEscapedBreaks(&r.opts) {
+			escaped = e.breaks.otherEscape.or(escaped)
+		} else {
+			escaped = e.escaped.or(escaped)
+		}
 	}
 	if escaped.line > 0 && r.opts.Escape == "" {
 		r.note("Backslashes are text, as in %s; --escape backslash decodes them.", escaped)

@@ -14,7 +14,7 @@ type Type string
 // Column types. ID, Time, List, Vector and Skip are never inferred.
 const (
 	Text    Type = "text"
-	ID      Type = "id" // Only for SetType. Like Text, but the JSON number 7.0 becomes 7, as it does on the server.
+	ID      Type = "id" // Only for SetType. Like Text, but the number 7.0 becomes 7, as it does on the server.
 	Number  Type = "number"
 	Boolean Type = "boolean"
 	List    Type = "list"   // An array of strings.

@@ -22,9 +22,6 @@ var (
 	errNotVector    = errors.New("is not a list of numbers")
 )
 
-// exactFloatDigits is the number of decimal digits that a float64 always represents exactly.
-const exactFloatDigits = 15
-
 // convert sets the value of f from a cell. It leaves f.JSON nil if the cell has no value.
 func (r *Reader) convert(f *Field, c *cell) error {
 	col, text := c.column, bytes.TrimSpace(c.text)
@@ -37,7 +34,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	if col.Type == Empty && !IsMissing(text) {
 		var e evidence
 		e.add(1, c, &r.opts)
-		col.Type = e.infer(col.Name, col.mark)
+		col.Type, col.holdsCodes = e.infer(col.Name, col.mark), e.areDigitCodes(col.Name)
 	}
 	out, zoned := r.values, false
 	if r.opts.addsZone() && col.isLocalTime(text) {
@@ -55,12 +52,10 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		return nil
 	case t == Text && c.isJSON() && (c.json[0] == '{' || c.json[0] == '['):
 		return errNotScalar
-	case t == Text && !col.chosen && !col.kept && col.seen.areTimes() && IsMissing(text):
+	case t == Text && !col.keepsPlaceholders() && IsMissing(text):
 		return nil
 	case t == Text:
-		if whole, ok := bytes.CutSuffix(text, []byte(".0")); ok && col.id && c.isJSON() && len(whole) <= exactFloatDigits {
-			f.Text = whole
-		}
+		f.Text = r.textOf(c)
 		out, err = jsontext.AppendQuote(out, f.Text)
 	case t == List:
 		out, err = appendList(out, text, r.opts.ListSeparator)
@@ -75,17 +70,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case IsMissing(text):
 		return nil
 	case t == Number:
-		if col.chosen || col.kept || col.seen.currency != "" {
-			var currency string
-			text, currency = withoutCurrency(text)
-			if usual := col.seen.currency; !col.chosen && currency != "" && usual != "" && currency != usual {
-				return fmt.Errorf("has a different currency from %s", col.seen.priced)
-			}
-		}
-		if !col.chosen && col.seen.code.rejects(col.Name, text) {
-			return errCode
-		}
-		out, err = r.appendQuantity(out, col, text)
+		out, err = r.appendAmount(out, col, text)
 	case t == Boolean:
 		value, ok := parseBoolean(text)
 		if !ok {
@@ -109,6 +94,28 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		f.JSON, r.values = out[len(r.values):len(out):len(out)], out
 	}
 	return err
+}
+
+// textOf returns the string that a cell of a Text column stands for.
+func (r *Reader) textOf(c *cell) []byte {
+	if whole, ok := c.floatInteger(bytes.TrimSpace(c.text)); ok {
+		return whole
+	}
+	return c.withBreaks(&r.opts)
+}
+
+// appendAmount appends a cell of a Number column as a JSON number.
+func (r *Reader) appendAmount(dst []byte, c *column, text []byte) ([]byte, error) {
+	amount, err := c.amount(text)
+	if err != nil {
+		return dst, err
+	}
+
+	hasUnit := len(amount) < len(text)
+	if !c.chosen && !hasUnit && c.seen.code.rejects(c.Name, amount) {
+		return dst, errCode
+	}
+	return r.appendQuantity(dst, c, amount)
 }
 
 // appendQuantity appends text as a JSON number. If c's decimal mark is still unknown, the first unambiguous

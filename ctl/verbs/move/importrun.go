@@ -55,6 +55,7 @@ type importRun struct {
 	sample        importer.Stock       // existing items, sampled when importing a delimited item file
 	kept          map[string]tabular.Type
 	wrapped       bool             // keep Extended JSON values as objects
+	floatIDs      []string         // the columns that keep ids such as 12901.0 as written
 	guesses       importer.Guesses // guesses about the format, from this file and earlier ones
 }
 
@@ -229,6 +230,9 @@ func (r *importRun) open(ctx context.Context) error {
 	if have != nil && r.kind == importer.Items && r.file.SawWrappers() {
 		r.wrapped, err = r.hasWrappers(ctx)
 	}
+	if err == nil && have != nil {
+		r.floatIDs, err = r.file.StoredFloatIDs(ctx, r.lookUpID(have))
+	}
 	r.keepForms(r.file)
 	return err
 }
@@ -236,6 +240,7 @@ func (r *importRun) open(ctx context.Context) error {
 // keepForms makes file produce the same value types as the collection's existing items.
 func (r *importRun) keepForms(file *importer.File) {
 	file.KeepTypes(r.kept)
+	file.KeepFloatIDs(r.floatIDs)
 	if r.wrapped {
 		file.KeepWrappers()
 	}

@@ -1,0 +1,166 @@
+package table
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// A column whose values share one unit holds numbers. A unit is a currency, or a measure such as % or ml. Only the
+// measures listed here count, because the letters in 4K, 5G, 1080p, 90s and 2XL are part of a name.
+
+// UnitGuess is the Flag of the Guess that records a column's measure. Its Scope is the column's name.
+const UnitGuess = "unit"
+
+var (
+	// anyCaseMeasures maps the lower-case spellings of a measure to its usual symbol.
+	anyCaseMeasures = bySpelling(strings.ToLower,
+		"%", "‰", "°C", "°F",
+		"mg", "kg", "oz", "lb|lbs",
+		"ml", "cl", "dl", "l|ltr", "fl oz|fl. oz.", "gal", "cm³|ccm|cc", "m³|m3",
+		"mm", "cm", "km", `in|in.|inch|inches|"`, "yd", "cm²", "m²|m2|qm", "sq ft|sqft",
+		"sec", "min|mins", "h|hr|hrs", "km/h", "mph", "rpm",
+		"kcal", "kJ", "kW", "kWh", "Wh", "mAh", "hp", "lm", "dB", "Hz", "kHz", "MHz", "GHz",
+		"dpi", "px", "pcs|pc",
+	)
+	// exactMeasures holds the measures that mean something else in another case.
+	exactMeasures = bySpelling(strings.Clone,
+		"g", "µg", "t", "m", "µm", "nm", "ft", "mi", "ms", "°",
+		"V", "W", "mA", "Ah", "Nm", "bar", "psi",
+		"kB|KB", "MB", "GB", "TB", "Mbps", "Gbps", "MP",
+	)
+
+	// labelName matches the columns whose values are names, even if they look like quantities.
+	labelName = regexp.MustCompile(`(?i)(?:title|name)$`)
+)
+
+// bySpelling maps each of a measure's spellings, which are separated by bars, to the first one.
+func bySpelling(key func(string) string, measures ...string) map[string]string {
+	symbols := map[string]string{}
+	for _, measure := range measures {
+		spellings := strings.Split(measure, "|")
+		for _, spelling := range spellings {
+			symbols[key(spelling)] = spellings[0]
+		}
+	}
+	return symbols
+}
+
+// unit is a currency or a measure. The zero value means that a number has neither.
+type unit struct {
+	symbol    string
+	isMeasure bool
+}
+
+// kind names u's kind in messages.
+func (u unit) kind() string {
+	if u.isMeasure {
+		return "unit"
+	}
+	return "currency"
+}
+
+// withoutUnit splits b into an amount and its unit, if it has one.
+func withoutUnit(b []byte) (amount []byte, _ unit) {
+	if amount, currency := withoutCurrency(b); currency != "" {
+		return amount, unit{symbol: currency}
+	}
+
+	start := bytes.IndexFunc(b, isOutsideAmount)
+	if start <= 0 || len(b) > maxTimeLength {
+		return b, unit{}
+	}
+
+	symbol, ok := exactMeasures[string(b[start:])]
+	if !ok {
+		symbol, ok = anyCaseMeasures[strings.ToLower(string(b[start:]))]
+	}
+	if !ok {
+		return b, unit{}
+	}
+	return bytes.TrimSpace(b[:start]), unit{symbol: symbol, isMeasure: true}
+}
+
+func isOutsideAmount(r rune) bool {
+	return !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune(".,'’()+−，．/"+dashes, r)
+}
+
+// unitEvidence collects the units of a column's numbers.
+type unitEvidence struct {
+	unit          // The unit of first.
+	first example // A number with a unit.
+	other example // A number with a different unit.
+	share example // A number such as 0.25 without a unit.
+}
+
+func (e *unitEvidence) add(line int, text []byte, u unit) {
+	switch {
+	case u.symbol == "":
+		if bytes.HasPrefix(text, []byte("0.")) || bytes.HasPrefix(text, []byte("0,")) {
+			e.addShare(line, text)
+		}
+	case e.symbol == "":
+		e.unit = u
+		e.first.keep(line, text)
+	case u != e.unit:
+		e.other.keep(line, text)
+	}
+}
+
+func (e *unitEvidence) addShare(line int, text []byte) {
+	if isZero := len(bytes.Trim(text, "0.,")) == 0; !isZero {
+		e.share.keep(line, text)
+	}
+}
+
+// conflict returns a number that is not in the unit of e.first, if there is one. Beside 5%, the number 0.25 may well
+// mean 25%.
+func (e *unitEvidence) conflict() example {
+	if e.symbol == "%" {
+		return e.other.or(e.share)
+	}
+	return e.other
+}
+
+// areLabels reports whether values such as 60W are names or codes in the named column.
+func (e *unitEvidence) areLabels(name string) bool {
+	return e.isMeasure && (codeName.MatchString(name) || labelName.MatchString(name))
+}
+
+// amount returns the number in a cell of a Number column, without the column's unit.
+func (c *column) amount(text []byte) ([]byte, error) {
+	units := &c.seen.units
+	expectsUnit := c.chosen || c.kept || units.symbol != "" || c.seen.values == 0
+	if !expectsUnit {
+		return text, nil
+	}
+
+	amount, u := withoutUnit(text)
+	mayMix := c.chosen && !u.isMeasure && !units.isMeasure // --number reads amounts in several currencies.
+	switch {
+	case u.symbol == "", u == units.unit, mayMix:
+	case units.symbol == "":
+		units.unit = u
+	default:
+		return nil, fmt.Errorf("has a different %s from the column's %q", u.kind(), units.symbol)
+	}
+	return amount, nil
+}
+
+// unitGuess returns the Guess that records c's measure.
+func (c *column) unitGuess() Guess {
+	return Guess{Flag: UnitGuess, Scope: c.Name, Value: c.seen.units.symbol, Given: true}
+}
+
+// checkUnit returns an error if earlier files had another measure in c, because the stored numbers would then be
+// incomparable.
+func (r *Reader) checkUnit(c *column) error {
+	units, earlier := &c.seen.units, r.opts.Earlier[c.unitGuess().Key()]
+	if c.Type != Number || c.chosen || !units.isMeasure || earlier == "" || earlier == units.symbol {
+		return nil
+	}
+	return fmt.Errorf("line %d: column %q has %s, but earlier files had the unit %q; convert the values, or pass --number %s to store them as they are",
+		units.first.line, c.Name, excerpt([]byte(units.first.text)), earlier, flagValue(c.Name))
+}
