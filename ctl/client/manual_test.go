@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +78,13 @@ var _ = func(ctx context.Context, key, genre string, done chan<- error) error {
 		return err
 	}
 	fmt.Println(len(found.Results), found.Corrections, found.Facets)
+
+	catalogue := []client.Item[Film]{{ID: "alien", Attrs: Film{Title: "Alien"}}, {ID: "heat", Attrs: Film{Title: "Heat"}}}
+	synced, err := films.ReplaceAll(ctx, slices.Values(catalogue), client.MaxMissing(0.25))
+	if err != nil {
+		return err
+	}
+	fmt.Println(synced.Created, synced.Updated, synced.Unchanged, synced.Withdrawn)
 
 	members, err := c.Places(ctx)
 	if err != nil {

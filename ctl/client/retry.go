@@ -50,8 +50,17 @@ func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (r
 	if req.token != "" {
 		header.Set("Authorization", "Bearer "+req.token)
 	}
+	if req.path == pathIngest {
+		header.Set("Content-Type", api.NDJSONType)
+		header.Set("Accept", acceptLines)
+	}
+
 	r, err := c.roundTrip(ctx, req.method, resolve(endpoint, req.path, req.query), req.body, header)
-	if err == nil && r.status != http.StatusNoContent && !json.Valid(r.body) {
+	switch {
+	case err != nil:
+	case req.path == pathIngest: // A stream reports its failure in its last line.
+		_, err = sumAcks(r.body, endpoint.Host)
+	case r.status != http.StatusNoContent && !json.Valid(r.body):
 		err = foreignErrorf("the response is not JSON")
 	}
 	if p, ok := errors.AsType[*ProblemError](err); ok && p.Problem.RetryAfterMS == 0 {

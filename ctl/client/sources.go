@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,36 +61,20 @@ func (c *Client) SendPart(ctx context.Context, name string, query url.Values, li
 // error. It makes a single attempt and returns the same errors as SendPart.
 func (c *Client) SendLines(ctx context.Context, query url.Values, lines []byte) (sum api.Ack, _ error) {
 	endpoint := c.order()[0]
-	body, err := c.attemptLines(ctx, http.MethodPost, "/ingest", query, lines)
+	body, err := c.attemptLines(ctx, http.MethodPost, pathIngest, query, lines)
 	if err != nil {
 		return sum, err
 	}
+
 	address := addressOf(c.endpoints[endpoint])
-	for text := range bytes.Lines(body) {
-		var line struct { // an acknowledgement, or the end
-			Acked, Index uint64
-			Refused      json.RawMessage
-			Done         bool
-			Problem      *api.Problem
-		}
-		if json.Unmarshal(text, &line) != nil {
-			break
-		}
-		if line.Done {
-			return sum, nil
-		}
-		if line.Problem != nil {
-			c.avoid(endpoint)
-			return sum, &ProblemError{Endpoint: address, Problem: line.Problem}
-		}
-		var refused []api.LineRefusal
-		if line.Refused != nil && json.Unmarshal(line.Refused, &refused) != nil {
-			break
-		}
-		sum = api.Ack{Acked: line.Acked, Index: line.Index, Refused: append(sum.Refused, refused...)}
+	sum, err = sumAcks(body, address)
+	if err != nil {
+		c.avoid(endpoint)
 	}
-	c.avoid(endpoint)
-	return sum, &LostError{Endpoint: address, Err: errors.New("the acknowledgement stream ended early")}
+	if errors.Is(err, errAcksEnded) {
+		return sum, &LostError{Endpoint: address, Err: err}
+	}
+	return sum, err
 }
 
 // attemptLines sends one request to the preferred endpoint, and returns the body of the response.
@@ -100,7 +83,7 @@ func (c *Client) attemptLines(ctx context.Context, method, path string, query ur
 	at := c.endpoints[endpoint]
 	r, err := c.roundTrip(ctx, method, resolve(at, path, query), lines, http.Header{
 		"Content-Type": {api.NDJSONType},
-		"Accept":       {"application/json, " + api.NDJSONType + ", " + api.ProblemType},
+		"Accept":       {acceptLines},
 	})
 	p, refused := errors.AsType[*ProblemError](err)
 	other, foreign := errors.AsType[*foreignError](err)

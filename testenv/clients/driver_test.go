@@ -27,7 +27,7 @@ const patience = 5 * time.Minute
 // task is what a scenario asks of a client. The programs in the directory drivers get it as JSON.
 type task struct {
 	// Do is "write", which adds signals and then reads the item i0; "follow", which reads that many signals from the change feed;
-	// or "sign", which makes a token for the items of a brand.
+	// "sync", which replaces all items; or "sign", which makes a token for the items of a brand.
 	Do         string   `json:"do"`
 	Endpoints  []string `json:"endpoints"`
 	Key        string   `json:"key"`
@@ -40,6 +40,9 @@ type task struct {
 	IdempotencyKey string `json:"idempotency_key"`
 	After          string `json:"after"`
 	Brand          string `json:"brand"`
+
+	Catalogue  string   `json:"catalogue"` // the path of a JSON array of items
+	MaxMissing *float64 `json:"max_missing,omitempty"`
 }
 
 // report is the result of a task.
@@ -52,6 +55,9 @@ type report struct {
 	Read                   int     // the views of i0 that the client has read after its write
 	Users                  []string
 	Position, Token        string
+
+	counts        // of a sync
+	Index  uint64 // of a sync
 }
 
 // driver carries out tasks with one of the clients.
@@ -105,6 +111,8 @@ func runInGo(t testing.TB, k task) (r report) {
 		err = writeInGo(ctx, c, k, &r)
 	case "follow":
 		err = followInGo(ctx, c, k, &r)
+	case "sync":
+		err = syncInGo(ctx, t, c, k, &r)
 	case "sign":
 		scope := api.Scope{Collections: []string{k.Collection}, User: "ann", Filter: "brand:" + client.Quote(k.Brand)}
 		r.Token, err = client.ScopedToken("shop", k.Key, scope, time.Now().Add(time.Hour))
@@ -128,6 +136,10 @@ func (r *report) describe(err error) {
 		r.Error = "RefusedError"
 	} else if _, ok := errors.AsType[*client.ProblemError](err); ok {
 		r.Error = "ProblemError"
+	} else if _, ok := errors.AsType[*client.TooManyMissingError](err); ok {
+		r.Error = "TooManyMissingError"
+	} else if _, ok := errors.AsType[*api.Problem](err); ok {
+		r.Error = "InvalidError"
 	}
 }
 
@@ -174,6 +186,32 @@ func signalsOf(k task, first, end int) []client.Signal {
 		signals = append(signals, signal)
 	}
 	return signals
+}
+
+func syncInGo(ctx context.Context, t testing.TB, c *client.Client, k task, r *report) error {
+	text, err := os.ReadFile(k.Catalogue)
+	must(t, err)
+	var items []client.Item[map[string]any]
+	for _, attrs := range decodeExactly[[]map[string]any](t, text) {
+		id, _ := attrs["id"].(string)
+		delete(attrs, "id")
+		items = append(items, client.Item[map[string]any]{ID: id, Attrs: attrs})
+	}
+
+	var options []client.ReplaceOption
+	if k.MaxMissing != nil {
+		options = append(options, client.MaxMissing(*k.MaxMissing))
+	}
+	result, err := client.NewCollection[map[string]any](c, k.Collection).ReplaceAll(ctx, slices.Values(items), options...)
+
+	r.counts = counts{Created: result.Created, Updated: result.Updated, Unchanged: result.Unchanged, Withdrawn: result.Withdrawn}
+	r.Index, r.Accepted = result.Index, result.Created+result.Updated+result.Withdrawn
+	if refused, ok := errors.AsType[*client.RefusedError](err); ok {
+		for _, record := range refused.Refused {
+			r.Refused = append(r.Refused, record.Record)
+		}
+	}
+	return err
 }
 
 func followInGo(ctx context.Context, c *client.Client, k task, r *report) error {

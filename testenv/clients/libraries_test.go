@@ -39,6 +39,7 @@ func TestSoak_Libraries(t *testing.T) {
 	t.Run("LostResponses", b.lostResponses)
 	t.Run("UnknownOutcome", b.unknownOutcome)
 	t.Run("RefusedRecord", b.refusedRecord)
+	t.Run("Sync", b.syncs)
 	t.Run("OwnWrites", b.ownWrites)
 	t.Run("ChangeFeed", b.changeFeed)
 	t.Run("TooManyRequests", b.tooManyRequests)

@@ -5,6 +5,8 @@ import json
 import sys
 import time
 from collections.abc import Iterator
+from dataclasses import asdict
+from pathlib import Path
 from typing import Any
 
 from tidaldb import AsyncClient, ChangeBatch, Client, TidalError, quote, scoped_token
@@ -14,12 +16,17 @@ mode, task = sys.argv[1], json.loads(sys.argv[2])
 report: dict[str, Any] = {"users": []}
 options: dict[str, Any] = {"endpoints": task["endpoints"], "key": task["key"], "ca_file": task["authority"] or None, "timeout": 300}
 key = task["idempotency_key"] or None
+limit: dict[str, float] = {"max_missing": task["max_missing"]} if "max_missing" in task else {}
 
 
 def signals() -> Iterator[Signal]:
     items, misspelled = task["items"], task["misspelled"] or -1
     for i in range(task["signals"]):
         yield {"item": f"i{i % items}", "signal": "veiw" if i == misspelled else "view", "user": f"u{i}"}
+
+
+def catalogue() -> Iterator[dict[str, object]]:
+    yield from json.loads(Path(task["catalogue"]).read_bytes())
 
 
 def note_count(item: ItemAnswer | None) -> None:
@@ -40,6 +47,10 @@ def run() -> None:
             return
 
         shop = client.collection(task["collection"])
+        if task["do"] == "sync":
+            report.update(asdict(shop.replace_all(catalogue(), **limit)))
+            return
+
         start = time.perf_counter()
         report["accepted"] = shop.add_signals(signals(), idempotency_key=key).accepted
         report["seconds"] = time.perf_counter() - start
@@ -54,6 +65,10 @@ async def run_async() -> None:
                     return
 
         shop = client.collection(task["collection"])
+        if task["do"] == "sync":
+            report.update(asdict(await shop.replace_all(catalogue(), **limit)))
+            return
+
         start = time.perf_counter()
         report["accepted"] = (await shop.add_signals(signals(), idempotency_key=key)).accepted
         report["seconds"] = time.perf_counter() - start

@@ -1,10 +1,11 @@
 // Carries out one task of driver_test.go with the TypeScript client, and prints the report. The argument is the task.
 
+import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
-import { Client, type Signal, TidalError, quote, scopedToken } from "tidaldb";
+import { Client, type Item, type Signal, TidalError, quote, scopedToken } from "tidaldb";
 
 interface Task {
-  do: "write" | "follow" | "sign";
+  do: "write" | "follow" | "sync" | "sign";
   endpoints: string[];
   key: string;
   collection: string;
@@ -14,6 +15,8 @@ interface Task {
   idempotency_key: string;
   after: string;
   brand: string;
+  catalogue: string;
+  max_missing?: number;
 }
 
 const task = JSON.parse(process.argv[2]!) as Task;
@@ -42,6 +45,11 @@ async function follow(client: Client): Promise<object> {
   throw new Error("the change feed has ended");
 }
 
+async function sync(client: Client): Promise<object> {
+  const items = JSON.parse(readFileSync(task.catalogue, "utf8")) as Item[];
+  return client.collection(task.collection).replaceAll(items.values(), { maxMissing: task.max_missing });
+}
+
 async function sign(): Promise<object> {
   const scope = { collections: [task.collection], user: "ann", filter: `brand:${quote(task.brand)}`, expiresInSeconds: 3600 };
   return { token: await scopedToken("shop", task.key, scope) };
@@ -60,4 +68,4 @@ function reportOf(error: unknown): object {
 }
 
 const client = new Client({ endpoints: task.endpoints, key: task.key, timeoutMs: 300_000 });
-console.log(JSON.stringify(await { write, follow, sign }[task.do](client).catch(reportOf)));
+console.log(JSON.stringify(await { write, follow, sync, sign }[task.do](client).catch(reportOf)));

@@ -8,6 +8,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import datetime
+from decimal import Decimal
 
 import numpy as np
 
@@ -62,6 +63,17 @@ class MemberTest(unittest.TestCase):
 
         self.shop.create(half_life="24h")
         self.assertEqual(list(self.shop.settings()["signals"]), ["view"])
+
+    def test_replace_all_compares_decimals_exactly(self):
+        for last_digit, updated in ("1", 0), ("2", 1), ("20", 0):
+            item = {"id": 7, "price": Decimal("0.1000000000000000000" + last_digit), "size": float("nan")}
+            self.assertEqual(self.shop.replace_all([item]).updated, updated)
+
+    def test_replace_all_rejects_what_a_member_would(self):
+        for attrs in {"a": 10**400}, {"a": "\ud800"}, {"a": {1: 1, "1": 2}}, {"id": 7.0}:
+            with self.assertRaisesRegex(InvalidError, r"^items\[1\]"):
+                self.shop.replace_all([{"id": "7"}, {"id": "8", **attrs}])
+        self.assertIsNone(self.shop.get_item("7"))
 
     def test_odd_ids(self):
         self.shop.put_items({"id": id, "name": id, "collection": "Summer"} for id in ODD_IDS)

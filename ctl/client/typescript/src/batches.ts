@@ -58,6 +58,15 @@ export function inCollection(record: unknown, collection: string): Fields {
   return complete;
 }
 
+function isStream(records: unknown): records is AsyncIterable<unknown> {
+  return typeof records === "object" && records !== null && Symbol.asyncIterator in records;
+}
+
+/** Throws an InvalidError unless iterating over records yields records. */
+export function checkIterable(kind: Kind, records: unknown): void {
+  if (!isStream(records) && !isIterable(records)) throw new InvalidError(`${kind.name}: expected an array or another iterable, got a single ${typeof records}`);
+}
+
 /**
  * Writes records, and holds only one batch at a time.
  *
@@ -65,13 +74,12 @@ export function inCollection(record: unknown, collection: string): Fields {
  * batches that were already applied.
  */
 export async function writeAll(connection: Connection, kind: Kind, records: Records<unknown>, key: string | undefined, signal: AbortSignal | undefined): Promise<Written> {
-  const isStream = typeof records === "object" && records !== null && Symbol.asyncIterator in records;
-  if (!isStream && !isIterable(records)) throw new InvalidError(`${kind.name}: expected an array or another iterable, got a single ${typeof records}`);
+  checkIterable(kind, records);
 
   const write = new BatchedWrite(connection, kind, key, signal);
   try {
     // `for await` would also loop over an array, but takes much longer for each record.
-    if (isStream) {
+    if (isStream(records)) {
       for await (const record of records) {
         const sending = write.add(record);
         if (sending) await sending;
@@ -88,13 +96,14 @@ export async function writeAll(connection: Connection, kind: Kind, records: Reco
   }
 }
 
-interface Entry {
+/** A record in the wire format. `position` and `record` identify it in errors. */
+export interface Entry {
   position: number;
   record: unknown;
   json: string;
 }
 
-class BatchedWrite {
+export class BatchedWrite {
   written: Written = { index: 0, accepted: 0 };
   readonly refused: Refusal[] = [];
   private readonly room: number;
@@ -114,13 +123,19 @@ class BatchedWrite {
 
   /** Adds a record. If the batch was full, starts sending it and returns a promise that the caller must await. */
   add(record: unknown): Promise<void> | undefined {
-    const position = this.records++;
+    const position = this.records;
     const { json, size } = this.encode(record, position);
-    if (this.kind.distinct && this.batch.some((entry) => entry.json === json)) return undefined;
+    return this.addEncoded({ position, record, json }, size);
+  }
+
+  /** Like add, for a record that is in the wire format already and has size bytes. */
+  addEncoded(entry: Entry, size: number): Promise<void> | undefined {
+    this.records++;
+    if (this.kind.distinct && this.batch.some(({ json }) => json === entry.json)) return undefined;
 
     const full = this.batch.length === this.kind.most || this.size + size > this.room;
     const sending = full ? this.send() : undefined;
-    this.batch.push({ position, record, json });
+    this.batch.push(entry);
     this.size += size + 1;
     return sending;
   }

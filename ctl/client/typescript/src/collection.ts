@@ -3,6 +3,7 @@ import type { CallOptions, Connection } from "./connection.js";
 import { InvalidError, ProblemError, type Written, withProgress } from "./errors.js";
 import { forCollection, plain, signalOf } from "./options.js";
 import { Ranking, pages } from "./ranking.js";
+import { type ReplaceOptions, type Replaced, Replacement } from "./replace.js";
 import { convertedSettings } from "./strings.js";
 import * as tables from "./tables.js";
 import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
@@ -129,13 +130,18 @@ export class Collection<T = Attrs> extends Ranking<T> {
 
   /** Creates items or replaces their attributes (upsert), batching automatically. */
   putItems(items: Records<Item<T> | Model>, options: WriteOptions = {}): Promise<Written> {
-    const shape = (item: unknown): unknown => {
-      // Mongoose provides id as a getter, and leaves it out of the JSON.
-      const { id = (item as Fields).id, ...attrs } = fieldsOf(item);
-      if (isResult(attrs)) throw new InvalidError('has its attributes under "attrs", as a result does; pass { id: item.id, ...item.attrs }');
-      return { id: toId(id, "id"), collection: this.name, attrs };
-    };
-    return this.#writeAll({ name: "items", path: "/items", query: [quorum, nested], most: mostRecords, shape }, items, options);
+    return this.#writeAll(this.#items(), items, options);
+  }
+
+  /**
+   * Syncs the collection with a complete catalogue: writes new and changed items, then withdraws those that the catalogue lacks.
+   *
+   * A withdrawn item is gone for every reader, but its totals, its embedding and its places in users' histories count again when it
+   * returns. Nothing is written if an item is invalid, if an id occurs twice, or if more than the share maxMissing of the collection's
+   * items would be withdrawn. The sync is not atomic: after an error, call it again.
+   */
+  async replaceAll(items: Records<Item<T> | Model>, options: ReplaceOptions = {}): Promise<Replaced> {
+    return new Replacement(this.#connection, this.name, this.#items(), options).run(items);
   }
 
   /** Returns an item and its signal totals, or undefined if the item does not exist. */
@@ -235,6 +241,16 @@ export class Collection<T = Attrs> extends Ranking<T> {
 
   async #get<A>(path: string, table: Table, parameters: object, options: CallOptions): Promise<A> {
     return this.#connection.read("GET", path, table, forCollection(parameters, this.name), signalOf(options));
+  }
+
+  #items(): Kind {
+    const shape = (item: unknown): unknown => {
+      // Mongoose provides id as a getter, and leaves it out of the JSON.
+      const { id = (item as Fields).id, ...attrs } = fieldsOf(item);
+      if (isResult(attrs)) throw new InvalidError('has its attributes under "attrs", as a result does; pass { id: item.id, ...item.attrs }');
+      return { id: toId(id, "id"), collection: this.name, attrs };
+    };
+    return { name: "items", path: "/items", query: [quorum, nested], most: mostRecords, shape };
   }
 
   #kind(name: string, path: string): Kind {

@@ -114,6 +114,12 @@ export class Connection {
     return withLists(success) as T;
   }
 
+  /** Performs a read with exactly the request's parameters, and returns the response body without parsing it. */
+  async readText(request: Request, signal: AbortSignal | undefined): Promise<string> {
+    const { success } = await this.#send(request, signal);
+    return success.text;
+  }
+
   /** Awaits a read whose min_index is index. If that is the last write and it was lost, later reads no longer require it. */
   async #requiring<T>(index: unknown, read: Promise<T>): Promise<T> {
     try {
@@ -202,7 +208,7 @@ export class Connection {
   #open(url: string, request: Request, secret: string | undefined, signal: AbortSignal): Promise<Response> {
     const headers = { ...request.headers };
     if (secret) headers.Authorization = `Bearer ${secret}`;
-    if (request.body !== undefined) headers["Content-Type"] = "application/json";
+    if (request.body !== undefined) headers["Content-Type"] ??= "application/json";
 
     const send = this.#fetch ?? fetch;
     const writes = request.writes === true;

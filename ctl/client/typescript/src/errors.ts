@@ -37,6 +37,19 @@ export class InvalidError extends TidalError {
   override name = "InvalidError";
 }
 
+/** replaceAll wrote nothing, because the catalogue lacks too many of the collection's items. */
+export class TooManyMissingError extends TidalError {
+  override name = "TooManyMissingError";
+
+  constructor(
+    readonly missing: number,
+    readonly stored: number,
+    readonly maxMissing: number,
+  ) {
+    super(`the catalogue lacks ${missing} of the collection's ${stored} items, but maxMissing is ${maxMissing}; if the catalogue is complete, raise maxMissing`);
+  }
+}
+
 /** A member rejected the request. */
 export class ProblemError extends TidalError {
   override name = "ProblemError";

@@ -104,7 +104,7 @@ function encodeObject(entries: Iterable<[unknown, unknown]>, field: string, dept
 }
 
 // A string is matched as a whole, so that the digits in it are left alone.
-const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+export const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Parses JSON. In attributes, an integer of 2^53 or more that is written without an exponent becomes a bigint. */
 export function fromJSON(text: string): unknown {

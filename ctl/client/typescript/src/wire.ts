@@ -26,6 +26,15 @@ export interface Request {
 export interface Success {
   index: number;
   body: Fields;
+  /** The body before parsing, which rounds fractions. */
+  text: string;
+}
+
+/** A line that POST /ingest has rejected. Lines count from 1. */
+export interface LineRefusal {
+  line: number;
+  code: string;
+  detail: string;
 }
 
 /** A failed attempt. */
@@ -43,6 +52,8 @@ export interface Failure {
 // Always ask for a quorum: if the cluster defaults to ack=leader, responses do not list rejected records.
 export const quorum: Query[number] = ["ack", "quorum"];
 export const nested: Query[number] = ["attrs", "nested"];
+
+export const ndjson = "application/x-ndjson";
 
 // These parameters contain an id or a list of ids.
 const idParameters = ["exclude", "item", "like", "user"];
@@ -160,12 +171,14 @@ function indexInBody(body: Fields): number | undefined {
 
 export function outcomeOf(response: Response, text: string, settledBy: string[] = []): Success | Failure {
   const { status, headers } = response;
+  if (isAccepted(response) && headers.get("Content-Type")?.startsWith(ndjson)) return outcomeOfIngest(text);
+
   const body = status === 204 ? {} : parseObject(text);
   const isSettled = headers.has("Tidal-Member") && settledBy.includes(body?.code as string);
-  if (body && (isAccepted(response) || isSettled)) return { index: wholeNumber(headers.get("Tidal-Index")), body };
+  if (body && (isAccepted(response) || isSettled)) return { index: wholeNumber(headers.get("Tidal-Index")), body, text };
 
   const index = response.ok && body ? indexInBody(body) : undefined;
-  if (body && index !== undefined) return { index, body };
+  if (body && index !== undefined) return { index, body, text };
 
   const retryAfterMs = 1000 * wholeNumber(headers.get("Retry-After"));
   const isProblem = headers.get("Content-Type")?.startsWith("application/problem+json") && typeof body?.code === "string";
@@ -177,6 +190,24 @@ export function outcomeOf(response: Response, text: string, settledBy: string[] 
   // A proxy may have forwarded the request before failing. Its error page could echo headers, so keep it out of the message.
   const reason = `the response is not from a member of the cluster: HTTP ${status}`;
   return { reason, transient: isBusy(status) || status === 408, uncertain: true, retryAfterMs };
+}
+
+/** Combines the acknowledgements of POST /ingest. The body of the result lists the refused lines under `refused`. */
+function outcomeOfIngest(text: string): Success | Failure {
+  let index = 0;
+  const refused: LineRefusal[] = [];
+  for (const line of text.split("\n").map(parseObject)) {
+    if (!line) break;
+    if (line.done) return { index, body: { refused }, text };
+    if (line.problem) {
+      const failure = failureOfProblem(line.problem as Problem);
+      return { ...failure, uncertain: failure.uncertain || line.acked !== 0 };
+    }
+
+    index = line.index as number;
+    refused.push(...((line.refused ?? []) as LineRefusal[]));
+  }
+  return { reason: "the acknowledgement stream ended early", transient: true, uncertain: true };
 }
 
 export function failureOfProblem(problem: Problem, retryAfterMs = 0): Failure {

@@ -35,6 +35,21 @@ test("settings", options, async (t) => {
   assert.deepEqual(Object.keys((await shop.settings()).signals ?? {}), ["view"]);
 });
 
+test("replaceAll compares a bigint exactly", options, async (t) => {
+  const shop = await created(t);
+  for (const [code, updated] of [[2n ** 70n, 0], [2n ** 70n + 1n, 1], [2n ** 70n + 1n, 0]] as const) {
+    assert.equal((await shop.replaceAll([{ id: 7, code, at: new Date(0), absent: undefined }])).updated, updated);
+  }
+});
+
+test("replaceAll rejects what a member would", options, async (t) => {
+  const shop = await created(t);
+  for (const attrs of [{ a: 10n ** 400n }, { a: "\\\ud800" }, { id: 7 }]) {
+    await assert.rejects(shop.replaceAll([{ id: "7" }, { id: "8", ...attrs }]), { name: "InvalidError", message: /^items\[1\]/ });
+  }
+  assert.equal(await shop.getItem("7"), undefined);
+});
+
 test("odd ids", options, async (t) => {
   const shop = await created(t);
   const ids = ["a/b", "...", "../x", "a b", " a", "100%", "%2F", "%2e", "a+b?c#d", "é😀", 'q"\\', "a,b"];

@@ -12,10 +12,11 @@ from ._errors import (
     ProblemError,
     RefusedError,
     TidalError,
+    TooManyMissingError,
     UnknownOutcomeError,
     UnreachableError,
 )
-from ._results import ChangeBatch, Refusal, Written
+from ._results import ChangeBatch, Refusal, Replaced, Written
 from ._sync import Client, Collection
 from ._token import scoped_token
 from ._values import quote
@@ -32,7 +33,9 @@ __all__ = [
     "ProblemError",
     "Refusal",
     "RefusedError",
+    "Replaced",
     "TidalError",
+    "TooManyMissingError",
     "UnknownOutcomeError",
     "UnreachableError",
     "Written",

@@ -17,7 +17,8 @@ from ._calls import Calls, next_page, reusable
 from ._cluster import Cluster, checked_timeout
 from ._follow import STREAM_ENDED, BrokenStream, Follower
 from ._http import CLOSED, Settings
-from ._results import ChangeBatch, Written
+from ._replace import DEFAULT_MAX_MISSING, Replacement
+from ._results import ChangeBatch, Replaced, Written
 from ._retry import Call
 from ._values import Model, to_id
 from ._wire import NETWORK_ERRORS, Failure, failure_of_error, is_accepted, outcome_of
@@ -181,6 +182,20 @@ class AsyncCollection:
         Each item needs an "id"; its other keys become attributes.
         """
         return await self._write(_batches.ITEMS, items, idempotency_key)
+
+    async def replace_all(self, items: _Records[Mapping[str, object] | Model], *, max_missing: float = DEFAULT_MAX_MISSING) -> Replaced:
+        """Syncs the collection with a complete catalogue: writes new and changed items, then withdraws those that the catalogue lacks.
+
+        A withdrawn item is gone for every reader, but its totals, its embedding and its places in users' histories count again when it
+        returns. Nothing is written if an item is invalid, if an id occurs twice, or if more than the share max_missing of the
+        collection's items would be withdrawn. The sync is not atomic: after an error, call it again.
+        """
+        replacement = Replacement(self._calls, items, max_missing)
+        await self._run(replacement.start())
+        async for item in _each(items):
+            replacement.add(item)
+            await asyncio.sleep(0)  # Comparing a long list would otherwise block the event loop for seconds.
+        return await self._run(replacement.finish())
 
     async def get_item(self, id: Id, **parameters: Unpack[types.ReadParams]) -> types.ItemAnswer | None:
         """Returns an item and its signal totals, or None if the item does not exist."""

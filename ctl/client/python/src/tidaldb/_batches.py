@@ -33,8 +33,15 @@ def _fields(record: Any) -> dict[str, Any]:
     raise InvalidError(f"expected a dictionary, a dataclass or a Pydantic model, got {type(record).__name__}")
 
 
-def _is_iterable(records: object) -> bool:
-    return any(hasattr(records, method) for method in ("__iter__", "__aiter__", "__getitem__"))
+def check_iterable(kind: Kind, records: object) -> None:
+    """Raises InvalidError unless iterating over records yields records."""
+    is_iterable = any(hasattr(records, method) for method in ("__iter__", "__aiter__", "__getitem__"))
+
+    # Strings and mappings are iterable, but their characters or keys would be mistaken for records.
+    if isinstance(records, str | bytes | Mapping) or not is_iterable:
+        raise InvalidError(f"{kind.name}: expected a list or another iterable, got a single {type(records).__name__}")
+    if hasattr(records, "columns"):  # Iterating over a pandas DataFrame would yield its column names.
+        raise InvalidError(f'{kind.name}: got a {type(records).__name__}; pass its to_dict("records"), or one column of ids')
 
 
 def _shape_item(item: Any, collection: str) -> object:
@@ -81,12 +88,7 @@ class BatchedWrite:
     """
 
     def __init__(self, calls: Calls, kind: Kind, records: object, key: str | None) -> None:
-        # Strings and mappings are iterable, but their characters or keys would be mistaken for records.
-        if isinstance(records, str | bytes | Mapping) or not _is_iterable(records):
-            raise InvalidError(f"{kind.name}: expected a list or another iterable, got a single {type(records).__name__}")
-        if hasattr(records, "columns"):  # Iterating over a pandas DataFrame would yield its column names.
-            raise InvalidError(f'{kind.name}: got a {type(records).__name__}; pass its to_dict("records"), or one column of ids')
-
+        check_iterable(kind, records)
         self._calls = calls
         self._kind = kind
         self._key = idempotency_key_or_new(key)
@@ -95,10 +97,11 @@ class BatchedWrite:
             self._opening, self._closing = b'{"collection":' + to_json(calls.collection, "collection") + b',"ids":[', b"]}"
         self._room = MAX_BODY_BYTES - len(self._opening) - len(self._closing)
 
+        self._positions: list[int] = []  # of the batch's records in the caller's input
         self._records: list[object] = []
         self._encoded: list[bytes] = []
         self._size = 0
-        self._first = 0  # the position of the first record of the batch
+        self._added = 0
         self._batches = 0
         self._written = Written(0, 0)
         self._refused: list[Refusal] = []
@@ -119,10 +122,15 @@ class BatchedWrite:
 
     def add(self, record: object) -> Call[None] | None:
         """Adds a record. If the batch was full, returns a call that sends it, which the caller must run before adding more."""
-        encoded = self._encode(record)
+        return self.add_encoded(self._added, record, self._encode(record))
+
+    def add_encoded(self, position: int, record: object, encoded: bytes) -> Call[None] | None:
+        """Like add, for a record that is in the wire format already. position and record identify it in errors."""
         full = len(self._records) == self._kind.most or self._size + len(encoded) > self._room
         call = self._send(*self._take()) if full else None
 
+        self._added += 1
+        self._positions.append(position)
         self._records.append(record)
         self._encoded.append(encoded)
         self._size += len(encoded) + 1
@@ -132,7 +140,7 @@ class BatchedWrite:
         if self._records:
             yield from self._send(*self._take())
         if self._refused:
-            first, total = self._refused[0], self._first
+            first, total = self._refused[0], self._added
             raise RefusedError(
                 f"{len(self._refused)} of {total} records were refused; record {first.position}: {first.code}: {first.detail}"
             )
@@ -145,41 +153,40 @@ class BatchedWrite:
             if len(encoded) > self._room:
                 raise InvalidError(f"has {len(encoded)} bytes as JSON, but the request size limit is {MAX_BODY_BYTES}")
         except InvalidError as error:
-            raise InvalidError(f"{self._kind.name}[{self._first + len(self._records)}]: {error}") from None
+            raise InvalidError(f"{self._kind.name}[{self._added}]: {error}") from None
         return encoded
 
-    def _take(self) -> tuple[Request, int, list[object]]:
-        """Ends the batch, and returns its request, its first position and its records."""
+    def _take(self) -> tuple[Request, list[int], list[object]]:
+        """Ends the batch, and returns its request, its positions and its records."""
         key = self._key if self._batches == 0 else f"{self._key}#batch-{self._batches}"
         body = self._opening + b",".join(self._encoded) + self._closing
         request = Request("POST", self._kind.path, self._kind.query, body, {"Idempotency-Key": key}, writes=True)
-        first, records = self._first, self._records
+        positions, records = self._positions, self._records
 
         self._batches += 1
-        self._first += len(records)
-        self._records, self._encoded, self._size = [], [], 0
-        return request, first, records
+        self._positions, self._records, self._encoded, self._size = [], [], [], 0
+        return request, positions, records
 
-    def _send(self, request: Request, first: int, records: list[object]) -> Call[None]:
+    def _send(self, request: Request, positions: list[int], records: list[object]) -> Call[None]:
         try:
             response = yield from self._calls.write(request)
         except ProblemError as error:
-            raise _renumbered(error, first, len(records)) from None
+            raise _renumbered(error, positions) from None
 
         refused = response.body.get("refused") or []
-        self._refused += [Refusal(first + r["record"], records[r["record"]], r["code"], r["detail"]) for r in refused]
+        self._refused += [Refusal(positions[r["record"]], records[r["record"]], r["code"], r["detail"]) for r in refused]
         self._written = Written(max(self._written.index, response.index), self._written.accepted + len(records) - len(refused))
 
 
-def _renumbered(error: ProblemError, first: int, count: int) -> ProblemError:
+def _renumbered(error: ProblemError, positions: list[int]) -> ProblemError:
     """Rewrites the invalid record's position in error to be relative to the whole call rather than to its batch."""
     problem = error.problem.copy()
     field = problem.get("field", "")
-    renumbered = re.sub(r"^\[(\d+)\]", lambda found: f"[{first + int(found[1])}]", field)
-    blames_record = problem["status"] in (400, 413) and count > 1
+    renumbered = re.sub(r"^\[(\d+)\]", lambda found: f"[{positions[int(found[1])]}]", field)
+    blames_record = problem["status"] in (400, 413) and len(positions) > 1
     if renumbered != field:
         problem["field"] = renumbered
         problem["detail"] = problem["detail"].replace(field, renumbered, 1)
     elif blames_record and not field.startswith("["):
-        problem["detail"] += f"; the request contained records {first} to {first + count - 1}"
+        problem["detail"] += f"; the request contained records {positions[0]} to {positions[-1]}"
     return ProblemError(problem)

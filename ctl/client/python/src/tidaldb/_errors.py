@@ -32,6 +32,19 @@ class InvalidError(TidalError, ValueError):
     """An argument is invalid, so the client did not send it."""
 
 
+class TooManyMissingError(TidalError):
+    """replace_all wrote nothing, because the catalogue lacks too many of the collection's items."""
+
+    def __init__(self, missing: int, stored: int, max_missing: float) -> None:
+        super().__init__(
+            f"the catalogue lacks {missing} of the collection's {stored} items, but max_missing is {max_missing}; "
+            "if the catalogue is complete, raise max_missing"
+        )
+        self.missing = missing
+        self.stored = stored
+        self.max_missing = max_missing
+
+
 class ProblemError(TidalError):
     """A member rejected the request."""
 

@@ -17,6 +17,17 @@ class Written:
 
 
 @dataclass(frozen=True)
+class Replaced(Written):
+    """The result of replace_all. accepted is the sum of created, updated and withdrawn."""
+
+    created: int
+    """The number of items that the collection lacked, including withdrawn items that have returned."""
+    updated: int
+    unchanged: int
+    withdrawn: int
+
+
+@dataclass(frozen=True)
 class Refusal:
     """A record that the cluster rejected."""
 

@@ -3,7 +3,7 @@
 import json
 import ssl
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, cast
 from urllib.parse import quote
 
@@ -15,6 +15,8 @@ from ._values import to_id, to_text, to_utf8
 from .types import Problem
 
 Query = list[tuple[str, str]]
+
+NDJSON = "application/x-ndjson"
 
 # These parameters contain an id or a list of ids.
 _ID_PARAMETERS = ("exclude", "item", "like", "user")
@@ -47,6 +49,7 @@ class Response:
 
     index: int
     body: dict[str, Any]
+    data: bytes = b""  # the body before parsing, which rounds fractions
 
 
 @dataclass(frozen=True)
@@ -142,11 +145,14 @@ def is_accepted(response: httpx.Response) -> bool:
 
 
 def outcome_of(response: httpx.Response, data: bytes, settled_by: tuple[str, ...] = ()) -> Response | Failure:
+    if is_accepted(response) and response.headers.get("Content-Type", "").startswith(NDJSON):
+        return _outcome_of_ingest(data)
+
     status = response.status_code
     body = {} if status == 204 else parse_object(data)
     is_settled = "Tidal-Member" in response.headers and body is not None and body.get("code") in settled_by
     if body is not None and (is_accepted(response) or is_settled):
-        return Response(_whole_number(response.headers.get("Tidal-Index", "")), body)
+        return Response(_whole_number(response.headers.get("Tidal-Index", "")), body, data)
 
     retry_after = _whole_number(response.headers.get("Retry-After", ""))
     is_problem = response.headers.get("Content-Type", "").startswith("application/problem+json")
@@ -158,6 +164,25 @@ def outcome_of(response: httpx.Response, data: bytes, settled_by: tuple[str, ...
     if status == 400 and b"HTTPS" in data and response.url.scheme == "http":
         return Failure("this port expects TLS; use https://", transient=False, uncertain=False)
     return Failure(reason, transient=_is_busy(status) or status == 408, uncertain=True, retry_after=retry_after)
+
+
+def _outcome_of_ingest(data: bytes) -> Response | Failure:
+    """Combines the acknowledgements of POST /ingest. The body of the result lists the refused lines under "refused"."""
+    index = 0
+    refused: list[object] = []
+    for text in data.splitlines():
+        line = parse_object(text)
+        if line is None:
+            break
+        if line.get("done"):
+            return Response(index, {"refused": refused})
+        if line.get("problem"):
+            failure = failure_of_problem(line["problem"])
+            return replace(failure, uncertain=failure.uncertain or line["acked"] > 0)
+
+        index = line["index"]
+        refused += line.get("refused", [])
+    return Failure("the acknowledgement stream ended early", transient=True, uncertain=True)
 
 
 def failure_of_problem(problem: Problem, retry_after: float = 0) -> Failure:
