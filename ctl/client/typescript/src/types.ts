@@ -657,6 +657,8 @@ export interface Change<T = Attrs> {
   id: string;
   /** The id of the item. */
   item?: string;
+  /** For the deletion of an item, whether its totals, its embedding and its places in histories stay. */
+  keep_activity?: boolean;
   /** For the deletion of a user, whether it removes only what the user did up to its time. */
   keep_later?: boolean;
   /** The hash of a signal's idempotency key or, if it has none, of its request's key. */

@@ -678,6 +678,8 @@ class Change(TypedDict):
     """The position after this line, which is the same on every member."""
     item: NotRequired[str]
     """The id of the item."""
+    keep_activity: NotRequired[bool]
+    """For the deletion of an item, whether its totals, its embedding and its places in histories stay."""
     keep_later: NotRequired[bool]
     """For the deletion of a user, whether it removes only what the user did up to its time."""
     key_hash: NotRequired[str]
