@@ -114,9 +114,9 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	})
 	try("type", func(_ *importing, signals importText) {
 		const text = "user,item,rating,type\nu,a,5,movie\nu,b,1,series\n"
-		signals(0, text, "--dry-run", `"signal":"low_rating"`, "--signal-column type")
+		signals(0, text, "--dry-run", `"signal":"low_rating"`, "not imported: type")
 		signals(0, text, "--dry-run --signal-column type", `"signal":"movie"`)
-		signals(0, "user,item,rating,event\nu,a,5,rate\n", "--dry-run", "--rating-column rating")
+		signals(exitcode.Refused, "user,item,rating,event\nu,a,5,rate\n", "--dry-run", "--rating-column rating")
 	})
 	try("feedback", func(i *importing, signals importText) {
 		// Earlier releases ignored the column, as the empty flag does.
@@ -129,7 +129,7 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	})
 	try("unrated", func(_ *importing, signals importText) {
 		const text = "user,item,rating\nu,a,0\nu,b,9\nv,a,0\n"
-		signals(0, text, "--dry-run", `2 rows as "low_rating"`, "--unrated=0")
+		signals(exitcode.Refused, text, "", `2 rows as "low_rating"`, "--unrated=0")
 		signals(0, text, "--unrated 0", `2 rows as "view"`)
 		signals(0, text, "", "skipped 3")
 		signals(0, "user,item,rating\nw,c,0\n", "", `1 row as "view"`)
@@ -142,12 +142,8 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 		i.write("own.ndjson", `{"kind":"export","version":1,"at":"dock 4","id":"x"}`+"\n")
 		i.run(0, "import items own.ndjson --dry-run")
 	})
-	try("nobody", func(_ *importing, signals importText) {
-		signals(0, "user,item\nu,a\nNULL,a\nNA,b\n", "--dry-run", `2 events have a user such as "NULL"`)
-		signals(0, `{"user":"\\N","item":"a"}`+"\n", "--dry-run", "1 event has a user such as")
-	})
 	try("lists", func(i *importing, _ importText) {
 		i.write("lists.csv", "id,genres,tags,cast\n1,a,\"[\"\"x\"\"]\",\n2,b,,\n3,c,,\n4,a|b,,['Al']\n")
-		i.run(0, "import items lists.csv --dry-run", "--list genres", "--list tags", "--list cast")
+		i.run(exitcode.Refused, "import items lists.csv --dry-run", "--list genres", "--list tags", "--list cast")
 	})
 }

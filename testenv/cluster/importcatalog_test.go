@@ -93,7 +93,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 			}
 			s.load(0, "items", catalogue, "--yes")
 			const prices = "sku,price\na,11\nb,\n"
-			s.load(0, "items", prices, "--dry-run", `"title" from 2 items, "price" from 1 item`, "0 new, 2 replaced")
+			s.load(0, "items", prices, "--replace --dry-run", `"title" from 2 items, "price" from 1 item`, "0 new, 2 replaced")
 			s.load(0, "items", prices, "--merge --yes", `an empty cell leaves "price" unchanged in 1 item`)
 			s.has("a", `{"price":11,"title":"Mug"}`)
 			s.has("b", `{"price":20,"title":"Vase"}`)
@@ -111,7 +111,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 			if left := s.run(0, "items list -o name --collection "+name); left != "a\n" {
 				s.t.Errorf("the items are %q, want a", left)
 			}
-			s.load(0, "items", "sku,price\na,1\n", "--yes", "dropped attributes from 1 item")
+			s.load(0, "items", "sku,price\na,1\n", "--replace --yes", "dropped attributes from 1 item")
 		})
 	}
 	try("large", func(s shop) {
@@ -122,7 +122,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 		s.load(0, "items", "sku,title,zip\n"+all.String()+"z,Last,01234\n", "--yes")
 		counter := &listCounter{RoundTripper: s.network}
 		s.network = counter
-		s.load(0, "items", "sku,zip\ni0001,12345\ni5999,12345\nnew,12345\n", "--dry-run", "1 new, 2 replaced", `"title" from 2 items`, `"zip":"12345"`)
+		s.load(0, "items", "sku,zip\ni0001,12345\ni5999,12345\nnew,12345\n", "--replace --dry-run", "1 new, 2 replaced", `"title" from 2 items`, `"zip":"12345"`)
 		if n := counter.pages.Load(); n > 3 {
 			s.t.Errorf("three rows were compared with %d pages of items", n)
 		}
@@ -137,7 +137,7 @@ func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
 		s.load(0, "items", "id;sku;zip;tags;price;since\n1;b;12345;x,z;1.234;03/04/2025\n", "--yes", `the id is the column "sku", as in earlier files`, "--decimal ,", "--date-order dmy")
 		s.has("b", `{"id":1,"price":1234,"since":"2025-04-03","tags":["x","z"],"zip":"12345"}`)
 		s.load(exitcode.Partial, "items", "sku;price\na;ask\nb;2\n", "--yes --merge", "unlike the earlier values", "--text price")
-		s.load(0, "items", "sku;price\na;ask\n", "--dry-run --text price", "has the type number in the collection, but text in the file")
+		s.load(0, "items", "sku;price\na;ask\n", "--dry-run --merge --text price", "has the type number in the collection, but text in the file")
 		s.load(0, "items", "sku;since\na;04/13/2025\n", "--yes --merge", "read with --date-order mdy, but the collection's earlier files were read with --date-order dmy")
 		s.load(exitcode.Usage, "items", "sku;since\na;04/05/2025\n", "--dry-run", "choose with --date-order")
 	})
@@ -157,8 +157,10 @@ func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
 		s.quiet("signals", header+"u,a,2025-01-08 08:00\n", "--signal buy")
 		s.quiet("signals", header+"u,a,2025-01-07 08:00\nu,a,2025-01-09 08:00\n", "--signal buy --source around")
 		s.quiet("signals", monday+"w,a,2025-01-06 19:00\n", "--signal buy")
-		s.load(0, "signals", header+"x,a,2025-01-05 08:00\nv,a,2025-01-06 20:00\nx,a,2025-01-10 08:00\n", "--dry-run --source x",
-			"1 of 3 events overlap in time", "line 3", "read with --signal view, but the collection's earlier files were read with --signal buy")
+		s.load(exitcode.Refused, "signals", header+"x,a,2025-01-05 08:00\nv,a,2025-01-06 20:00\nx,a,2025-01-10 08:00\n", "--dry-run --source x",
+			"read with --signal view, but the collection's earlier files were read with --signal buy")
+		s.load(exitcode.Refused, "signals", header+"x,a,2025-01-05 08:00\nv,a,2025-01-06 20:00\nx,a,2025-01-10 08:00\n", "--dry-run --source x --signal buy",
+			"1 of 3 events", "overlap in time", "line 3")
 	})
 	try("nested", func(s shop) {
 		event := func(user string) string {

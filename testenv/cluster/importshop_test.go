@@ -138,7 +138,7 @@ func TestImport_FiltersCountWhatTheExportOfAShopSays(t *testing.T) {
 		i.counts(shop, `"variants.option1 value":L`, all, false, large)
 		i.counts(shop, `"variants.variant price":9..1000`, all, false, cheap)
 
-		load(shop, "Handle,Variant Price\np0,1.00\np0,2.00\n", "--merge --repeated-ids variants --dry-run", "variants lose", "option1 value")
+		load(shop, "Handle,Variant Price\np0,1.00\np0,2.00\n", "--merge --repeated-ids variants --replace --dry-run", "replace all variants")
 
 		// The first file does not show that the shop has variants.
 		late := fmt.Sprint("late", seed)

@@ -65,7 +65,7 @@ func (m *Mapping) noColumn(role Role, name string) error {
 	return columnError("--%s: there is no column %q; the file has %s", role.flag(), name, m.listing)
 }
 
-// finish completes the first pass over the file, adding the warnings that depend on all rows. Errors are of
+// finish completes the first pass over the file, adding the warnings and doubts that depend on all rows. Errors are of
 // type *ColumnError.
 func (f *File) finish() error {
 	warnings, err := f.checkAbsent(f.reader)
@@ -73,10 +73,7 @@ func (f *File) finish() error {
 
 	late := f.reader.Late()
 	for _, role := range f.Kind.Roles() {
-		if fit := fitting(late, usualNames(f.Kind, role)); fit != nil && !f.decided(role) {
-			f.Warnings = append(f.Warnings, fmt.Sprintf("the field %q is not imported, because the first rows lack it; --%s %s uses it as the %s",
-				fit[0], role.flag(), fit[0], role))
-		}
+		f.doubtUnmapped(role, fitting(late, usualNames(f.Kind, role)))
 	}
 	return err
 }

@@ -54,6 +54,8 @@ type Catalog struct {
 	// Continued counts continuation rows, which extend the item above them. Repeated counts other rows with a
 	// duplicate id. In both, Value is the id.
 	Continued, Repeated Tally
+	// overwriting counts the rows of Repeated that directly follow a different row with their id.
+	overwriting Tally
 
 	mapping *Mapping
 	items   map[string]entry
@@ -79,8 +81,9 @@ type Catalog struct {
 type head struct {
 	id                 string
 	row                uint64
-	entry                   // Its shape covers only this row.
-	refused, continued bool // whether the row was rejected, and whether it has continuation rows
+	raw                string // the row as written
+	entry                     // Its shape covers only this row.
+	refused, continued bool   // whether the row was rejected, and whether it has continuation rows
 }
 
 // Catalog reads and summarizes an entire file of items or embeddings.
@@ -94,6 +97,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	for {
 		row, err := f.next()
 		if errors.Is(err, io.EOF) {
+			c.checkOverwriting()
 			return c, f.finish()
 		}
 		c.Rows++
@@ -105,7 +109,7 @@ func (f *File) Catalog() (*Catalog, error) {
 			return nil, err
 		}
 		if id := row.Field(f.idColumn()); id != nil {
-			now := head{id: string(id.Text), row: c.Rows, entry: entry{row.Line, c.shapeOf(row)}, refused: refused}
+			now := head{id: string(id.Text), row: c.Rows, raw: string(row.Raw), entry: entry{row.Line, c.shapeOf(row)}, refused: refused}
 			if reason := c.add(&above, now, row); reason != "" {
 				c.strays[c.Rows], bad = reason, &table.RowError{Line: row.Line, Reason: reason}
 			}
@@ -171,11 +175,22 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 			"move it below that line to continue the item, or pass --repeated-ids last", now.id, earlier.line)
 	default:
 		c.Repeated.add(row, c.mapping.idColumn())
+		if now.id == above.id && now.raw != above.raw {
+			c.overwriting.add(row, c.mapping.idColumn())
+		}
 		c.noteRepeat(now.id, now.row, row)
 		c.items[now.id] = now.entry
 	}
 	*above = now
 	return reason
+}
+
+// checkOverwriting records a doubt if adjacent rows could be either an item's variants or its versions.
+func (c *Catalog) checkOverwriting() {
+	if t := c.overwriting; t.Count > 0 && c.mapping.Kind == Items && c.mapping.choices.Repeats == "" {
+		c.mapping.doubt("line %d repeats the id %q of the row above with other values (%s); pass --repeated-ids variants to keep all of them, or --repeated-ids last to keep the last",
+			t.Line, t.Value, words.Plural(t.Count, "such row"))
+	}
 }
 
 // Len returns the number of distinct ids to import.
@@ -207,7 +222,7 @@ func (c *Catalog) Warnings() (warnings []string) {
 	if c.mapping.Kind != Items {
 		warn(c.Repeated, "repeated id", "only the last row of an item counts")
 	} else {
-		warn(c.Repeated, "repeated id", "the later row replaces the values of the earlier one; --repeated-ids variants keeps those of adjacent rows")
+		warn(c.Repeated, "repeated id", "the later row replaces the values of the earlier one (--repeated-ids)")
 	}
 	for _, name := range c.kinds.names() {
 		switch bare(name) {

@@ -97,15 +97,15 @@ func TestCatalog_RefusesABadRowThatALaterOneReplaces(t *testing.T) {
 	}
 }
 
-func TestComparison_WarnsOfVariantsThatAMergeLeaves(t *testing.T) {
+func TestComparison_ReportsVariantsThatAMergeLeaves(t *testing.T) {
 	for text, want := range map[string]string{
-		"id,size,price\na,L,35\n":        `the variants of 1 item, which repeat "price"`,
+		"id,size,price\na,L,35\n":        `the variants of 1 item would keep their old "price"`,
 		"id,title\na,Scarf\n":            "",
 		"id,size,price\na,S,31\na,,35\n": "keeps only the non-empty cells",
 	} {
 		c := catalog(t, text, Choices{Merge: true}).Compare()
 		c.Add("a", []byte(`{"title":"A","size":"S","price":30,"variants":[{"size":"S","price":30},{"size":"L","price":32}]}`))
-		if got := c.Warnings(); len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+		if got := append(c.Warnings(), c.Doubts(nil)...); len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("%q: the warnings are %q, want %q", text, got, want)
 		}
 	}
@@ -114,8 +114,8 @@ func TestComparison_WarnsOfVariantsThatAMergeLeaves(t *testing.T) {
 func TestComparison_WarnsOfEachDifference(t *testing.T) {
 	for text, want := range map[string]string{
 		"id,title,price\na,A,1\nc,C,2\n":     "",
-		"id,price\na,1\nb,2\n":               `"title" from 2 items; --merge`,
-		"id,title,price\na,A,\nb,B,2\n":      `"price" from 1 item;`,
+		"id,price\na,1\nb,2\n":               `"title" from 2 items`,
+		"id,title,price\na,A,\nb,B,2\n":      `"price" from 1 item`,
 		"id,price\n0a,1\n":                   `1 new item without "title"`,
 		`{"id":"c","title":"C","price":"1"}`: `"price" has the type number in the collection, but text`,
 		`{"id":"c","Title":"C","price":1}`:   `"Title" becomes a separate attribute from the collection's existing "title"`,

@@ -106,6 +106,10 @@ type Choices struct {
 	// the rows without a rating become views. If nil, the choice for earlier files applies.
 	Unrated []string
 
+	// Anonymous lists the values of the user column that mean "no user", besides the usual placeholders. If it
+	// is empty but not nil, every value is a user.
+	Anonymous []string
+
 	// KeepID decides whether the id column also becomes an attribute. If nil, it does so if it holds names.
 	KeepID *bool
 
@@ -115,10 +119,15 @@ type Choices struct {
 	// Merge keeps attributes that are missing from the file, and DeleteMissing deletes items that are missing
 	// from it.
 	Merge, DeleteMissing bool
+	// Replace confirms that items or their variants lose the attributes for which the file has no column.
+	Replace bool
 
 	// ClearEmpty lists the columns in which an empty cell removes the attribute during a merge.
 	ClearEmpty []string
 
+	// LiteralIDs keeps placeholders and formula guards in ids, as releases up to 0.8.0 did. It is needed to
+	// resume an import that they started.
+	LiteralIDs bool
 	// NotSetIsID treats "(not set)" as an ordinary id, as earlier releases did. It is needed to resume an
 	// import that they started.
 	NotSetIsID bool
@@ -150,17 +159,21 @@ type Mapping struct {
 	Unused []string
 	// Warnings describes column choices that the user may want to override.
 	Warnings []string
+	// Doubts describes the ambiguities that could make the import store wrong data, each with the flag that
+	// decides it. It is complete after the first pass over the file.
+	Doubts []string
 	// KeepsID is set if the id column is also an attribute.
 	KeepsID bool
 
 	unrated      unratedValues
 	likelySignal bool // findLikelySignal chose the signal column
 
-	choices Choices
-	present []string // columns seen in the look-ahead, plus nested paths in the first row
-	listing string   // present, formatted for messages
-	columns []string // set for a delimited file, where a missing value is an empty cell
-	cleared []string // Choices.ClearEmpty, as spelled in the file
+	choices     Choices
+	present     []string              // columns seen in the look-ahead, plus nested paths in the first row
+	listing     string                // present, formatted for messages
+	columns     []string              // set for a delimited file, where a missing value is an empty cell
+	jsonColumns map[string]table.Type // see findJSONColumns
+	cleared     []string              // Choices.ClearEmpty, as spelled in the file
 }
 
 // Map assigns roles to r's columns and sets their types. It must be called before any rows are read. It
@@ -221,8 +234,9 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		fit := usualColumns(r, free, kind, role)
 		if role == Signal && len(fit) > 0 && bare(fit[0]) == "type" && m.mayHaveRating(free) {
 			// Next to a rating, "type" more often describes the item than the event.
-			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s uses it instead",
-				fit[0], words.Quote(fit[0])))
+			if holdsSignalTypes(r.Distinct(fit[0])) {
+				m.doubtRatingOr(fit[0], fitting(free, usualNames(kind, Rating))[0])
+			}
 			continue
 		}
 		switch len(fit) {
@@ -233,9 +247,10 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 			return nil, columnError("the columns %s could each be the %s; choose one with --%s-column", quoted(fit), role, role)
 		}
 	}
-	if _, chosen := choices.Columns[Signal]; !chosen && m.has(Signal) && m.mayHaveRating(free) {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("the column %q decides the signal type, and the ratings are not imported; --rating-column %s uses them instead",
-			m.Columns[Signal], words.Quote(fitting(free, usualNames(kind, Rating))[0])))
+	if m.has(Signal) && m.mayHaveRating(free) {
+		if rating := fitting(free, usualNames(kind, Rating))[0]; r.Distinct(rating).Numbers > 0 {
+			m.doubtRatingOr(m.Columns[Signal], rating)
+		}
 	}
 	if name := m.findLikelySignal(r, free); name != "" {
 		take(Signal, name)
@@ -270,11 +285,13 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		return nil, err
 	}
 	m.decideKeepID(r)
+	m.findJSONColumns(r)
 
 	m.checkFirstElement(r)
 	m.checkSplitTime(r)
 	m.checkTypedNames(free)
 	m.checkAllViews(r)
+	m.checkUnmapped(r)
 	return m, m.findCleared(r, all)
 }
 
@@ -348,6 +365,16 @@ func (m *Mapping) WithoutUsers(s *Survey) string {
 	}
 	return fmt.Sprintf("%s of %s events have no user (the first is line %d), so they count only for popularity; --user-column %s falls back to a second column when the first is empty",
 		words.Count(s.Anonymous.Count), words.Count(s.Events), s.Anonymous.Line, words.Quote(m.Columns[User]+","+cmp.Or(m.anonymousColumn(), "OTHER")))
+}
+
+func (m *Mapping) doubt(format string, args ...any) {
+	m.Doubts = append(m.Doubts, fmt.Sprintf(format, args...))
+}
+
+// isChosen reports whether a flag has decided role, for this file or an earlier one.
+func (m *Mapping) isChosen(role Role) bool {
+	_, given := m.choices.Columns[role]
+	return given || m.has(role) && m.choices.Earlier[role.flag()] == m.Columns[role]
 }
 
 func (m *Mapping) has(role Role) bool { return m.Columns[role] != "" }

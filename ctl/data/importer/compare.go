@@ -35,22 +35,22 @@ type Comparison struct {
 	// stale holds those attributes.
 	outdated uint64
 	stale    map[string]bool
-	// replaced counts the items whose variants a merge replaces. lost holds the attributes that only the old
-	// variants have.
+	// replaced counts the items whose variants a merge replaces.
 	replaced uint64
-	lost     map[string]bool
 	// unvaried holds the attributes that the file puts in variants, but that other items have only at the top
 	// level.
 	unvaried map[string]bool
 	// uncleared counts, for each attribute, the items that keep their value in a merge despite an empty cell.
 	uncleared map[string]uint64
+	// lacking holds the attributes that items or their variants lose because the file has no such column.
+	lacking map[string]bool
 }
 
 // Compare returns an empty Comparison for c.
 func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
-		stale: map[string]bool{}, lost: map[string]bool{}, unvaried: map[string]bool{},
+		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{},
 	}
 }
 
@@ -85,7 +85,10 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	if choices.Merge && !hasRows {
 		c.compareVariants(id, values[variantsName], given)
 	} else if choices.Merge && !c.file.kinds.Has(variantsName) {
-		c.noteReplaced(values[variantsName], given)
+		c.noteReplaced(values[variantsName])
+	}
+	if !choices.Merge {
+		c.noteLacking(values)
 	}
 
 	loses := false
@@ -118,14 +121,14 @@ func (c *Comparison) noteUnvaried(values map[string]json.RawMessage) {
 
 // noteReplaced records the attributes that are lost when a merge replaces an item's variants. Variants cannot
 // be merged individually, because there is no way to match them to rows.
-func (c *Comparison) noteReplaced(variants []byte, given shape) {
+func (c *Comparison) noteReplaced(variants []byte) {
 	names := variantNames(variants)
 	if len(names) > 0 {
 		c.replaced++
 	}
 	for name := range names {
-		if !given.has(c.file.runes[name]) {
-			c.lost[name] = true
+		if !c.file.hasColumn(name) {
+			c.lacking[name] = true
 		}
 	}
 }
@@ -174,7 +177,7 @@ func (c *Comparison) loss() string {
 	if c.file.mapping.choices.Merge {
 		return "the empty cells remove " + strings.Join(parts, ", ")
 	}
-	return "the import drops attributes that are missing from the file: " + strings.Join(parts, ", ") + "; --merge keeps them"
+	return "the import drops attributes that are missing from the file: " + strings.Join(parts, ", ")
 }
 
 // Warnings describes the ways in which the file's items differ from the collection's.
@@ -186,25 +189,12 @@ func (c *Comparison) Warnings() (warnings []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.uncleared)) {
 		warn("an empty cell leaves %q unchanged in %s; --clear-empty %s removes it", name, words.Plural(c.uncleared[name], "item"), words.Quote(name))
 	}
-	if c.outdated > 0 {
-		warn("the merge does not change the variants of %s, which repeat %s; give such an item a complete row for each variant",
-			words.Plural(c.outdated, "item"), quoted(slices.Sorted(maps.Keys(c.stale))))
-	}
 	if c.replaced > 0 {
 		warn("the rows replace all variants of %s, even in a merge, so each variant keeps only the non-empty cells of its row", words.Plural(c.replaced, "item"))
-	}
-	if len(c.lost) > 0 {
-		warn("the variants lose %s; add these columns to the file", quoted(slices.Sorted(maps.Keys(c.lost))))
 	}
 	if len(c.unvaried) > 0 {
 		warn("other items have %s only outside of %q, so a filter on variants misses them; import their file again after this one",
 			quoted(slices.Sorted(maps.Keys(c.unvaried))), variantsName)
-	}
-	spellings := map[string]string{}
-	for _, name := range c.file.kinds.names() {
-		if !c.stock.Has(name) {
-			spellings[bare(name)] = name
-		}
 	}
 	var lacking []string
 	for _, name := range c.stock.names() {
@@ -213,8 +203,8 @@ func (c *Comparison) Warnings() (warnings []string) {
 		case given > 0 && before != "" && now != before:
 			warn("the attribute %q has the type %s in the collection, but %s in the file (--text, --number, --date, --list)", name, before, cmp.Or(now, "several"))
 		case given > 0:
-		case spellings[bare(name)] != "":
-			warn("the column %q becomes a separate attribute from the collection's existing %q; rename it, or see --keep-case", spellings[bare(name)], name)
+		case c.respelled(name) != "":
+			warn("the column %q becomes a separate attribute from the collection's existing %q", c.respelled(name), name)
 		case 2*values > c.stock.items && name != variantsName:
 			lacking = append(lacking, name)
 		}

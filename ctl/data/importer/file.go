@@ -19,8 +19,10 @@ type File struct {
 	ahead  []readRow // Rows buffered by Sample that next has yet to return.
 	cells  []string  // The last row's cells, if it came from ahead.
 
-	itemless  uint64 // The number of events skipped for having no item.
-	hasNotSet bool   // Some row's item or user is notSet.
+	itemless      uint64 // The number of events skipped for having no item.
+	hasNotSet     bool   // Some row's item or user is notSet.
+	hasDecodedIDs bool   // Some row's item or user is another placeholder, or had a formula guard.
+	detectsGuards bool   // Options.DetectGuards applies, and no cell has been ambiguous so far.
 
 	catalog        *Catalog    // If nil, rows are not grouped.
 	group          []table.Row // The rows read so far for a multi-row item.
@@ -36,6 +38,7 @@ type readRow struct {
 // Open reads the start of a file and maps its columns. It passes on errors from table.Open and Map.
 func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choices) (*File, error) {
 	form.Earlier, form.Each = choices.Earlier, kind == Signals
+	form.DetectGuards = form.DetectGuards && !choices.LiteralIDs
 	r, err := table.Open(in, name, form)
 	if err != nil {
 		return nil, err
@@ -48,7 +51,7 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 		return nil, err
 	}
 
-	f := &File{Mapping: m, reader: r}
+	f := &File{Mapping: m, reader: r, detectsGuards: form.DetectGuards && r.Describe().Delimiter != ""}
 	f.keepDistinctIDs()
 	return f, nil
 }
@@ -84,6 +87,9 @@ func (f *File) KeepWrappers() { f.reader.KeepWrappers() }
 // HasNotSet reports whether Choices.NotSetIsID would affect any row read so far.
 func (f *File) HasNotSet() bool { return f.hasNotSet }
 
+// HasDecodedIDs reports whether Choices.LiteralIDs could affect any row read so far.
+func (f *File) HasDecodedIDs() bool { return f.hasDecodedIDs }
+
 // DiffersFromBefore reports whether Choices.AsBefore could change the signals of the file that s describes.
 func (f *File) DiffersFromBefore(s *Survey) bool {
 	inheritsUnrated := f.choices.Unrated == nil && s.unrated > 0
@@ -105,8 +111,9 @@ func (f *File) next() (table.Row, error) {
 func (f *File) read() (table.Row, error) {
 	for {
 		row, err := f.reader.Next()
-		if f.Kind == Signals && !f.hasNotSet {
-			f.hasNotSet = f.isNotSet(row.Field(f.Columns[Item]), Item) || f.isNotSet(row.Field(f.Columns[User]), User)
+		f.checkQuotations(row)
+		if f.Kind == Signals {
+			f.noteFormerIDs(row)
 		}
 		if err != nil || f.Kind != Signals || !table.Repeats(f.Columns[Item]) || f.filled(row, Item) {
 			return row, err

@@ -34,8 +34,8 @@ func (m *Mapping) required(row table.Row, role Role) (*table.Field, error) {
 	if f == nil || len(f.Text) == 0 {
 		return nil, refuseRow(row, "the %s (column %s) is empty", role, m.Columns[role])
 	}
-	if m.isNotSet(f, role) {
-		return nil, refuseRow(row, "the %s (column %s) is %s, which is not an id", role, f.Name, notSet)
+	if m.isPlaceholder(f, role) {
+		return nil, refuseRow(row, "the %s (column %s) is %s, which is not an id", role, f.Name, f.Text)
 	}
 	return f, nil
 }
@@ -80,20 +80,12 @@ func (m *Mapping) filled(row table.Row, role Role) bool {
 		return false
 	}
 	f := row.Field(m.Columns[role])
-	return f != nil && len(f.Text) > 0 && !m.isNotSet(f, role)
-}
-
-// notSet is Google Analytics' placeholder for a missing id. Other placeholders, such as NA, can be real ids.
-const notSet = "(not set)"
-
-func (m *Mapping) isNotSet(f *table.Field, role Role) bool {
-	isID := role == ID || role == Item || role == User
-	return isID && f != nil && string(f.Text) == notSet && !m.choices.NotSetIsID
+	return f != nil && len(f.Text) > 0 && !m.isPlaceholder(f, role)
 }
 
 // event parses a row from a signals file. Errors are of type *table.RowError.
 func (m *Mapping) event(row table.Row) (e event, err error) {
-	if m.isNotSet(row.Field(m.Columns[Item]), Item) {
+	if m.isPlaceholder(row.Field(m.Columns[Item]), Item) {
 		return e, &table.RowError{Line: row.Line, Raw: string(row.Raw), Reason: "the event has no item", LeftOut: true}
 	}
 

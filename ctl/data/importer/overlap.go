@@ -1,16 +1,17 @@
 package importer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
-	"errors"
-	"io"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/load"
-	"github.com/tidaldb/tidal/ctl/data/table"
 )
 
 // maxPeriods is the number of periods that fit into a note.
@@ -23,9 +24,16 @@ type Period struct {
 	To   int64  `json:"to"`
 }
 
-// periodsJob identifies the note that stores a collection's imported periods. Its name must not change.
-func periodsJob(collection string) load.Job {
-	return load.Job{Collection: collection, Source: "import-periods"}
+// Periods maps signal types to the periods in which earlier files had such signals.
+type Periods map[string][]Period
+
+// untypedPeriods is the note in which releases up to 0.8.0 stored the periods of all signal types.
+const untypedPeriods = "import-periods"
+
+// periodsJob identifies the note that stores the imported periods of one signal type. Its name must not change.
+func periodsJob(collection, signal string) load.Job {
+	sum := sha256.Sum256([]byte(signal))
+	return load.Job{Collection: collection, Source: fmt.Sprintf("import-periods-%x", sum[:8])}
 }
 
 func parsePeriods(note string) (periods []Period) {
@@ -42,21 +50,43 @@ func (s *Survey) Period() Period {
 	return p
 }
 
-// Overlapping returns the stored periods that overlap p. If continued is set, the file resumes an earlier
-// import, whose period is excluded.
-func (p Period) Overlapping(ctx context.Context, c *client.Client, collection string, continued bool) ([]Period, error) {
-	note, err := load.Note(ctx, c, periodsJob(collection))
-	return slices.DeleteFunc(parsePeriods(note), func(other Period) bool {
-		return other.To < p.From || other.From > p.To || continued && other.File == p.File
-	}), err
+// Overlapping returns the stored periods of the given signal types that overlap p. Unless isOtherFile is set,
+// a period that starts with the same event as p is that of an earlier run, and is excluded.
+func (p Period) Overlapping(ctx context.Context, c *client.Client, collection string, signals []string, isOtherFile bool) (Periods, error) {
+	untyped, err := load.Note(ctx, c, load.Job{Collection: collection, Source: untypedPeriods})
+	if err != nil {
+		return nil, err
+	}
+
+	overlapping := Periods{}
+	for _, signal := range signals {
+		note, err := load.Note(ctx, c, periodsJob(collection, signal))
+		if err != nil {
+			return nil, err
+		}
+
+		for _, other := range append(parsePeriods(untyped), parsePeriods(note)...) {
+			isOwn := other.File == p.File && !isOtherFile
+			if other.From <= p.To && p.From <= other.To && !isOwn {
+				overlapping[signal] = append(overlapping[signal], other)
+			}
+		}
+	}
+	return overlapping, nil
 }
 
-// Store adds p to collection's stored periods.
-func (p Period) Store(ctx context.Context, c *client.Client, collection string) error {
-	return load.UpdateNote(ctx, c, periodsJob(collection), func(note string) string {
-		text, _ := json.Marshal(p.addTo(parsePeriods(note))) // Strings and integers can always be encoded.
-		return string(text)
-	})
+// Store adds p to collection's stored periods for each of the file's signal types.
+func (p Period) Store(ctx context.Context, c *client.Client, collection string, types Types) error {
+	for signal := range types.Used {
+		err := load.UpdateNote(ctx, c, periodsJob(collection, signal), func(note string) string {
+			text, _ := json.Marshal(p.addTo(parsePeriods(note))) // Strings and integers can always be encoded.
+			return string(text)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addTo returns periods with p added, sorted by start time. Beyond maxPeriods, the two closest are merged.
@@ -73,7 +103,7 @@ func (p Period) addTo(periods []Period) []Period {
 	gap := func(i int) int64 { return periods[i+1].From - periods[i].To }
 	closest := -1
 	for i := range len(periods) - 1 {
-		// Never merge p itself, so that an interrupted import can resume without a warning.
+		// Never merge p itself, so that an interrupted import can resume without a refusal.
 		if periods[i] != p && periods[i+1] != p && (closest < 0 || gap(i) < gap(closest)) {
 			closest = i
 		}
@@ -83,28 +113,73 @@ func (p Period) addTo(periods []Period) []Period {
 	return slices.Replace(periods, closest, closest+2, both)
 }
 
-// Within counts the events that fall in any of periods, ignoring the first skip events. f must contain
-// timestamped signals.
-func (f *File) Within(periods []Period, types Types, skip uint64) (t Tally, _ error) {
-	e := newEncoder(f.Mapping, types)
-	for {
-		row, err := f.next()
-		if err == nil {
-			_, err = e.line(row)
+// timeOf returns the time of an encoded signal in Unix milliseconds, and whether one of ps covers it.
+func (ps Periods) timeOf(line []byte) (at int64, covered bool) {
+	var signal struct {
+		Signal string          `json:"signal"`
+		TS     json.RawMessage `json:"ts"`
+	}
+	_ = json.Unmarshal(line, &signal) // The encoder writes valid lines.
+
+	var early time.Time // See leastMillis.
+	if json.Unmarshal(signal.TS, &at) != nil && json.Unmarshal(signal.TS, &early) == nil {
+		at = early.UnixMilli()
+	}
+	return at, slices.ContainsFunc(ps[signal.Signal], func(p Period) bool { return p.From <= at && at <= p.To })
+}
+
+// Overlap describes the events of a file that fall within the periods of earlier files.
+type Overlap struct {
+	Periods Periods
+	Count   uint64
+	// Line is the line number of the first of these events, and From and To are their time range.
+	Line     uint64
+	From, To time.Time
+	// Rest is the period of the file's other events.
+	Rest Period
+}
+
+// Overlap compares the events of f with periods, ignoring the first skip events. f must contain timestamped
+// signals, and whole must be its period.
+func (f *File) Overlap(whole Period, periods Periods, types Types, skip uint64) (*Overlap, error) {
+	o := &Overlap{Periods: periods}
+	inside := Period{From: whole.To, To: whole.From}
+	o.Rest = Period{File: whole.File, From: whole.To, To: whole.From}
+
+	for line, err := range f.Lines(types, func(Refusal) error { return nil }) {
+		if err != nil {
+			return nil, err
 		}
-		switch _, refused := errors.AsType[*table.RowError](err); {
-		case refused:
-		case errors.Is(err, io.EOF):
-			return t, nil
-		case err != nil:
-			return t, err
-		case skip > 0:
+		if skip > 0 {
 			skip--
-		default:
-			at := row.Field(f.Columns[Time]).Time.UnixMilli()
-			if slices.ContainsFunc(periods, func(p Period) bool { return p.From <= at && at <= p.To }) {
-				t.add(row, f.Columns[Time])
-			}
+			continue
+		}
+
+		switch at, covered := periods.timeOf(line.Text); {
+		case covered:
+			o.Count++
+			o.Line = cmp.Or(o.Line, line.Number)
+			inside.extend(at)
+		case at <= whole.To: // The cluster refuses future events.
+			o.Rest.extend(at)
 		}
 	}
+
+	o.From, o.To = time.UnixMilli(inside.From).UTC(), time.UnixMilli(inside.To).UTC()
+	return o, nil
+}
+
+func (p *Period) extend(at int64) { p.From, p.To = min(p.From, at), max(p.To, at) }
+
+// Without returns lines with an empty line in place of each signal that ps covers. It is a load.Job.Rewrite,
+// so the file's digest does not depend on which other files have been imported.
+func (ps Periods) Without(lines []byte) []byte {
+	out := make([]byte, 0, len(lines))
+	for line := range bytes.Lines(lines) {
+		if _, covered := ps.timeOf(line); covered {
+			line = []byte("\n")
+		}
+		out = append(out, line...)
+	}
+	return out
 }

@@ -27,6 +27,8 @@ type Plan struct {
 	// Create is set if the collection does not exist, and Declare if Schema has to be sent.
 	Create, Declare bool
 	HalfLife        time.Duration
+	// NewTypes lists the signal types that the collection does not have yet.
+	NewTypes []string
 	// Changes and Warnings are messages to show in the preview.
 	Changes, Warnings []string
 }
@@ -83,6 +85,7 @@ func (p *Plan) addTypes(types Types) error {
 		}
 		t := types.Used[name]
 		p.Schema.Signals[name] = t
+		p.NewTypes = append(p.NewTypes, name)
 		if t.Means != "" {
 			added = append(added, fmt.Sprintf("%q (means %s)", name, t.Means))
 		} else {

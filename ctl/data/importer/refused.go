@@ -196,6 +196,11 @@ func (f *RefusedFile) Close() error {
 	return f.file.Close()
 }
 
+// ListsRefusedRows reports whether f was written by a RefusedFile.
+func (f *File) ListsRefusedRows() bool {
+	return len(f.columns) > 2 && f.columns[0] == "line" && f.columns[1] == "reason"
+}
+
 var number = regexp.MustCompile(`^[+-][0-9.]+(?:[eE][+-]?[0-9]+)?$`)
 
 // inert protects cell against spreadsheet formula injection. Numbers are left unchanged.

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,8 +14,6 @@ import (
 // values look like signal types, because a file with such a column must remain importable if they do not.
 
 const (
-	// fewValues is the highest number of distinct values for which an unused column is reported.
-	fewValues = 12
 	// maxLikelyTypes is the highest number of distinct values in a likely signal column. It leaves room
 	// for the collection's other types, and for values after the look-ahead.
 	maxLikelyTypes = maxTypes / 2
@@ -31,9 +28,12 @@ var (
 	// vagueColumns lists the names that may also mean a comment or a property of the item.
 	vagueColumns = strings.Fields("feedback behavior behaviour activity engagement reaction verb useraction btag")
 
+	// ratingName matches the bare name of a column that may hold ratings.
+	ratingName = regexp.MustCompile(`(?:rating|score|stars|vote|grade)$|^overall$`)
+
 	// commonType matches the bare names of common events.
 	commonType = regexp.MustCompile(`^(?:pv|pageview|view|click|read|star|like|love|fav|favou?rite|buy|purchase|order|cart|addtocart|` +
-		`play|watch|share|save|bookmark|skip|thumbsup|upvote|positive)(?:s|d|ed|red)?$`)
+		`play|watch|share|save|bookmark|skip|up|down|thumbsup|upvote|positive)(?:s|d|ed|red)?$`)
 )
 
 // isCommonType reports whether value is a familiar name for a signal type.
@@ -60,7 +60,7 @@ func likelySignalColumns(r *table.Reader, free []string) []string {
 }
 
 // findLikelySignal returns the column of free that should decide the signal type, or "" if there is none. It
-// warns about a likely column that gives way to another.
+// records a doubt if a likely column competes with another.
 func (m *Mapping) findLikelySignal(r *table.Reader, free []string) string {
 	_, signalGiven := m.choices.Columns[Signal]
 	if m.Kind != Signals || signalGiven || m.choices.Signal != "" || m.choices.AsBefore {
@@ -68,16 +68,13 @@ func (m *Mapping) findLikelySignal(r *table.Reader, free []string) string {
 	}
 
 	fit := likelySignalColumns(r, free)
-	const notImported = "%s decides the signal type, and the column %q is not imported; --signal-column %s uses it instead"
 	switch {
 	case len(fit) == 0:
 	case m.has(Rating):
-		if _, ratingGiven := m.choices.Columns[Rating]; !ratingGiven {
-			m.Warnings = append(m.Warnings, fmt.Sprintf(notImported, "the rating", fit[0], words.Quote(fit[0])))
-		}
+		m.doubtRatingOr(fit[0], m.Columns[Rating])
 	case m.has(Signal):
-		if bare(m.Columns[Signal]) == "type" {
-			m.Warnings = append(m.Warnings, fmt.Sprintf(notImported, fmt.Sprintf("the column %q", m.Columns[Signal]), fit[0], words.Quote(fit[0])))
+		if bare(m.Columns[Signal]) == "type" && !m.isChosen(Signal) {
+			m.doubt("the columns %q and %q could each be the signal type; choose one with --signal-column", m.Columns[Signal], fit[0])
 		}
 	case len(fit) == 1:
 		return fit[0]
@@ -85,25 +82,56 @@ func (m *Mapping) findLikelySignal(r *table.Reader, free []string) string {
 	return ""
 }
 
-// checkAllViews warns if every row becomes a view by default although an unused column could hold the type.
+// doubtRatingOr records that both a signal column and a rating column could decide the signal type.
+func (m *Mapping) doubtRatingOr(signal, rating string) {
+	if m.isChosen(Signal) || m.isChosen(Rating) {
+		return
+	}
+	m.doubt("the signal type could come from the column %q or from the ratings in %q; pass --signal-column %s or --rating-column %s",
+		signal, rating, words.Quote(signal), words.Quote(rating))
+}
+
+// holdsSignalTypes reports whether a column's values are signal types. A single familiar word among others is
+// not enough, because a product category can be "Watch".
+func holdsSignalTypes(d table.Distinct) bool {
+	common := 0
+	for _, value := range d.Values {
+		if isCommonType(value) {
+			common++
+		}
+	}
+
+	isConvincing := 2*common > len(d.Values) || common >= 2
+	return isConvincing && !d.Nested && len(d.Values) <= maxLikelyTypes
+}
+
+// checkAllViews records a doubt if every row would become a view by default, although an unused column seems
+// to hold the type or a rating.
 func (m *Mapping) checkAllViews(r *table.Reader) {
-	if m.Kind != Signals || m.decided(Signal) {
+	if m.Kind != Signals || m.decided(Signal) || m.choices.AsBefore {
 		return
 	}
 
 	for _, name := range m.Unused {
 		d := r.Distinct(name)
-		hasFewValues := len(d.Values) >= 2 && len(d.Values) <= fewValues && d.Cells > len(d.Values)
-		hasCommonType := !d.More && slices.ContainsFunc(d.Values, isCommonType)
-		if d.Nested || !hasFewValues && !hasCommonType {
+		if !slices.ContainsFunc(d.Values, func(value string) bool { return bare(value) != typeView }) {
 			continue
 		}
 
-		advice := "--signal-column " + words.Quote(name) + " uses them as signal types"
-		if d.Numbers == d.Cells {
-			advice += ", --rating-column " + words.Quote(name) + " as ratings"
+		areLabels := !d.More && d.Cells > len(d.Values)
+		isNamedLikeType := slices.Contains(typeColumns, bare(name)) || areLabels && slices.Contains(vagueColumns, bare(name))
+
+		var flag string
+		switch {
+		case holdsSignalTypes(d) || isNamedLikeType:
+			flag = Signal.flag()
+		case d.Numbers == d.Cells && ratingName.MatchString(bare(name)):
+			flag = Rating.flag()
+		default:
+			continue
 		}
-		m.Warnings = append(m.Warnings, fmt.Sprintf("every row becomes a %q signal, but the unused column %q has only %s (%s); %s, and --signal %[1]s confirms the default",
-			typeView, name, words.Plural(len(d.Values), "distinct value"), quoted(d.Values), advice))
+		m.doubt("every row would become a %q, but the column %q has values such as %s; pass --%s %s to use them, or --signal TYPE to give all rows one type",
+			typeView, name, quoted(d.Values[:min(len(d.Values), 3)]), flag, words.Quote(name))
+		return
 	}
 }

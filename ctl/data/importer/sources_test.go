@@ -112,7 +112,7 @@ func TestSurvey_ReportsFieldsThatAreAbsentOrLate(t *testing.T) {
 		"a typo in a list":       {event, map[Role]string{User: "usr_id,item"}, nil, `no row has the field "usr_id", but some have "user_id"`},
 		"nobody has logged in":   {anonymous, map[Role]string{User: "user_id"}, nil, `no row has the field "user_id"`},
 		"an attribute is absent": {event, nil, []string{"postcode"}, `no row has the field "postcode"`},
-		"a late user":            {anonymous + event, nil, nil, `the field "user_id" is not imported, because the first rows lack it; --user-column`},
+		"a late user":            {anonymous + event, nil, nil, `the events would have no user, but the column "user_id" may hold it; pass --user-column`},
 	} {
 		f, err := Open(strings.NewReader(c.text), "file", table.Options{Text: c.texts}, Signals, Choices{Columns: c.columns})
 		if err == nil {
@@ -125,7 +125,7 @@ func TestSurvey_ReportsFieldsThatAreAbsentOrLate(t *testing.T) {
 		} else if err != nil {
 			t.Fatal(err)
 		} else {
-			got = strings.Join(f.Warnings, "\n")
+			got = strings.Join(append(f.Warnings, f.Doubts...), "\n")
 		}
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

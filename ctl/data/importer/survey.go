@@ -59,21 +59,21 @@ type Survey struct {
 	Oldest, Newest time.Time
 	// Items holds the items of a uniform sample of events.
 	Items []string
-	// Future counts the events with future timestamps, which the cluster will reject. Nobody counts the
-	// events whose user is a placeholder such as NULL.
-	Future, Nobody Tally
+	// Future counts the events with future timestamps, which the cluster will reject.
+	Future Tally
 	// Anonymous counts the events with an empty user, if the file has that column.
 	Anonymous Tally
 	// Aliases lists the names that importing this file stores. Probes lists the names to look up to detect an
 	// earlier import of it.
 	Aliases, Probes []string
 
-	// Warnings reports skipped events, ratings that may mean "not rated", and an inherited dislike threshold
-	// that differs from the one this file would get on its own.
+	// Warnings reports skipped events, and an inherited dislike threshold that differs from the one this file
+	// would get on its own.
 	Warnings []string
 
 	bySignal     map[string]uint64      // the number of events for each of Signals
 	unrated      uint64                 // events that become views because of Choices.Unrated
+	unclearUsers Tally                  // events whose user may be a placeholder
 	emptyRatings uint64                 // rows that are refused for having no rating
 	sentinels    [len(sentinels)]uint64 // the number of events with each sentinel as their rating
 
@@ -113,7 +113,8 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			if err := cmp.Or(f.finish(), s.settleRatings(f.Mapping)); err != nil {
 				return s, err
 			}
-			s.warnOfUnrated(f.Mapping)
+			s.checkUnrated(f.Mapping)
+			f.checkUnclearUsers(s.unclearUsers)
 			return s, nil
 		} else if err != nil {
 			bad, ok := errors.AsType[*table.RowError](err)
@@ -157,8 +158,8 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 		if e.user == nil && f.has(User) {
 			s.Anonymous.add(row, f.Columns[Item])
 		}
-		if e.user != nil && table.IsMissing(e.user) {
-			s.Nobody.add(row, f.Columns[User])
+		if mayMeanNoUser(e.user) {
+			s.unclearUsers.add(row, f.Columns[User])
 		}
 		if e.at.After(latest) {
 			s.Future.add(row, f.Columns[Time])

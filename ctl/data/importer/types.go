@@ -132,16 +132,15 @@ func typeName(value string, declared, used map[string]api.SignalType) string {
 
 // showsNoInterest matches the bare names of impressions, and of events that undo an earlier event.
 var showsNoInterest = regexp.MustCompile(`impression|shown$|(list|promotion|promo)(view|filter)|view(item|product)?(list|promotion|promo|searchresults)|` +
-	`remove|refund|cancel|^return(ed)?$|orderreturn|^un(like|save|follow|fav|subscri|bookmark)`)
+	`^(skip|skipped|ignored?|dismiss(ed)?)$|remove|refund|cancel|^return(ed)?$|orderreturn|^un(like|save|follow|fav|subscri|bookmark)`)
 
 // usualType infers a new type's declaration from its name. Treating a dislike as interest would show the user
 // more of the same.
 func usualType(name string) api.SignalType {
-	switch bare(name) {
-	case "lowrating", "dislike", "disliked", "dislikes", "thumbsdown", "thumbdown", "downvote", "downvoted", "negative", "notinterested":
+	if isDislike(name) {
 		return api.SignalType{Means: "dislike"}
 	}
-	if showsNoInterest.MatchString(bare(name)) {
+	if showsNoInterest.MatchString(bare(name)) || isNegated(name) {
 		return api.SignalType{Means: "seen"}
 	}
 	return api.SignalType{Weight: 1}

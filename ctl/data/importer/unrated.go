@@ -12,7 +12,7 @@ import (
 )
 
 // Many files mark a row without a rating with a sentinel value such as 0 or -1. The same values are real
-// ratings in other files, so the import warns about them, and makes them views only on request.
+// ratings in other files, so the user has to decide.
 
 // unratedKey is the Guesses key for Choices.Unrated.
 const unratedKey = "unrated"
@@ -118,16 +118,16 @@ func (s *Survey) withoutSentinels() ratingRange {
 	return r
 }
 
-// warnOfUnrated warns about the rows that may have no rating but do not become views.
-func (s *Survey) warnOfUnrated(m *Mapping) {
+// checkUnrated reports the rows that may have no rating but do not become views.
+func (s *Survey) checkUnrated(m *Mapping) {
 	if s.emptyRatings > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("the import refuses %s without a rating; --unrated=empty imports such rows as views",
 			words.Plural(s.emptyRatings, "row")))
 	}
 
 	r := s.withoutSentinels()
-	hasDeclined := m.choices.Unrated != nil && m.unrated.list == ""
-	if r.rows == 0 || hasDeclined {
+	_, isInherited := m.choices.Earlier[unratedKey]
+	if r.rows == 0 || m.choices.Unrated != nil || isInherited {
 		return
 	}
 
@@ -136,18 +136,6 @@ func (s *Survey) warnOfUnrated(m *Mapping) {
 		values = append(values, fmt.Sprint(value))
 	}
 
-	outcome := "dislikes"
-	if r.sentinels[0] > s.limit {
-		outcome = "interest"
-	} else if slices.Max(r.sentinels) > s.limit {
-		outcome = "dislikes or interest"
-	}
-
-	list := strings.Join(values, ",")
-	if m.unrated.list != "" {
-		list = words.Quote(m.unrated.list + "," + list)
-	}
-	s.Warnings = append(s.Warnings, fmt.Sprintf(
-		`%s of %s rows have the rating %s, which often means "not rated", and they count as %s; --unrated=%s imports them as views`,
-		words.Count(r.rows), words.Count(s.Events), strings.Join(values, " or "), outcome, list))
+	m.doubt(`%s of %s rows have the rating %s, which often means "not rated"; pass --unrated=%s to import them as views, or --unrated= if they are real ratings`,
+		words.Count(r.rows), words.Count(s.Events), strings.Join(values, " or "), strings.Join(values, ","))
 }

@@ -12,7 +12,7 @@ func ratingsFile(ratings string) string {
 	return "item,rating\na," + strings.ReplaceAll(ratings, ",", "\na,") + "\n"
 }
 
-func TestSurvey_WarnsOfRatingsThatMayMeanNotRated(t *testing.T) {
+func TestSurvey_ReportsRatingsThatMayMeanNotRated(t *testing.T) {
 	for _, c := range []struct {
 		ratings string
 		limit   float64
@@ -35,9 +35,13 @@ func TestSurvey_WarnsOfRatingsThatMayMeanNotRated(t *testing.T) {
 		{"99,99,85,7", 40, ""},
 		{"1,2,5", 2, ""},
 	} {
-		s, types := survey(t, ratingsFile(c.ratings), Choices{}, nil)
+		f := open(t, ratingsFile(c.ratings), Signals, Choices{})
+		s, err := f.Survey(now)
+		if err != nil {
+			t.Fatal(err)
+		}
 
-		got := strings.Join(s.Warnings, "\n")
+		types, got := f.Types(s, nil), strings.Join(append(s.Warnings, f.Doubts...), "\n")
 		if types.dislikeUpTo != c.limit || !strings.Contains(got, c.warning) || c.warning == "" && got != "" {
 			t.Errorf("%s: the threshold is %v with the warnings %q, want %v and %q", c.ratings, types.dislikeUpTo, got, c.limit, c.warning)
 		}

@@ -125,7 +125,7 @@ func (d *delimited) scan() (record, error) {
 		return record{}, refuse(line, raw, problem)
 	}
 	for i := range d.cells {
-		d.cells[i].removeGuards(d.opts.Unguard)
+		d.cells[i].removeGuards(d.opts.Unguard, d.opts.DetectGuards)
 	}
 	return record{line: line, raw: raw, cells: d.cells}, nil
 }
@@ -230,13 +230,20 @@ func isDecoration(cells []cell) bool {
 
 func isComment(raw []byte) bool { return bytes.HasPrefix(raw, []byte("# ")) }
 
-// removeGuards undoes an export's protection against formula injection. Apostrophes are removed only on
-// request, because they may be real data in files from other sources.
-func (c *cell) removeGuards(apostrophes bool) {
+// removeGuards undoes an export's protection against formula injection. See Options.Unguard and
+// Options.DetectGuards.
+func (c *cell) removeGuards(all, detected bool) {
 	if text := formula.UnguardJSON(c.text); len(text) < len(c.text) {
 		c.text = text
-	} else if apostrophes && bytes.IndexByte(c.text, '\'') >= 0 {
-		text := formula.Unguard(string(c.text))
-		c.text, c.guarded = []byte(text), len(text) < len(c.text)
+		return
+	}
+	if bytes.IndexByte(c.text, '\'') < 0 {
+		return
+	}
+
+	written := string(c.text)
+	if all || detected && formula.IsGuarded(written) && !formula.MayBeQuotation(written) {
+		text := formula.Unguard(written)
+		c.text, c.guarded = []byte(text), len(text) < len(written)
 	}
 }

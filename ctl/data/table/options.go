@@ -42,6 +42,8 @@ type Options struct {
 
 	// Unguard (--unguard) removes the apostrophe that protects a cell such as '=1+1 from being run as a formula.
 	Unguard bool
+	// DetectGuards is like Unguard, but only for the cells whose apostrophe can be nothing but a guard.
+	DetectGuards bool
 	// Notations (--notation) lists the notations to decode. See the Notations function for valid names.
 	Notations []string
 

@@ -67,6 +67,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"directory_exists", "The directory for a new cluster is not empty, or belongs to another cluster", "to add a member: tidalctl members add HOST"},
 	{"edited_file", "A file was edited on the host, and the bundle changes it too", "to keep the edit, refresh the cluster directory from that host with tidalctl init NAME --from DIR; --overwrite discards it"},
 	{"faults_remain", "A drill's injected faults may remain active until they expire", "tidalctl heal --all"},
+	{"file_ambiguous", "The file could mean two things, and one of them would store wrong data or lose some", "pass one of the flags that the error names"},
 	{"file_elsewhere", "The member reads a credential from outside its directory, so bundles cannot update it", "move the file into that directory, update its path in the settings, and restart the member"},
 	{"too_many_missing", "the file lacks more items than --max-missing allows", "check that the file is complete; if it is, run the import once with a higher limit"},
 	{"file_incomplete", "--delete-missing needs a complete file", "correct the file, or import it without that flag"},

@@ -256,7 +256,7 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 	}
 
 	events, s := latest.Events(), r.survey
-	warnings = slices.Concat(r.file.Warnings, s.Warnings)
+	warnings = slices.Concat(r.file.Doubts, r.file.Warnings, s.Warnings)
 	warn := func(applies bool, format string, args ...any) {
 		if applies {
 			warnings = append(warnings, fmt.Sprintf(format, args...))
@@ -267,7 +267,6 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 	warn(latest.Seen > len(events), "left out the oldest events, because a replay is limited to %s", words.Count(evaluate.MaxEvents))
 	warn(impressions > 0, "left out %s, which only reflect what your previous feeds showed", words.Plural(impressions, "impression"))
 	warn(s.Anonymous.Count > 0, "%s", r.file.WithoutUsers(s))
-	warn(s.Nobody.Count > 0, "%q (line %d) counts as a real user; leave the cell empty for an event without a user", s.Nobody.Value, s.Nobody.Line)
 	warn(r.file.Columns[importer.Time] == "", "the file has no timestamps, so its rows are treated as one second apart, and half-lives cannot be compared (--time-column)")
 	return events, warnings, nil
 }

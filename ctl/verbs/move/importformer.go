@@ -18,6 +18,10 @@ import (
 func (r *importRun) findEarlierByFormerRules(ctx context.Context, current error) error {
 	var candidates []importer.Choices
 	former := r.choices
+	former.LiteralIDs = true
+	if r.file.HasDecodedIDs() {
+		candidates = append(candidates, former)
+	}
 	former.AsBefore = true
 	if r.file.DiffersFromBefore(r.survey) {
 		candidates = append(candidates, former)
@@ -43,7 +47,7 @@ func (r *importRun) findEarlierByFormerRules(ctx context.Context, current error)
 			continue
 		}
 
-		if r.file.DiffersFromBefore(r.survey) {
+		if choices.AsBefore && r.file.DiffersFromBefore(r.survey) {
 			trial.survey.Warnings = append(trial.survey.Warnings,
 				"the file keeps the signal types of its earlier import, so that no event counts twice; a new --collection would get other types")
 		}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +45,9 @@ type importRun struct {
 	survey  *importer.Survey // nil unless the file has signals
 	types   importer.Types
 	plan    importer.Plan
-	earlier api.Source // the import being resumed, or zero
+	earlier api.Source        // the import being resumed, or zero
+	overlap *importer.Overlap // nil unless --overlap skip leaves out events
+	doubts  []string          // the ambiguities that stop the import
 	answer  importAnswer
 
 	catalog       *importer.Catalog    // nil if the file has signals
@@ -79,6 +80,9 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 
 	if err := r.understand(ctx); err != nil {
 		return r.withRemedy(err)
+	}
+	if len(r.doubts) > 0 {
+		return r.refuseAmbiguous()
 	}
 	if t.dryRun {
 		return f.Finish(importDocument(r.answer))
@@ -182,6 +186,7 @@ func (r *importRun) understand(ctx context.Context) error {
 	var contradictions []string
 	r.guesses, contradictions = r.choices.Earlier.With(r.file.Guesses(r.survey, r.types))
 	r.answer = r.describe(rows, sample, append(warnings, contradictions...))
+	r.collectDoubts()
 	if r.survey == nil {
 		return nil
 	}
@@ -273,33 +278,6 @@ func (r *importRun) reopen(ctx context.Context) (*importer.File, error) {
 		file.Follow(r.catalog)
 	}
 	return file, err
-}
-
-// checkOverlap warns about events that fall within the time ranges of previously imported files. They may be
-// duplicates, and signals cannot be undone.
-func (r *importRun) checkOverlap(ctx context.Context) error {
-	if r.plan.Create || r.survey.Newest.IsZero() || r.earlier.Lines >= r.survey.Events {
-		return nil
-	}
-	periods, err := r.survey.Period().Overlapping(ctx, r.client, r.choices.Collection, r.earlier.Lines > 0)
-	if err != nil || len(periods) == 0 {
-		return err
-	}
-	file, err := r.reopen(ctx)
-	if err != nil {
-		return err
-	}
-	r.meter.start(r.f, "phase 1 of 2, comparing")
-	defer r.meter.clear()
-	t, err := file.Within(periods, r.types, r.earlier.Lines)
-	if t.Count > 0 {
-		until := slices.MaxFunc(periods, func(a, b importer.Period) int { return cmp.Compare(a.To, b.To) }).To
-		at := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
-		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
-			"%s of %s events overlap in time with those imported before, from %s to %s; an event that is in both files counts twice; the first is line %d with %q",
-			words.Count(t.Count), words.Count(r.survey.Events), at(periods[0].From), at(until), t.Line, t.Value))
-	}
-	return err
 }
 
 func (r *importRun) cluster() *transfer.Cluster { return &transfer.Cluster{Client: r.client} }
@@ -463,6 +441,9 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if r.choices.FormerName != "" {
 		job.Rewrite = r.choices.WithoutFormerName
 	}
+	if r.choices.LiteralIDs { // The lines must match the earlier import's, but new events need no placeholder user.
+		job.Rewrite = (&anonymizer{isDeleted: r.choices.IsAnonymous}).rewriting(job.Rewrite)
+	}
 	var repeated uint64
 	if r.survey != nil {
 		job.Source, job.Aliases, r.meter.total = cmp.Or(r.source, r.earlier.Name, load.ByContent), r.survey.Aliases, r.survey.Events
@@ -479,6 +460,8 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
+
+	r.leaveOutOverlap(&job)
 
 	refused := r.refusedFile(path)
 	refuse := func(row importer.Refusal) error { return unwritten(refused.Add(row)) }
@@ -509,6 +492,10 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		return r.stopped(err, result, refused)
 	}
 	result.Applied -= min(repeated, result.Applied) // An item counts once, however many rows have its id.
+	if r.overlap != nil {
+		left := min(r.overlap.Count, result.Applied)
+		result.Applied, result.Skipped = result.Applied-left, result.Skipped+left
+	}
 	r.answer.complete(result, refused, time.Since(start))
 	if r.comparison != nil {
 		r.answer.Result.Unchanged = r.comparison.Unchanged()
@@ -540,10 +527,8 @@ func (r *importRun) prepare(ctx context.Context) error {
 	if r.meter.total == 0 {
 		return nil
 	}
-	if r.survey != nil && !r.survey.Newest.IsZero() {
-		if err := r.survey.Period().Store(ctx, r.client, r.choices.Collection); err != nil {
-			return err
-		}
+	if err := r.storePeriod(ctx); err != nil {
+		return err
 	}
 	return r.guesses.Store(ctx, r.client, r.choices.Collection, r.kind)
 }

@@ -29,8 +29,8 @@ and is kept exactly as written. The other columns become attributes. Numeric val
 as numbers, but 007 stays a string. Additional rows with the same id, which shop exports use
 for variants and images, are merged into the item.
 
-Existing items are replaced, and the preview lists any attributes they would lose. --merge
-updates only the attributes in the file. Items that would not change are not written again.
+Existing items are replaced. If the file has no column for one of their attributes, pass --merge
+to keep it, or --replace to drop it. Items that would not change are not written again.
 
 --delete-missing also deletes items that are not in the file. Their signals and embeddings
 stay, and count again if they return. So that a truncated file cannot empty the collection,
@@ -44,10 +44,11 @@ limit their share with --max-missing, or confirm their number, which --dry-run s
 			Short: "Load events or ratings from a file, exactly once",
 			Long: `Load one signal (a user interaction) per row. The signal types in the file are added to the
 collection. A high rating counts as interest, and a low one as a dislike. If a rating such as
-0 means "not rated", pass it to --unrated to import those rows as views.
+0 could mean "not rated", the import stops until --unrated decides.
 
 The cluster records its position in the file, so you can run the command again after an
-interruption or after appending rows. Each event is counted only once.` + refused,
+interruption or after appending rows. Each event is counted only once. If the file overlaps in
+time with another one, pass --overlap.` + refused,
 			Example: `  tidalctl import signals ratings.csv --collection movies
   tidalctl import signals orders.csv --signal purchase --date-order dmy --half-life 90d
   tidalctl import signals events.ndjson --item-column properties.product_id
@@ -72,6 +73,7 @@ type tableImport struct {
 	maxMissing share
 
 	source, refused, confirmed string
+	onOverlap                  string // overlapSkip, overlapCount or empty
 	again, dryRun, yes         bool
 }
 
@@ -105,12 +107,15 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	switch kind {
 	case importer.Items:
 		flags.BoolVar(&t.choices.Merge, "merge", false, "update only the attributes in the file, and keep the rest")
+		flags.BoolVar(&t.choices.Replace, "replace", false, "drop the attributes of existing items for which the file has no column")
 		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "with --merge, columns whose empty cells remove the attribute, separated by commas")
 		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete items that are not in the file, but keep their signals in case they return")
 		flags.Var(&t.maxMissing, "max-missing", "with --delete-missing, refuse the file if it lacks more than this share of the items, such as 5%")
 		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
 	case importer.Signals:
 		flags.StringVar(&t.source, "source", "", "the name under which the cluster tracks its position in the file (default: derived from the first event)")
+		flags.StringVar(&t.onOverlap, "overlap", "", "skip or count the events within the time ranges of earlier files (default: stop)")
+		kit.FlagWords(cmd, "overlap", overlapSkip, overlapCount)
 		flags.BoolVar(&t.again, "again", false, "count all events, even if they were imported before")
 	}
 	t.addReadingFlags(cmd)
@@ -138,7 +143,7 @@ func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 	flags.IntVar(&t.form.HeaderLine, "header-line", 0, "the line number of the header row (default: detected)")
 	flags.StringSliceVar(&t.form.Header, "header", nil, "comma-separated column names, for a file with no header row")
 	flags.StringVar(&t.form.Array, "array", "", "the JSON field that contains the array of rows")
-	flags.BoolVar(&t.form.Unguard, "unguard", false, "remove the apostrophe that protects a cell such as '=1+1 in a spreadsheet")
+	flags.BoolVar(&t.form.Unguard, "unguard", false, "remove the apostrophe that protects a cell such as '=1+1 in a spreadsheet (default: unless it could be a quote)")
 	flags.StringSliceVar(&t.form.Notations, "notation", nil, "decode these notations in cells: "+strings.Join(tabular.Notations(), ", "))
 	kit.FlagWords(cmd, "notation", tabular.Notations()...)
 	kit.FlagWords(cmd, "format", "csv", "tsv", "json", "ndjson")
@@ -161,6 +166,7 @@ func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 		flags.Bool("keep-id", false, "also store the id column as a searchable attribute (default: if its values are words)")
 	case importer.Signals:
 		flags.StringSliceVar(&t.choices.Unrated, "unrated", nil, `ratings that mean "not rated", such as 0,-1 or empty; these rows and rows without a rating become views`)
+		flags.StringSliceVar(&t.choices.Anonymous, "anonymous", nil, `user ids that mean "no user", such as 0,guest, besides placeholders such as NULL; "" makes every value a user`)
 		flags.StringVar(&t.choices.Signal, "signal", "", "the signal type of all rows (default: from a column, or view)")
 		flags.Float64("dislike-up-to", 0, "the highest rating that counts as a dislike (default: 2 out of 5, or 4 out of 10)")
 		flags.StringVar(&t.form.TimeUnit, "time-unit", "", "the unit of numeric timestamps: s, ms, us, ns or excel (default: detected)")
@@ -183,6 +189,12 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	if r := t.choices.Repeats; r != "" && r != importer.RepeatsVariants && r != importer.RepeatsLast {
 		return kit.BadArgument(fmt.Sprintf("--repeated-ids: %q is unknown; use variants or last", r))
 	}
+	if o := t.onOverlap; o != "" && o != overlapSkip && o != overlapCount {
+		return kit.BadArgument(fmt.Sprintf("--overlap: %q is unknown; use skip or count", o))
+	}
+	if t.onOverlap == overlapSkip && t.again {
+		return kit.BadArgument("--again counts all events, so it cannot be combined with --overlap skip")
+	}
 	if t.choices.ClearEmpty != nil && !t.choices.Merge {
 		return kit.BadArgument("--clear-empty is for --merge; other imports remove the attribute of every empty cell")
 	}
@@ -195,6 +207,7 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	if !flags.Changed("list-separator") {
 		t.form.ListSeparator = "" // Use the separator from earlier imports.
 	}
+	t.form.DetectGuards = !flags.Changed("unguard")
 	t.choices.Columns = map[importer.Role]string{}
 	for _, role := range t.kind.Roles() {
 		if name := string(role) + "-column"; flags.Changed(name) {

@@ -134,14 +134,6 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 		if warning := m.WithoutUsers(s); warning != "" {
 			warn("%s", warning)
 		}
-		if t := s.Nobody; t.Count > 0 {
-			have := "have"
-			if t.Count == 1 {
-				have = "has"
-			}
-			warn("%s %s a user such as %q (line %d), which is imported as a real user; leave the cell empty for an event without a user",
-				words.Plural(t.Count, "event"), have, t.Value, t.Line)
-		}
 		if meaning := r.types.Explain(m); meaning != "" {
 			note("%s", meaning)
 		}

@@ -7,6 +7,7 @@ package formula
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -70,6 +71,20 @@ func Unguard(text string) string {
 		}
 	})
 	return out.String() + text[copied:]
+}
+
+// IsGuarded reports whether cell has a guard, and Guard could have produced it.
+func IsGuarded(cell string) bool {
+	text := Unguard(cell)
+	return text != cell && Guard(text) == cell
+}
+
+// closingQuote matches an apostrophe at the end of a word or phrase.
+var closingQuote = regexp.MustCompile(`\S'(?:$|[^\pL\pN])`)
+
+// MayBeQuotation reports whether the guard in cell could also be an opening quote, as in '-ism' or '@ada'.
+func MayBeQuotation(cell string) bool {
+	return IsGuarded(cell) && closingQuote.MatchString(Unguard(cell))
 }
 
 // GuardJSON is like Guard, for a compact JSON array or object, which an apostrophe would change or break. The

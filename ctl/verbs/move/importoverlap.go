@@ -1,0 +1,89 @@
+package move
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/load"
+)
+
+// The values of --overlap.
+const (
+	overlapSkip  = "skip"
+	overlapCount = "count"
+)
+
+// checkOverlap looks for events within the time ranges of earlier files that had the same signal type. The
+// cluster does not store individual events, so only the user can tell whether they are duplicates.
+func (r *importRun) checkOverlap(ctx context.Context) error {
+	countsAll := r.again || r.onOverlap == overlapCount || r.file.ListsRefusedRows()
+	hasNewEvents := !r.survey.Newest.IsZero() && r.earlier.Lines < r.survey.Events
+	if countsAll || !hasNewEvents || r.plan.Create {
+		return nil
+	}
+
+	signals := slices.DeleteFunc(slices.Sorted(maps.Keys(r.types.Used)), func(name string) bool { return slices.Contains(r.plan.NewTypes, name) })
+	isOtherFile := r.source != "" && r.earlier.Lines == 0
+	periods, err := r.survey.Period().Overlapping(ctx, r.client, r.choices.Collection, signals, isOtherFile)
+	if err != nil || len(periods) == 0 {
+		return err
+	}
+
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	r.meter.start(r.f, "phase 1 of 2, comparing")
+	defer r.meter.clear()
+	overlap, err := file.Overlap(r.survey.Period(), periods, r.types, r.earlier.Lines)
+	if err != nil || overlap.Count == 0 {
+		return err
+	}
+
+	found := fmt.Sprintf("%s of %s events, from %s to %s, overlap in time with files imported before (the first is line %d)",
+		words.Count(overlap.Count), words.Count(r.survey.Events), overlap.From.Format(time.RFC3339), overlap.To.Format(time.RFC3339), overlap.Line)
+	if r.onOverlap == overlapSkip {
+		r.overlap = overlap
+		r.answer.Notes = append(r.answer.Notes, found+", and will be skipped")
+		return nil
+	}
+
+	r.doubts = append(r.doubts, found+"; pass --overlap skip if those files had these events, or --overlap count if they are other events")
+	return nil
+}
+
+// leaveOutOverlap makes job skip the events that --overlap skip applies to.
+func (r *importRun) leaveOutOverlap(job *load.Job) {
+	if r.overlap == nil {
+		return
+	}
+
+	rewrite := job.Rewrite
+	job.Rewrite = func(lines []byte) []byte {
+		if rewrite != nil {
+			lines = rewrite(lines)
+		}
+		return r.overlap.Periods.Without(lines)
+	}
+}
+
+// storePeriod records the time range of the events that the import sends, if they have timestamps.
+func (r *importRun) storePeriod(ctx context.Context) error {
+	if r.survey == nil || r.survey.Newest.IsZero() {
+		return nil
+	}
+
+	// If the earlier file's import was interrupted, its next run must still send the events that this one skips.
+	period := r.survey.Period()
+	if r.overlap != nil {
+		period = r.overlap.Rest
+	}
+	if period.From > period.To {
+		return nil
+	}
+	return period.Store(ctx, r.client, r.choices.Collection, r.types)
+}
