@@ -16,6 +16,9 @@ import (
 
 // hasColumn reports whether the file has a column or JSON field for an attribute, even an empty one.
 func (c *Catalog) hasColumn(attribute string) bool {
+	if m := c.mapping; !m.isAttribute(attribute) {
+		return m.choices.KeepID != nil // The id column replaces such an attribute only on request.
+	}
 	return c.kinds.Has(attribute) || slices.Contains(c.mapping.present, attribute)
 }
 
@@ -82,6 +85,11 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 		if remedy := c.typeRemedy(name); remedy != "" && !isText {
 			doubt("the attribute %q would become text; pass %s to keep its type, or --text %s", name, remedy, words.Quote(name))
 		}
+	}
+
+	if id := c.file.mapping.Columns[ID]; lacking[id] {
+		doubt("existing items have an attribute %q, like the id column; pass --keep-id to keep it, or --keep-id=false to drop it", id)
+		delete(lacking, id)
 	}
 
 	switch names := quoted(slices.Sorted(maps.Keys(lacking))); {

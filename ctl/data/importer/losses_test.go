@@ -25,6 +25,8 @@ func TestComparison_DoubtsLossesThatTheFileDoesNotState(t *testing.T) {
 		{plain, `{"id":"a","Price":1}`, Choices{Merge: true}, "separate attribute"},
 		{plain, "id,tags\nb,\"[\"\"x\"\"]\"\n", Choices{}, "--list tags"},
 		{plain, "id,place\nb,\"{\"\"x\"\":1}\"\n", Choices{}, "--notation json"},
+		{`{"sku":"a","price":5}`, "sku,price\na,1\n", Choices{}, "--keep-id"},
+		{`{"sku":"a","price":5}`, "sku,price\na,1\n", Choices{KeepID: new(false)}, ""},
 		{varied, "id,price,size\na,1,S\n", Choices{}, ""},
 		{varied, "id,price\na,1\na,2\n", Choices{Merge: true, Repeats: RepeatsVariants}, `the variants lose "size"`},
 		{varied, "id,price\na,1\n", Choices{Merge: true}, `would keep their old "price"`},

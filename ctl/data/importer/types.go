@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -123,6 +125,12 @@ func typeName(value string, declared, used map[string]api.SignalType) string {
 			return name
 		}
 	}
+
+	// A full stop, full-width letters or decomposed accents do not make another type.
+	if plain := strings.TrimRight(norm.NFKC.String(value), "."); plain != value && plain != "" {
+		return typeName(plain, declared, used)
+	}
+
 	_, first := utf8.DecodeRuneInString(value)
 	if rest := value[first:]; rest == strings.ToLower(rest) || rest == strings.ToUpper(rest) {
 		return strings.ToLower(value)

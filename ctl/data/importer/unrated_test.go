@@ -77,6 +77,7 @@ func TestTypes_CountTheRowsOfEachType(t *testing.T) {
 		{ratingsFile("0,0,4,9"), Choices{Unrated: []string{"0"}}, "map[low_rating:1 rating:1 view:2]"},
 		{ratingsFile("0,0"), Choices{Unrated: []string{"0"}}, "map[view:2]"},
 		{"item,event\na,View\na,VIEW\na,buy\n,buy\n", Choices{}, "map[buy:1 view:2]"},
+		{"item,event\na,view.\na,ｖｉｅｗ\na,view\na,aime\u0301\na,aimé\n", Choices{}, "map[aimé:2 view:3]"},
 		{"item\na\nb\n", Choices{}, "map[view:2]"},
 	} {
 		_, types := survey(t, c.text, c.choices, nil)
