@@ -26,8 +26,9 @@ type column struct {
 
 	placeholders []string // See AddPlaceholder.
 
-	holdsCodes  bool // Its numbers are codes; see areDigitCodes.
-	keepsFloats bool // See KeepFloatIDs.
+	holdsCodes   bool // Its numbers are codes; see areDigitCodes.
+	holdsSerials bool // Its numbers could be serial dates.
+	keepsFloats  bool // See KeepFloatIDs.
 
 	kept      bool   // The type was kept from earlier values.
 	inherited string // The flag and value inherited from earlier files, if any.
@@ -72,6 +73,7 @@ type evidence struct {
 	letters      int // Cells that are t or f, as PostgreSQL writes booleans.
 	codes        int
 	dates        int // Dates that a Date column would accept.
+	serials      int // Numbers that could be serial dates.
 	isoDates     int // Dates that filters and sorts recognize as written.
 	times        int // Valid timestamps under at least one date order.
 	notDates     int // Cells that are not dates under any date order.
@@ -141,6 +143,9 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	}
 	if c.guarded {
 		e.guarded.keep(line, text)
+	}
+	if _, ok := parseSerial(text); ok {
+		e.serials++
 	}
 	e.addTime(line, text, opts)
 	if c.isJSON() && e.localISO.line == 0 && nestedLocalTime.Match(c.json) {
@@ -284,6 +289,8 @@ func (e *evidence) infer(name string, mark byte) Type {
 		return Empty
 	case e.objects == n:
 		return Any
+	case e.areSerials() && dateName.MatchString(name):
+		return Date
 	case e.units.conflict().line > 0, e.units.areLabels(name), e.code.areCodes(name), e.areDigitCodes(name):
 	case e.point == n && mark != ',', e.comma == n && mark != '.':
 		return Number
@@ -336,7 +343,7 @@ func (r *Reader) settle() {
 		}
 		c.order = cmp.Or(r.opts.DateOrder, c.seen.order(), order)
 		r.inherit(c)
-		c.holdsCodes = c.seen.areDigitCodes(c.Name)
+		c.holdsCodes, c.holdsSerials = c.seen.areDigitCodes(c.Name), c.seen.areSerials()
 		if c.Type == Empty {
 			c.Type = c.seen.infer(c.Name, c.mark)
 		}
@@ -421,6 +428,8 @@ func (c *column) notes(opts *Options) []string {
 	switch {
 	case dateNote != "":
 		add("%s", dateNote)
+	case e.areSerials() && c.Type == Date && !c.chosen:
+		add("Column %q has numbers such as %s, which are read as a spreadsheet's dates; --number %s keeps them.", c.Name, e.distinct.Values[0], name)
 	case c.holdsCodes && c.kept && c.Type == Number:
 		add("Column %q has numbers, like its earlier values, so a search finds its codes only if search.fields lists it; --text %s reads them as text.", c.Name, name)
 	case c.holdsCodes && c.Type == Any && !c.chosen && e.quoted.line == 0 && e.codes == 0:

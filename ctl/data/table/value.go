@@ -35,6 +35,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		var e evidence
 		e.add(1, c, &r.opts)
 		col.Type, col.holdsCodes = e.infer(col.Name, col.mark), e.areDigitCodes(col.Name)
+		col.holdsSerials = e.areSerials()
 	}
 	out, zoned := r.values, false
 	if r.opts.addsZone() && col.isLocalTime(text) {
@@ -83,12 +84,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		f.Time, err = parseTime(text, col.order, &r.opts)
 		out = append(f.Time.AppendFormat(append(out, '"'), time.RFC3339Nano), '"')
 	case t == Date:
-		d, ok := scanDate(text)
-		if !ok {
-			return errNotDate
-		}
-		out, err = d.appendISO(append(out, '"'), col.order)
-		out = append(out, '"')
+		out, err = appendDate(out, col, text)
 	}
 	if err == nil && len(out) > len(r.values) {
 		f.JSON, r.values = out[len(r.values):len(out):len(out)], out
