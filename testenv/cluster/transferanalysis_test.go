@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -51,7 +52,7 @@ func TestTransfer_KeepsTheAnalysis(t *testing.T) {
 	wantAnalysis(p.old, "restored", 2)
 }
 
-func TestTransfer_KeepsTheSettingsOfAnalysis4(t *testing.T) {
+func TestTransfer_KeepsTheSettingsOfTheLatestAnalysis(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
 	for _, name := range []string{"exported", "copied"} {
@@ -59,7 +60,7 @@ func TestTransfer_KeepsTheSettingsOfAnalysis4(t *testing.T) {
 		p.must(p.old, "POST", "/items", fmt.Sprintf(`{"collection":%q,"id":"b1","note":"<b>Аналитика</b> данных"}`, name))
 	}
 	wantFound := func(c *Cluster, collection string) {
-		wantAnalysis(c, collection, 4)
+		wantAnalysis(c, collection, text.Latest.Number())
 		c.Until("a match in "+collection, func() error {
 			var found api.SearchAnswer
 			query := url.Values{"collection": {collection}, "q": {"b данные "}, "match": {"all"}, "typos": {"false"}}
