@@ -136,7 +136,8 @@ const CapResend Capabilities = 1 << 33
 // CapOwners covers rosters in which a member has several drains, one for each owner, and requests that end only some of them.
 const CapOwners Capabilities = 1 << 34
 
-// CapSync covers the deletion of an item that keeps its signals, its embedding and its place in histories.
+// CapSync covers the deletion of an item that keeps its signals, its embedding and its place in histories, and version 5 of
+// the analysis of texts.
 const CapSync Capabilities = 1 << 35
 
 // LastRelease is the only earlier release whose members can run in one cluster with this version.
