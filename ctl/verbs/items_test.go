@@ -36,6 +36,8 @@ func TestItemsDelete_CountsAsksAndContinues(t *testing.T) {
 		{"--filter year:1 --yes", 64, 0, "1,007 items with year:1 in movies will be deleted"},
 		{"--filter year:1 --dry-run", 0, 0, "1,007 items with year:1 in movies would be deleted"},
 		{"--filter year:1 --confirm=movies", 0, 2, "deleted 1,005 items in movies\n  kept 2 items"},
+		{"a b --dry-run", 0, 0, "0 items of the 2 named in movies, and whatever is left of 2 ids without an item, would be deleted"},
+		{"a b --confirm=movies", 0, 1, "also deleted any signals and embeddings of 2 ids without an item"},
 		{"--filter= --confirm=movies", 64, 0, "non-empty"},
 		{"a --filter year:1 --confirm=movies", 64, 0, "either"},
 	} {
@@ -45,7 +47,11 @@ func TestItemsDelete_CountsAsksAndContinues(t *testing.T) {
 			if r.Method == http.MethodPost && json.NewDecoder(r.Body).Decode(&req) == nil && !req.DryRun {
 				writes++
 			}
-			films(map[string]string{"/deletions": map[string]string{"": `{"matched":1000,"deleted":998,"next":"c"}`, "c": `{"matched":7,"deleted":7}`}[req.Next]})(w, r)
+			response := map[string]string{"": `{"matched":1000,"deleted":998,"next":"c"}`, "c": `{"matched":7,"deleted":7}`}[req.Next]
+			if req.IDs != nil {
+				response = `{"matched":0,"deleted":0}`
+			}
+			films(map[string]string{"/deletions": response})(w, r)
 		}), strings.Fields("items delete --collection movies "+tc.args)...)
 		if exit != tc.exit || writes != tc.writes || !strings.Contains(out+errs, tc.want) {
 			t.Errorf("%s: exit %d after %d deletions, want %d after %d and %q\n%s%s", tc.args, exit, writes, tc.exit, tc.writes, tc.want, out, errs)

@@ -49,7 +49,11 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 		}
 		counted, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter, DryRun: true})
 		if len(ids) > 0 {
-			return s, fmt.Sprintf("%s of the %d named in %s", words.Plural(counted.Matched, "item"), len(ids), s.settings.Name), err
+			sentence = fmt.Sprintf("%s of the %d named in %s", words.Plural(counted.Matched, "item"), len(ids), s.settings.Name)
+			if counted.absent > 0 {
+				sentence += ", and whatever is left of " + words.Plural(counted.absent, "id") + " without an item,"
+			}
+			return s, sentence, err
 		}
 		return s, fmt.Sprintf("%s with %s in %s", words.Plural(counted.Matched, "item"), filter, s.settings.Name), err
 	}
@@ -114,6 +118,9 @@ type deletedItems struct {
 	Collection string `json:"collection"`
 	Matched    int    `json:"matched"`
 	Deleted    int    `json:"deleted"` // less than Matched if there were concurrent writes
+
+	// absent counts the named ids that have no item. Their signals and embeddings are deleted all the same.
+	absent int
 }
 
 // deleteAll sends req in batches, applying timeout to each one. On error, the result covers the batches that
@@ -131,6 +138,7 @@ func (s itemScope) deleteAll(ctx context.Context, timeout time.Duration, req api
 			return sum, err
 		}
 		sum.Matched, sum.Deleted, req.Next = sum.Matched+done.Matched, sum.Deleted+done.Deleted, done.Next
+		sum.absent += max(n-done.Matched, 0)
 	}
 	return sum, nil
 }
@@ -140,6 +148,9 @@ func deletedItemsDocument(d deletedItems) output.Document {
 		v := output.View{Headline: "deleted " + words.Plural(d.Deleted, "item") + " in " + d.Collection}
 		if left := d.Matched - d.Deleted; left > 0 {
 			v.Notes = []string{"kept " + words.Plural(left, "item") + " that other clients wrote in the meantime; run the command again to recheck them"}
+		}
+		if d.absent > 0 {
+			v.Notes = append(v.Notes, "also deleted any signals and embeddings of "+words.Plural(d.absent, "id")+" without an item")
 		}
 		return v
 	}}
