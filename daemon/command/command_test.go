@@ -584,6 +584,9 @@ func fixtures() map[string][]fixture {
 			{"dated delete user", writes(one(command.DeleteUser{Collection: "films", User: "ripley", At: signal.At, KeepsLater: true}))},
 			{"dated hardneg", writes(one(command.HardNeg{Item: "alien", User: "ripley", Hide: true, At: signal.At, KeepsTime: true}))},
 		},
+		"payloads-sync.txt": {
+			{"withdraw", writes(one(command.Delete{Collection: "films", ID: "alien", KeepsActivity: true}))},
+		},
 		"payloads-purge.txt": {
 			{"bury user", writes(one(command.BuryUser{Collection: "films", User: "ripley"}))},
 			{"purge history", writes(one(command.PurgeHistory{Collection: "films", Salt: entity.Salt{1}, User: entity.User{3}, Stamp: stamp}))},

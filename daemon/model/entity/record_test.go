@@ -511,6 +511,10 @@ func fixtures() map[string][]fixture {
 			{"row with a start and recent signals", (&Row{Exists: true, Start: MakeMass(5, 9), Recent: Recent{MakeMass(7, 72), 1_760_000_000_000}}).Append(nil)},
 			{"key centres", CentresKey(1)},
 		},
+		"records-sync.txt": {
+			{"row with a former number", (&Row{Alias: 300}).Append(nil)},
+			{"key former number", AliasKey(1, 300)},
+		},
 		"records-collections.txt": {
 			{"collection with a changed half-life", Collection{
 				ID: 2, Version: 7, Schema: DefaultCollection().Schema, Decay: Decay{Changed: 1_760_000_000_000, Shift: -300, Generation: 9, Began: 1_760_000_000_001},
