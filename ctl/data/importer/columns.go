@@ -168,12 +168,11 @@ type Mapping struct {
 	unrated      unratedValues
 	likelySignal bool // findLikelySignal chose the signal column
 
-	choices     Choices
-	present     []string              // columns seen in the look-ahead, plus nested paths in the first row
-	listing     string                // present, formatted for messages
-	columns     []string              // set for a delimited file, where a missing value is an empty cell
-	jsonColumns map[string]table.Type // see findJSONColumns
-	cleared     []string              // Choices.ClearEmpty, as spelled in the file
+	choices Choices
+	present []string // columns seen in the look-ahead, plus nested paths in the first row
+	listing string   // present, formatted for messages
+	columns []string // set for a delimited file, where a missing value is an empty cell
+	cleared []string // Choices.ClearEmpty, as spelled in the file
 }
 
 // Map assigns roles to r's columns and sets their types. It must be called before any rows are read. It
@@ -285,7 +284,6 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		return nil, err
 	}
 	m.decideKeepID(r)
-	m.findJSONColumns(r)
 
 	m.checkFirstElement(r)
 	m.checkSplitTime(r)

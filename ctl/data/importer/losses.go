@@ -109,39 +109,13 @@ func spellingRemedy(column, stored string) string {
 	return "rename it"
 }
 
-// findJSONColumns records the type of each column whose cells are all JSON arrays or objects, as a CSV export
-// writes them.
-func (m *Mapping) findJSONColumns(r *table.Reader) {
-	if r.Describe().Delimiter == "" {
-		return
-	}
-
-	m.jsonColumns = map[string]table.Type{}
-	hasObject := func(value string) bool { return strings.HasPrefix(strings.TrimLeft(value, "[ "), "{") }
-	isOther := func(value string) bool { return !strings.ContainsAny(value[:1], "[{") || !json.Valid([]byte(value)) }
-	for _, name := range m.present {
-		values := r.Distinct(name).Values
-		switch {
-		case len(values) == 0 || slices.ContainsFunc(values, isOther):
-		case slices.ContainsFunc(values, hasObject):
-			m.jsonColumns[name] = objectKind
-		default:
-			m.jsonColumns[name] = table.List
-		}
-	}
-}
-
-// typeRemedy returns the flag that keeps an attribute's type if the file would turn it into text, or "".
+// typeRemedy returns the flag that keeps a stored attribute's type if the file would turn it into text, or "".
 func (c *Comparison) typeRemedy(name string) string {
 	if now, _ := c.file.kinds.usual(name); now != table.Text {
 		return ""
 	}
 
-	kind, stored := c.stock.usual(name)
-	if stored == 0 {
-		kind = c.file.mapping.jsonColumns[name]
-	}
-
+	kind, _ := c.stock.usual(name)
 	switch kind {
 	case table.Number:
 		return "--number " + words.Quote(name)
