@@ -110,6 +110,7 @@ const importedRows = 30
 // itemFiles are files that a nightly job imports, each into its own collection.
 var itemFiles = []struct {
 	name, flags, content string
+	traits               []trait
 }{
 	{name: "table.csv", flags: "--list colours", content: tableAsCSV(time.RFC3339, listWithBars)},
 	{name: "json-lists.csv", flags: "--list colours", content: tableAsCSV(time.DateTime, listAsJSON)},
@@ -127,6 +128,7 @@ var itemFiles = []struct {
 	{
 		name:    "placeholders.csv",
 		content: "id,cost,added,zip\np1,12.50,2025-03-09,01234\np2,N/A,0000-00-00,10115\np3,NULL,NULL,(not set)\n",
+		traits:  []trait{hasMissingCode},
 	},
 }
 
@@ -160,7 +162,7 @@ func (a *author) importFile() {
 		a.inviteUpgrade()
 
 		// The items are compared only if the release takes all rows.
-		a.add(step{text: "tidalctl " + strings.Join(load, " "), mayBeRefused: true, do: func(s *side) outcome {
+		a.add(step{text: "tidalctl " + strings.Join(load, " "), mayBeRefused: true, traits: file.traits, do: func(s *side) outcome {
 			loaded := s.run(load...).outcome("result.imported", "result.refused")
 			if loaded.Refusal != "" {
 				return loaded

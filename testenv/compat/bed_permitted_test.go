@@ -20,6 +20,12 @@ const (
 	coldStartFeed            trait = "cold-start feed"
 )
 
+// The traits of drawn steps.
+const (
+	boundsNamesByNumbers trait = "a numeric bound on an attribute that holds names"
+	hasMissingCode       trait = "a file with a placeholder in a column of codes"
+)
+
 // permitted is an intended difference between this tree and the last release.
 type permitted struct {
 	trait trait // of the steps that may differ
@@ -34,7 +40,10 @@ type permitted struct {
 }
 
 // permittedDifferences lists the intended differences from 0.8.0. The changelog describes each under "Before you upgrade".
-var permittedDifferences = []*permitted{}
+var permittedDifferences = []*permitted{
+	{trait: boundsNamesByNumbers, what: "a numeric bound no longer compares strings bytewise"},
+	{trait: hasMissingCode, what: "an import leaves out a missing code, as it does a missing number"},
+}
 
 // permission returns the row that permits a step with these traits to differ from the last release as d describes, or nil.
 func permission(traits []trait, d difference) *permitted {

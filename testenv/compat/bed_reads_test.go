@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,8 +42,16 @@ func (a *author) addListing(l *listing) {
 	if l.scope != nil {
 		text += " with a token for " + l.scope.Filter
 	}
-	a.add(step{text: strings.ReplaceAll(text, "\n", "%0A"), do: l.read, mayBeRefused: true})
+
+	var traits []trait
+	if numericBoundOnMaker.MatchString(text) {
+		traits = append(traits, boundsNamesByNumbers)
+	}
+	a.add(step{text: strings.ReplaceAll(text, "\n", "%0A"), do: l.read, mayBeRefused: true, traits: traits})
 }
+
+// numericBoundOnMaker matches a condition such as maker>=3 or maker:Acme|1..2.
+var numericBoundOnMaker = regexp.MustCompile(`maker(?:[<>]=?"?-?\d|:\S*\d"?\.\."?-?\d)`)
 
 func (s *side) token(scope api.Scope) string {
 	token, err := client.ScopedToken(auth.EnvKey, apiKey, scope, time.Now().Add(time.Hour))
