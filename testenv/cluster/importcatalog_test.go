@@ -93,7 +93,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 			}
 			s.load(0, "items", catalogue, "--yes")
 			const prices = "sku,price\na,11\nb,\n"
-			s.load(0, "items", prices, "--replace --dry-run", `"title" from 2 items, "price" from 1 item`, "0 new, 2 replaced")
+			s.load(0, "items", prices, "--replace --dry-run", `"title" from 2 items, "price" from 1 item`, "0 new, 2 existing")
 			s.load(0, "items", prices, "--merge --yes", `an empty cell leaves "price" unchanged in 1 item`)
 			s.has("a", `{"price":11,"title":"Mug"}`)
 			s.has("b", `{"price":20,"title":"Vase"}`)
@@ -122,7 +122,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 		s.load(0, "items", "sku,title,zip\n"+all.String()+"z,Last,01234\n", "--yes")
 		counter := &listCounter{RoundTripper: s.network}
 		s.network = counter
-		s.load(0, "items", "sku,zip\ni0001,12345\ni5999,12345\nnew,12345\n", "--replace --dry-run", "1 new, 2 replaced", `"title" from 2 items`, `"zip":"12345"`)
+		s.load(0, "items", "sku,zip\ni0001,12345\ni5999,12345\nnew,12345\n", "--replace --dry-run", "1 new, 2 existing", `"title" from 2 items`, `"zip":"12345"`)
 		if n := counter.pages.Load(); n > 3 {
 			s.t.Errorf("three rows were compared with %d pages of items", n)
 		}

@@ -24,6 +24,8 @@ type File struct {
 	hasDecodedIDs bool   // Some row's item or user is another placeholder, or had a formula guard.
 	detectsGuards bool   // Options.DetectGuards applies, and no cell has been ambiguous so far.
 
+	idSpellings IDSpellings // See KeepIDSpellings.
+
 	catalog        *Catalog    // If nil, rows are not grouped.
 	group          []table.Row // The rows read so far for a multi-row item.
 	rows, groupEnd uint64      // Row numbers: the last one read by nextItem, and the last one in the group.

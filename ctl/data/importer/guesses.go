@@ -83,6 +83,9 @@ func (f *File) Guesses(s *Survey, types Types) []table.Guess {
 			guesses = append(guesses, table.Guess{Flag: role.flag(), Value: f.Columns[role], Given: given})
 		}
 	}
+	for role, spelling := range f.idSpellings {
+		guesses = append(guesses, spellingGuess(role, spelling))
+	}
 	// A file of codes records nothing, so that a later file of names can still decide.
 	if f.KeepsID || f.choices.KeepID != nil {
 		guesses = append(guesses, f.keepIDGuess())

@@ -3,11 +3,13 @@ package table
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // Some programs, such as WooCommerce, quote cells as usual but write a line break as \n. The same two characters are
-// meant literally in paths and source code, so each column decides by the majority of its cells.
+// meant literally in paths and source code, so each column decides by the majority of its cells. A column whose
+// cells show nothing follows the others.
 
 var (
 	// clearBreak matches a \n that follows the CR of a CRLF, or that precedes the usual start of a line.
@@ -82,7 +84,16 @@ func (c *column) mayHaveBreaks(opts *Options) bool {
 
 // hasEscapedBreaks reports whether the look-ahead shows that \n is a line break in c.
 func (c *column) hasEscapedBreaks(opts *Options) bool {
-	return c.mayHaveBreaks(opts) && c.seen.breaks.escaped > c.seen.breaks.literal
+	e := &c.seen.breaks
+	return c.mayHaveBreaks(opts) && (e.escaped > e.literal || c.followsBreaks && e.literal == 0)
+}
+
+// shareBreaks lets all columns know if one of them has escaped line breaks.
+func (r *Reader) shareBreaks() {
+	hasBreaks := slices.ContainsFunc(r.columns, func(c *column) bool { return c.hasEscapedBreaks(&r.opts) })
+	for _, c := range r.columns {
+		c.followsBreaks = hasBreaks
+	}
 }
 
 // withBreaks returns c's text, in which \n has become a line break if it stands for one.

@@ -40,3 +40,8 @@ func TestBreaks_NoteDoesNotSuggestBackslashEscapes(t *testing.T) {
 		t.Errorf("got the notes %q", got)
 	}
 }
+
+func TestBreaks_ColumnsFollowTheRestOfTheFile(t *testing.T) {
+	const file = "short,long,path\n" + `Warm\nsoft,<p>a</p>\n<p>b</p>,C:\new`
+	check(t, []fileCase{{name: "a shop's export", file: file, want: rows(`short="Warm\nsoft" long="<p>a</p>\n<p>b</p>" path="C:\\new"`)}})
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/data/table/formula"
@@ -84,6 +85,8 @@ type delimited struct {
 	header  []string // The header cells as written, or nil.
 	columns []*column
 	units   int // The line of a second header row, or 0.
+
+	sawShortRow bool // An earlier row had fewer cells than there are columns.
 }
 
 func (d *delimited) lookAhead() source {
@@ -172,6 +175,14 @@ func (d *delimited) next() (record, error) {
 		if problem := d.misfit(rec.cells); problem != "" {
 			return record{}, refuse(rec.line, rec.raw, problem)
 		}
+		if len(rec.cells) < len(d.columns) {
+			if !d.sawShortRow && d.endsWithinLine() {
+				const format = "the last row has %d of %d cells and no line break, so the file seems to be cut off; if it is whole, end it with a line break"
+				return record{}, refuse(rec.line, rec.raw, fmt.Sprintf(format, len(rec.cells), len(d.columns)))
+			}
+			d.sawShortRow = true
+		}
+
 		rec.cells = rec.cells[:min(len(rec.cells), len(d.columns))]
 		hasBareCell := slices.ContainsFunc(rec.cells, func(c cell) bool { return !c.quoted && c.filled() })
 		for i := range rec.cells {
@@ -180,6 +191,12 @@ func (d *delimited) next() (record, error) {
 		}
 		return rec, nil
 	}
+}
+
+// endsWithinLine reports whether the row that was just read ends the file without a line break.
+func (d *delimited) endsWithinLine() bool {
+	isAtEnd := d.in == nil && d.pos == len(d.buf)
+	return isAtEnd && !bytes.HasSuffix(d.buf, []byte("\n")) && !bytes.HasSuffix(d.buf, []byte("\r"))
 }
 
 // misfit returns the reason that cells do not form a valid row, or "" if they do.
@@ -230,6 +247,8 @@ func isDecoration(cells []cell) bool {
 
 func isComment(raw []byte) bool { return bytes.HasPrefix(raw, []byte("# ")) }
 
+var negativeNumber = regexp.MustCompile(`^-\d+(?:[.,]\d+)?$`)
+
 // removeGuards undoes an export's protection against formula injection. See Options.Unguard and
 // Options.DetectGuards.
 func (c *cell) removeGuards(all, detected bool) {
@@ -245,5 +264,10 @@ func (c *cell) removeGuards(all, detected bool) {
 	if all || detected && formula.IsGuarded(written) && !formula.MayBeQuotation(written) {
 		text := formula.Unguard(written)
 		c.text, c.guarded = []byte(text), len(text) < len(written)
+
+		// Shops guard every cell that starts with a sign, so the apostrophe in '-3 does not mark it as text.
+		if !all && negativeNumber.MatchString(text) {
+			c.guarded = false
+		}
 	}
 }

@@ -86,3 +86,21 @@ func TestDelimited_ReadsWhatEncodingCSVWrites(t *testing.T) {
 		}
 	})
 }
+
+func TestDelimited_RefusesARowThatIsCutOff(t *testing.T) {
+	const whole, first = "id,price,brand\na,1.5,x\n", `id="a" price=1.5 brand="x"`
+	check(t, []fileCase{
+		{name: "cut off", file: whole + "b,9", want: rows(first, "refused line 3: …cut off…")},
+		{name: "a final line break", file: whole + "b,9\n", want: rows(first, `id="b" price=9`)},
+		{name: "other short rows", file: whole + "b,2\nc,9", want: rows(first, `id="b" price=2`, `id="c" price=9`)},
+		{name: "all cells", file: whole + "b,9,", want: rows(first, `id="b" price=9`)},
+	})
+}
+
+func TestDelimited_GuardedNegativeNumberIsANumber(t *testing.T) {
+	detect := Options{DetectGuards: true}
+	check(t, []fileCase{
+		{name: "stock", file: "id,stock\na,'-3\nb,5\n", opts: detect, want: rows(`id="a" stock=-3`, `id="b" stock=5`)},
+		{name: "a dialling code", file: "id,prefix\na,'+49\n", opts: detect, want: rows(`id="a" prefix="+49"`)},
+	})
+}

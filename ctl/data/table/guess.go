@@ -46,7 +46,7 @@ func (r *Reader) Guesses() (guesses []Guess) {
 		if c.Type == Time && e.noOffset.line > 0 || c.hasLocalTimes() && !r.opts.keepsLocalTimes() {
 			guesses = append(guesses, Guess{"time-zone", "", r.opts.Location.String(), r.opts.zoneGiven})
 		}
-		if c.Type == Number && e.units.isMeasure {
+		if c.Type == Number && (e.units.symbol != "" || r.replacesPercentages(c)) {
 			guesses = append(guesses, c.unitGuess())
 		}
 		if c.Type == List && !c.kept {

@@ -30,6 +30,8 @@ type column struct {
 	holdsSerials bool // Its numbers could be serial dates.
 	keepsFloats  bool // See KeepFloatIDs.
 
+	followsBreaks bool // Another column shows that the file writes line breaks as \n.
+
 	kept      bool   // The type was kept from earlier values.
 	inherited string // The flag and value inherited from earlier files, if any.
 
@@ -341,6 +343,9 @@ func (r *Reader) settle() {
 		if c.mark == 0 || mark != 0 && binding {
 			c.mark = mark
 		}
+		if c.mark == '.' && r.opts.Decimal == "" && c.seen.mayGroupByDots() {
+			c.mark = 0
+		}
 		c.order = cmp.Or(r.opts.DateOrder, c.seen.order(), order)
 		r.inherit(c)
 		c.holdsCodes, c.holdsSerials = c.seen.areDigitCodes(c.Name), c.seen.areSerials()
@@ -419,8 +424,8 @@ func (c *column) notes(opts *Options) []string {
 	if e.rounded.line > 0 && !c.chosen && codeName.MatchString(c.Name) {
 		add("Column %q has %s, which a spreadsheet has rounded, so its last digits are lost; save that column as text.", c.Name, e.rounded)
 	}
-	if c.hasEscapedBreaks(opts) {
-		add(`Column %q has \n for line breaks, as in %s; --escape none keeps it as text.`, c.Name, e.breaks.first)
+	if c.hasEscapedBreaks(opts) && e.breaks.first.line > 0 {
+		add(`Column %q has \n for line breaks, as in %s, except in values that are already stored as written; --escape none keeps it as text.`, c.Name, e.breaks.first)
 	}
 	units := &e.units
 	inferredText := c.Type == Text && !c.chosen

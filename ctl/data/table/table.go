@@ -71,6 +71,7 @@ type Reader struct {
 	columns   []*column
 	derived   []*column // See findDerived.
 	absent    []*column // See Expect.
+	stored    Spellings // See KeepSpellings.
 
 	sawAll, sawWrappers bool // in the look-ahead
 
@@ -136,6 +137,7 @@ func (r *Reader) open(in io.Reader) error {
 		return err
 	}
 	r.settle()
+	r.shareBreaks()
 	r.quotingNotes()
 	return r.applyTypes()
 }

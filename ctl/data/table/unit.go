@@ -2,8 +2,12 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"math"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -11,7 +15,7 @@ import (
 // A column whose values share one unit holds numbers. A unit is a currency, or a measure such as % or ml. Only the
 // measures listed here count, because the letters in 4K, 5G, 1080p, 90s and 2XL are part of a name.
 
-// UnitGuess is the Flag of the Guess that records a column's measure. Its Scope is the column's name.
+// UnitGuess is the Flag of the Guess that records a column's unit. Its Scope is the column's name.
 const UnitGuess = "unit"
 
 var (
@@ -31,9 +35,20 @@ var (
 		"V", "W", "mA", "Ah", "Nm", "bar", "psi",
 		"kB|KB", "MB", "GB", "TB", "Mbps", "Gbps", "MP",
 	)
+	// dataSizes are the measures that people search for as written, as in 128GB.
+	dataSizes = []string{"kB", "MB", "GB", "TB", "Mbps", "Gbps", "MP"}
+
+	// currencyCodes maps the most common currency signs to the codes that other files may use instead.
+	currencyCodes = map[string]string{"$": "USD", "€": "EUR", "£": "GBP"}
 
 	// labelName matches the columns whose values are names, even if they look like quantities.
 	labelName = regexp.MustCompile(`(?i)(?:title|name)$`)
+	// choiceName matches the columns whose values a shopper picks from, where 750 ml may be followed by XL.
+	choiceName = regexp.MustCompile(`(?i)(?:size|größe|taille|talla|variant|variation|choice)s?$|(?:^|[^a-z])(?:size|option)|attribute.*value`)
+	// measureName matches the columns in which a value such as 500g is no label.
+	measureName = regexp.MustCompile(`(?i)weight|volume`)
+	// attachedLetter matches the end of a value such as 205H or 32W.
+	attachedLetter = regexp.MustCompile(`\d[A-Za-z]$`)
 )
 
 // bySpelling maps each of a measure's spellings, which are separated by bars, to the first one.
@@ -93,14 +108,17 @@ type unitEvidence struct {
 	first example // A number with a unit.
 	other example // A number with a different unit.
 	share example // A number such as 0.25 without a unit.
+
+	exceedsOne        bool // A number without a unit is too large for a share.
+	hasAttachedLetter bool
 }
 
 func (e *unitEvidence) add(line int, text []byte, u unit) {
+	e.hasAttachedLetter = e.hasAttachedLetter || u.isMeasure && attachedLetter.Match(text)
+
 	switch {
 	case u.symbol == "":
-		if bytes.HasPrefix(text, []byte("0.")) || bytes.HasPrefix(text, []byte("0,")) {
-			e.addShare(line, text)
-		}
+		e.addBare(line, text)
 	case e.symbol == "":
 		e.unit = u
 		e.first.keep(line, text)
@@ -109,8 +127,13 @@ func (e *unitEvidence) add(line int, text []byte, u unit) {
 	}
 }
 
-func (e *unitEvidence) addShare(line int, text []byte) {
-	if isZero := len(bytes.Trim(text, "0.,")) == 0; !isZero {
+// addBare adds a number without a unit.
+func (e *unitEvidence) addBare(line int, text []byte) {
+	n, err := strconv.ParseFloat(strings.Replace(string(text), ",", ".", 1), 64)
+	switch size := math.Abs(n); {
+	case err != nil, size > 1: // Numbers with grouped digits fail to parse.
+		e.exceedsOne = true
+	case size > 0 && size < 1:
 		e.share.keep(line, text)
 	}
 }
@@ -126,7 +149,19 @@ func (e *unitEvidence) conflict() example {
 
 // areLabels reports whether values such as 60W are names or codes in the named column.
 func (e *unitEvidence) areLabels(name string) bool {
-	return e.isMeasure && (codeName.MatchString(name) || labelName.MatchString(name))
+	switch {
+	case !e.isMeasure:
+		return false
+	case slices.Contains(dataSizes, e.symbol), e.hasAttachedLetter && !measureName.MatchString(name):
+		return true
+	}
+	return codeName.MatchString(name) || labelName.MatchString(name) || choiceName.MatchString(name)
+}
+
+// mayGroupByDots reports whether the column has amounts such as 1.299 €, and nothing that shows what the dot means. Such
+// amounts are formatted for people, so neither the delimiter nor the file's plain numbers show it.
+func (e *evidence) mayGroupByDots() bool {
+	return e.units.symbol != "" && e.mark() == 0 && strings.Contains(e.eitherMark.text, ".")
 }
 
 // amount returns the number in a cell of a Number column, without the column's unit.
@@ -149,18 +184,37 @@ func (c *column) amount(text []byte) ([]byte, error) {
 	return amount, nil
 }
 
-// unitGuess returns the Guess that records c's measure.
+// unitGuess returns the Guess that records c's unit.
 func (c *column) unitGuess() Guess {
 	return Guess{Flag: UnitGuess, Scope: c.Name, Value: c.seen.units.symbol, Given: true}
 }
 
-// checkUnit returns an error if earlier files had another measure in c, because the stored numbers would then be
+// replacesPercentages reports whether c has only numbers such as 0.05, where earlier files had 5%.
+func (r *Reader) replacesPercentages(c *column) bool {
+	units := &c.seen.units
+	areShares := units.symbol == "" && units.share.line > 0 && !units.exceedsOne
+	return areShares && r.opts.Earlier[c.unitGuess().Key()] == "%"
+}
+
+// checkUnit returns an error if earlier files had another unit in c, because the stored numbers would then be
 // incomparable.
 func (r *Reader) checkUnit(c *column) error {
 	units, earlier := &c.seen.units, r.opts.Earlier[c.unitGuess().Key()]
-	if c.Type != Number || c.chosen || !units.isMeasure || earlier == "" || earlier == units.symbol {
+	if c.Type != Number || c.chosen || earlier == "" {
 		return nil
 	}
+
+	hasOtherUnit := units.symbol != "" && usualSymbol(units.symbol) != usualSymbol(earlier)
+	if !hasOtherUnit && !r.replacesPercentages(c) {
+		return nil
+	}
+
+	at := units.first.or(units.share)
 	return fmt.Errorf("line %d: column %q has %s, but earlier files had the unit %q; convert the values, or pass --number %s to store them as they are",
-		units.first.line, c.Name, excerpt([]byte(units.first.text)), earlier, flagValue(c.Name))
+		at.line, c.Name, excerpt([]byte(at.text)), earlier, flagValue(c.Name))
+}
+
+// usualSymbol returns one spelling for € and EUR, and for kr and kr. with its dot.
+func usualSymbol(symbol string) string {
+	return cmp.Or(currencyCodes[symbol], strings.TrimSuffix(symbol, "."))
 }

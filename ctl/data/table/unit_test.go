@@ -1,6 +1,7 @@
 package table
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -58,5 +59,63 @@ func TestColumns_Prices(t *testing.T) {
 		{name: "lakhs and crores", file: "p\tq\n₹1,24,999.00\t12,34,56,789\n₹1,299\tRs. 499/-\n", want: rows("p=124999 q=123456789", "p=1299 q=499")},
 		{name: "lists", file: "a\tb\tc\n1,24,99\t123,24,999\t1,24,999,1\n", want: rows(`a="1,24,99" b="123,24,999" c="1,24,999,1"`)},
 		{name: "price levels", file: "p\n$\n$$\n", want: rows(`p="$"`, `p="$$"`)},
+	})
+}
+
+func TestColumns_LabelsWithUnitsStayText(t *testing.T) {
+	check(t, []fileCase{
+		{name: "data sizes", file: "storage,ram\n128GB,8 GB\n", want: rows(`storage="128GB" ram="8 GB"`)},
+		{name: "an attached letter", file: "speed,waist\n205H,32W\n", want: rows(`speed="205H" waist="32W"`)},
+		{
+			name: "choices", file: "size,Option1 Value,packSize,variant\n250 ml,750 ml,6 pcs,2 kg\n",
+			want: rows(`size="250 ml" option1 value="750 ml" packSize="6 pcs" variant="2 kg"`),
+		},
+		{
+			name: "measures", file: "Variant Weight,volume,power,adoption\n500g,750ml,60 W,5%\n",
+			want: rows("variant weight=500 volume=750 power=60 adoption=5"),
+		},
+		{name: "the flag", file: "storage\n128GB\n", opts: Options{Numbers: rows("storage")}, want: rows("storage=128")},
+	})
+}
+
+func TestColumns_DotInAmountsMayGroupThousands(t *testing.T) {
+	const prices = "id,p\na,1.299 €\nb,15 €\n"
+	stops := rows("failed f: line 2: …--decimal…")
+	check(t, []fileCase{
+		{name: "a currency", file: prices, want: stops},
+		{name: "a measure", file: "id,w\na,1.000 g\nb,500 g\n", want: stops},
+		{name: "beside ratings", file: "r,p\n4.5,Rp 15.000\n", want: stops},
+		{name: "the column decides", file: "id,w\na,1.250 kg\nb,0.500 kg\n", want: rows(`id="a" w=1.25`, `id="b" w=0.5`)},
+		{name: "no unit", file: "id,n\na,1.250\n", want: rows(`id="a" n=1.25`)},
+		{name: "the flag", file: prices, opts: Options{Decimal: "."}, want: rows(`id="a" p=1.299`, `id="b" p=15`)},
+		{name: "earlier files", file: prices, opts: Options{Earlier: map[string]string{"decimal,": ","}}, want: rows(`id="a" p=1299`, `id="b" p=15`)},
+	})
+}
+
+func TestColumns_PercentagesAndCurrencyOfEarlierFiles(t *testing.T) {
+	after := func(file string, opts Options) Options {
+		r, err := Open(strings.NewReader(file), "f", opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		earlier := map[string]string{}
+		maps.Copy(earlier, opts.Earlier)
+		for _, guess := range r.Guesses() {
+			earlier[guess.Key()] = guess.Value
+		}
+		return Options{Earlier: earlier}
+	}
+	percent, dollars := after("v\n5%\n", Options{}), after("v\n$5.00\n", Options{})
+	confirmed := Options{Earlier: percent.Earlier, Numbers: rows("v")}
+
+	check(t, []fileCase{
+		{name: "fractions", file: "v\n0.05\n1\n", opts: percent, want: rows(`failed f: line 2: …"0.05"…"%"…--number v…`)},
+		{name: "confirmed fractions", file: "v\n0.05\n", opts: confirmed, want: rows("v=0.05")},
+		{name: "after confirmed fractions", file: "v\n0.2\n", opts: after("v\n0.05\n", confirmed), want: rows("v=0.2")},
+		{name: "bare percentages", file: "v\n0.5\n20\n", opts: percent, want: rows("v=0.5", "v=20")},
+		{name: "another currency", file: "v\n€4.00\n", opts: dollars, want: rows(`failed f: line 2: …"€4.00"…"$"…--number v…`)},
+		{name: "the currency's code", file: "v\n4.00 USD\n", opts: dollars, want: rows("v=4")},
+		{name: "bare prices", file: "v\n0.50\n", opts: dollars, want: rows("v=0.5")},
 	})
 }

@@ -94,6 +94,9 @@ func (r *Reader) convert(f *Field, c *cell) error {
 
 // textOf returns the string that a cell of a Text column stands for.
 func (r *Reader) textOf(c *cell) []byte {
+	if r.stored.has(c.column.Name, c.text) {
+		return c.text
+	}
 	if whole, ok := c.floatInteger(bytes.TrimSpace(c.text)); ok {
 		return whole
 	}
@@ -131,6 +134,8 @@ func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, err
 			out, kind = appendNumber(dst, text, ',')
 		case byComma == notNumber:
 			c.mark = '.'
+		case c.seen.units.symbol != "": // An amount such as 1.299 € is formatted for people, whatever the delimiter.
+			return dst, errEitherMark
 		case r.delimiter != ',' || bytes.IndexByte(text, ',') >= 0: // Locales with decimal commas do not write comma-delimited files.
 			return dst, errEitherMark
 		}

@@ -84,6 +84,7 @@ func (r *importRun) compare(ctx context.Context) error {
 		}
 		for _, item := range page.Items {
 			r.comparison.Add(item.ID, item.Attrs)
+			r.spellings.Add(item.Attrs)
 			r.newestVersion = max(r.newestVersion, item.Version)
 			last = item.ID
 		}
@@ -114,6 +115,7 @@ func (r *importRun) compare(ctx context.Context) error {
 			defer mu.Unlock()
 			if err == nil {
 				r.comparison.Add(id, item.Attrs)
+				r.spellings.Add(item.Attrs)
 				r.newestVersion = max(r.newestVersion, item.Version)
 			}
 			work.Done++
@@ -169,7 +171,7 @@ func (r *importRun) describeItems() *importItems {
 
 // preview returns the lines of the preview.
 func (i *importItems) preview() []string {
-	existing := "replaced"
+	existing := "existing"
 	if i.Merge {
 		existing = "merged; empty cells change nothing"
 	}

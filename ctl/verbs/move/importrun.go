@@ -55,9 +55,10 @@ type importRun struct {
 	newestVersion uint64               // of the compared items; a read at this index includes the unchanged ones
 	sample        importer.Stock       // existing items, sampled when importing a delimited item file
 	kept          map[string]tabular.Type
-	wrapped       bool             // keep Extended JSON values as objects
-	floatIDs      []string         // the columns that keep ids such as 12901.0 as written
-	guesses       importer.Guesses // guesses about the format, from this file and earlier ones
+	wrapped       bool                 // keep Extended JSON values as objects
+	idSpellings   importer.IDSpellings // how to read ids such as 12901.0
+	spellings     importer.Spellings   // of the compared items
+	guesses       importer.Guesses     // guesses about the format, from this file and earlier ones
 }
 
 // run analyses the file at path, shows a preview, and imports the file once the user confirms.
@@ -236,7 +237,7 @@ func (r *importRun) open(ctx context.Context) error {
 		r.wrapped, err = r.hasWrappers(ctx)
 	}
 	if err == nil && have != nil {
-		r.floatIDs, err = r.file.StoredFloatIDs(ctx, r.lookUpID(have))
+		r.idSpellings, err = r.file.StoredIDSpellings(ctx, r.lookUpID(have))
 	}
 	r.keepForms(r.file)
 	return err
@@ -245,7 +246,8 @@ func (r *importRun) open(ctx context.Context) error {
 // keepForms makes file produce the same value types as the collection's existing items.
 func (r *importRun) keepForms(file *importer.File) {
 	file.KeepTypes(r.kept)
-	file.KeepFloatIDs(r.floatIDs)
+	file.KeepIDSpellings(r.idSpellings)
+	file.KeepSpellings(r.spellings)
 	if r.wrapped {
 		file.KeepWrappers()
 	}
