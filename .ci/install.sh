@@ -26,7 +26,7 @@ tool() {
   case $name in
     actionlint)    version=1.7.12 package=github.com/rhysd/actionlint/cmd/actionlint ;;
     cosign)        version=3.0.4  package=github.com/sigstore/cosign/v3/cmd/cosign ;;
-    golangci-lint) version=2.12.2 package=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
+    golangci-lint) version=2.16.0 package=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
     goreleaser)    version=2.11.2 package=github.com/goreleaser/goreleaser/v2 ;;
     govulncheck)   version=1.11.0 package=golang.org/x/vuln/cmd/govulncheck ;;
     nats)          version=0.5.1  package=github.com/nats-io/natscli/nats ;;
@@ -38,8 +38,8 @@ tool() {
   if [ ! -x "$dir/bin/$name" ]; then
     echo "installing $name $version in $dir"
     rm -rf "$dir"
-    # conda-forge has no package of the NATS client.
-    if ! { [ "$name" != nats ] && command -v micromamba > /dev/null && micromamba create -y -q -p "$dir" --override-channels -c conda-forge "$name=$version"; }; then
+    # conda-forge has no package of the NATS client, and no golangci-lint that understands Go 1.27.
+    if ! { [[ $name != nats && $name != golangci-lint ]] && command -v micromamba > /dev/null && micromamba create -y -q -p "$dir" --override-channels -c conda-forge "$name=$version"; }; then
       GOBIN=$dir/bin go install "$package@v$version"
     fi
   fi

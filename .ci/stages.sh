@@ -72,18 +72,6 @@ stage_test() {
   go_test $(packages_with '^//go:build [(]?full' '*_test.go')
 }
 
-# net/http and encoding/json change with every Go release, and new users install the latest one. The README names this version too.
-readonly newest_go=go1.27.3
-
-stage_toolchain() {
-  local packages=(./daemon/{api/...,record,server/httpd,stream/change,stream/eventhub,transport/accept,transport/proxy} ./ctl/{client,forward,base/output})
-  if deep; then packages=(./...); fi
-
-  export GOTOOLCHAIN=$newest_go
-  go version
-  go_test "${packages[@]}"
-}
-
 stage_generated() {
   local before after
   before=$(work_tree)

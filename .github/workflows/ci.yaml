@@ -62,7 +62,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ inputs.go-version || '1.26.x' }}
+          go-version: ${{ inputs.go-version || '1.27.x' }}
           check-latest: true # The stage "advisories" must check the standard library that a release gets.
           cache: false # All jobs would share one key, although they compile with different flags.
       - uses: mamba-org/setup-micromamba@v3 # Without it, a stage compiles its tools from source.

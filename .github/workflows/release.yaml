@@ -31,7 +31,7 @@ jobs:
           grep --line-regexp --fixed-strings "## ${version%%-*}" CHANGELOG.md
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true # A release gets the latest security fixes of Go.
           cache: false
       # This job can write to the repository, so it uses no action of a third party. It compiles the tools from source, in
@@ -66,7 +66,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false
       # This job can sign in the name of the project, so it uses no action of a third party either. The runner has docker and helm.

@@ -8,8 +8,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // drawValue returns JSON whose objects are often in order, with names whose orders by bytes and by UTF-16 differ.

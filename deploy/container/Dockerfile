@@ -4,7 +4,7 @@
 # It runs as user 65532. A member writes only to /var/lib/tidal, and some other commands to /tmp.
 # Only BuildKit sets BUILDPLATFORM. The default lets the classic builder, which Docker 20.10 uses, build for its own machine.
 # Podman and Buildah from Debian 12 reject that default, and need --build-arg BUILDPLATFORM=linux/amd64.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -77,7 +77,7 @@ func productFiles(t *testing.T, tree string) (files []string) {
 func module(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
-	files["go.mod"] = "module example.com/m\ngo 1.26\n"
+	files["go.mod"] = "module example.com/m\ngo 1.27\n"
 	for name, text := range files {
 		file := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {

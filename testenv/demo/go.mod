@@ -1,12 +1,12 @@
 module github.com/tidaldb/tidal/testenv/demo
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/charmbracelet/ultraviolet v0.0.0-20261204153200-39a299002c94
-	github.com/charmbracelet/x/ansi v0.12.2
-	github.com/charmbracelet/x/vt v0.1.1
-	github.com/creack/pty v1.1.24
+	github.com/charmbracelet/ultraviolet v0.0.0-20261229025949-248a43a2084f
+	github.com/charmbracelet/x/ansi v0.12.4
+	github.com/charmbracelet/x/vt v0.1.2
+	github.com/creack/pty v1.1.25
 	golang.org/x/image v0.49.0
 )
 

@@ -1,6 +1,6 @@
 module github.com/tidaldb/tidal/testenv/rank
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/blevesearch/bleve/v2 v2.6.4

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/ctl/data/table"

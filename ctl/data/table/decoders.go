@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // This file contains the decoders for all notations except "times".

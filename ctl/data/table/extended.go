@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // This file decodes MongoDB Extended JSON, in both canonical and relaxed mode. Extended JSON wraps values

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // A notation is a program's convention for writing a value in a cell, such as ObjectId(65aa…) for an id.
