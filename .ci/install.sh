@@ -46,21 +46,19 @@ tool() {
   export PATH=$PATH:$dir/bin
 }
 
-# nodejs puts npm and Node.js 20.19 or later on PATH, or fails. If they are missing, it installs them from conda-forge if
-# micromamba is available, and else from Debian.
+# nodejs puts npm and Node.js 26 or later on PATH, or fails. If they are missing, it installs them from conda-forge if
+# micromamba is available. Debian's Node.js is too old.
 nodejs() {
-  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/nodejs-22
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/nodejs-26
   if has_nodejs; then return 0; fi
   if command -v micromamba > /dev/null; then
-    [ -x "$dir/bin/node" ] || micromamba create -y -q -p "$dir" --override-channels -c conda-forge nodejs=22
+    [ -x "$dir/bin/node" ] || micromamba create -y -q -p "$dir" --override-channels -c conda-forge nodejs=26
     export PATH=$dir/bin:$PATH
-  else
-    debian nodejs npm
   fi
-  has_nodejs || { echo 'this stage needs npm and Node.js 20.19 or later' >&2; return 1; }
+  has_nodejs || { echo 'this stage needs npm and Node.js 26 or later, or micromamba to install them' >&2; return 1; }
 }
 
-has_nodejs() { command -v npm > /dev/null && printf '%s\n' v20.19.0 "$(node --version)" | sort --version-sort --check=quiet; }
+has_nodejs() { command -v npm > /dev/null && printf '%s\n' v26.0.0 "$(node --version)" | sort --version-sort --check=quiet; }
 
 # python_tools puts a Python first on PATH that has the packages of ctl/client/python/requirements-dev.txt, or fails. With micromamba
 # it is Python 3.10, the oldest that the client supports, from conda-forge. Otherwise it is a virtual environment of the python3 on PATH.

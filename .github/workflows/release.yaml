@@ -34,6 +34,9 @@ jobs:
           go-version: 1.27.x
           check-latest: true # A release gets the latest security fixes of Go.
           cache: false
+      - uses: actions/setup-node@v6 # It builds the TypeScript client, and the runner's own Node.js is too old.
+        with:
+          node-version: 26
       # This job can write to the repository, so it uses no action of a third party. It compiles the tools from source, in
       # the versions that CI pins.
       - name: Install goreleaser and syft
