@@ -56,7 +56,7 @@ func (a nextApp) export(t *testing.T) {
 	write(t, filepath.Join(dir, "next.config.js"), `module.exports = { output: "export" };`)
 	run(t, dir, appEnv(siteOf(a.cluster)), "node", filepath.Join(a.dir, nextProgram), "build")
 
-	for _, name := range []string{"plain.html", "error.html", "only-cache.html", "isr.html", "items/mug.html", "handler"} {
+	for _, name := range []string{"plain.html", "error.html", "only-cache.html", "isr.html", "auto.html", "items/mug.html", "handler"} {
 		page, err := os.ReadFile(filepath.Join(dir, "out", "static", name))
 		if err != nil || !strings.Contains(string(page), titleAtBuild) {
 			t.Errorf("the exported %s does not show %q: %v", name, titleAtBuild, err)
@@ -74,6 +74,7 @@ func (a nextApp) checkReads(t *testing.T, title string) {
 		{"/dynamic/edge", title},
 		{"/dynamic/items/mug", title},
 		{"/dynamic/handler/mug", title},
+		{"/dynamic/auto/mug", title},
 
 		// These share a cache entry with the regenerated routes, so any title will do.
 		{"/static/items/on-demand", "-mug"},
@@ -87,7 +88,7 @@ func (a nextApp) checkReads(t *testing.T, title string) {
 	// A route that had turned dynamic would also show the new title, but would not be in the manifest.
 	prerendered, err := os.ReadFile(filepath.Join(a.dir, ".next", "prerender-manifest.json"))
 	must(t, err)
-	for _, path := range []string{"/static/isr", "/static/handler"} {
+	for _, path := range []string{"/static/isr", "/static/auto", "/static/handler"} {
 		if !strings.Contains(string(prerendered), path) {
 			t.Errorf("%s was not prerendered", path)
 		}

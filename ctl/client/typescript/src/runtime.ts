@@ -9,7 +9,7 @@ type CacheOptions = Pick<RequestInit, "cache"> & { next?: { internal: true } };
 
 /** What Next.js records about the route that it is rendering. */
 interface NextRender {
-  /** True during a build's prerendering and during incremental static regeneration. */
+  /** True during a build's prerendering and during incremental static regeneration. Next.js 16.5 does not record it. */
   isStaticGeneration?: boolean;
   /** The route's fetchCache setting. */
   fetchCache?: string;
@@ -50,9 +50,13 @@ export function cacheOptions(writes: boolean): CacheOptions {
   const routeCaches = fetchCache === "default-cache" || fetchCache === "force-cache" || fetchCache === "only-cache";
   if (routeCaches) return writes ? { next: { internal: true } } : {};
 
-  // Next.js 15 does not cache by default. Omitting the option keeps its pages static even if a wrapper around fetch hides the render.
+  // Next.js 15 and later do not cache by default. Omitting the option keeps its pages static even if a wrapper around fetch hides the render.
   const isNext15OrLater = Symbol.for("next-patch") in globalThis;
   if (isNext15OrLater && fetchCache === undefined) return {};
+
+  // An explicit "auto" turns caching back on. If the render may be static, only an internal request avoids the cache without making the
+  // page dynamic.
+  if (fetchCache === "auto" && isStaticGeneration === undefined) return { next: { internal: true } };
 
   return { cache: "no-store" };
 }

@@ -68,7 +68,11 @@ test("a burst starts gradually, and a queued write can be aborted without effect
 
 test("a record is written as its toJSON", async () => {
   class Row {
-    constructor(private readonly shown: object, readonly cost = 2) {}
+    readonly cost = 2;
+    private readonly shown: object;
+    constructor(shown: object) {
+      this.shown = shown;
+    }
     get id(): string {
       return "mug";
     }
@@ -135,7 +139,11 @@ test("the cache option follows the current Next.js render", async (t) => {
 
   Reflect.set(globalThis, next15, true);
   assert.equal(await cacheDuring(undefined), undefined);
-  assert.equal(await cacheDuring({ fetchCache: "auto" }), "no-store");
+  assert.equal(await cacheDuring({ isStaticGeneration: false, fetchCache: "auto" }), "no-store");
+
+  // Next.js 16.5 does not say whether a render is static.
+  assert.equal(await cacheDuring({ fetchCache: "auto" }), undefined);
+  assert.deepEqual(Reflect.get(requests.at(-1)!, "next"), { internal: true });
 });
 
 test("a page works without Tidal's headers, but takes no other JSON for an acknowledgement", async () => {

@@ -2,7 +2,7 @@ import { headers } from "next/headers";
 import { title } from "../../tidal";
 
 export default async function Page(): Promise<string> {
-  // Next.js 14 caches a request that precedes the page's first dynamic function.
+  // The request precedes the page's first dynamic function, so Next.js does not yet know that the page is dynamic.
   const text = await title();
   await headers();
   return text;

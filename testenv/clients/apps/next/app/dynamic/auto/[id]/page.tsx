@@ -1,0 +1,3 @@
+export { title as default } from "../../../tidal";
+
+export const fetchCache = "auto";

@@ -1,0 +1,4 @@
+export { title as default } from "../../tidal";
+
+export const fetchCache = "auto";
+export const revalidate = 1;
