@@ -18,7 +18,7 @@ func BenchmarkBurst(b *testing.B) {
 	in := install(b)
 	endpoint := siteOf(cluster.Start(b, testenv.Tidald(b), cluster.Options{Nodes: 1})).endpoints[0]
 
-	for name, command := range map[string][]string{"asyncio": {in.python, "burst.py"}, "typescript": {"node", "out/burst.js"}} {
+	for name, command := range map[string][]string{"asyncio": {in.python, "burst.py"}, "typescript": {"node", "burst.ts"}} {
 		b.Run(name, func(b *testing.B) {
 			cpuSeconds := func(concurrency string) float64 {
 				output := run(b, in.project, nil, command[0], command[1], endpoint, concurrency)

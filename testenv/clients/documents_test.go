@@ -38,7 +38,7 @@ func blocks(t testing.TB, page, language string) (all []string) {
 }
 
 // extractExamples saves the programs of the documents in the project. The blocks of a README are one program, apart from that
-// for a web page, which is only compiled.
+// for a web page, which is only type-checked.
 func (in installation) extractExamples(t testing.TB) {
 	t.Helper()
 	isForPage := func(code string) bool { return strings.Contains(code, `"tidaldb/page"`) }
@@ -56,7 +56,7 @@ func (in installation) extractExamples(t testing.TB) {
 
 // Each README prints what it says.
 func (b bed) readmes(t *testing.T) {
-	for page, command := range map[string][]string{pythonReadme: {b.python, "shop.py"}, typeScriptReadme: {"node", "out/shop.js"}} {
+	for page, command := range map[string][]string{pythonReadme: {b.python, "shop.py"}, typeScriptReadme: {"node", "shop.ts"}} {
 		file := filepath.Join(b.project, command[1])
 		code, err := os.ReadFile(file)
 		must(t, err)
@@ -72,7 +72,7 @@ func (b bed) readmes(t *testing.T) {
 // The programs of the guide work with TLS and a key, although the first member is dead and the second loses a response. They keep
 // the settings of a collection that exists.
 func (b bed) guide(t *testing.T) {
-	for collection, command := range map[string][]string{"films-py": {b.python, "films.py"}, "films-ts": {"node", "out/films.js"}} {
+	for collection, command := range map[string][]string{"films-py": {b.python, "films.py"}, "films-ts": {"node", "films.ts"}} {
 		shop := b.secure.collection(t, collection)
 		_, err := shop.Declare(t.Context(), api.Schema{Search: &api.SearchSettings{Language: "french"}})
 		must(t, err)

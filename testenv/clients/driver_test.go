@@ -71,7 +71,7 @@ func (in installation) drivers() []driver {
 		{"go", runInGo},
 		{"python", in.program(in.python, filepath.Join(in.project, "driver.py"), "blocking")},
 		{"asyncio", in.program(in.python, filepath.Join(in.project, "driver.py"), "asyncio")},
-		{"typescript", in.program("node", "out/driver.js")},
+		{"typescript", in.program("node", "driver.ts")},
 	}
 }
 

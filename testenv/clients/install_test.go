@@ -49,7 +49,7 @@ type installation struct {
 	python  string // the interpreter of the project's virtual environment
 }
 
-// install builds the packages, installs them, and compiles the TypeScript of the tests and the documents against the tarball.
+// install builds the packages, installs them, and checks the types of the tests and the documents against the tarball.
 func install(t testing.TB) installation {
 	t.Helper()
 	if err := exec.Command("python3", "-c", "import gunicorn, hatchling, httpx, mypy, numpy").Run(); err != nil {
@@ -77,7 +77,7 @@ func install(t testing.TB) installation {
 	tools := filepath.Join(in.sources, "typescript", "node_modules")
 	tsc := []string{
 		filepath.Join(tools, ".bin", "tsc"), "--strict", "--noUncheckedIndexedAccess", "--exactOptionalPropertyTypes", "--skipLibCheck",
-		"--module", "nodenext", "--target", "es2022", "--typeRoots", filepath.Join(tools, "@types"), "--types", "node", "--outDir", "out",
+		"--module", "nodenext", "--target", "es2026", "--typeRoots", filepath.Join(tools, "@types"), "--types", "node", "--noEmit",
 	}
 	run(t, in.project, nil, slices.Concat(tsc, programs)...)
 	return in

@@ -93,7 +93,7 @@ func (b bed) ownTests(t *testing.T) {
 	env := []string{"TIDAL_URL=" + strings.Join(b.plain.endpoints, ",")}
 	run(t, b.project, env, b.python, "-m", "unittest", "discover", "--start-directory", filepath.Join(b.sources, "python", "tests"))
 
-	tests, err := filepath.Glob(filepath.Join(b.project, "out", "*.test.js"))
+	tests, err := filepath.Glob(filepath.Join(b.project, "*.test.ts"))
 	if len(tests) == 0 {
 		t.Fatalf("the TypeScript package has no tests: %v", err)
 	}

@@ -67,18 +67,18 @@ func (in installation) pythonBreaks(t *testing.T, releasedPackage string) apiBre
 	return breaks
 }
 
-// typeScriptChecker compiles the generator, and returns the TypeScript counterpart of pythonBreaks.
+// typeScriptChecker checks the types of the generator, and returns the TypeScript counterpart of pythonBreaks.
 func (in installation) typeScriptChecker(t *testing.T) func(*testing.T, string) apiBreaks {
 	tools := filepath.Join(in.sources, "typescript", "node_modules")
 	tsc := []string{
 		filepath.Join(tools, ".bin", "tsc"), "--strict", "--exactOptionalPropertyTypes", "--skipLibCheck", "--pretty", "false",
-		"--module", "nodenext", "--target", "es2022",
+		"--module", "nodenext", "--target", "es2026",
 	}
 
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS("consumers")))
 	must(t, os.Symlink(tools, filepath.Join(dir, "node_modules")))
-	run(t, dir, nil, slices.Concat(tsc, []string{"generate.mts"})...)
+	run(t, dir, nil, slices.Concat(tsc, []string{"--types", "node", "--noEmit", "generate.mts"})...)
 
 	return func(t *testing.T, releasedPackage string) apiBreaks {
 		entryPoints := map[string]string{"index": "tidaldb", "page": "tidaldb/page"}
@@ -86,7 +86,7 @@ func (in installation) typeScriptChecker(t *testing.T) func(*testing.T, string) 
 		for name, specifier := range entryPoints {
 			consumer := "consumer_" + name + ".ts"
 			source := filepath.Join(releasedPackage, "src", name+".ts")
-			write(t, filepath.Join(in.project, consumer), run(t, dir, nil, "node", "generate.mjs", source, specifier))
+			write(t, filepath.Join(in.project, consumer), run(t, dir, nil, "node", "generate.mts", source, specifier))
 			command = append(command, consumer)
 		}
 

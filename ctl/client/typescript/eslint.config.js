@@ -1,7 +1,10 @@
+// typescript-eslint needs the JavaScript API of TypeScript 6, so package.json installs that version under the name "typescript".
+// TypeScript 7, which provides tsc, is installed as "@typescript/native".
+
 import typescript from "typescript-eslint";
 
 export default [
-  { ignores: ["dist", "test/dist", "eslint.config.js"] },
+  { ignores: ["dist", "eslint.config.js"] },
   ...typescript.configs.recommendedTypeChecked,
   {
     languageOptions: { parserOptions: { projectService: true } },

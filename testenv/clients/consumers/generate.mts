@@ -1,24 +1,26 @@
 // Prints a program that uses the entire public API of one entry point of the tidaldb package:
 //
-//   node generate.mjs src/page.ts tidaldb/page
+//   node generate.mts src/page.ts tidaldb/page
 //
 // A later version is compatible if the program still compiles and runs. Each check is one line, which ends with the name that it uses.
 
 import path from "node:path";
-import ts from "typescript";
+import * as ast from "@typescript/native/ast";
+import * as ts from "@typescript/native/sync";
 
 const [entryFile, specifier] = process.argv.slice(2);
-if (entryFile === undefined || specifier === undefined) throw new Error("usage: generate.mjs ENTRY_FILE SPECIFIER");
+if (entryFile === undefined || specifier === undefined) throw new Error("usage: generate.mts ENTRY_FILE SPECIFIER");
 
-const sourceDir = path.dirname(entryFile);
-const program = ts.createProgram([entryFile, path.join(sourceDir, "index.ts")], {
+const sourceDir = path.resolve(entryFile, "..");
+using api = new ts.API();
+const program = api.createProgram([entryFile, path.join(sourceDir, "index.ts")], {
   strict: true,
   exactOptionalPropertyTypes: true,
   target: ts.ScriptTarget.ES2022,
   module: ts.ModuleKind.NodeNext,
   types: [],
 });
-const checker = program.getTypeChecker();
+const { checker } = program.getProject();
 
 /** The name of a part of the API, and a statement that uses it. */
 type Check = [name: string, statement: string];
@@ -26,7 +28,7 @@ type Check = [name: string, statement: string];
 interface Export {
   name: string;
   symbol: ts.Symbol;
-  declaration: ts.Declaration;
+  declaration: ast.Declaration;
   /** False for types, and for classes that are exported with `export type`. */
   isValue: boolean;
 }
@@ -38,19 +40,19 @@ function exportsOf(file: string): Export[] {
 
   return checker.getExportsOfModule(module).map((exported) => {
     const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
-    const isTypeOnly = ts.isTypeOnlyImportOrExportDeclaration(declarationOf(exported));
+    const isTypeOnly = ast.isTypeOnlyImportOrExportDeclaration(declarationOf(exported));
     const isValue = symbol.valueDeclaration !== undefined && !isTypeOnly;
     return { name: exported.name, symbol, declaration: declarationOf(symbol), isValue };
   });
 }
 
-function declarationOf(symbol: ts.Symbol): ts.Declaration {
-  const declaration = symbol.declarations?.[0];
+function declarationOf(symbol: ts.Symbol): ast.Declaration {
+  const declaration = symbol.declarations[0]?.resolve();
   if (!declaration) throw new Error(`${symbol.name} has no declaration`);
   return declaration;
 }
 
-function isInPackage(node: ts.Node): boolean {
+function isInPackage(node: ast.Node): boolean {
   return node.getSourceFile().fileName.startsWith(sourceDir);
 }
 
@@ -58,22 +60,21 @@ function render(type: ts.Type): string {
   return checker.typeToString(type, undefined, ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope);
 }
 
-function oneLine(node: ts.Node): string {
-  const text = ts.createPrinter({ removeComments: true }).printNode(ts.EmitHint.Unspecified, node, node.getSourceFile());
-  return text.replace(/\s+/g, " ");
+function oneLine(node: ast.Node): string {
+  return api.printer.printNode(node).replace(/\s+/g, " ");
 }
 
-type TypeParameters = readonly ts.TypeParameterDeclaration[];
+type TypeParameters = readonly ast.TypeParameterDeclaration[];
 
-function typeParametersOf(declaration: ts.Declaration): TypeParameters {
-  return ts.getEffectiveTypeParameterDeclarations(declaration as ts.DeclarationWithTypeParameters);
+function typeParametersOf(declaration: ast.Declaration): TypeParameters {
+  return (declaration as { typeParameters?: TypeParameters }).typeParameters ?? [];
 }
 
 function angled(list: string[]): string {
   return list.length > 0 ? `<${list.join(", ")}>` : "";
 }
 
-function instantiate(name: string, declaration: ts.Declaration): string {
+function instantiate(name: string, declaration: ast.Declaration): string {
   return name + angled(typeParametersOf(declaration).map((parameter) => parameter.name.text));
 }
 
@@ -83,15 +84,15 @@ function lambda(generics: TypeParameters, parameters: string[], result: string, 
 
 function publicMembers(type: ts.Type): ts.Symbol[] {
   return type.getProperties().filter((member) => {
-    const declaration = member.valueDeclaration;
+    const declaration = member.valueDeclaration?.resolve();
     if (!declaration || !isInPackage(declaration) || member.name.startsWith("#")) return false;
-    return !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier);
+    return !(ast.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier);
   });
 }
 
 /** Calls a signature with only the required arguments, and with all of them. */
 function* callChecks(name: string, callee: string, signature: ts.Signature, owner?: Export): Generator<Check> {
-  const generics = (signature.typeParameters ?? []).map((type) => declarationOf(type.symbol) as ts.TypeParameterDeclaration);
+  const generics = signature.getTypeParameters().map((type) => declarationOf(type.getSymbol()!) as ast.TypeParameterDeclaration);
   const target = callee + angled(generics.map((parameter) => parameter.name.text));
 
   const declarations: string[] = [];
@@ -102,8 +103,8 @@ function* callChecks(name: string, callee: string, signature: ts.Signature, owne
 
   const required: string[] = [];
   const all: string[] = [];
-  for (const parameter of signature.parameters) {
-    const declaration = declarationOf(parameter) as ts.ParameterDeclaration;
+  for (const parameter of signature.getParameters()) {
+    const declaration = declarationOf(parameter) as ast.ParameterDeclaration;
     const argument = declaration.dotDotDotToken ? `...${parameter.name}` : parameter.name;
     declarations.push(`${parameter.name}: ${render(checker.getTypeOfSymbol(parameter))}`);
     all.push(argument);
@@ -134,7 +135,7 @@ function* readChecks(owner: Export): Generator<Check> {
 /** Returns the type of a field or method as it was declared. The checker would add undefined to that of an optional field. */
 function declaredType(member: ts.Symbol): string {
   const declaration = declarationOf(member);
-  return ts.isPropertySignature(declaration) ? oneLine(declaration.type!) : render(checker.getTypeOfSymbol(member));
+  return ast.isPropertySignatureDeclaration(declaration) ? oneLine(declaration.type!) : render(checker.getTypeOfSymbol(member));
 }
 
 /** Constructs a request with each of its fields, so they may become wider or optional. */
@@ -156,7 +157,7 @@ function* valueChecks({ name, symbol }: Export, exported: Set<string>): Generato
 
   // Types are structural, so only a run-time check notices that an error has lost its base class.
   for (const base of checker.getDeclaredTypeOfSymbol(symbol).getBaseTypes() ?? []) {
-    const parent = base.symbol.name;
+    const parent = base.getSymbol()!.name;
     if (parent === "Error" || exported.has(parent)) {
       yield [name, `if (!(${name}.prototype instanceof ${parent})) throw new Error("${name} must extend ${parent}");`];
     }
@@ -164,13 +165,13 @@ function* valueChecks({ name, symbol }: Export, exported: Set<string>): Generato
 }
 
 /** Returns the declarations of the package's types that occur in the parameters of exported functions and methods, at any depth. */
-function requestTypes(exports: Export[]): Set<ts.Declaration> {
-  const found = new Set<ts.Declaration>();
+function requestTypes(exports: Export[]): Set<ast.Declaration> {
+  const found = new Set<ast.Declaration>();
 
-  function visit(node: ts.Node): void {
-    ts.forEachChild(node, visit);
+  function visit(node: ast.Node): void {
+    node.forEachChild(visit);
 
-    const reference = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
+    const reference = ast.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     if (!reference) return;
     const symbol = reference.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(reference) : reference;
     if (!(symbol.flags & (ts.SymbolFlags.Interface | ts.SymbolFlags.TypeAlias))) return;
@@ -189,7 +190,7 @@ function requestTypes(exports: Export[]): Set<ts.Declaration> {
 
     for (const type of callables.map((callable) => checker.getTypeOfSymbol(callable))) {
       const signatures = [...type.getCallSignatures(), ...type.getConstructSignatures()];
-      for (const parameter of signatures.flatMap((signature) => signature.parameters)) visit(declarationOf(parameter));
+      for (const parameter of signatures.flatMap((signature) => signature.getParameters())) visit(declarationOf(parameter));
     }
   }
   return found;
@@ -203,7 +204,7 @@ function* allChecks(exports: Export[]): Generator<Check> {
 
   // Signatures mention aliases that users cannot import, so the program gets its own copies.
   for (const declaration of requests) {
-    if (ts.isTypeAliasDeclaration(declaration) && !exported.has(declaration.name.text)) yield [declaration.name.text, oneLine(declaration)];
+    if (ast.isTypeAliasDeclaration(declaration) && !exported.has(declaration.name.text)) yield [declaration.name.text, oneLine(declaration)];
   }
 
   for (const each of exports) {
@@ -212,13 +213,13 @@ function* allChecks(exports: Export[]): Generator<Check> {
     if (isValue) yield* valueChecks(each, exported);
 
     const generics = typeParametersOf(declaration);
-    const hasDefaults = generics.length > 0 && generics.every((parameter) => parameter.default);
-    if (hasDefaults && !ts.isFunctionDeclaration(declaration)) {
-      const explicit = name + angled(generics.map((parameter) => oneLine(parameter.default!)));
+    const hasDefaults = generics.length > 0 && generics.every((parameter) => parameter.defaultType);
+    if (hasDefaults && !ast.isFunctionDeclaration(declaration)) {
+      const explicit = name + angled(generics.map((parameter) => oneLine(parameter.defaultType!)));
       yield [name, lambda([], [`value: ${name}`], explicit, "value")];
     }
 
-    if (ts.isTypeAliasDeclaration(declaration)) {
+    if (ast.isTypeAliasDeclaration(declaration)) {
       yield [name, lambda(generics, [`value: ${oneLine(declaration.type)}`], instantiate(name, declaration), "value")];
     } else if (requests.has(declaration)) {
       yield* requestChecks(each);
