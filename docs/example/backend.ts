@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { Client, type Collection, scopedToken } from "tidaldb";
-import type { Session } from "./tidal.js";
+import type { Session } from "./tidal.ts";
 
 /** How the backend reaches Tidal. Neither key is ever sent to a browser. */
 export interface Access {
@@ -15,14 +15,14 @@ export interface Access {
 }
 
 const files: Record<string, [path: string, type: string]> = {
-  "/": ["../index.html", "text/html; charset=utf-8"],
-  "/page.js": ["page.js", "text/javascript"],
-  "/tidal.js": ["tidal.js", "text/javascript"],
+  "/": ["index.html", "text/html; charset=utf-8"],
+  "/page.js": ["out/page.js", "text/javascript"],
+  "/tidal.js": ["out/tidal.js", "text/javascript"],
 };
 
 // A stand-in for your bundler: the browser loads the client's modules one by one.
 const clientModule = /^\/tidaldb\/(\w+\.js)$/;
-const clientEntry = new URL("../node_modules/tidaldb/dist/page.js", import.meta.url);
+const clientEntry = import.meta.resolve("tidaldb/page");
 
 /** Returns a static file's contents and content type, or undefined if there is no such file. */
 async function fileAt(url: string): Promise<[content: string, type: string] | undefined> {

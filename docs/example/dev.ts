@@ -10,8 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
-import { type Access, backend, call } from "./backend.js";
+import { type Access, backend, call } from "./backend.ts";
 
 export interface Example {
   url: string;
@@ -31,7 +30,7 @@ export async function start(port: number): Promise<Example> {
   process.once("exit", () => rmSync(dir, { recursive: true, force: true }));
   const programs = process.env.TIDAL_BIN ?? dir;
   if (programs === dir) {
-    const repository = fileURLToPath(new URL("../../..", import.meta.url));
+    const repository = join(import.meta.dirname, "../..");
     execFileSync("go", ["build", "-o", dir, "./cmd/tidald", "./cmd/tidalctl"], { cwd: repository, stdio: "inherit" });
   }
 

@@ -1,4 +1,4 @@
-import { start } from "./dev.js";
+import { start } from "./dev.ts";
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit()); // The example cleans up on exit.
 

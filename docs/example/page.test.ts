@@ -6,9 +6,9 @@ import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { type Page, chromium } from "playwright-core";
-import { call } from "./backend.js";
-import { type Example, start } from "./dev.js";
-import type { Film, Page as Results, Session } from "./tidal.js";
+import { call } from "./backend.ts";
+import { type Example, start } from "./dev.ts";
+import type { Film, Page as Results, Session } from "./tidal.ts";
 
 const markup = "<img src=x onerror=alert(1)>";
 

@@ -1,6 +1,6 @@
 // A personalized feed and search, with facets and infinite scrolling.
 
-import { type Film, type Page, directorFilter, genreFilter, hide, read, report, session } from "./tidal.js";
+import { type Film, type Page, directorFilter, genreFilter, hide, read, report, session } from "./tidal.ts";
 
 const pageSize = 12;
 const newPlace = 3; // the position of the new film on each feed page
