@@ -87,7 +87,7 @@ func TestExamples_Run(t *testing.T) {
 	t.Run("TypeScript", func(t *testing.T) {
 		enterTypeScript(t, url)
 		run(t, "node_modules/.bin/redocly", "lint", "--format", "stylish", "openapi.json")
-		run(t, "node_modules/.bin/tsc")
-		want(t, "checked\n", "node", "out/check.js")
+		run(t, "node_modules/@typescript/native/bin/tsc") // Both versions of TypeScript claim .bin/tsc.
+		want(t, "checked\n", "node", "check.ts")
 	})
 }
