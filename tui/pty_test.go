@@ -20,9 +20,9 @@ import (
 	"testing"
 	"time"
 
+	"charm.land/cvt"
 	"github.com/charmbracelet/x/ansi"
 	"github.com/charmbracelet/x/term"
-	"github.com/charmbracelet/x/vt"
 	"github.com/creack/pty"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -48,7 +48,7 @@ type terminal struct {
 	cmd    *exec.Cmd
 
 	// The emulator belongs to one goroutine, which runs the functions from this channel.
-	todo chan func(*vt.Emulator)
+	todo chan func(*cvt.Emulator)
 	done chan struct{} // closed when that goroutine has ended
 
 	out   bytes.Buffer // everything that was written; the emulator's goroutine's
@@ -63,15 +63,15 @@ func start(t *testing.T, env []string, name string, args ...string) *terminal {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &terminal{t: t, master: master, slave: slave, todo: make(chan func(*vt.Emulator)), done: make(chan struct{}), modes: map[ansi.Mode]bool{}, ended: make(chan error, 1)}
+	w := &terminal{t: t, master: master, slave: slave, todo: make(chan func(*cvt.Emulator)), done: make(chan struct{}), modes: map[ansi.Mode]bool{}, ended: make(chan error, 1)}
 	if err := pty.Setsize(master, &pty.Winsize{Cols: 80, Rows: 24}); err != nil {
 		t.Fatal(err)
 	}
 	if w.before, err = term.GetState(slave.Fd()); err != nil {
 		t.Fatal(err)
 	}
-	em := vt.NewEmulator(80, 24)
-	em.SetCallbacks(vt.Callbacks{
+	em := cvt.NewEmulator(80, 24)
+	em.SetCallbacks(cvt.Callbacks{
 		EnableMode:  func(m ansi.Mode) { w.modes[m] = true },
 		DisableMode: func(m ansi.Mode) { w.modes[m] = false },
 	})
@@ -147,11 +147,11 @@ func top(t *testing.T, endpoints ...string) *terminal {
 }
 
 // with runs f on the goroutine of the emulator.
-func (w *terminal) with(f func(*vt.Emulator)) {
+func (w *terminal) with(f func(*cvt.Emulator)) {
 	w.t.Helper()
 	ran := make(chan struct{})
 	select {
-	case w.todo <- func(em *vt.Emulator) { f(em); close(ran) }:
+	case w.todo <- func(em *cvt.Emulator) { f(em); close(ran) }:
 		<-ran
 	case <-w.done:
 		w.t.Fatal("the terminal is gone")
@@ -160,7 +160,7 @@ func (w *terminal) with(f func(*vt.Emulator)) {
 
 func (w *terminal) screen() (s string) {
 	w.t.Helper()
-	w.with(func(em *vt.Emulator) { s = em.String() })
+	w.with(func(em *cvt.Emulator) { s = em.String() })
 	return s
 }
 
@@ -199,7 +199,7 @@ func (w *terminal) press(keys string) {
 
 func (w *terminal) resize(width, height int) {
 	w.t.Helper()
-	w.with(func(em *vt.Emulator) { em.Resize(width, height) })
+	w.with(func(em *cvt.Emulator) { em.Resize(width, height) })
 	if err := pty.Setsize(w.master, &pty.Winsize{Cols: uint16(width), Rows: uint16(height)}); err != nil {
 		w.t.Fatal(err)
 	}
@@ -231,7 +231,7 @@ func (w *terminal) restored() {
 	}
 	w.until("has its modes back", func(string) bool {
 		ok := false
-		w.with(func(*vt.Emulator) {
+		w.with(func(*cvt.Emulator) {
 			ok = !w.modes[ansi.ModeAltScreenSaveCursor] && w.modes[ansi.ModeTextCursorEnable] && !w.modes[ansi.ModeBracketedPaste] &&
 				!w.modes[ansi.ModeMouseNormal] && !w.modes[ansi.ModeMouseButtonEvent] && !w.modes[ansi.ModeMouseAnyEvent] && !w.modes[ansi.ModeFocusEvent]
 		})
@@ -371,7 +371,7 @@ func TestPty_ResizeStorm(t *testing.T) {
 	w := top(t, east.URL)
 	w.await("can lose 1")
 	var before int
-	w.with(func(*vt.Emulator) { before = w.out.Len() })
+	w.with(func(*cvt.Emulator) { before = w.out.Len() })
 	began := time.Now()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -389,7 +389,7 @@ func TestPty_ResizeStorm(t *testing.T) {
 		return len(lines) == 30 && strings.Contains(lines[29], "q quit") && strings.Contains(lines[0], "1 Cluster") && strings.Contains(lines[1], "All is well") && strings.Contains(lines[2], "can lose 1")
 	})
 	var painted, cleared int
-	w.with(func(*vt.Emulator) {
+	w.with(func(*cvt.Emulator) {
 		out := w.out.Bytes()[before:]
 		painted, cleared = bytes.Count(out, []byte("\x1b[H")), bytes.Count(out, []byte("\x1b[2J"))
 	})
@@ -448,7 +448,7 @@ func TestPty_AfterAKillTheNextScreenRestores(t *testing.T) {
 	next.Env, next.SysProcAttr = w.cmd.Env, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	next.Stdin, next.Stdout, next.Stderr = w.slave, w.slave, w.slave
 	var before int
-	w.with(func(*vt.Emulator) { before = w.out.Len() })
+	w.with(func(*cvt.Emulator) { before = w.out.Len() })
 	w.cmd = next
 	if err := next.Start(); err != nil {
 		t.Fatal(err)
@@ -456,7 +456,7 @@ func TestPty_AfterAKillTheNextScreenRestores(t *testing.T) {
 	go func() { w.ended <- next.Wait() }()
 	w.until("is drawn again", func(string) bool {
 		drawn := false
-		w.with(func(*vt.Emulator) { drawn = bytes.Contains(w.out.Bytes()[before:], []byte("can lose")) })
+		w.with(func(*cvt.Emulator) { drawn = bytes.Contains(w.out.Bytes()[before:], []byte("can lose")) })
 		return drawn
 	})
 	w.press("q")
@@ -494,7 +494,7 @@ func TestPty_TheTerminalIsNotAsked(t *testing.T) {
 	w := start(t, nil, path, "completion", "--help")
 	w.await("Impact: read") // The last line, because the help is longer than the screen.
 	w.exit()
-	w.with(func(*vt.Emulator) {
+	w.with(func(*cvt.Emulator) {
 		if out := w.out.Bytes(); bytes.Contains(out, []byte("\x1b]")) || bytes.Contains(out, []byte("\x1b[6n")) {
 			t.Errorf("the terminal was asked: %q", out[:min(80, len(out))])
 		}

@@ -3,9 +3,9 @@ module github.com/tidaldb/tidal/testenv/demo
 go 1.27.0
 
 require (
+	charm.land/cvt v1.0.0
 	github.com/charmbracelet/ultraviolet v0.0.0-20261229025949-248a43a2084f
 	github.com/charmbracelet/x/ansi v0.12.4
-	github.com/charmbracelet/x/vt v0.1.2
 	github.com/creack/pty v1.1.25
 	golang.org/x/image v0.49.0
 )

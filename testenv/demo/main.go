@@ -28,8 +28,8 @@ import (
 	"strings"
 	"syscall"
 
+	"charm.land/cvt"
 	"github.com/charmbracelet/x/ansi"
-	"github.com/charmbracelet/x/vt"
 )
 
 // maxBytes limits the GIF's size, because it is downloaded with every clone and every view of the README.
@@ -151,7 +151,7 @@ func screenOfText(text string) screen {
 	for _, line := range lines {
 		width = max(width, ansi.StringWidth(line))
 	}
-	em := vt.NewEmulator(width, len(lines))
+	em := cvt.NewEmulator(width, len(lines))
 	_, _ = em.WriteString(strings.Join(lines, "\r\n")) // Only a closed emulator fails.
 	return screenOf(em)
 }

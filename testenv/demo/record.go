@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/charmbracelet/x/vt"
+	"charm.land/cvt"
 	"github.com/creack/pty"
 )
 
@@ -166,7 +166,7 @@ type terminal struct {
 	copying sync.WaitGroup
 
 	mu      sync.Mutex
-	em      *vt.Emulator
+	em      *cvt.Emulator
 	written time.Time // time of the program's last output
 }
 
@@ -175,7 +175,7 @@ func openTerminal(cmd *exec.Cmd, columns, rows int) (*terminal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start the console: %w", err)
 	}
-	t := &terminal{cmd: cmd, pty: master, em: vt.NewEmulator(columns, rows)}
+	t := &terminal{cmd: cmd, pty: master, em: cvt.NewEmulator(columns, rows)}
 	t.copying.Go(func() { _, _ = io.Copy(t, master) })
 	t.copying.Go(func() { _, _ = io.Copy(master, t.em) }) // the terminal's responses
 	return t, nil

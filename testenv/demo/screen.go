@@ -4,8 +4,8 @@ import (
 	"image/color"
 	"strings"
 
+	"charm.land/cvt"
 	uv "github.com/charmbracelet/ultraviolet"
-	"github.com/charmbracelet/x/vt"
 )
 
 // screen is a snapshot of a terminal's cells, in row-major order.
@@ -21,7 +21,7 @@ type cell struct {
 	bold, reverse bool
 }
 
-func screenOf(em *vt.Emulator) screen {
+func screenOf(em *cvt.Emulator) screen {
 	s := screen{columns: em.Width(), rows: em.Height()}
 	rgba := func(c color.Color) color.RGBA {
 		if c == nil {
