@@ -19,7 +19,7 @@ func TestBackup_Encrypted(t *testing.T) {
 	storeLog(t, backup.Dir{Path: filepath.Join(dir, "followed")}, newYear)
 	names := []string{"PLAIN", storedBackup(t), "DIR", dir}
 	for _, name := range []string{"A", "B"} {
-		key, err := age.GenerateX25519Identity()
+		key, err := age.GenerateX25519Identity() //nolint:staticcheck // Messages show only these short keys in full.
 		if err != nil {
 			t.Fatal(err)
 		}

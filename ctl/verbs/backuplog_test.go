@@ -184,7 +184,7 @@ func TestBackupLog_NamesTargetsInTheRightHistory(t *testing.T) {
 
 func TestBackupLog_ReadsAnEncryptedStore(t *testing.T) {
 	t.Parallel()
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestBackup_RecipientsForAPlainStoreAreRefused(t *testing.T) {
 	t.Parallel()
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

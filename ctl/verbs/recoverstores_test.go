@@ -186,7 +186,7 @@ func TestRecoverPlan_ReadsAnEncryptedStoreOnlyWithItsIdentity(t *testing.T) {
 	t.Parallel()
 	survivor := survivorWithStores(t, api.BackupRecord{}, true)
 	newKey := func() (file, recipient string) {
-		key, err := age.GenerateX25519Identity()
+		key, err := age.GenerateHybridIdentity()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ import (
 func TestEncryptedStore_CommandsDoNotHarmEachOther(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
-	identity, err := encryption.GenerateX25519Identity()
+	identity, err := encryption.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ func recordOneMember(t *testing.T, release, dir string) (storedFixture, []string
 		c.coveredUntil(store, time.Now())
 		stop()
 
-		identity, err := encryption.GenerateX25519Identity()
+		identity, err := encryption.GenerateHybridIdentity()
 		failOn(t, err)
 		runCtl(c, tidalctl, "backup", "save", filepath.Join(dir, "encrypted"), "--recipient", identity.Recipient().String())
 		fixture.Identity = identity.String()

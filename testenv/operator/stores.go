@@ -80,7 +80,7 @@ func (b *backups) beginFollowing(x *crossing) {
 }
 
 func (b *backups) createStores(x *crossing) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		x.t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func must[T any](v T, err error) T {
 }
 
 func newKey() (*Recipients, *Identities) {
-	key := must(age.GenerateX25519Identity())
+	key := must(age.GenerateX25519Identity()) //nolint:staticcheck // Existing stores have such keys.
 	name := []string{key.Recipient().String()}
 	return must(ParseRecipients(name)), &Identities{keys: []age.Identity{key}, public: name}
 }

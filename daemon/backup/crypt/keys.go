@@ -47,7 +47,7 @@ func ParseRecipients(lines []string) (*Recipients, error) {
 	slices.Sort(r.names)
 	r.names = slices.Compact(r.names)
 	for _, name := range r.names {
-		key, err := age.ParseRecipients(strings.NewReader(name))
+		key, err := age.ParseRecipients(strings.NewReader(name)) //nolint:staticcheck // A store keeps its X25519 recipients for life.
 		if err != nil {
 			return nil, fmt.Errorf("the recipient %.70q is not a public key from age-keygen; plugin keys are not supported", name)
 		}

@@ -28,7 +28,7 @@ func TestKeys_AreReadAsEditorsSaveThem(t *testing.T) {
 			return string(must(binary.Append(nil, order, utf16.Encode([]rune("\ufeff"+s)))))
 		}
 	}
-	a, b := must(age.GenerateX25519Identity()), must(age.GenerateX25519Identity())
+	a, b := must(age.GenerateHybridIdentity()), must(age.GenerateHybridIdentity())
 	want := []string{a.Recipient().String(), b.Recipient().String()}
 	for name, saved := range map[string]func(string) string{
 		"byte order mark":   func(s string) string { return "\ufeff" + s },

@@ -58,7 +58,7 @@ func (c *cluster) Save(ctx context.Context) (backup.Backup, error) {
 }
 
 func TestWatch_FollowerRepairsItsStoreOrFails(t *testing.T) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}
