@@ -56,7 +56,7 @@ func logSteps() []logStep {
 	return []logStep{
 		put(one(hard(2, 1, 10), entry(2, 11, 10))),
 		put(one(nil, entry(2, 12, 100)), one(nil, entry(2, 13, 100)), one(hard(2, 1, 12), entry(2, 14, 100))), // group commit
-		put(one(hard(2, 1, 13))),                                       // remembered
+		put(one(hard(2, 1, 13))), // remembered
 		put(one(hard(3, 2, 13), entry(3, 14, 50), entry(3, 15, 50))),   // overwrites within the segment
 		put(one(nil, entry(3, 16, 400))),                               // rotates
 		put(one(hard(4, 3, 14), entry(4, 15, 500), entry(4, 16, 500))), // overwrites across the segments

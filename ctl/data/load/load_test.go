@@ -243,8 +243,8 @@ func TestRun(t *testing.T) {
 			t.Errorf("the grown input came to %+v", r)
 		}
 		edited := func(yield func(load.Line, error) bool) {
-			for l := range views(x.name, 1, 12_000) {
-				if l.Number != 17 && !yield(l, nil) {
+			for l, err := range views(x.name, 1, 12_000) {
+				if l.Number != 17 && !yield(l, err) {
 					return
 				}
 			}
@@ -374,8 +374,8 @@ func TestRun(t *testing.T) {
 		job, stored, broken := x.job(), make(chan struct{}, 3), errors.New("broken")
 		job.Progress = func(load.Result) { stored <- struct{}{} }
 		r, err := load.Run(t.Context(), connect(t, x.endpoints...), job, func(yield func(load.Line, error) bool) {
-			for l := range views(x.name, 1, 2) {
-				if !yield(l, nil) {
+			for l, err := range views(x.name, 1, 2) {
+				if !yield(l, err) {
 					return
 				}
 				<-stored
@@ -436,7 +436,10 @@ func BenchmarkRun(b *testing.B) {
 		body, w := io.Pipe()
 		go func() {
 			buffered := bufio.NewWriterSize(w, 64<<10)
-			for l := range views(x.name, 1, lines) {
+			for l, err := range views(x.name, 1, lines) {
+				if err != nil {
+					b.Error(err)
+				}
 				_, _ = buffered.Write(append(l.Text, '\n')) // Flush returns the error
 			}
 			_ = w.CloseWithError(buffered.Flush())
