@@ -64,6 +64,25 @@ func TestImport_SendsOnlyDifferences(t *testing.T) {
 	}
 }
 
+func TestImport_LeavesUnchangedVariantsAlone(t *testing.T) {
+	testenv.Slow(t)
+	try := shops(t)
+
+	for name, text := range map[string]string{
+		"variants": "Handle,Title,Option1 Name,Option1 Value,Variant SKU,Variant Price\ntee,Tee,Size,S,T-S,10\ntee,,,M,T-M,12\n",
+		"objects":  `{"id":"a","size":{"width":2,"height":{"min":1,"max":2}}}` + "\n",
+	} {
+		try(name, func(s shop) {
+			s.writes(text, "")
+			for _, flags := range []string{"", "--merge", ""} {
+				if got := s.writes(text, flags); got != 0 {
+					s.t.Errorf("the same file with the flags %q writes %d items, want 0", flags, got)
+				}
+			}
+		})
+	}
+}
+
 func TestImport_SyncsWithinALimitAndKeepsSignals(t *testing.T) {
 	testenv.Slow(t)
 	catalogue := func(items, price int) string {

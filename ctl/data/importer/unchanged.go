@@ -3,6 +3,7 @@ package importer
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"hash/maphash"
 	"iter"
 	"slices"
@@ -11,7 +12,7 @@ import (
 )
 
 // fingerprints remembers the stored items by their hashes, so that an import can skip the lines that would change nothing.
-// Values are compared as text, so at worst a value that is spelled differently is written again.
+// Values are compared as text, apart from the order of keys, so at worst a value that is spelled differently is written again.
 type fingerprints struct {
 	seed   maphash.Seed
 	hashes map[uint64]struct{}
@@ -48,9 +49,22 @@ func (p fingerprints) has(f fact) bool {
 func (p fingerprints) whole(id string, attrs map[string]json.RawMessage) fact {
 	f := fact{id: id, kind: factHasOnly}
 	for name, value := range attrs {
-		f.sum += maphash.Comparable(p.seed, [2]string{name, string(value)})
+		f.sum += maphash.Comparable(p.seed, [2]string{name, sortedText(value)})
 	}
 	return f
+}
+
+// sortedText returns a JSON value with the keys of its objects in order. The cluster does not always keep the file's order.
+func sortedText(value []byte) string {
+	if !bytes.ContainsRune(value, '{') {
+		return string(value)
+	}
+
+	sorted, err := jsontext.AppendFormat(nil, value, jsontext.ReorderRawObjects(true))
+	if err != nil { // An object with a repeated key has no defined order.
+		return string(value)
+	}
+	return string(sorted)
 }
 
 // remember records what Changed needs to know about a stored item. A replacement needs one hash, and a merge
@@ -76,7 +90,7 @@ func (c *Comparison) remember(id string, text []byte, given shape) {
 			c.stored.add(fact{id: id, name: name, kind: factHasAttribute})
 		}
 		if given.has(c.file.runes[name]) || name == variantsName {
-			c.stored.add(fact{id: id, name: name, value: string(value), kind: factHasValue})
+			c.stored.add(fact{id: id, name: name, value: sortedText(value), kind: factHasValue})
 		}
 	}
 }
@@ -131,5 +145,5 @@ func (c *Comparison) isMergedAlready(id, name string, value []byte) bool {
 	case value[0] == '{' && bytes.Contains(value, null):
 		return false // A null inside an object removes its key, even if the stored object has the same null.
 	}
-	return c.stored.has(fact{id: id, name: name, value: string(value), kind: factHasValue})
+	return c.stored.has(fact{id: id, name: name, value: sortedText(value), kind: factHasValue})
 }
