@@ -144,6 +144,6 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	})
 	try("lists", func(i *importing, _ importText) {
 		i.write("lists.csv", "id,genres,tags,cast\n1,a,\"[\"\"x\"\"]\",\n2,b,,\n3,c,,\n4,a|b,,['Al']\n")
-		i.run(exitcode.Refused, "import items lists.csv --dry-run", "--list genres", "--list tags", "--list cast")
+		i.run(0, "import items lists.csv --dry-run", "--list genres", "--list tags", "--list cast")
 	})
 }

@@ -50,6 +50,7 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 		switch earlier, known := next[key]; {
 		case len(guess.Value) > maxGuessBytes:
 		case guess.Flag == table.UnitGuess && !known && !next.hasRoomForUnit(guess):
+			next[table.UnitsOmitted] = "true"
 		case guess.Given || !known || earlier == "" && guess.Scope == "":
 			next[key] = guess.Value
 		case earlier == "" || earlier == guess.Value || bare(earlier) == bare(guess.Value) && guess.Flag != "decimal":

@@ -3,6 +3,7 @@ package table
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Guess is a decision about how to interpret a file, which could come out differently for another file.
@@ -70,9 +71,17 @@ func (r *Reader) Guesses() (guesses []Guess) {
 // inherit applies the decimal mark and date order from earlier files to c, where this file leaves them
 // ambiguous.
 func (r *Reader) inherit(c *column) {
-	if mark := r.opts.Earlier[r.decimalGuess(0).Key()]; c.mark == 0 && c.seen.eitherMark.line > 0 && (mark == "." || mark == ",") {
+	mark := r.opts.Earlier[r.decimalGuess(0).Key()]
+	// Programs write 1.125 like this in every locale, and so does an export of the collection.
+	looksUnformatted := r.delimiter == ',' && c.seen.units.symbol == "" && strings.Contains(c.seen.eitherMark.text, ".")
+	switch {
+	case c.mark != 0 || c.seen.eitherMark.line == 0:
+	case mark == "," && looksUnformatted:
+		c.doubtsDots = true
+	case mark == "." || mark == ",":
 		c.mark, c.inherited = mark[0], "--decimal "+mark
 	}
+
 	if order := r.opts.Earlier[r.orderGuess(c).Key()]; c.order == "" && c.seen.separator != 0 && order != "" {
 		c.order, c.inherited = order, "--date-order "+order
 	}
@@ -82,8 +91,12 @@ func (r *Reader) inherit(c *column) {
 // no effect on JSON files, or if an option or SetType has chosen a type. Call it before the first Next.
 func (r *Reader) KeepType(name string, t Type) {
 	c := r.findNamed(name)
-	if r.delimiter == 0 || c == nil || c.chosen || c.Type == t {
+	if r.delimiter == 0 || c == nil || c.chosen {
 		return
 	}
-	c.Type, c.kept = t, true
+
+	c.hadNumbers = t == Number
+	if c.Type != t {
+		c.Type, c.kept = t, true
+	}
 }

@@ -35,6 +35,9 @@ type column struct {
 	kept      bool   // The type was kept from earlier values.
 	inherited string // The flag and value inherited from earlier files, if any.
 
+	hadNumbers bool // The earlier values are numbers.
+	doubtsDots bool // The delimiter and earlier files disagree about the dot in 1.125.
+
 	hasWrappers bool   // It contains Extended JSON values.
 	wrapperPath string // The path from the column to the first of them, such as ".$date"; empty if a filter cannot name it.
 

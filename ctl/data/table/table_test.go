@@ -41,6 +41,7 @@ type fileCase struct {
 	name, file string
 	opts       Options
 	types      map[string]Type
+	stored     map[string]Type // The types of the collection's attributes.
 	want       []string
 }
 
@@ -67,6 +68,9 @@ func (c fileCase) read(t *testing.T) []string {
 		if err := r.SetType(name, to); err != nil {
 			t.Fatal(err)
 		}
+	}
+	for name, stored := range c.stored {
+		r.KeepType(name, stored)
 	}
 	return drain(r)
 }

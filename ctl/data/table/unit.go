@@ -15,8 +15,12 @@ import (
 // A column whose values share one unit holds numbers. A unit is a currency, or a measure such as % or ml. Only the
 // measures listed here count, because the letters in 4K, 5G, 1080p, 90s and 2XL are part of a name.
 
-// UnitGuess is the Flag of the Guess that records a column's unit. Its Scope is the column's name.
-const UnitGuess = "unit"
+const (
+	// UnitGuess is the Flag of the Guess that records a column's unit. Its Scope is the column's name.
+	UnitGuess = "unit"
+	// UnitsOmitted is the key in Options.Earlier that is set if earlier files had more units than could be recorded.
+	UnitsOmitted = "omitted-units"
+)
 
 var (
 	// anyCaseMeasures maps the lower-case spellings of a measure to its usual symbol.
@@ -196,22 +200,36 @@ func (r *Reader) replacesPercentages(c *column) bool {
 	return areShares && r.opts.Earlier[c.unitGuess().Key()] == "%"
 }
 
+// addsMeasure reports whether c has values such as 5% or 0.5 kg, where the collection has numbers that came without a
+// unit. Those could be 0.05 or 500.
+func (r *Reader) addsMeasure(c *column) bool {
+	hadNoUnit := r.opts.Earlier[c.unitGuess().Key()] == "" && r.opts.Earlier[UnitsOmitted] == ""
+	return c.seen.units.isMeasure && c.hadNumbers && hadNoUnit
+}
+
 // checkUnit returns an error if earlier files had another unit in c, because the stored numbers would then be
 // incomparable.
 func (r *Reader) checkUnit(c *column) error {
-	units, earlier := &c.seen.units, r.opts.Earlier[c.unitGuess().Key()]
-	if c.Type != Number || c.chosen || earlier == "" {
+	if c.Type != Number || c.chosen {
 		return nil
 	}
 
-	hasOtherUnit := units.symbol != "" && usualSymbol(units.symbol) != usualSymbol(earlier)
-	if !hasOtherUnit && !r.replacesPercentages(c) {
+	units, earlier := &c.seen.units, r.opts.Earlier[c.unitGuess().Key()]
+	hasOtherUnit := units.symbol != "" && earlier != "" && usualSymbol(units.symbol) != usualSymbol(earlier)
+
+	var conflict string
+	switch {
+	case hasOtherUnit, r.replacesPercentages(c):
+		conflict = fmt.Sprintf("earlier files had the unit %q", earlier)
+	case r.addsMeasure(c):
+		conflict = "its earlier values had no unit"
+	default:
 		return nil
 	}
 
 	at := units.first.or(units.share)
-	return fmt.Errorf("line %d: column %q has %s, but earlier files had the unit %q; convert the values, or pass --number %s to store them as they are",
-		at.line, c.Name, excerpt([]byte(at.text)), earlier, flagValue(c.Name))
+	return fmt.Errorf("line %d: column %q has %s, but %s; convert the values, or pass --number %s to store them as they are",
+		at.line, c.Name, excerpt([]byte(at.text)), conflict, flagValue(c.Name))
 }
 
 // usualSymbol returns one spelling for € and EUR, and for kr and kr. with its dot.

@@ -92,6 +92,30 @@ func TestColumns_DotInAmountsMayGroupThousands(t *testing.T) {
 	})
 }
 
+// A German spreadsheet writes 1125 as 1.125, and an export from the collection means a little over one by it.
+func TestColumns_DotAfterDecimalCommas(t *testing.T) {
+	commas := Options{Earlier: map[string]string{"decimal,": ",", "decimal;": ","}}
+	check(t, []fileCase{
+		{name: "comma-delimited", file: "id,n\na,1.125\n", opts: commas, want: rows("failed f: line 2: …--decimal…")},
+		{name: "the column decides", file: "id,n\na,1.125\nb,0.5\n", opts: commas, want: rows(`id="a" n=1.125`, `id="b" n=0.5`)},
+		{name: "a comma", file: "id,n\na,\"1,125\"\n", opts: commas, want: rows(`id="a" n=1.125`)},
+		{name: "semicolons", file: "id;n\na;1.125\n", opts: commas, want: rows(`id="a" n=1125`)},
+	})
+}
+
+func TestColumns_UnitAfterPlainNumbers(t *testing.T) {
+	numbers := map[string]Type{"v": Number}
+	known := func(key, unit string) Options { return Options{Earlier: map[string]string{key: unit}} }
+	check(t, []fileCase{
+		{name: "percentages", file: "v\n5%\n", stored: numbers, want: rows(`failed f: line 2: …"5%"…no unit…--number v…`)},
+		{name: "a measure", file: "v\n0.5 kg\n", stored: numbers, want: rows(`failed f: line 2: …"0.5 kg"…no unit…--number v…`)},
+		{name: "confirmed", file: "v\n0.5 kg\n", stored: numbers, opts: Options{Numbers: rows("v")}, want: rows("v=0.5")},
+		{name: "the earlier unit", file: "v\n0.5 kg\n", stored: numbers, opts: known("unitv", "kg"), want: rows("v=0.5")},
+		{name: "too many units to record", file: "v\n0.5 kg\n", stored: numbers, opts: known(UnitsOmitted, "true"), want: rows("v=0.5")},
+		{name: "a currency", file: "v\n$5\n", stored: numbers, want: rows("v=5")},
+	})
+}
+
 func TestColumns_PercentagesAndCurrencyOfEarlierFiles(t *testing.T) {
 	after := func(file string, opts Options) Options {
 		r, err := Open(strings.NewReader(file), "f", opts)

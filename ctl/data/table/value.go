@@ -134,7 +134,7 @@ func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, err
 			out, kind = appendNumber(dst, text, ',')
 		case byComma == notNumber:
 			c.mark = '.'
-		case c.seen.units.symbol != "": // An amount such as 1.299 € is formatted for people, whatever the delimiter.
+		case c.doubtsDots, c.seen.units.symbol != "": // An amount such as 1.299 € is formatted for people, whatever the delimiter.
 			return dst, errEitherMark
 		case r.delimiter != ',' || bytes.IndexByte(text, ',') >= 0: // Locales with decimal commas do not write comma-delimited files.
 			return dst, errEitherMark

@@ -351,7 +351,8 @@ func (r *importRun) checkAppended(ctx context.Context) error {
 // sourceDiffers wraps err with advice for a file that no longer matches its earlier import.
 func sourceDiffers(err error) error {
 	return &cmderr.RefusedError{Code: "source_differs", Detail: err.Error() + "; either rows were changed, or different flags changed how they are read" +
-		"; import only the new or corrected rows, import everything into a new --collection, pass --source with a new name if all rows are new events, or pass --again to count them all again"}
+		"; import only the new or corrected rows, import everything into a new --collection, or pass --again to count them all again" +
+		"; if this is another file, pass --source with a new name, and --overlap skip if it repeats events"}
 }
 
 // unreadable converts an error about an unknown or ambiguous file format to a usage error. err already
