@@ -13,7 +13,8 @@ import (
 // are years, they also apply to strings that start with a year. They match no other string.
 //
 // A bound with a time of day is compared with timestamps and dates as an instant. Everything else is compared
-// bytewise, so a date bound applies to each timestamp's day as written, in its own time zone.
+// bytewise, so a date bound applies to each timestamp's day as written, in its own time zone. A bound that is a day, a
+// month or a year stands for that whole period: the dates and timestamps within it are equal to the bound.
 type Range struct {
 	From string `json:"From"`
 	To   string `json:"To"`
@@ -78,7 +79,43 @@ func (x *interval) compare(v, bound *value.Value) int {
 	if asNumbers || asInstants {
 		return v.Compare(bound)
 	}
+	if isWithin(v.Text, bound.Text) {
+		return 0
+	}
 	return strings.Compare(v.Text, bound.Text)
+}
+
+// isWithin reports whether text is a point in time within period, which may be a year, a month or a day.
+func isWithin(text, period string) bool {
+	rest, hasPrefix := strings.CutPrefix(text, period)
+	if !hasPrefix || rest == "" {
+		return false
+	}
+	if _, _, isPeriod := daysOf(period); !isPeriod {
+		return false
+	}
+
+	// A year also contains the likes of 2021/05, but a month does not contain the part number 2012-10-A.
+	date := value.Read(text[:min(len(text), len(time.DateOnly))])
+	return date.IsDate() || isYear(period) && startsWithYear(text)
+}
+
+// daysOf returns the first day of a year, a month or a day, and the most days that such a period has.
+func daysOf(period string) (first value.Value, days int, isPeriod bool) {
+	const firstDay = "0000-01-01"
+	switch len(period) {
+	case len("2006"):
+		days = 366
+	case len("2006-01"):
+		days = 31
+	case len(firstDay):
+		days = 1
+	default:
+		return first, 0, false
+	}
+
+	first = value.Read(period + firstDay[len(period):])
+	return first, days, first.IsDate()
 }
 
 func (x *interval) has(v *value.Value) bool {
@@ -99,7 +136,7 @@ func (x *interval) hasText(v *value.Value) bool {
 		return x.encloses(&amount)
 	}
 
-	// Years have a fixed width, so their byte order is their numeric order. "2021-05-01" lies between 2021 and 2022.
+	// Years have a fixed width, so their byte order is their numeric order.
 	return x.years && startsWithYear(v.Text) && x.encloses(v)
 }
 

@@ -25,6 +25,15 @@ func TestRange_ComparesTimesInAnySpelling(t *testing.T) {
 		"at<2005-07-09":                 "abcd",
 		"at:2005-07-08":                 "a",
 		"at>=2005-07":                   "abcde",
+
+		// An inclusive bound covers its whole day, month or year, and an exclusive one leaves all of it out.
+		"at<=2005-07-08":                  "abcd",
+		"at>2005-07-08":                   "e",
+		"at:2005-07-08..2005-07-08":       "abcd",
+		"at:2005-07-08T09:15..2005-07-08": "cd",
+		"at:2005-06..2005-07":             "abcde",
+		"at>2005-07":                      "",
+		"at<=2005":                        "abcde",
 	} {
 		f, err := filter.Parse(text)
 		if err != nil {
@@ -51,8 +60,10 @@ func TestRange_NumericBoundsCompareOnlyNumbers(t *testing.T) {
 
 		// Years also apply to strings that start with a year.
 		"a:2020..2022": {"2021-05-01", "2021/05"},
-		"a>2021":       {"2021-05-01", "2021/05"},
-		"a:2020..2021": nil,
+		"a>2020":       {"2021-05-01", "2021/05"},
+		"a>2021":       nil,
+		"a:2020..2021": {"2021-05-01", "2021/05"},
+		"a:2019..2020": nil,
 	} {
 		f, err := filter.Parse(text)
 		if err != nil {

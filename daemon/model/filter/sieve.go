@@ -59,21 +59,18 @@ func (x *interval) spanIn(k value.Kind) span {
 func edgeOf(bound *value.Value, k value.Kind) edge {
 	switch {
 	case k == value.KindText:
-		return edgeAt(value.AbbreviateText(bound.Text))
+		return edge{value.AbbreviateText(bound.Text), value.AbbreviateText(bound.Text + "\xff")} // A month contains longer strings.
 	case k == value.KindNumber, bound.IsInstant():
 		return edgeAt(bound.Abbreviation())
 	}
 
-	// The bound is compared bytewise with timestamps. If it is a day, month or year, it falls near the start
-	// of that period, give or take the timestamp's UTC offset.
-	const firstDay = "0000-01-01"
-	n := min(len(bound.Text), len(firstDay))
-	day := value.Read(bound.Text[:n] + firstDay[n:])
-	hasWholeParts := n == len("2006") || n == len("2006-01") || n == len(firstDay)
-	if !hasWholeParts || !day.IsDate() {
+	// The bound is compared bytewise with timestamps. If it begins with a day, or is a month or a year, it falls within
+	// that period, give or take the timestamp's UTC offset.
+	first, days, isPeriod := daysOf(bound.Text[:min(len(bound.Text), len(time.DateOnly))])
+	if !isPeriod {
 		return anywhereIn(k)
 	}
-	return edge{day.Shifted(-value.MaxOffset), day.Shifted(24*time.Hour + value.MaxOffset)}
+	return edge{first.Shifted(-value.MaxOffset), first.Shifted(time.Duration(days)*24*time.Hour + value.MaxOffset)}
 }
 
 // Decide evaluates the condition, as Condition.Test would, for a value with abbreviation a. sure is false if
