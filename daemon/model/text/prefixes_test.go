@@ -24,12 +24,37 @@ func TestPrefixes_MatchTheBeginningsOfWords(t *testing.T) {
 		{"мос", "Москва", true},
 		{"京都", "東京都", true},
 		{"pro", "小米Pro", true},
+		{"levis", "Levi's", true},
+		{"levi’s je", "Levis Jeans", true},
+		{"loreal", "L'Oréal Paris", true},
+		{"oreal", "L'Oréal Paris", true},
+		{"kelloggs", "Kellogg’s", true},
+		{"cocac", "Coca-Cola", true},
+		{"coca c", "CocaCola", true},
+		{"15", "1.5", false},
+		{"1.5", "15", false},
+		{"ガイ", "ｶﾞｲﾄﾞ", true},
+		{"서우", "서울", true},
 		{"", "anything", true},
 		{" -", "", true},
 	} {
 		if got := NewPrefixes(tc.typed).Match(tc.value); got != tc.want {
 			t.Errorf("%q in %q: %t", tc.typed, tc.value, got)
 		}
+	}
+}
+
+func BenchmarkPrefixes(b *testing.B) {
+	for name, value := range map[string]string{
+		"English": "Black Acorn Garden Tools and Supplies Ltd",
+		"Chinese": strings.Repeat("北京市海淀区中关村路", 4),
+	} {
+		b.Run(name, func(b *testing.B) {
+			p := NewPrefixes("zz")
+			for b.Loop() {
+				p.Match(value)
+			}
+		})
 	}
 }
 
