@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -36,7 +35,7 @@ type ListedItem[T any] struct {
 func (c *Collection[T]) List(ctx context.Context, q ListQuery) (page ItemPage[T], err error) {
 	query := values("filter", q.Filter, "limit", numberOr(q.Limit), "next", q.Next)
 	if q.Fields != nil {
-		query.Set("fields", strings.Join(q.Fields, ","))
+		query.Set("fields", attributeList(q.Fields))
 	}
 	err = c.get(ctx, "/items", query, &page)
 	return page, err

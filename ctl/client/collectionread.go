@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -149,7 +150,7 @@ func (q RankQuery) encode() (url.Values, error) {
 		query.Add("boost", boost)
 	}
 	if q.Fields != nil {
-		query.Set("fields", strings.Join(q.Fields, ","))
+		query.Set("fields", attributeList(q.Fields))
 	}
 	if q.IncludeSeen {
 		query.Set("seen", api.SeenInclude)
@@ -178,4 +179,16 @@ func Quote(value string) string {
 func IsNotFound(err error) bool {
 	p, ok := errors.AsType[*ProblemError](err)
 	return ok && p.Problem.Code == api.CodeNotFound
+}
+
+// attributeList joins the names of attributes for a query parameter, and quotes those that contain a comma.
+func attributeList(names []string) string {
+	entries := slices.Clone(names)
+	for i, name := range names {
+		if strings.Contains(name, ",") && !strings.HasPrefix(name, `"`) {
+			quoted, _ := json.Marshal(name) // Strings can always be encoded.
+			entries[i] = string(quoted)
+		}
+	}
+	return strings.Join(entries, ",")
 }

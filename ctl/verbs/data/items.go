@@ -52,7 +52,7 @@ the output includes a cursor for the next page.`,
 		if limit < 1 {
 			return output.Document{}, kit.BadArgument(fmt.Sprintf("--limit is %d; expected at least 1", limit))
 		}
-		q.Fields = listed(fields)
+		q.Fields = attributesIn(fields)
 		all := api.ItemList{Items: []api.ListedItem{}}
 		for more := true; more; more = q.Next != "" && len(all.Items) < limit {
 			q.Limit = min(limit-len(all.Items), api.MaxListLimit)

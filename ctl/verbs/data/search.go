@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	conditions "github.com/tidaldb/tidal/daemon/model/filter"
 )
 
 // NewSearchCmd returns the "tidalctl search" command.
@@ -52,11 +54,11 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 				"facet_query": facetQuery, "snippet": strings.Join(snippets, ","), "distinct": distinct,
 			})
 			steering.addTo(query)
-			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
+			columns := searchColumns{fields: attributesIn(fields), highlight: attributesIn(highlight)}
 			columns.chosen = cmd.Flags().Changed("fields")
 			if columns.chosen {
 				// A highlight is of no use without its text.
-				query.Set("fields", strings.Join(columns.attributes(), ","))
+				query.Set("fields", strings.Join(entriesIn(slices.Concat(fields, highlight)), ","))
 			}
 			if offset != 0 {
 				query.Set("offset", strconv.Itoa(offset))
@@ -110,6 +112,22 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 }
 
 const distinctHelp = "print only the best item with each value of this attribute, such as product"
+
+// entriesIn flattens the values of a repeated flag that lists attributes. Quoted names keep their quotes.
+func entriesIn(values []string) []string {
+	return slices.DeleteFunc(conditions.SplitEntries(strings.Join(values, ",")), func(entry string) bool { return entry == "" })
+}
+
+// attributesIn returns the names of the attributes in the values of a repeated flag, or nil if there are none.
+func attributesIn(values []string) (names []string) {
+	for _, entry := range entriesIn(values) {
+		if name, rest, isQuoted := conditions.CutQuoted(entry); isQuoted && rest == "" {
+			entry = name
+		}
+		names = append(names, entry)
+	}
+	return names
+}
 
 // listed flattens the comma-separated values of a repeated flag.
 func listed(values []string) (names []string) {

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// facetQuery parses a facet_query such as brand:ac. Both parts may contain colons, so the attribute is the longest of
+// facetQuery parses a facet_query such as brand:ac. Both parts may contain colons, so an unquoted attribute is the longest of
 // facets that the value begins with, or else ends at the first colon.
 func (p params) facetQuery(facets []string) (query.FacetQuery, error) {
 	const param = "facet_query"
@@ -18,17 +18,23 @@ func (p params) facetQuery(facets []string) (query.FacetQuery, error) {
 		return query.FacetQuery{}, nil
 	}
 
-	colon := strings.IndexByte(value, ':')
-	if colon <= 0 {
+	e, err := parseEntry(param, value, func(text string) int {
+		colon := strings.IndexByte(text, ':')
+		for _, facet := range facets {
+			if strings.HasPrefix(text, facet+":") {
+				colon = max(colon, len(facet))
+			}
+		}
+		return colon
+	})
+	if err != nil {
+		return query.FacetQuery{}, err
+	}
+	if !e.hasOption || e.attribute == "" {
 		return query.FacetQuery{}, api.BadField(param, "%s is not of the form attribute:words, such as brand:ac", quoted(api.Shortened(value)))
 	}
-	for _, facet := range facets {
-		if strings.HasPrefix(value, facet+":") {
-			colon = max(colon, len(facet))
-		}
-	}
 
-	q := query.FacetQuery{Attribute: strings.TrimSpace(value[:colon]), Typed: strings.ToValidUTF8(value[colon+1:], " ")}
+	q := query.FacetQuery{Attribute: e.attribute, Typed: strings.ToValidUTF8(e.option, " ")}
 	if n := len(q.Typed); n > api.MaxFacetQueryBytes {
 		return q, api.BadField(param, "the words have %d bytes, limit %d", n, api.MaxFacetQueryBytes).Exceeds(float64(n), api.MaxFacetQueryBytes, "bytes")
 	}
@@ -36,18 +42,23 @@ func (p params) facetQuery(facets []string) (query.FacetQuery, error) {
 }
 
 // parseSnippets parses the items of the snippet parameter, such as overview:20.
-func parseSnippets(items []string) (all []query.SnippetRequest, err error) {
+func parseSnippets(items []string) (all []query.SnippetRequest, _ error) {
 	const param = "snippet"
 
 	var attributes []string
 	for _, item := range items {
-		r := query.SnippetRequest{Attribute: item, Words: api.DefaultSnippetWords}
-		if colon := strings.LastIndexByte(item, ':'); colon >= 0 {
-			words, err := params{param: item[colon+1:]}.uint(param, 0, 1, api.MaxSnippetWords)
+		e, err := parseEntry(param, item, lastColon)
+		if err != nil {
+			return nil, err
+		}
+
+		r := query.SnippetRequest{Attribute: e.attribute, Words: api.DefaultSnippetWords}
+		if e.hasOption {
+			words, err := params{param: e.option}.uint(param, 0, 1, api.MaxSnippetWords)
 			if err != nil {
 				return nil, err
 			}
-			r = query.SnippetRequest{Attribute: item[:colon], Words: int(words)}
+			r.Words = int(words)
 		}
 
 		if len(attributes) <= api.MaxHighlighted && slices.Contains(attributes, r.Attribute) {
@@ -62,7 +73,10 @@ func parseSnippets(items []string) (all []query.SnippetRequest, err error) {
 // distinct parses the distinct parameter.
 func (p params) distinct() (query.Distinct, error) {
 	const param = "distinct"
-	attributes := p.names(param, nil)
+	attributes, err := p.attributes(param, nil)
+	if err != nil {
+		return "", err
+	}
 	if err := checkAttributes(param, attributes, 1, "that the variants of a product share", "*", filter.ID); err != nil || len(attributes) == 0 {
 		return "", err
 	}

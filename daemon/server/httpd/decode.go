@@ -255,15 +255,19 @@ func (p params) diversity() (query.Diversity, error) {
 	if !ok {
 		return query.Diversity{}, nil
 	}
-	colon := strings.LastIndexByte(v, ':')
-	if colon < 0 {
-		return query.Diversity{}, api.BadField("diversity", "%s has no number; expected attribute:number", quoted(v))
-	}
-	n, err := params{"diversity": v[colon+1:]}.uint("diversity", 0, 1, api.MaxFeedLimit)
+	e, err := parseEntry("diversity", v, lastColon)
 	if err != nil {
 		return query.Diversity{}, err
 	}
-	return query.Diversity{Attribute: v[:colon], Most: int(n)}, api.CheckID("diversity", v[:colon])
+	if !e.hasOption {
+		return query.Diversity{}, api.BadField("diversity", "%s has no number; expected attribute:number", quoted(v))
+	}
+
+	n, err := params{"diversity": e.option}.uint("diversity", 0, 1, api.MaxFeedLimit)
+	if err != nil {
+		return query.Diversity{}, err
+	}
+	return query.Diversity{Attribute: e.attribute, Most: int(n)}, api.CheckID("diversity", e.attribute)
 }
 
 // maxKeyBytes bounds an idempotency key.

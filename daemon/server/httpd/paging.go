@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/server/data"
 )
@@ -33,7 +34,7 @@ type listing struct {
 // body is the POST /search body, and is empty for other requests.
 func (p params) listing(kind string, body *api.SearchRequest) (listing, error) {
 	sort, badSort := p.sort()
-	without := append(p.names("exclude", nil), body.Exclude...) // the ids in a body may contain commas
+	without := append(splitIDs(p["exclude"]), body.Exclude...) // the ids in a body may contain commas
 	offset, badOffset := p.uint("offset", 0, 0, api.MaxOffset)
 	if body.Offset != 0 {
 		offset, badOffset = inRange("offset", body.Offset, 0, api.MaxOffset)
@@ -42,40 +43,29 @@ func (p params) listing(kind string, body *api.SearchRequest) (listing, error) {
 	if offset > 0 && page.Next != "" {
 		badOffset = api.BadField("offset", "cannot be combined with next, which already determines where the page starts")
 	}
+	var badFields error
 	fields, given := p["fields"]
 	if (given || body.Fields != nil) && fields != "*" && !slices.Equal(body.Fields, []string{"*"}) {
-		page.Fields = p.names("fields", body.Fields)
+		page.Fields, badFields = p.attributes("fields", body.Fields)
 		if page.Fields == nil {
 			page.Fields = []string{}
 		}
 	}
 	badExclude := checkNames("exclude", without, api.MaxExclude, "ids")
-	badFields := checkNames("fields", page.Fields, api.MaxFields, "attributes")
+	badFields = cmp.Or(badFields, checkNames("fields", page.Fields, api.MaxFields, "attributes"))
 	return listing{page, sort, without}, cmp.Or(badSort, badExclude, badOffset, badFields)
 }
 
-// names returns the comma-separated names in param or, if that is empty, in the request body's array. Commas
-// also separate names within an array element. The result is nil if there are no names.
-func (p params) names(param string, array []string) (names []string) {
-	if list := p[param]; list != "" {
-		return splitNames(list)
-	}
-	if slices.Equal(array, []string{""}) {
+// splitIDs splits list at commas, and trims spaces around each id. The result is nil if list is empty.
+func splitIDs(list string) (ids []string) {
+	if list == "" {
 		return nil
 	}
-	for _, list := range array {
-		names = append(names, splitNames(list)...)
-	}
-	return names
-}
 
-// splitNames splits list at commas, and trims spaces around each name as filters do.
-func splitNames(list string) []string {
-	names := strings.Split(list, ",")
-	for i := range names {
-		names[i] = strings.TrimSpace(names[i])
+	for id := range strings.SplitSeq(list, ",") {
+		ids = append(ids, strings.TrimSpace(id))
 	}
-	return names
+	return ids
 }
 
 // checkNames returns an error if there are more than limit names, or if a name is not a valid id. unit is the
@@ -153,26 +143,26 @@ func (p params) sort() (keys query.Sort, err error) {
 }
 
 // parseSort parses a list such as price:asc,year:desc. In double quotes, "_score" is an attribute and not the score.
-func parseSort(list string) (keys query.Sort, err error) {
-	if n := strings.Count(list, ",") + 1; n > api.MaxSortKeys {
+func parseSort(list string) (keys query.Sort, _ error) {
+	entries := filter.SplitEntries(list)
+	if n := len(entries); n > api.MaxSortKeys {
 		return nil, api.BadField("sort", "has %d attributes, limit %d", n, api.MaxSortKeys).Exceeds(float64(n), api.MaxSortKeys, "attributes")
 	}
-	for key := range strings.SplitSeq(list, ",") {
-		key = strings.TrimSpace(key)
-		colon := strings.LastIndexByte(key, ':')
-		direction := key[colon+1:]
-		if colon < 0 || direction != "asc" && direction != "desc" {
+
+	for _, key := range entries {
+		e, err := parseEntry("sort", key, lastColon)
+		if err != nil {
+			return nil, err
+		}
+		if e.option != "asc" && e.option != "desc" {
 			return nil, api.BadField("sort", "%s has no direction; expected attribute:asc or attribute:desc", quoted(api.Shortened(key)))
 		}
-		if err := api.CheckID("sort", key[:colon]); err != nil {
+		if err := api.CheckID("sort", e.attribute); err != nil {
 			return nil, err
 		}
 
-		parsed := query.SortKey{Attribute: key[:colon], Descending: direction == "desc"}
-		if parsed.Attribute == strconv.Quote(api.SortByScore) {
-			parsed.Attribute, parsed.Literal = api.SortByScore, true
-		}
-		keys = append(keys, parsed)
+		isLiteral := e.isQuoted && e.attribute == api.SortByScore
+		keys = append(keys, query.SortKey{Attribute: e.attribute, Descending: e.option == "desc", Literal: isLiteral})
 	}
 	return keys, nil
 }

@@ -106,23 +106,23 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	user, badUser := p.id("user", "")
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 0, api.MaxFeedLimit)
-	facets := p.names("facets", body.Facets)
+	facets, badFacets := p.attributes("facets", body.Facets)
 	facetQuery, badFacetQuery := p.facetQuery(facets)
 	if facetQuery.Attribute != "" && !slices.Contains(facets, facetQuery.Attribute) {
 		facets = append(facets, facetQuery.Attribute)
 	}
-	badFacets := checkAttributes("facets", facets, api.MaxFacets, "whose values you want to count", "*", filter.ID)
+	badFacets = cmp.Or(badFacets, checkAttributes("facets", facets, api.MaxFacets, "whose values you want to count", "*", filter.ID))
 	facetLimit, badFacetLimit := p.uint("facet_limit", api.DefaultFacetLimit, 1, api.MaxFacetLimit)
-	bounds := p.names("bounds", body.Bounds)
-	badBounds := checkAttributes("bounds", bounds, api.MaxFacets, "whose minimum and maximum you want", "*", filter.ID)
+	bounds, badBounds := p.attributes("bounds", body.Bounds)
+	badBounds = cmp.Or(badBounds, checkAttributes("bounds", bounds, api.MaxFacets, "whose minimum and maximum you want", "*", filter.ID))
 	selectable, badSelectable := p.flag("selectable")
 	match, badMatch := p.choice("match", api.MatchAny, api.MatchAll)
 	depth, badDepth := p.uint("depth", 0, 1, api.MaxDepth)
 	diversity, badDiversity := p.diversity()
 	typos, badTypos := p.flag("typos") // true also for an empty value
-	highlight := p.names("highlight", body.Highlight)
-	badHighlight := checkAttributes("highlight", highlight, api.MaxHighlighted, "to highlight", "*")
-	snippets, badSnippet := parseSnippets(p.names("snippet", body.Snippet))
+	highlight, badHighlight := p.attributes("highlight", body.Highlight)
+	badHighlight = cmp.Or(badHighlight, checkAttributes("highlight", highlight, api.MaxHighlighted, "to highlight", "*"))
+	snippets, badSnippet := parseSnippets(p.entries("snippet", body.Snippet))
 	distinct, badDistinct := p.distinct()
 	explain, badExplain := p.flag("explain")
 	require, badRequire := p.choice("require", api.RequireComplete)
@@ -159,26 +159,4 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1, Boosts: boosts, Personal: order == api.OrderPersonal,
 		FacetQuery: facetQuery, Snippets: snippets, Distinct: distinct,
 	}}, err
-}
-
-// checkAttributes refuses more than limit names, and any name that is reserved or is no id. purpose ends the sentence that says which
-// attributes to name instead.
-func checkAttributes(param string, names []string, limit int, purpose string, reserved ...string) error {
-	if n := len(names); n > limit {
-		return api.BadField(param, "%d attributes, limit %d", n, limit).Exceeds(float64(n), float64(limit), "attributes")
-	}
-
-	advice := "list the attributes"
-	if limit == 1 {
-		advice = "name the attribute"
-	}
-	for _, name := range names {
-		if slices.Contains(reserved, name) {
-			return api.BadField(param, "%q is not an attribute; %s %s", name, advice, purpose)
-		}
-		if err := api.CheckID(param, name); err != nil {
-			return err
-		}
-	}
-	return nil
 }

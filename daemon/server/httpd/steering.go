@@ -107,7 +107,12 @@ func (p params) near() (*data.Near, error) {
 	if err != nil {
 		return nil, err
 	}
-	near := &data.Near{Point: point, Place: p.names("place", nil)}
+	place, err := p.attributes("place", nil)
+	if err != nil {
+		return nil, err
+	}
+
+	near := &data.Near{Point: point, Place: place}
 	if len(near.Place) > 2 {
 		return nil, api.BadField("place", "%s has %d paths, limit 2; expected PATH or LATPATH,LONPATH", quoted(p["place"]), len(near.Place))
 	}

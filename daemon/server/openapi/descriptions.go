@@ -157,7 +157,7 @@ func parameters() map[string]object {
 		"since_ms":      number("list only the deletions from this Unix time in milliseconds on", 0, 1<<47-1),
 		"max_bytes":     number("stop after the log entry that brings the total to this many bytes", 1, 1<<30),
 		"filter":        anyText("conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-distributor:Paramount"),
-		"facets":        anyText("attributes whose values are counted across all matches, separated by commas"),
+		"facets":        anyText("attributes whose values are counted across all matches, separated by commas; as in all parameters, a name may be in double quotes"),
 		"facet_limit":   number("the maximum number of values per facet; default: 100", 1, api.MaxFacetLimit),
 		"facet_query":   anyText("ATTRIBUTE:WORDS, such as brand:ac, returns only those values of the facet in which each typed word begins some word, ignoring case and accents"),
 		"snippet":       anyText("ATTRIBUTE:N, such as overview:20, adds the N words of the attribute that best match the query to each result; separate several with commas"),

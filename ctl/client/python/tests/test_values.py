@@ -69,6 +69,14 @@ class ValuesTest(unittest.TestCase):
         self.assertEqual(body, {"facets": ["brand"]})
         self.assertRaises(InvalidError, encode_parameters, table, {"exclude": ["a,b"]})
 
+    def test_attribute_names_may_contain_commas(self):
+        table = {"fields": "commas", "facets": "strings"}
+        query, body = encode_parameters(table, {"fields": ["size (w,h)", "title"], "facets": ["size (w,h)"]})
+        self.assertEqual((query, body), ([("fields", '"size (w,h)",title')], {"facets": ["size (w,h)"]}))
+
+        query, body = encode_parameters(table, {"fields": "size, title", "facets": "size,brand"})
+        self.assertEqual((query, body), ([("fields", "size,title")], {"facets": ["size", "brand"]}))
+
     def test_an_unset_variable_does_not_widen_a_token(self):
         for scope in ({"filter": None}, {"filter": ""}, {"signals": None}, {"attributes": "title"}, {"user": ""}):
             with self.subTest(scope), self.assertRaises(InvalidError):

@@ -57,6 +57,7 @@ export const ndjson = "application/x-ndjson";
 
 // These parameters contain an id or a list of ids.
 const idParameters = ["exclude", "item", "like", "user"];
+const attributeLists = ["bounds", "facets", "fields", "highlight", "snippet"];
 
 function escape(text: string, name: string): string {
   try {
@@ -128,11 +129,20 @@ function textsOf(name: string, value: unknown): string[] {
   if (name === "exclude" && typeof value === "string" && value.includes(",")) {
     throw new InvalidError(`exclude: ${JSON.stringify(value.slice(0, 40))} has a comma; pass a list of ids, even for a single id that contains a comma`);
   }
+
+  // Only an array can hold a name with a comma.
+  if (attributeLists.includes(name) && typeof value === "string") return value.split(",").map((entry) => entry.trim());
   return Array.from(isIterable(value) ? value : [value], (element) => textOf(name, element));
+}
+
+/** Quotes a name that contains a comma, unless the caller has done so. */
+function attribute(name: string): string {
+  return name.includes(",") && !name.startsWith('"') ? JSON.stringify(name) : name;
 }
 
 function joined(table: Table, name: string, texts: string[]): Query {
   if (texts.length === 0 && idParameters.includes(name)) return [];
+  if (name === "fields") return [[name, texts.map(attribute).join(",")]];
 
   // The server splits the list on commas and trims each element.
   const unsafe = texts.find((text) => text.includes(",") || text !== text.trim());

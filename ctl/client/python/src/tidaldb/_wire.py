@@ -20,6 +20,7 @@ NDJSON = "application/x-ndjson"
 
 # These parameters contain an id or a list of ids.
 _ID_PARAMETERS = ("exclude", "item", "like", "user")
+_ATTRIBUTE_LISTS = ("bounds", "facets", "fields", "highlight", "snippet")
 
 
 @dataclass(frozen=True)
@@ -112,14 +113,24 @@ def _texts(name: str, value: object) -> list[str]:
     """Converts a list's elements to strings. A scalar is treated as a one-element list, so a string is not split into characters."""
     if name == "exclude" and isinstance(value, str) and "," in value:  # As one id it would silently exclude nothing.
         raise InvalidError(f"{name}: {value[:40]!r} has a comma; pass a list of ids, even for a single id that contains a comma")
+    if name in _ATTRIBUTE_LISTS and isinstance(value, str):  # Only a list can hold a name with a comma.
+        return [attribute.strip() for attribute in value.split(",")]
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
         return [_text(name, value)]
     return [_text(name, element) for element in value]
 
 
+def _attribute(name: str) -> str:
+    """Quotes a name that contains a comma, unless the caller has done so."""
+    return json.dumps(name, ensure_ascii=False) if "," in name and not name.startswith('"') else name
+
+
 def _joined(table: Mapping[str, str], name: str, texts: list[str]) -> Query:
     if not texts and name in _ID_PARAMETERS:
         return []
+
+    if name == "fields":
+        return [(name, ",".join(map(_attribute, texts)))]
 
     # The server splits the list on commas and trims each element.
     unsafe = [text for text in texts if "," in text or text != text.strip()]
