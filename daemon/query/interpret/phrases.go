@@ -1,6 +1,7 @@
 package interpret
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -36,6 +37,36 @@ type Constraint struct {
 
 // NeedsItems reports whether the index alone cannot decide c.
 func (c *Constraint) NeedsItems() bool { return len(c.tokens) > 1 || c.begun != "" }
+
+// Sequences iterates over the ranges of q.Words that the user would like to see side by side: each required phrase, and
+// the whole query. A range has at least two words, and none is repeated.
+func (q *Query) Sequences() iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		isWord := func(w Word, t Token) bool { return w.Stem == t.Term }
+		next := 0
+		for _, c := range q.Phrases {
+			length := len(c.tokens)
+			if c.Not || length < 2 || length == len(q.Words) {
+				continue
+			}
+
+			for from := next; from+length <= len(q.Words); from++ {
+				if !slices.EqualFunc(q.Words[from:from+length], c.tokens, isWord) {
+					continue
+				}
+				next = from + length
+				if !yield(from, next) {
+					return
+				}
+				break
+			}
+		}
+
+		if len(q.Words) > 1 {
+			yield(0, len(q.Words))
+		}
+	}
+}
 
 // constraints returns a Constraint for each phrase that restricts the results, and the set of quoted words.
 // It returns a *TooManyWordsError if the phrases are too long.

@@ -30,6 +30,10 @@ type highlighter struct {
 	forms      map[string]wordSet // surface forms and joined words
 	characters map[string]wordSet // single-character terms in scripts without spaces
 	words      wordSet            // all query words, without repetitions
+	keyWords   wordSet            // those that are not stop words
+
+	// phrases holds the words of each quoted phrase, and those of the whole query, in order.
+	phrases [][]wordSet
 
 	// skips marks the lower-case ASCII letters that no word with one of the terms can begin with.
 	skips [utf8.RuneSelf]bool
@@ -59,9 +63,13 @@ func newHighlighter(c *corpus.Corpus, q *interpret.Query, details Details) *high
 	if details.AllPlaces {
 		h.most = math.MaxInt
 	}
-	for _, w := range q.Words {
-		first := slices.IndexFunc(q.Words, func(other interpret.Word) bool { return other.Stem == w.Stem })
-		h.expect(w, 1<<first)
+	bits := make([]wordSet, len(q.Words))
+	for i, w := range q.Words {
+		bits[i] = 1 << slices.IndexFunc(q.Words, func(other interpret.Word) bool { return other.Stem == w.Stem })
+		h.expect(w, bits[i])
+	}
+	for from, to := range q.Sequences() {
+		h.phrases = append(h.phrases, bits[from:to])
 	}
 	h.findSkips()
 	return h
@@ -97,6 +105,9 @@ func (h *highlighter) isCharacter(word string) bool {
 // expect records the terms that match w. bit identifies w among the query words.
 func (h *highlighter) expect(w interpret.Word, bit wordSet) {
 	h.words |= bit
+	if !w.Small {
+		h.keyWords |= bit
+	}
 
 	own := ""
 	if h.isCharacter(w.Typed) {

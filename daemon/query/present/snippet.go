@@ -1,10 +1,7 @@
 package present
 
 import (
-	"cmp"
 	"math/bits"
-	"slices"
-	"sort"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -24,8 +21,8 @@ const firstSnippetBytes = 512
 // excerpt is a window of words in a visible text.
 type excerpt struct {
 	visible    string
-	start, end int     // byte offsets, which are equal if the text has no words
-	matched    int     // the number of distinct query words
+	start, end int // byte offsets, which are equal if the text has no words
+	merit      merit
 	places     []place // in visible, including all within the window
 }
 
@@ -76,12 +73,12 @@ func (h *highlighter) snippetOf(attrs []byte, r SnippetRequest) (_ api.Snippet, 
 
 		visible, searched := h.corpus.Schema.Readable(r.Attribute, entity.Unescaped(part))
 		e := h.excerptOf(visible, searched, r.Words)
-		if e.start < e.end && (!found || e.matched > best.matched) {
+		if e.start < e.end && (!found || e.merit.exceeds(best.merit)) {
 			best = e
 			bestElement = element
 			found = true
 		}
-		if found && best.matched == h.matchable() {
+		if found && best.merit == h.highestMerit() {
 			break
 		}
 	}
@@ -98,8 +95,8 @@ func (h *highlighter) snippetOf(attrs []byte, r SnippetRequest) (_ api.Snippet, 
 	}, true
 }
 
-// excerptOf returns the earliest window of the given number of words in visible that has the most distinct query words.
-// It searches ever longer prefixes of the text, until a window has them all. See entity.Collection.Readable for searched.
+// excerptOf returns the window of the given number of words in visible that has the highest merit. It searches ever
+// longer prefixes of the text, until a window cannot be beaten. See entity.Collection.Readable for searched.
 func (h *highlighter) excerptOf(visible, searched string, words int) excerpt {
 	const growth = 4
 
@@ -118,59 +115,17 @@ func (h *highlighter) excerptOf(visible, searched string, words int) excerpt {
 			return excerpt{}
 		}
 
-		places := h.placesIn(searched[:segments[len(segments)-1][1]])
-		first, matched := bestWindow(segments, places, words)
-		if isWhole || matched == h.matchable() {
+		prefix := searched[:segments[len(segments)-1][1]]
+		places := h.placesIn(prefix)
+		first, merit := h.bestWindow(prefix, segments, places, words)
+
+		// A window at the end of the prefix may lack the words after its match.
+		isFinal := merit == h.highestMerit() && (first+words < len(segments) || merit.keyWords == 0)
+		if isWhole || isFinal {
 			last := min(first+words, len(segments)) - 1
-			return excerpt{visible: visible, start: segments[first][0], end: segments[last][1], matched: matched, places: places}
+			return excerpt{visible: visible, start: segments[first][0], end: segments[last][1], merit: merit, places: places}
 		}
 	}
-}
-
-// bestWindow returns the first segment of the earliest window of size segments that covers places of the most distinct
-// query words, and their number.
-func bestWindow(segments [][2]int, places []place, size int) (first, matched int) {
-	// A span is a place in units of segments. One that is longer than a window counts if the window begins with it.
-	type span struct {
-		first, last int
-		words       wordSet
-	}
-	segmentAt := func(offset int) int {
-		return sort.Search(len(segments), func(i int) bool { return segments[i][1] > offset })
-	}
-	spans := make([]span, len(places))
-	for i, p := range places {
-		from := segmentAt(p.start)
-		spans[i] = span{from, min(segmentAt(p.end-1), from+size-1), p.words}
-	}
-	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.last, b.last) })
-
-	// A window can only improve on its predecessor if a span ends in its last segment. It then contains each query word
-	// whose latest span begins within it.
-	var seen wordSet
-	var latest [64]int
-	for i, s := range spans {
-		seen |= s.words
-		for word := range s.words.all {
-			latest[word] = max(latest[word], s.first)
-		}
-		if i+1 < len(spans) && spans[i+1].last == s.last {
-			continue
-		}
-
-		begin := max(s.last-size+1, 0)
-		within := 0
-		for word := range seen.all {
-			if latest[word] >= begin {
-				within++
-			}
-		}
-		if within > matched {
-			first = begin
-			matched = within
-		}
-	}
-	return first, matched
 }
 
 // wordSet has bit i set for word i of a query.
@@ -181,5 +136,4 @@ func (s wordSet) all(yield func(word int) bool) {
 	}
 }
 
-// matchable returns the number of distinct query words.
-func (h *highlighter) matchable() int { return bits.OnesCount64(uint64(h.words)) }
+func (s wordSet) len() int { return bits.OnesCount64(uint64(s)) }
