@@ -9,6 +9,7 @@ const MaxFacets = 16
 const (
 	DefaultFacetLimit  = 100
 	MaxFacetLimit      = 10_000   // values of a facet
+	MaxFacetValueBytes = 1024     // of a value that a facet counts, in JSON
 	MaxFacetQueryBytes = 256      // of the words in facet_query
 	MaxDistinctScan    = 100_000  // items that distinct examines in one store to fill a page
 	MaxGroups          = 100_000  // values that SearchAnswer.Groups counts
@@ -185,6 +186,8 @@ type SearchSettings struct {
 	Popularity *float64       `json:"popularity,omitempty"` // how much more the most popular item scores: 0 to 10; default: 1
 	// Synonyms has, for words of a search, other words that it also finds: {"nyc": ["new york"]}. An entry works in one direction.
 	Synonyms map[string][]string `json:"synonyms,omitempty"`
+	// SynonymGroups has groups of words that all find each other: [["couch", "sofa"]].
+	SynonymGroups [][]string `json:"synonym_groups,omitempty"`
 	// Links says that links are searched like other words. Default: only those in titles, and in Fields whose whole text is one.
 	Links bool `json:"links,omitempty"`
 	// Plain says that texts have no markup, so what looks like a tag or an entity is searched as it is written.

@@ -18,11 +18,11 @@ func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items t
 		most = present.MaxFacetValues
 	}
 	for _, attribute := range r.Facets {
-		facet, long, err := present.CountFacet(index.Corpus, attribute, r.FacetQuery, items, most)
+		facet, isPartial, err := present.CountFacet(index.Corpus, attribute, r.FacetQuery, items, most)
 		if err != nil {
 			return err
 		}
-		if long {
+		if isPartial {
 			out.Truncated.Add(api.TruncatedFacet + attribute)
 		}
 		out.Facets = append(out.Facets, facet)
@@ -61,7 +61,7 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 			seen := map[string]bool{}
 			for raw := range filter.ValuesAt(h.Attrs, key) {
 				value, _, _ := entity.Value(raw)
-				if len(value) > entity.MaxValueBytes {
+				if len(value) > api.MaxFacetValueBytes {
 					out.Truncated.Add(api.TruncatedFacet + attribute)
 				} else if !seen[string(value)] && keeps(string(value)) {
 					seen[string(value)] = true

@@ -19,10 +19,19 @@ func AppendCanonical(b, raw []byte) []byte {
 	return append(b, value...)
 }
 
-// AppendSole appends the canonical form of the scalars in values. It returns false if there are none, or if they differ.
+// IsBlank reports whether the JSON scalar raw is a string that is empty or has only spaces. Exports write that for a
+// missing value, so items that share it have nothing in common.
+func IsBlank(raw []byte) bool { return raw[0] == '"' && len(bytes.TrimLeft(raw[1:], " ")) == 1 }
+
+// AppendSole appends the canonical form of the scalars in values that are not blank. It returns false if there are none,
+// or if they differ.
 func AppendSole(b []byte, values iter.Seq[[]byte]) (_ []byte, ok bool) {
 	start := len(b)
 	for raw := range values {
+		if IsBlank(raw) {
+			continue
+		}
+
 		end := len(b)
 		b = AppendCanonical(b, raw)
 		if !ok {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/model/entity"
@@ -27,7 +28,7 @@ func compareCounts(c *Columns, a *Attribute, values map[uint32][]string) error {
 				distinct[string(value)] = true
 			}
 			for value := range distinct {
-				if len(value) > entity.MaxValueBytes {
+				if len(value) > api.MaxFacetValueBytes {
 					wantLong = true
 				} else {
 					want[value]++
@@ -35,12 +36,13 @@ func compareCounts(c *Columns, a *Attribute, values map[uint32][]string) error {
 			}
 		}
 
-		counts, ok := a.Count(items, len(want))
+		counts := a.Count(items, len(want))
+		ok := !counts.TooMany
 		if got := byValue(counts); !ok || !maps.Equal(got, want) || counts.Long != wantLong {
 			return fmt.Errorf("with a step of %d, the items have %d values (within the limit: %t, long ones: %t), want %d (long ones: %t) or other counts",
 				step, len(got), ok, counts.Long, len(want), wantLong)
 		}
-		if _, ok := a.Count(items, len(want)-1); ok {
+		if !a.Count(items, len(want)-1).TooMany {
 			return fmt.Errorf("%d values are within a limit of one less", len(want))
 		}
 	}
@@ -64,7 +66,7 @@ func TestCount_TakesTheSpellingsOfAValueForOne(t *testing.T) {
 	}
 
 	c := g.columns(g.view())
-	counts, _ := c.Attribute("size").Count(c.Exists(), 10)
+	counts := c.Attribute("size").Count(c.Exists(), 10)
 	if got, want := byValue(counts), (map[string]uint32{"1": 3, "2": 2, "3": 1}); !maps.Equal(got, want) {
 		t.Errorf("the counts are %v, want %v", got, want)
 	}
@@ -94,8 +96,8 @@ func TestCount_IsExactOnceTheOrdinalsAreUsedUp(t *testing.T) {
 		}
 
 		tags := c.Attribute("tags")
-		counts, ok := tags.Count(some, 10_000)
-		if got := byValue(counts); !ok || len(got) != 1+valuesPerItem*some.Len() || int(got["all"]) != some.Len() {
+		counts := tags.Count(some, 10_000)
+		if got := byValue(counts); counts.TooMany || len(got) != 1+valuesPerItem*some.Len() || int(got["all"]) != some.Len() {
 			t.Errorf("round %d: %d items have %d values, and %d have the common one", round, some.Len(), len(got), got["all"])
 		}
 		if !tags.cached.ordinals.isFull() {

@@ -7,7 +7,7 @@ import (
 )
 
 // SoleValue returns the value of item n in the form of filter.AppendCanonical. It returns false unless the item has
-// exactly one value. The result is appended to b.
+// exactly one value that is not blank. The result is appended to b.
 func (a *Attribute) SoleValue(b []byte, n uint32) (_ []byte, ok bool) {
 	block := a.BlockOf(n)
 	return a.soleValue(b, n, block, block.Codes(n%column.BlockItems))
@@ -16,7 +16,8 @@ func (a *Attribute) SoleValue(b []byte, n uint32) (_ []byte, ok bool) {
 // soleValue implements SoleValue, given the item's codes in block.
 func (a *Attribute) soleValue(b []byte, n uint32, block *column.Block, codes []uint32) (_ []byte, ok bool) {
 	if len(codes) == 1 && !a.MayBeCut(block.Value(codes[0])) {
-		return filter.AppendCanonical(b, block.Value(codes[0])), true
+		raw := block.Value(codes[0])
+		return filter.AppendCanonical(b, raw), !filter.IsBlank(raw)
 	}
 	return a.soleOfSeveral(b, n, block, codes)
 }
@@ -64,7 +65,7 @@ func (a *Attribute) SoleValues(items text.Set, visit func(value []byte)) (others
 					others++
 					continue
 				}
-				visited[codes[0]] = !a.MayBeCut(values.Value(codes[0]))
+				visited[codes[0]] = len(codes) == 1 && !a.MayBeCut(values.Value(codes[0]))
 				visit(value)
 			}
 		}

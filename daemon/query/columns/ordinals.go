@@ -18,8 +18,7 @@ const (
 
 // Reserved ordinals.
 const (
-	noOrdinal   = iota // The item has no value.
-	longOrdinal        // Its value is longer than entity.MaxValueBytes.
+	noOrdinal = iota // The item has no value.
 	firstOrdinal
 )
 
@@ -186,9 +185,6 @@ func (o *ordinals) assign(b *column.Block, items *column.Bits) (byCode []uint16,
 // share an ordinal. REQUIRES: mu held.
 func (o *ordinals) ordinalOf(raw []byte) uint16 {
 	value, _, _ := entity.Value(raw)
-	if len(value) > entity.MaxValueBytes {
-		return longOrdinal
-	}
 	if ordinal, known := o.byValue[string(value)]; known {
 		return ordinal
 	}

@@ -5,6 +5,7 @@ import (
 	"hash/fnv"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
@@ -12,8 +13,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// Distinct is the path of an attribute whose value groups items. An item without exactly one value is a group of its own.
-// A list with a Distinct has only the best item of each group. The empty Distinct groups nothing.
+// Distinct is the path of an attribute whose value groups items. An item without exactly one value is a group of its own,
+// and blank strings do not count as values. A list with a Distinct has only the best item of each group. The empty Distinct
+// groups nothing.
 type Distinct string
 
 // The first byte of a group's name says whether an attribute's value or an item's id follows.
@@ -31,6 +33,20 @@ func (d Distinct) GroupOf(item *rank.Item) string {
 		return string(name)
 	}
 	return string(itemGroup) + item.ID
+}
+
+// OtherThan returns the filter for the items that are not in a group with one of hits, which must have their attributes.
+func (d Distinct) OtherThan(hits []Hit) filter.Filter {
+	others := filter.Condition{Attribute: string(d), Not: true}
+	for i := range hits {
+		if group := d.GroupOf(&hits[i].Ranked); group[0] == valueGroup {
+			others.Values = append(others.Values, entity.Unescaped([]byte(group[1:])))
+		}
+	}
+	if len(others.Values) == 0 {
+		return nil
+	}
+	return filter.Filter{others}
 }
 
 // Collapse returns the first of items in each group, except for the groups in shown. item returns the item of a result,

@@ -67,9 +67,9 @@ func (s Shares) valuesOf(attrs []byte) (values []string) {
 		all = entity.Elements(value)
 	}
 	for v := range all {
-		switch v[0] {
-		case 'n':
-		case '{', '[':
+		switch {
+		case v[0] == 'n', filter.IsBlank(v):
+		case v[0] == '{', v[0] == '[':
 			values = append(values, string(v))
 		default: // The quote keeps a string apart from an object with the same text.
 			values = append(values, string(filter.AppendCanonical([]byte{'"'}, v)))

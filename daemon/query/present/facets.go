@@ -108,21 +108,25 @@ func (f *Facet) Cut(limit int) bool {
 }
 
 // CountFacet counts the values of attribute among items that q keeps. The result is unordered, and is limited to the
-// top most values plus any ties. long reports whether some values were too long to count. It fails with an
-// *api.Problem if there are too many distinct values, and also if the query budget is exceeded.
-func CountFacet(c *corpus.Corpus, attribute string, q FacetQuery, items text.Set, most int) (_ Facet, long bool, _ error) {
-	counts, ok := c.Columns.Attribute(attribute).Count(items, MaxFacetValues)
-	if !ok {
-		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, MaxFacetValues)
+// top most values plus any ties. isPartial reports that some values were not counted. It fails with an *api.Problem if
+// there are too many distinct values, unless q searches them, and also if the query budget is exceeded.
+func CountFacet(c *corpus.Corpus, attribute string, q FacetQuery, items text.Set, most int) (_ Facet, isPartial bool, _ error) {
+	var counts columns.Counts
+	if attribute == q.Attribute { // The first letter that a user types may match any number of values, and must not fail.
+		counts = c.Columns.Attribute(attribute).CountMatching(items, MaxFacetValues, q.Matcher(attribute))
+	} else {
+		counts = c.Columns.Attribute(attribute).Count(items, MaxFacetValues)
+	}
+	if err := c.Columns.Err(); err != nil {
+		return Facet{}, false, err
+	}
+	if counts.TooMany && attribute != q.Attribute {
+		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches, or more than %d MiB of them; "+
+			"narrow the filter, or search the values with facet_query", attribute, MaxFacetValues, columns.MaxCountedBytes>>20)
 	}
 
 	counts.Values = mergeSpellings(counts.Values, func(v columns.ValueCount) string { return v.Value },
 		func(sum *columns.ValueCount, v columns.ValueCount) { sum.Items += v.Items })
-
-	if attribute == q.Attribute {
-		keeps := q.Matcher(attribute)
-		counts.Values = slices.DeleteFunc(counts.Values, func(v columns.ValueCount) bool { return !keeps(v.Value) })
-	}
 
 	least := leastCount(counts.Values, most)
 	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, min(len(counts.Values), most))}
@@ -131,7 +135,7 @@ func CountFacet(c *corpus.Corpus, attribute string, q FacetQuery, items text.Set
 			f.Values = append(f.Values, FacetValue{Value: entity.Unescaped([]byte(v.Value)), Count: int(v.Items)})
 		}
 	}
-	return f, counts.Long, c.View.Turn().Hold(resultBytes * min(len(f.Values), most))
+	return f, counts.Long || counts.TooMany, c.View.Turn().Hold(resultBytes * min(len(f.Values), most))
 }
 
 // leastCount returns the lowest count among the top most values, or 0 if there are no more values than that.

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/model/filter/geo"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/testenv"
@@ -65,6 +66,10 @@ func (m *market) stockVariants(random *rand.Rand, items int) (groups map[string]
 		case 5:
 			groups[id] = strings.Repeat("long/", 60) + fmt.Sprint(n%3)
 			attrs["product"] = groups[id]
+		case 6:
+			attrs["product"], groups[id] = drawn[any](random, "", " ", []string{"", ""}), id
+		case 7:
+			attrs["product"] = []any{"", n}
 		default:
 			attrs["product"] = n
 		}
@@ -116,6 +121,11 @@ func TestDistinct_IsTheFirstOfEachGroupInTheWholeList(t *testing.T) {
 		r := m.drawListing(random)
 		r.Collection = drawn(random, bothCollections...)
 		all, counts := m.whole(r)
+		if r.like != nil && groups["p6"] != "p6" { // The seed's variants are left out before the lists are fused.
+			others := r
+			others.Filter = slices.Concat(r.Filter, filter.Filter{{Attribute: "product", Not: true, Values: []string{groups["p6"]}}})
+			all, counts = m.whole(others)
+		}
 
 		known := map[string]bool{}
 		want := slices.DeleteFunc(slices.Clone(all), func(x result) bool {
@@ -239,17 +249,144 @@ func TestDistinct_RepeatsNoGroupWhoseBestItemChangesBetweenPages(t *testing.T) {
 	}
 }
 
+func TestDistinct_LeavesOutTheVariantsOfALikedItem(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+
+	// The variants alone would fill the list of similar texts.
+	var records []command.Record
+	for i := range query.FusedItems + 10 {
+		records = append(records, itemOf(fmt.Sprint("shirt", i), map[string]any{"title": "striped cotton shirt", "product": 1}))
+	}
+	for i := range 2500 {
+		records = append(records, itemOf(fmt.Sprint("pan", i), map[string]any{"title": "steel pan", "product": 3}))
+	}
+	m.write(append(records,
+		itemOf("sock", map[string]any{"title": "striped cotton sock", "product": 2}),
+		itemOf("towel", map[string]any{"title": "striped cotton dish towel", "product": ""}),
+		itemOf("rag", map[string]any{"title": "dish towel", "product": ""}),
+	)...)
+
+	for _, c := range bothCollections {
+		for seed, want := range map[string][]string{"shirt0": {"sock", "towel"}, "rag": {"towel"}} {
+			r := listing{isFeed: true, like: []string{seed}}
+			r.Collection, r.Distinct, r.Limit = c, "product", 1
+			if got, _ := m.pages(r, 9); !slices.Equal(slices.Sorted(slices.Values(resultIDs(got))), want) {
+				t.Errorf("the items like %s in %s are %v, want %v", seed, c, resultIDs(got), want)
+			}
+		}
+	}
+}
+
+func TestHybrid_EveryPageHasTheSameCounts(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	m, random := newMarket(t, ident.Eager), rand.New(rand.NewPCG(13, 14))
+	m.stockShop(random, 1500, 900)
+
+	for range 60 {
+		r := listing{}
+		r.Collection, r.Limit, r.Depth = drawn(random, bothCollections...), drawn(random, 20, 90, 250, 400), drawn(random, 0, 0, 50)
+		r.Vector = floats(random.Float32(), 0, 1)
+		r.SetInput(drawn(random, "", "lamp", "oak desk", "red tall zebra"))
+		r.Boosts = drawn(random, nil, nil, m.drawBoosts(random))
+		r.Facets = drawn(random, nil, []string{"stock"})
+
+		first := m.search(r.SearchRequest)
+		found := map[string]bool{}
+		for page := first; ; page = m.search(r.SearchRequest) {
+			if *page.Matches != *first.Matches || !reflect.DeepEqual(page.Facets, first.Facets) {
+				t.Fatalf("%+v has %d matches with %v after %d results, and had %d with %v", r, *page.Matches, page.Facets, len(found), *first.Matches, first.Facets)
+			}
+			for _, x := range page.Results {
+				found[x.ID] = true
+			}
+			if page.Next == "" {
+				break
+			}
+			r.Page.Next = page.Next
+		}
+		if len(found) != *first.Matches {
+			t.Fatalf("%+v has %d matches, but %d results", r, *first.Matches, len(found))
+		}
+	}
+}
+
+func TestFacets_CountLongValues(t *testing.T) {
+	t.Parallel()
+	m, random := newMarket(t, ident.Eager), rand.New(rand.NewPCG(15, 16))
+
+	// Columns keep the first 256 bytes of a value, so some of these differ only in the rest.
+	var paths []string
+	for _, letters := range []int{5, 86, 126, 127, 128, 300, 511, 512} {
+		paths = append(paths, strings.Repeat("я", letters)+"-1", strings.Repeat("я", letters)+"-2")
+	}
+	want := map[string]int{}
+	var records []command.Record
+	for i := range 150 {
+		own := slices.Compact([]string{drawn(random, paths...), drawn(random, paths...)})
+		for _, path := range own {
+			if len(path) <= 1024 {
+				want[path]++
+			}
+		}
+		id := fmt.Sprint("p", i)
+		records = append(records, itemOf(id, map[string]any{"path": own}), command.Embedding{Item: id, Vector: floats(1, random.Float32(), 0)})
+	}
+	m.write(records...)
+
+	for _, c := range bothCollections {
+		for _, vector := range [][]byte{nil, floats(1, 0, 0)} {
+			r := SearchRequest{}
+			r.Collection, r.Vector, r.Facets = c, vector, []string{"path"}
+			if got := m.search(r); !maps.Equal(got.Facets["path"], want) || !slices.Equal(got.Truncated, []string{"facets.path"}) {
+				t.Errorf("%s has %d values, want %d, or other counts; truncated: %v", c, len(got.Facets["path"]), len(want), got.Truncated)
+			}
+		}
+	}
+}
+
+func TestFacetQuery_SearchesMoreValuesThanAFacetCounts(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const items, tagsPerItem = 600, 100
+	m := newMarket(t, ident.Eager)
+	for i := range items {
+		var tags []string
+		for k := range tagsPerItem {
+			tags = append(tags, fmt.Sprintf("tag %d", i*tagsPerItem+k))
+		}
+		m.write(itemOf(fmt.Sprint("p", i), map[string]any{"tags": append(tags, "Levi's")}))
+	}
+
+	for _, c := range bothCollections {
+		r := SearchRequest{}
+		r.Collection, r.Facets = c, []string{"tags"}
+		for typed, want := range map[string]map[string]int{"59999": {"tag 59999": 1}, "levis": {"Levi's": items}} {
+			r.FacetQuery = query.FacetQuery{Attribute: "tags", Typed: typed}
+			if got := m.search(r); !maps.Equal(got.Facets["tags"], want) || got.Truncated != nil {
+				t.Errorf("%q in %s finds %v, want %v; truncated: %v", typed, c, got.Facets["tags"], want, got.Truncated)
+			}
+		}
+
+		r.FacetQuery.Typed = "t"
+		if got := m.search(r); len(got.Facets["tags"]) != api.DefaultFacetLimit || got.Truncated == nil {
+			t.Errorf("the first letter finds %d values in %s; truncated: %v", len(got.Facets["tags"]), c, got.Truncated)
+		}
+	}
+}
+
 func TestDiversity_ComparesValuesAsFacetsDo(t *testing.T) {
 	t.Parallel()
 	m := newMarket(t, ident.Eager)
-	for i, size := range []any{1, json.Number("1.0"), "1", "1.0"} {
+	for i, size := range []any{1, json.Number("1.0"), "1", "1.0", "", ""} {
 		m.write(itemOf(fmt.Sprint("v", i), map[string]any{"size": size}))
 	}
 
 	for _, c := range bothCollections {
 		r := listing{}
 		r.Collection, r.Limit, r.Diversity = c, 9, query.Diversity{Attribute: "size", Most: 1}
-		if got, _ := m.pages(r, 1); !slices.Equal(resultIDs(got), []string{"v0", "v3"}) {
+		if got, _ := m.pages(r, 1); !slices.Equal(resultIDs(got), []string{"v0", "v3", "v4", "v5"}) {
 			t.Errorf("%s has %v", c, resultIDs(got))
 		}
 	}

@@ -19,11 +19,13 @@ import (
 //
 //	version 1  | skip uvarint … |
 //	version 3  | parts uvarint | (skip uvarint | shown uvarint) … | hashes |
+//	version 4  | depth uvarint | 1 or 3 u8 | the fields of that version |
 //
 // The hashes are sorted and their deltas are Rice-coded, so 999 of them take fewer than 4,000 characters.
 const (
 	skipCursorVersion  = 1
 	shownCursorVersion = 3
+	deepCursorVersion  = 4
 	cursorHeader       = 1 + 8
 	// maxPosition ensures that a position plus a limit fits in a 32-bit int.
 	maxPosition = math.MaxInt32 / 2
@@ -38,6 +40,8 @@ type cursor struct {
 	skips []int
 	// counts holds the number of shown items in each part. It is nil if the cursor does not track items.
 	counts []int
+	// depth is the depth of a vector search if the first page's limit has raised it, and otherwise 0.
+	depth int
 }
 
 // mayRemember reports whether pages starting offset items after c may track the items shown. Deep pages must
@@ -69,26 +73,41 @@ func unseal(cursor string) []byte {
 
 func (c cursor) encode() string {
 	if c.counts == nil {
-		b := binary.BigEndian.AppendUint64([]byte{skipCursorVersion}, c.shown.Seed)
+		b := c.header(skipCursorVersion)
 		for _, skip := range c.skips {
 			b = binary.AppendUvarint(b, uint64(skip))
 		}
 		return seal(b)
 	}
 
-	b := binary.BigEndian.AppendUint64([]byte{shownCursorVersion}, c.shown.Seed)
-	b = binary.AppendUvarint(b, uint64(len(c.skips)))
+	b := binary.AppendUvarint(c.header(shownCursorVersion), uint64(len(c.skips)))
 	for i, skip := range c.skips {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(skip)), uint64(c.counts[i]))
 	}
 	return seal(appendHashes(b, c.shown.Hashes))
 }
 
+// header returns the bytes that precede the fields of version.
+func (c cursor) header(version byte) []byte {
+	if c.depth == 0 {
+		return binary.BigEndian.AppendUint64([]byte{version}, c.shown.Seed)
+	}
+
+	b := binary.BigEndian.AppendUint64([]byte{deepCursorVersion}, c.shown.Seed)
+	return append(binary.AppendUvarint(b, uint64(c.depth)), version)
+}
+
+// depthOf returns the depth of the vector search that a cursor continues. A bad cursor is reported when its page is opened.
+func depthOf(text string, list uint64) int {
+	c, _ := decodeCursor(text, list, 1)
+	return max(c.depth, query.FusedItems)
+}
+
 // decodeCursor decodes a cursor for the given list hash, which must have one of the given numbers of parts.
 // Errors are of type *api.Problem.
 func decodeCursor(text string, list uint64, parts ...int) (c cursor, err error) {
 	b := unseal(text)
-	if b == nil || b[0] != skipCursorVersion && b[0] != shownCursorVersion {
+	if b == nil {
 		return c, damagedCursor()
 	}
 	c.shown.Seed = binary.BigEndian.Uint64(b[1:])
@@ -102,11 +121,17 @@ func decodeCursor(text string, list uint64, parts ...int) (c cursor, err error) 
 		return int(n)
 	}
 
-	if b[0] == skipCursorVersion {
+	version := b[0]
+	if version == deepCursorVersion {
+		c.depth, version = number(api.MaxDepth), d.U8()
+	}
+
+	switch version {
+	case skipCursorVersion:
 		for d.Len() > 0 && d.Err() == nil {
 			c.skips = append(c.skips, number(maxPosition))
 		}
-	} else {
+	case shownCursorVersion:
 		shown := 0
 		for i := range d.Count(2) {
 			c.skips = append(c.skips, number(maxPosition))
@@ -114,6 +139,8 @@ func decodeCursor(text string, list uint64, parts ...int) (c cursor, err error) 
 			shown += c.counts[i]
 		}
 		c.shown.Hashes = readHashes(&d, shown)
+	default:
+		return c, damagedCursor()
 	}
 
 	switch {

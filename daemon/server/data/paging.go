@@ -193,7 +193,7 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 // after returns the next page's cursor, or "" if the list cannot continue. ids lists the dropped items
 // followed by the current page, or their groups. parts holds the partOf each.
 func (w window) after(ids []string, parts []int) string {
-	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts)}
+	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts), depth: w.from.depth}
 	if w.shards == nil {
 		c.skips[0] = 0 // ids already includes the skipped items.
 	}
@@ -228,12 +228,11 @@ func (w window) after(ids []string, parts []int) string {
 
 // searchPage uses search to read one page of results for r, and returns it with the next page's cursor.
 func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) (query.SearchResult, string, error) {
-	depth := 0
+	depth, isDefault := 0, r.Depth == 0
 	if len(r.Vector) > 0 {
-		// A deeper search rescores more embeddings exactly, which can change the top results. Later pages
-		// therefore use a fixed depth, regardless of their limit.
-		if r.Depth == 0 && (page.Offset > 0 || page.Next != "") {
-			r.Depth = query.FusedItems
+		// The depth decides which items match, so all pages need the same.
+		if isDefault && page.Next != "" {
+			r.Depth = depthOf(page.Next, page.List)
 		}
 		r.Depth = r.ListDepth()
 		depth = r.Depth
@@ -244,6 +243,9 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 	w, err := p.openPage(page, r.Limit, listShape{depth: depth, diversity: r.Diversity, distinct: r.Distinct})
 	if err != nil {
 		return query.SearchResult{}, "", err
+	}
+	if isChosenByLimit := isDefault && r.Depth > query.FusedItems; isChosenByLimit {
+		w.from.depth = r.Depth
 	}
 	r.Limit, r.Skip = w.reads()
 	r.Shown = w.shown()
@@ -272,6 +274,14 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err := p.checkLike(req.Like); err != nil {
 		return query.Ranking{}, "", err
 	}
+	if len(req.Like) > 0 && req.Distinct != "" { // Another size of the same product is no recommendation.
+		seeds, err := p.lookUp(req.Like)
+		if err != nil {
+			return query.Ranking{}, "", err
+		}
+		req.Filter = slices.Concat(req.Filter, req.Distinct.OtherThan(seeds))
+	}
+
 	shape := listShape{like: len(req.Like) > 0, mayMix: req.mayMix(), diversity: req.Diversity, distinct: req.Distinct}
 	w, err := p.openPage(req.Page, req.Limit, shape)
 	if err != nil {

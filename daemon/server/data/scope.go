@@ -40,14 +40,20 @@ func (s *Scope) hidesTexts(c *entity.Collection) bool {
 	return len(fields) == 0 || slices.ContainsFunc(fields, func(f entity.SearchField) bool { return !s.Shows(f.Name) })
 }
 
-// inScope returns the subset of ids that are in scope, omitting any whose shard does not respond.
-func (p *partSet) inScope(ids []string) (map[string]bool, error) {
+// lookUp returns the items with the given ids that are in scope, omitting any whose shard does not respond.
+func (p *partSet) lookUp(ids []string) ([]query.Hit, error) {
 	if p.shards != nil {
 		p.shards.from = nil // The page cursor does not apply to this lookup.
 	}
 	found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Attribute: filter.ID, Values: ids}}, Limit: len(ids)})
+	return found.Hits, err
+}
+
+// inScope returns the ids of the items that lookUp finds.
+func (p *partSet) inScope(ids []string) (map[string]bool, error) {
+	hits, err := p.lookUp(ids)
 	have := map[string]bool{}
-	for _, h := range found.Hits {
+	for _, h := range hits {
 		have[h.ID] = true
 	}
 	return have, err

@@ -70,7 +70,7 @@ func TestServer_SearchSaysWhatItCuts(t *testing.T) {
 	}
 	n.do("POST", "/items", fmt.Sprintf(`{"id":"long","about":%q,"title":%q}`, strings.Join(words, " "), strings.Repeat("oak ", 101)))
 	for query, want := range map[string]string{
-		"q=w": "completions", "q=w1": "", "q=kiwzo": "corrections", "q=oak&facets=title": "facets.title",
+		"q=w": "completions", "q=w1": "", "q=kiwzo": "corrections", "q=oak&facets=about": "facets.about",
 		"q=oak&highlight=title": "highlights", "q=oak&highlight=title&limit=1": "",
 	} {
 		if a := decode[api.SearchAnswer](t, n.get("/search?"+query)); len(a.Results) != 1 || strings.Join(a.Truncated, ",") != want {
