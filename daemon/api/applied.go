@@ -15,7 +15,7 @@ const CapabilityPurge = "purge"
 // CapabilityDated is active in clusters that accept Change.KeepLater.
 const CapabilityDated = "dated"
 
-// CapabilitySync is active in clusters that accept Change.KeepActivity.
+// CapabilitySync is active in clusters that accept Change.KeepActivity and Change.Created.
 const CapabilitySync = "sync"
 
 // CapabilityResend is active in clusters that track which totals a merge has replaced.

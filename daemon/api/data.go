@@ -121,6 +121,9 @@ type Schema struct {
 	LikeMinUsers int `json:"like_min_users,omitempty"`
 	// Sharded makes a collection of which only some members store each item. It is decided when the collection is made.
 	Sharded bool `json:"sharded,omitempty"`
+	// PlacedAs makes a new sharded collection assign its items to the shards that they would have in a collection with this name.
+	// It is ignored for any other collection.
+	PlacedAs string `json:"placed_as,omitempty"`
 }
 
 // Explicit returns s with the defaults of PersonalFeeds and Search.Fields spelled out. Declaring the result replaces

@@ -210,6 +210,10 @@ type Change struct {
 	// has sent it that request too.
 	KeyHash string `json:"key_hash,omitempty"`
 
+	// Created, of an item in a snapshot, is lower for items that were created earlier. It is sent only to a reader that asks
+	// for both IncludeAll and applied lines.
+	Created int64 `json:"created,omitempty"`
+
 	// AsOf, of a row of a snapshot, is the log index that it reflects: changes up to there are in it.
 	AsOf uint64 `json:"as_of,omitempty"`
 

@@ -42,6 +42,8 @@ func drawRecord(t *rapid.T) command.Record {
 		return command.HardNeg{Collection: collection, Item: text("item"), User: text("user"), Hide: rapid.Bool().Draw(t, "hide")}
 	case uint8(command.RecordDelete):
 		return command.Delete{Collection: collection, ID: text("id")}
+	case uint8(command.RecordAgedItem):
+		return command.Item{Collection: collection, ID: text("id"), Attrs: []byte(`{}`), Created: rapid.Int64Max(-1).Draw(t, "created")}
 	case uint8(command.RecordWithdraw):
 		return command.Delete{Collection: collection, ID: text("id"), KeepsActivity: true}
 	case uint8(command.RecordOutbox):
@@ -586,6 +588,7 @@ func fixtures() map[string][]fixture {
 		},
 		"payloads-sync.txt": {
 			{"withdraw", writes(one(command.Delete{Collection: "films", ID: "alien", KeepsActivity: true}))},
+			{"aged item", writes(one(command.Item{Collection: "films", ID: "alien", Attrs: []byte(`{}`), Created: 7 - 1<<44}))},
 		},
 		"payloads-purge.txt": {
 			{"bury user", writes(one(command.BuryUser{Collection: "films", User: "ripley"}))},

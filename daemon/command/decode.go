@@ -197,8 +197,13 @@ func (r *Records) Next() bool {
 	return true
 }
 
-// Kind returns the kind of the current record.
-func (r *Records) Kind() RecordKind { return r.kind }
+// Kind returns the kind of the current record. It is RecordItem for every Item, whatever its encoding.
+func (r *Records) Kind() RecordKind {
+	if r.kind == RecordAgedItem {
+		return RecordItem
+	}
+	return r.kind
+}
 
 // Key returns the idempotency key of the current record, if it has its own.
 func (r *Records) Key() (Key, bool) { return keyOf(r.key) }
@@ -220,7 +225,7 @@ func (r *Records) Signal() Signal {
 // Item returns the current record.
 func (r *Records) Item() Item {
 	r.unread = false
-	return r.d.item()
+	return r.d.item(r.kind)
 }
 
 // Embedding returns the current record.
@@ -267,8 +272,8 @@ func (r *Records) Record() Record {
 	switch r.kind {
 	case RecordSignal:
 		return r.d.signal()
-	case RecordItem:
-		return r.d.item()
+	case RecordItem, RecordAgedItem:
+		return r.d.item(r.kind)
 	case RecordEmbedding:
 		return r.d.embedding()
 	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
@@ -323,7 +328,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordSignal:
 		s := r.Signal()
 		return s.Collection, s.Item
-	case RecordItem:
+	case RecordItem, RecordAgedItem:
 		i := r.Item()
 		return i.Collection, i.ID
 	case RecordEmbedding:
@@ -411,7 +416,7 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapPurge
 		case RecordDatedDeleteUser, RecordDatedHardNeg:
 			f.Needs |= ident.CapDated
-		case RecordWithdraw:
+		case RecordWithdraw, RecordAgedItem:
 			f.Needs |= ident.CapSync
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
@@ -528,8 +533,8 @@ func (d *decoder) skip(kind RecordKind) {
 	switch kind {
 	case RecordSignal:
 		d.signal()
-	case RecordItem:
-		d.item()
+	case RecordItem, RecordAgedItem:
+		d.item(kind)
 	case RecordEmbedding:
 		d.embedding()
 	case RecordHardNeg, RecordTimedHardNeg, RecordDatedHardNeg:
@@ -590,8 +595,15 @@ func (d *decoder) signal() Signal {
 	}
 }
 
-func (d *decoder) item() Item {
-	return Item{Collection: d.collection(), ID: d.Alias(), Attrs: d.Bytes()}
+func (d *decoder) item(kind RecordKind) Item {
+	var created int64
+	if kind == RecordAgedItem {
+		created = d.Varint()
+		if created >= 0 {
+			d.Failf("the age %d of a copied item is not negative", created)
+		}
+	}
+	return Item{Collection: d.collection(), ID: d.Alias(), Attrs: d.Bytes(), Created: created}
 }
 
 func (d *decoder) embedding() Embedding {

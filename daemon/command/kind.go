@@ -58,6 +58,7 @@ const (
 	RecordExactTotals      RecordKind = 25 // a RecordTotals in which each type ends with its mantissa, u64
 
 	RecordWithdraw RecordKind = 33 // a Delete with KeepsActivity, encoded like a RecordDelete
+	RecordAgedItem RecordKind = 34 // an Item with Created: a varint, followed by the fields of a RecordItem
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -122,6 +123,7 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordDatedDeleteUser), "dated_delete_user", ident.CapDated},
 		{ScopeRecord, uint8(RecordDatedHardNeg), "dated_hardneg", ident.CapDated},
 		{ScopeRecord, uint8(RecordWithdraw), "withdraw", ident.CapSync},
+		{ScopeRecord, uint8(RecordAgedItem), "aged_item", ident.CapSync},
 	}
 }
 

@@ -62,6 +62,8 @@ type Item struct {
 	Collection string // empty is DefaultCollection; decoding always gives a name
 	ID         string
 	Attrs      []byte // a JSON object in the canonical form, which responses repeat
+	// Created, unless it is 0, is the entity.Item.Created of an item that does not exist yet. It must be negative.
+	Created int64
 }
 
 // Embedding replaces the embedding of an item, which need not exist.
@@ -234,7 +236,13 @@ func (s Signal) append(b []byte) []byte {
 }
 
 func (i Item) append(b []byte) []byte {
-	b = appendCollection(append(b, byte(RecordItem)), i.Collection)
+	if i.Created == 0 {
+		b = append(b, byte(RecordItem))
+	} else {
+		b = binary.AppendVarint(append(b, byte(RecordAgedItem)), i.Created)
+	}
+
+	b = appendCollection(b, i.Collection)
 	b = appendText(b, i.ID)
 	return appendText(b, i.Attrs)
 }

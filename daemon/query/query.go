@@ -51,7 +51,7 @@ type Details struct {
 	Collection string
 	ID         string
 	Version    uint64 // index of the entry that wrote the item
-	Created    uint64 // index of the entry that created the item
+	Created    int64  // see entity.Item
 	Attrs      []byte // a JSON object
 	Score      float64
 	Start      float64  // the part of Score that is left of entity.Row.Start

@@ -118,6 +118,16 @@ func (d *Decoder) asOf() (uint64, error) {
 	return n, nil
 }
 
+// copiedAge returns the age for the copy of an item whose row has the field created.
+func copiedAge(f field) (int64, error) {
+	original, err := strconv.ParseInt(string(f.value), 10, 64)
+	created, ok := entity.CopiedAge(original)
+	if err != nil || !ok {
+		return 0, api.BadField(f.name, "%s is not from the snapshot of a change feed; leave it out to create the item now", api.Shortened(f.value))
+	}
+	return created, nil
+}
+
 // change adds the record of a change, or of a row of a snapshot. The fields of a feed that records name differently are renamed.
 func (d *Decoder) change(kind string, fields []field, size int, row bool) error {
 	if kind == api.KindSchema && has(fields, "reweigh") {
@@ -159,7 +169,16 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 				fields[i].name = "id"
 			}
 		}
-		return d.item(fields, size, true)
+		if !has(fields, "created") {
+			return d.item(fields, size, true)
+		}
+
+		original, _ := value("created") // It exists.
+		created, err := copiedAge(original)
+		if err != nil {
+			return err
+		}
+		return d.agedItem(fields, size, true, created)
 	case api.KindSchema:
 		schema, err := value("schema")
 		if err != nil {
@@ -173,6 +192,7 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 		if err != nil {
 			return err
 		}
+		parsed.PlacedAs = ""
 		declared := command.Collection{Name: c.collection, Schema: parsed}
 		if row && d.copied.reweighs(c.collection, parsed) {
 			d.Out.Add(command.Amend{Collection: declared, Reweigh: true})

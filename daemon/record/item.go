@@ -17,8 +17,13 @@ import (
 
 // item reads an item whose text has size bytes. If it is nested, the field attrs contains its attributes, and only the text of
 // that field counts. Otherwise every field other than id and collection is an attribute.
-func (d *Decoder) item(fields []field, size int, nested bool) (err error) {
-	item := command.Item{Collection: d.Collection}
+func (d *Decoder) item(fields []field, size int, nested bool) error {
+	return d.agedItem(fields, size, nested, 0)
+}
+
+// agedItem is like item, and sets command.Item.Created.
+func (d *Decoder) agedItem(fields []field, size int, nested bool, created int64) (err error) {
+	item := command.Item{Collection: d.Collection, Created: created}
 	attrs := fields[:0]
 	var object jsontext.Value
 	for _, f := range fields {

@@ -125,6 +125,8 @@ func schemaOf(fields []field) (s entity.Schema, sharded bool, err error) {
 			s.PanelEntries, err = wholeNumber(f, entity.MinPanelEntries, entity.MaxPanelEntries)
 		case "like_min_users":
 			s.LikeMinUsers, err = wholeNumber(f, 1, entity.MaxLikeMinUsers)
+		case "placed_as":
+			s.PlacedAs, err = placedAs(f)
 		case "sharded":
 			if sharded = f.value.Kind() == 't'; !sharded && f.value.Kind() != 'f' {
 				err = wants(f.name, "true or false", f.value)
@@ -149,6 +151,14 @@ func schemaOf(fields []field) (s entity.Schema, sharded bool, err error) {
 		return s, false, api.BadField("", "%v", err)
 	}
 	return s, sharded, nil
+}
+
+func placedAs(f field) (string, error) {
+	if f.value.Kind() != '"' {
+		return "", wants(f.name, "the name of a collection", f.value)
+	}
+	name := strings.Clone(unquote(f.value))
+	return name, api.CheckID(f.name, name)
 }
 
 // analysis reads the number of a version of the analysis into a declaration.
@@ -195,14 +205,15 @@ func wholeNumber(f field, least, most uint64) (int, error) {
 	return int(n), nil
 }
 
-// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …, "links": bool, "plain": bool}.
-// All are optional. The last three go to schema.
+// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …, "synonym_groups": …,
+// "links": bool, "plain": bool}. All are optional. The last four go to schema.
 func search(f field, schema *entity.Schema) (*entity.Search, error) {
 	settings, err := within(f.name, f)
 	if err != nil {
 		return nil, err
 	}
 	s := entity.DefaultSearch()
+	var groups [][]string
 	for _, o := range settings {
 		switch path := f.name + "." + api.Shortened(o.name); o.name {
 		case "fields":
@@ -213,6 +224,8 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 			}
 		case "synonyms":
 			schema.Synonyms, err = synonyms(path, o)
+		case "synonym_groups":
+			groups, err = synonymGroups(path, o)
 		case "links":
 			schema.Links, err = trueOrFalse(path, o)
 		case "plain":
@@ -229,6 +242,11 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 		if err != nil {
 			return nil, err
 		}
+	}
+
+	schema.Synonyms, err = schema.Synonyms.WithGroups(groups)
+	if err != nil {
+		return nil, api.BadField(f.name+".synonym_groups", "%v", err)
 	}
 	return &s, nil
 }

@@ -29,6 +29,8 @@ func PatchSchema(have *api.Schema, patch []byte) (s entity.Schema, sharded bool,
 	if err != nil {
 		return s, false, err
 	}
+	dropPatchedSynonyms(settings, changes)
+
 	initial := entity.DefaultCollection()
 	merged := map[string]any{
 		"half_life": initial.HalfLife.String(),

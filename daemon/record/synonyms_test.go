@@ -23,3 +23,19 @@ func TestSchema_RefusesBadSynonyms(t *testing.T) {
 		}
 	}
 }
+
+func TestSchema_RefusesBadSynonymGroups(t *testing.T) {
+	for groups, want := range map[string]string{
+		`["a","b"]`:         "an array of arrays of strings",
+		`{"a":["b"]}`:       "an array of arrays of strings",
+		`[["a","b"],["c"]]`: "group 2 has 1 synonyms, expected 2 to 16",
+		`[["a",""]]`:        "0 words",
+		`[["a","b\nc"]]`:    "control character",
+		`[` + strings.Repeat(`["a","b"],`, 1000) + `["a","b"]]`: "1001 entries, limit 1000",
+	} {
+		_, _, err := record.Schema([]byte(`{"search":{"synonym_groups":` + groups + `}}`))
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "search.synonym_groups") {
+			t.Errorf("%.40s: got %v, want an error with %q", groups, err, want)
+		}
+	}
+}

@@ -154,7 +154,15 @@ func TestRestoreCollection_IsExactAfterInterruptions(t *testing.T) {
 	r.answers("whole", want["whole"])
 	r.restores(exitcode.Refused, latest, "already restored")
 
-	// The sharded collection keeps its name, which decides the shards of its items. Ctrl-C interrupts the first run.
+	// Under another name, the items of a sharded collection stay in their shards, also when that is restored in turn.
+	r.restores(0, first+" --collection parts --as renamed --yes")
+	r.answers("renamed", want["parts"])
+	r.exits(0, "-c old backup save DIR/second", "")
+	r.restores(0, "DIR/second --collection renamed --as again --yes")
+	r.answers("again", want["parts"])
+	r.exits(0, "-c old export --collection again", `"placed_as":"parts"`)
+
+	// Ctrl-C interrupts the first run.
 	r.must(r.old, "DELETE", "/collections/parts", "null")
 	sharded := first + " --collection parts --yes"
 	if exit, printed := r.halfway(sharded, true, func(p *os.Process) { _ = p.Signal(os.Interrupt) }); exit != exitcode.Interrupted {

@@ -68,6 +68,10 @@ func startTwoClusters(t *testing.T, nodes int, args ...string) *twoClusters {
 	p.must(p.old, "PUT", "/collections/parts", `{"sharded":true,`+settings+`}`)
 	p.must(p.old, "PUT", "/collections/whole", `{`+settings+`}`)
 	for _, name := range []string{"parts", "whole"} {
+		for _, id := range []string{"f0028", "f0025", "f0030"} { // These are older than the items with lower ids.
+			p.must(p.old, "POST", "/items", fmt.Sprintf(`{"collection":%q,"id":%q}`, name, id))
+		}
+
 		var items, embeddings []string
 		for i := range transferItems + transferRivals {
 			items = append(items, fmt.Sprintf(`{"collection":%q,"id":"f%04d","attrs":{"title":"movie <%d> t%d","year":%d,"kind":"=x"}}`, name, i, i, i/4, 1900+i%100))
@@ -238,6 +242,7 @@ func answersOf(c *Cluster, collection string) (all []answer, err error) {
 	text, _ := json.Marshal([]any{settings.HalfLife, settings.Signals, settings.Attributes, settings.Dimension, settings.Search, settings.Sharded, settings.NewItemScore})
 	add(string(text))
 	lists := []string{"/feed?limit=300", "/feed?filter=year:1950..1960", "/feed?like=f0001,f0007&limit=10", "/search?q=t3", "/search?q=film+t5&limit=4"}
+	lists = append(lists, "/feed?order=new&filter=id:f0000..f0030&limit=40")
 	for u := range transferUsers {
 		lists = append(lists, fmt.Sprintf("/feed?user=u%d&limit=10", u))
 	}

@@ -70,7 +70,7 @@ func (p *twoClusters) itemRows(c *Cluster, collection string) []string {
 	err = reader.Follow(ctx, client.FeedQuery{Feed: api.DefaultFeed, After: api.AfterSnapshot, Only: only}, func(b client.Batch) error {
 		for _, row := range b.Changes {
 			if row.Item != "" {
-				rows[fmt.Sprintf("%s %s %s%v%d%s", row.Item, row.Kind, row.Attrs, row.Vector, row.Totals["view"].Count, row.UserHash)] = true
+				rows[fmt.Sprintf("%s %s %s%v%d%s", row.Item, row.Kind, string(row.Attrs), row.Vector, row.Totals["view"].Count, row.UserHash)] = true
 			}
 			if row.Phase == "end" {
 				stop()

@@ -540,7 +540,7 @@ func versionIn(view *state.View, n name, now int64) (version, error) {
 	if err != nil || !ok {
 		return version{}, err
 	}
-	v := version{exists: true, created: d.Created, written: d.Version, op: numberIn(string(opOf(d.Attrs))), dimension: d.Dimension}
+	v := version{exists: true, created: uint64(d.Created), written: d.Version, op: numberIn(string(opOf(d.Attrs))), dimension: d.Dimension}
 	for _, s := range d.Signals {
 		if s.Type == "like" {
 			v.likes = s.Count

@@ -113,7 +113,7 @@ func TestFinder(t *testing.T) {
 }
 
 func TestFinder_ConsidersEveryKind(t *testing.T) {
-	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindErase), command.ScopeRecord: uint8(command.RecordWithdraw)}
+	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindErase), command.ScopeRecord: uint8(command.RecordAgedItem)}
 	for _, k := range command.Kinds() {
 		if k.Number > considered[k.Scope] {
 			t.Errorf("the %s %s is new: add it to the finder if it deletes data or changes settings, and then to this test", k.Scope, k.Name)

@@ -47,7 +47,8 @@ func drawSchema(t *rapid.T) entity.Schema {
 }
 
 func TestDifferences_NamesEverySetting(t *testing.T) {
-	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 16 {
+	// PlacedAs has no name, because it never changes.
+	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 17 {
 		t.Errorf("a schema has %d fields: name the new setting in settings.go, and add it to drawSchema", n)
 	}
 }

@@ -93,6 +93,10 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 		}
 	}
 
+	if !a.syncs {
+		schema.PlacedAs = ""
+	}
+
 	collection := client.NewCollection[struct{}](a.target.Client, name)
 	err = a.target.retry(ctx, func() error {
 		_, err := collection.Declare(ctx, schema.Explicit())

@@ -74,6 +74,10 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	a.syncs, err = p.target.uses(ctx, api.CapabilitySync)
+	if err != nil {
+		return Result{}, err
+	}
 
 	if err := a.openWatch(ctx); err != nil {
 		return Result{}, err
@@ -162,9 +166,10 @@ type applier struct {
 	at      load.Position // the position stored in the target
 	first   string        // the cursor at which this run has begun
 	result  Result
-	owned   map[string]bool // what this run has passed to setOwned
+	owned   map[string]bool // what this run has passed to setOwned, or has found stored
 	dated   bool            // the target accepts dated deletions
 	resends bool            // the target tracks which totals a merge has replaced
+	syncs   bool            // the target accepts the ages of items, and placed_as
 	whole   bool            // the input has sent kindWhole
 	watch   *watch          // nil once the collections are complete
 
@@ -249,6 +254,10 @@ func (a *applier) prepare(ctx context.Context, l *Line) error {
 		l.addField("key_hash", ownKeyHash)
 	case keyed && l.complete:
 		l.addField("key_hash", l.keyHash)
+	}
+
+	if err := a.checkAge(ctx, l); err != nil {
+		return err
 	}
 
 	if !a.in.facts {

@@ -219,14 +219,5 @@ func refusedDatedDeletion(r load.Refusal) bool {
 // keepLaterActivity turns the deletion of a user into a dated deletion. A copy can lag and a file can be old, so the
 // user may have returned to the target by the time that the line arrives.
 func (l *Line) keepLaterActivity() error {
-	var c api.Change
-	if err := json.Unmarshal(l.Text, &c); err != nil {
-		return fmt.Errorf("read the deletion of a user from %q: %w", l.Collection, err)
-	}
-	c.KeepLater = c.At != nil
-
-	var text bytes.Buffer
-	err := verbatim.Encode(&text, c)
-	l.Text = bytes.TrimSpace(text.Bytes())
-	return err
+	return l.edit(func(c *api.Change) { c.KeepLater = c.At != nil })
 }

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,7 @@ type Restore struct {
 	from           Origin
 	to             *Destination
 	noInteractions bool
+	keepsAges      bool // the destination accepts the ages of items
 	meanwhile      Meanwhile
 }
 
@@ -90,6 +92,17 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 	r.Warnings, err = target.repeatsWarnings(ctx, hasCounts && salt != "")
 	if err != nil {
 		return nil, err
+	}
+
+	r.keepsAges, err = target.uses(ctx, api.CapabilitySync)
+	if err != nil {
+		return nil, err
+	}
+
+	// Each shard samples users by the items that it has, so other shards would give other recommendations.
+	r.Schema.PlacedAs = cmp.Or(schema.PlacedAs, from.Collection)
+	if !schema.Sharded || !r.keepsAges || r.Schema.PlacedAs == name {
+		r.Schema.PlacedAs = ""
 	}
 
 	_, there, err := (&Source{Cluster: target}).open(ctx)
@@ -213,6 +226,10 @@ func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, erro
 			w.tick(ctx)
 			mark := position.RowOf(row.ID)
 			row.ID, row.AsOf, row.Collection = r.log, 0, r.to.Name // Without as_of, the target applies every line.
+			if !r.keepsAges {
+				row.Created = 0
+			}
+
 			text.Reset()
 			if err := verbatim.Encode(&text, row); err != nil {
 				return fmt.Errorf("encode the row at %s: %w", mark, err)

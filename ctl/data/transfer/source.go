@@ -1,8 +1,10 @@
 package transfer
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // Line is one step of a transfer.
@@ -35,6 +38,20 @@ type Line struct {
 // addField adds a string field to Text.
 func (l *Line) addField(name, value string) {
 	l.Text = fmt.Appendf(nil, `{%q:%q,%s`, name, value, l.Text[1:])
+}
+
+// edit decodes l.Text, applies change to it, and encodes it again.
+func (l *Line) edit(change func(*api.Change)) error {
+	var c api.Change
+	if err := json.Unmarshal(l.Text, &c); err != nil {
+		return fmt.Errorf("read a line of the kind %s for %q: %w", l.Kind, l.Collection, err)
+	}
+	change(&c)
+
+	var text bytes.Buffer
+	err := verbatim.Encode(&text, c)
+	l.Text = bytes.TrimSpace(text.Bytes())
+	return err
 }
 
 // kindWhole is the Kind of the empty marker line that follows an input's last row and fact in every run.

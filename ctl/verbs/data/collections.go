@@ -152,7 +152,7 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 		if c.NewItemScore != 0 {
 			start = fmt.Sprint(c.NewItemScore)
 		}
-		if n := len(c.Search.Synonyms); n > 0 {
+		if n := len(c.Search.Synonyms) + len(c.Search.SynonymGroups); n > 0 {
 			synonyms = strconv.Itoa(n)
 		}
 		if c.Search.Links {

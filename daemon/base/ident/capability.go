@@ -136,8 +136,9 @@ const CapResend Capabilities = 1 << 33
 // CapOwners covers rosters in which a member has several drains, one for each owner, and requests that end only some of them.
 const CapOwners Capabilities = 1 << 34
 
-// CapSync covers the deletion of an item that keeps its signals, its embedding and its place in histories, and version 5 of
-// the analysis of texts.
+// CapSync covers the deletion of an item that keeps its signals, its embedding and its place in histories, version 5 of
+// the analysis of texts, groups of synonyms, index records that list the formerly searched attributes, and copies that keep
+// the ages of their items and their assignment to shards.
 const CapSync Capabilities = 1 << 35
 
 // LastRelease is the only earlier release whose members can run in one cluster with this version.

@@ -103,7 +103,7 @@ func (b *builder) create(to *changedPlace, number uint32, id string, item *entit
 
 	b.text = entity.AppendString(b.text[:0], id)
 	b.set(IDs, b.text)
-	b.text = strconv.AppendUint(b.text[:0], item.Created, 10)
+	b.text = strconv.AppendInt(b.text[:0], item.Created, 10)
 	b.set(Created, b.text)
 
 	b.paths.split(nil, item.Attrs)

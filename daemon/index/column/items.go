@@ -49,7 +49,7 @@ func (s Source) Values(id string, item *entity.Item) iter.Seq[[]byte] {
 	case IDs:
 		return slices.Values([][]byte{entity.AppendString(nil, id)})
 	case Created:
-		return slices.Values([][]byte{strconv.AppendUint(nil, item.Created, 10)})
+		return slices.Values([][]byte{strconv.AppendInt(nil, item.Created, 10)})
 	}
 	return filter.ValuesAt(item.Attrs, s.key)
 }

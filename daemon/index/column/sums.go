@@ -145,7 +145,7 @@ func (s *Sums) addItem(key, record []byte) error {
 	quoted := entity.AppendString(nil, id)
 	idHash := s.hashID(quoted)
 	sum := s.hashCell(idHash, IDs, [][]byte{quoted})
-	sum += s.hashCell(idHash, Created, [][]byte{strconv.AppendUint(nil, item.Created, 10)})
+	sum += s.hashCell(idHash, Created, [][]byte{strconv.AppendInt(nil, item.Created, 10)})
 
 	s.paths.split(nil, item.Attrs)
 	if nodes := s.paths.inOrderOfAdmission(); len(nodes) <= countedPaths {

@@ -2,6 +2,7 @@ package entity
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -65,6 +66,8 @@ type Collection struct {
 	Former  *Collection
 	// LogUsesTitles reports that the log uses the capability titles. It is in no record either, and is set only for the copies of shards.
 	LogUsesTitles bool
+	// LogUsesSync is like LogUsesTitles, for the capability sync.
+	LogUsesSync bool
 }
 
 // Schema is the declared part of a collection.
@@ -101,7 +104,13 @@ type Schema struct {
 	// Retention is the length of a generation of interactions: whole milliseconds, MinRetention to MaxRetention. 0 stands for
 	// GenerationHalfLives half-lives in a Collection, and for the present or the default retention in a declaration.
 	Retention time.Duration
+	// PlacedAs, if not empty, replaces the name of a sharded collection in the hash that assigns items to shards. Only the
+	// declaration that creates the collection can set it.
+	PlacedAs string
 }
+
+// PlacementName returns the name that decides which shard has each of c's items.
+func (c *Collection) PlacementName() string { return cmp.Or(c.PlacedAs, c.Name) }
 
 // SignalType is one kind of signal.
 type SignalType struct {

@@ -2,6 +2,7 @@ package entity
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/fields"
@@ -33,6 +34,15 @@ var extras = []extra{
 	analysisExtra,
 	switchExtra(9, func(s *Schema) *bool { return &s.Links }),
 	switchExtra(10, func(s *Schema) *bool { return &s.Plain }),
+	{11, func(s *Schema) []byte { return []byte(s.PlacedAs) }, decodePlacedAs},
+}
+
+func decodePlacedAs(s *Schema, value []byte) error {
+	s.PlacedAs = string(value)
+	if len(value) > MaxIDBytes {
+		return fmt.Errorf("a name of %d bytes, limit %d", len(value), MaxIDBytes)
+	}
+	return nil
 }
 
 // Extras encodes the optional settings of s. It returns nil if all have their defaults.

@@ -25,6 +25,8 @@ type Index struct {
 	// Former has the languages, other than the present one, by which the items that the walk has not visited may be indexed. They are
 	// separated by spaces.
 	Former string
+	// FormerFields has the attributes from which those items may have their words. It is empty if that could be any.
+	FormerFields FieldSet
 	// Round is the zero Round while no item is pending, and until the log uses the capability titles.
 	Round Round
 }
@@ -47,15 +49,21 @@ func (x *Index) Unindexed() uint64 { return uint64(x.Pending) + uint64(x.Left) }
 // Version 2, which needs the capability titles, is written if there are former languages or a round. It continues:
 //
 //	| former | count uvarint | next uvarint | end uvarint |
+//
+// Version 3, which needs the capability sync, is written if there are former fields. It is version 2 followed by them.
 const (
 	indexVersion       = 1
 	indexVersionTitles = 2
+	indexVersionFields = 3
 )
 
 // Append appends the record of x to b.
 func (x *Index) Append(b []byte) []byte {
 	version := byte(indexVersion)
-	if x.Former != "" || x.Round != (Round{}) {
+	switch {
+	case x.FormerFields != "":
+		version = indexVersionFields
+	case x.Former != "" || x.Round != (Round{}):
 		version = indexVersionTitles
 	}
 
@@ -65,11 +73,14 @@ func (x *Index) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(x.Pending))
 	b = binary.AppendUvarint(b, uint64(x.Left))
 	b = appendText(b, x.After)
-	if version == indexVersionTitles {
+	if version >= indexVersionTitles {
 		b = appendText(b, x.Former)
 		for _, n := range []uint32{x.Round.Count, x.Round.Next, x.Round.End} {
 			b = binary.AppendUvarint(b, uint64(n))
 		}
+	}
+	if version == indexVersionFields {
+		b = appendText(b, string(x.FormerFields))
 	}
 	return b
 }
@@ -77,13 +88,19 @@ func (x *Index) Append(b []byte) []byte {
 // DecodeIndex reads what Append wrote. Other bytes give a *FormatError.
 func DecodeIndex(b []byte) (Index, error) {
 	d := fields.MakeReader(b)
-	version := d.Version(indexVersion, indexVersionTitles)
+	version := d.Version(indexVersion, indexVersionFields)
 	x := Index{Next: readUvarint32(&d), Items: readUvarint32(&d), Length: d.Uvarint(), Pending: readUvarint32(&d), Left: readUvarint32(&d), After: d.Text()}
-	if version == indexVersionTitles {
+	if version >= indexVersionTitles {
 		x.Former = d.Text()
 		x.Round = Round{Count: readUvarint32(&d), Next: readUvarint32(&d), End: readUvarint32(&d)}
-		if x.Former == "" && x.Round == (Round{}) {
+		if version == indexVersionTitles && x.Former == "" && x.Round == (Round{}) {
 			d.Failf("neither a former language nor a round")
+		}
+	}
+	if version == indexVersionFields {
+		x.FormerFields = FieldSet(d.Text())
+		if x.FormerFields == "" {
+			d.Failf("no former fields")
 		}
 	}
 	return x, finish(&d, "index")

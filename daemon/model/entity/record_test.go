@@ -302,7 +302,7 @@ func TestReceipts_KeepTwoPeriods(t *testing.T) {
 func TestItem_RoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		want := Item{rapid.Uint64().Draw(t, "version"), rapid.Uint64().Draw(t, "created"), []byte(rapid.String().Draw(t, "attrs"))}
+		want := Item{rapid.Uint64().Draw(t, "version"), rapid.Int64().Draw(t, "created"), []byte(rapid.String().Draw(t, "attrs"))}
 		got, err := DecodeItem(want.Append(nil))
 		if err != nil || got.Version != want.Version || got.Created != want.Created || !bytes.Equal(got.Attrs, want.Attrs) {
 			t.Fatalf("got %+v, %v, want %+v", got, err, want)

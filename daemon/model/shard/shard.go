@@ -32,7 +32,7 @@ const (
 )
 
 // SlotOf returns the slot of an item: the first byte of BLAKE3 over the length of the collection's name as a uvarint,
-// the name, and the item's id.
+// the name, and the item's id. The name is entity.Collection.PlacementName.
 func SlotOf(collection, id string) byte {
 	var room [2 + 2*entity.MaxIDBytes]byte
 	b := binary.AppendUvarint(room[:0], uint64(len(collection)))

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/closing"
 	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/index/postings"
@@ -25,6 +26,8 @@ type Scope struct {
 	// previous settings may have.
 	SomeAttributes bool `json:"SomeAttributes,omitempty"`
 	NoSKU          bool `json:"NoSKU,omitempty"` // items are not found by entity.SKUAttribute
+	// Shows lists the visible attributes, if SomeAttributes is set. A shard query has its own field for them.
+	Shows []string `json:"-"`
 }
 
 // IsZero reports whether s is the whole collection.
@@ -33,6 +36,12 @@ func (s Scope) IsZero() bool { return len(s.Filter) == 0 && !s.SomeAttributes &&
 // Confines reports whether s hides any words in c's index.
 func (s Scope) Confines(c *Corpus) bool {
 	return len(s.Filter) > 0 || s.SomeAttributes && c.Unindexed() > 0
+}
+
+// hidesAnyOf reports whether s may hide one of fields.
+func (s Scope) hidesAnyOf(fields entity.FieldSet) bool {
+	shows := func(path string) bool { return s.Shows != nil && api.Scope{Attributes: s.Shows}.Shows(path) }
+	return s.SomeAttributes && !fields.IsLimitedTo(shows)
 }
 
 // Index is the search index of a Corpus, restricted to a scope.
@@ -122,7 +131,8 @@ func (c *Corpus) dropOutdated(scope Scope, visible text.Set) (dropped text.Set) 
 
 // keepCurrent restricts visible to the items whose indexed words are known to be in scope.
 func (c *Corpus) keepCurrent(scope Scope, visible text.Set) {
-	if stored := c.Columns.Index(); stored.Left > 0 && scope.SomeAttributes { // Reindexing has not yet replaced the words from previous settings.
+	// Until reindexing reaches an item, it has the words of the attributes that previous settings searched.
+	if stored := c.Columns.Index(); stored.Left > 0 && scope.hidesAnyOf(stored.FormerFields) {
 		for n := range visible.All() {
 			if c.Columns.ID(n) > stored.After {
 				visible.Delete(n)

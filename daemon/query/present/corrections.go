@@ -68,7 +68,7 @@ func correction(index *corpus.Index, w interpret.Word) (Correction, error) {
 			if err != nil {
 				return c, err
 			}
-			shown, since = lexer.Written(item.Attrs, shown), item.Created
+			shown, since = lexer.Written(item.Attrs, shown), uint64(max(item.Created, 0))
 		}
 		c.Terms = append(c.Terms, shown)
 		c.Since = append(c.Since, since)

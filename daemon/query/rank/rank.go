@@ -78,7 +78,7 @@ type Item struct {
 	ID      string  `json:"ID"`
 	Score   float64 `json:"Score"`
 	Version uint64  `json:"Version"` // index of the entry that wrote the item
-	Created uint64  `json:"Created"` // index of the entry that created it
+	Created int64   `json:"Created"` // see entity.Item
 	Attrs   []byte  `json:"Attrs"`   // a JSON object
 	// Mass determines the order: merge feeds by it, not by Score.
 	Mass entity.Mass `json:"Mass"`

@@ -161,7 +161,7 @@ func (s Sort) Comparer() func(a, b Item) int {
 			x = &sortable{id: r.ID, values: make([][]byte, len(s)), relevance: r.Score, signals: r.SteeredMass(), factor: r.Factors.Applied()}
 			for i, k := range s {
 				if k.Attribute == "" {
-					x.values[i] = strconv.AppendUint(nil, r.Created, 10)
+					x.values[i] = strconv.AppendInt(nil, r.Created, 10)
 					continue
 				}
 				for raw := range filter.Values(r.Attrs, k.Attribute) {

@@ -75,6 +75,7 @@ func (t *txn) analyseAgain(was *entity.Schema, now *entity.Collection) {
 		return
 	}
 	x := t.index(now.ID)
+	x.FormerFields = t.formerFields(was, now, &x.Index)
 	x.Left, x.After = max(x.Left, x.Items+x.Pending), ""
 	if !t.notesFormerLanguages(now) {
 		return
@@ -84,6 +85,20 @@ func (t *txn) analyseAgain(was *entity.Schema, now *entity.Collection) {
 	former = slices.DeleteFunc(former, func(language string) bool { return language == "" || language == now.Searched().Language })
 	slices.Sort(former)
 	x.Former = strings.Join(slices.Compact(former), " ")
+}
+
+// formerFields returns the FormerFields of x for the reindexing that the change from schema was starts.
+func (t *txn) formerFields(was *entity.Schema, now *entity.Collection, x *entity.Index) entity.FieldSet {
+	isSupported := t.m.features.Has(ident.CapSync) || t.m.isCopy && now.LogUsesSync
+	if !isSupported {
+		return ""
+	}
+
+	fields := entity.FieldSetOf(was.Searched().Fields)
+	if x.Left > 0 { // Some items still have the words of even earlier settings.
+		return fields.Union(x.FormerFields)
+	}
+	return fields
 }
 
 // notesFormerLanguages reports whether c's index record may list its previous languages. Earlier releases

@@ -221,6 +221,7 @@ func LoadShardSchemas(view *state.View) (Schemas, error) {
 	}
 	for _, c := range live {
 		c.LogUsesTitles = features.Has(ident.CapTitles)
+		c.LogUsesSync = features.Has(ident.CapSync)
 		add(c)
 	}
 	return all, nil

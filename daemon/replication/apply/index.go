@@ -335,7 +335,7 @@ func (s *step) walk(c *entity.Collection) (err error) {
 		}
 		s.left.took(size)
 	}
-	x.Left, x.After, x.Former = 0, "", ""
+	x.Left, x.After, x.Former, x.FormerFields = 0, "", "", ""
 	return it.Error()
 }
 

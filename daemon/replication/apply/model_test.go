@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -353,7 +354,7 @@ func (m *model) record(r command.Record, now at) (created bool, code string) {
 		case c.CheckAttributes(r.Attrs) != nil:
 			return false, "attribute_mismatch"
 		}
-		k, first := itemKey{c.ID, r.ID}, now.id.Index
+		k, first := itemKey{c.ID, r.ID}, cmp.Or(r.Created, int64(now.id.Index))
 		if old, ok := m.items[k]; ok {
 			first = old.Created
 		}

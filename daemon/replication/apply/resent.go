@@ -56,7 +56,7 @@ func (t *txn) coveredSignal(r *entity.Receipt, records command.Records) (*entity
 
 // lossSince returns what has been lost of a signal that the entry applied added to item.
 func (t *txn) lossSince(applied ident.EntryID, c *entity.Collection, item string) (loss, error) {
-	if p := t.m.placement; c.Sharded && p.Discarded(p.Of(shard.SlotOf(c.Name, item)), applied.Index) {
+	if p := t.m.placement; c.Sharded && p.Discarded(p.Of(shard.SlotOf(c.PlacementName(), item)), applied.Index) {
 		return lostAll, nil
 	}
 

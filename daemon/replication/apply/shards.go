@@ -94,12 +94,13 @@ func Effects(e *pb.Entry, void entity.Void, schemas Schemas, each func(slot int,
 				continue
 			}
 			collection, item := records.Subject()
-			if c := schemas.at(collection, x.place()); c == nil || !c.Sharded {
+			c := schemas.at(collection, x.place())
+			if c == nil || !c.Sharded {
 				continue
 			}
 			slot := AllSlots
 			if item != "" {
-				slot = int(shard.SlotOf(collection, item))
+				slot = int(shard.SlotOf(c.PlacementName(), item))
 			}
 			x.record = records
 			x.anonymous = void.Has(entity.VoidUser(x.seq - 1))

@@ -352,7 +352,7 @@ func (w *writer) replace(c *entity.Collection, i command.Item) (done, error) {
 		return done{}, err
 	}
 	var before *entity.Item
-	item := &entity.Item{Version: w.id.Index, Created: w.id.Index, Attrs: i.Attrs}
+	item := &entity.Item{Version: w.id.Index, Created: cmp.Or(i.Created, int64(w.id.Index)), Attrs: i.Attrs}
 	if r.row.Exists {
 		before, err = w.itemOf(r)
 		if err != nil {
@@ -611,6 +611,9 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		own.Retention = w.m.retention(own.HalfLife)
 	}
 
+	if exists || !c.Sharded { // The items that it has must stay where they are.
+		own.PlacedAs = c.PlacedAs
+	}
 	w.moveAnalysisOnChange(c, &own)
 
 	before, off := *c, c.NoInteractions

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/entity"
@@ -109,6 +112,50 @@ func TestScope_CompleteReadWaitsForItemsThatAreRewrittenMeanwhile(t *testing.T) 
 				p.x.index()
 				end()
 			})
+		})
+	}
+}
+
+func TestScope_ReindexingHidesOnlyWordsOfHiddenAttributes(t *testing.T) {
+	t.Parallel()
+	type weights = map[string]int
+	for name, tc := range map[string]struct {
+		settings []weights // Reindexing finishes only for the first.
+		want     int
+	}{
+		"a new weight":                {[]weights{{"title": 3, "text": 1}, {"title": 5, "text": 1}}, lamps},
+		"one visible field less":      {[]weights{{"title": 3, "text": 1}, {"title": 3}}, lamps},
+		"two changes":                 {[]weights{{"title": 3}, {"title": 4, "text": 1}, {"title": 5}}, lamps},
+		"one hidden field less":       {[]weights{{"title": 3, "stock": 1}, {"title": 3}}, 0},
+		"a hidden field before that":  {[]weights{{"title": 3, "stock": 1}, {"title": 3}, {"title": 5}}, 0},
+		"a hidden field for a moment": {[]weights{{"title": 3}, {"title": 3, "stock": 1}, {"title": 5}}, 0},
+		"all attributes before that":  {[]weights{nil, {"title": 3}, {"title": 5}}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, _ := newPairWithLamps(t)
+			for i, fields := range tc.settings {
+				schema := entity.DefaultCollection().Schema
+				schema.Search = new(entity.DefaultSearch())
+				for _, field := range slices.Sorted(maps.Keys(fields)) {
+					schema.Search.Fields = append(schema.Search.Fields, entity.SearchField{Name: field, Weight: fields[field]})
+				}
+				p.x.declare(schema)
+				if i == 0 {
+					p.x.index()
+				}
+			}
+
+			for _, c := range bothCollections {
+				r := SearchRequest{Read: Read{Scope: &Scope{Scope: api.Scope{Attributes: []string{"title", "text"}}}}}
+				r.Collection, r.Text = c, "lamp"
+				found, _, err := p.entry.Search(t.Context(), r)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if *found.Matches != tc.want || !found.Degraded {
+					t.Errorf("%s has %d matches, want %d; degraded: %t", c, *found.Matches, tc.want, found.Degraded)
+				}
+			}
 		})
 	}
 }

@@ -13,10 +13,10 @@ type hit struct {
 }
 
 // tie orders hits with equal text scores by age. The creation order within one
-// log entry is not comparable across shards, so ids break those ties. An import or copy creates items in id
+// log entry is not comparable across shards, so ids break those ties. An import creates items in id
 // order, regardless of entry boundaries.
 type tie struct {
-	created uint64
+	created int64
 	id      string
 	place   int // position in the shard's list
 }

@@ -102,6 +102,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	p.shards = d.Shards.over(ctx, placement, common)
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
 	p.shards.common.Shows = p.scope.Attributes
+	p.shards.placedAs = p.c.PlacedAs
 
 	err = run(p)
 	if err == nil && how.current {

@@ -35,6 +35,7 @@ type scatter struct {
 	consumed []query.Consumed // replaces from in a mixed feed
 
 	agreement agreement
+	placedAs  string // see entity.Schema
 
 	needs   []query.Need    // of the request; nil: it has none
 	surveys []*query.Survey // of needs, for each shard; nil: the shard has returned none
@@ -89,7 +90,7 @@ func (s *scatter) stale() bool { return s.applied > 0 && s.applied < s.common.Ho
 
 // shardOf returns the shard that has an item, from 1.
 func (s *scatter) shardOf(id string) int {
-	return s.placement.Of(shard.SlotOf(s.common.Collection, id))
+	return s.placement.Of(shard.SlotOf(cmp.Or(s.placedAs, s.common.Collection), id))
 }
 
 // responding returns a copy of tops without the shards that did not respond before.

@@ -18,7 +18,7 @@ type Scope struct {
 
 // ofIndex returns the part of s that queries need.
 func (s *Scope) ofIndex() query.Scope {
-	return query.Scope{Filter: s.Items, SomeAttributes: s.Attributes != nil, NoSKU: !s.Shows(entity.SKUAttribute)}
+	return query.Scope{Filter: s.Items, SomeAttributes: s.Attributes != nil, Shows: s.Attributes, NoSKU: !s.Shows(entity.SKUAttribute)}
 }
 
 // checkTexts returns an error if c searches an attribute that s hides. The index does not record which

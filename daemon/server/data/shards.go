@@ -276,18 +276,21 @@ func (s *Shards) admit(r Replica, write []byte) error {
 	if err != nil || p.Version == 0 {
 		return err
 	}
+
+	var c entity.Collection // of the previous record
 	for records := command.MakeRecords(write); records.Next(); {
 		collection, item := records.Subject()
-		if item == "" {
+		if item != "" && collection != c.Name {
+			c, _ = query.Collection(view, collection) // The state machine refuses a collection that does not exist.
+		}
+		if item == "" || !c.Sharded {
 			continue
 		}
-		n := p.Of(shard.SlotOf(collection, item))
+
+		n := p.Of(shard.SlotOf(c.PlacementName(), item))
 		full := status.ShardRefusal(p.Members(n), name)
 		if refused[n] == shard.InTime && (!short || full == nil) {
 			continue
-		}
-		if c, err := query.Collection(view, collection); err != nil || !c.Sharded {
-			continue // the state machine refuses a collection that does not exist
 		}
 		if short && full != nil {
 			return full
@@ -468,6 +471,8 @@ func pointerTo[T any](result T, err error) (*T, error) { return &result, err }
 // readShard reads what q asks for in a view of one shard. The items have at most room bytes.
 func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop, room int) (out ShardPart, err error) {
 	out.Applied = view.Position().Applied.Index
+	q.Scope.Shows = q.Shows
+
 	switch {
 	case q.Feed != nil:
 		r := *q.Feed

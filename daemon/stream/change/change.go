@@ -249,6 +249,7 @@ func schema(s entity.Schema) *api.Schema {
 	out := &api.Schema{HalfLife: s.HalfLife.String(), Signals: map[string]api.SignalType{}, Dimension: s.Dimension}
 	out.NewItemScore = float64(s.NewItemMilli) / entity.MilliPerWeight
 	out.PanelEntries, out.LikeMinUsers = s.PanelEntries, s.LikeMinUsers
+	out.PlacedAs = s.PlacedAs
 	if s.Retention != 0 {
 		out.HistoryRetention = s.Retention.String()
 	}
@@ -275,7 +276,7 @@ func SearchSettings(s *entity.Schema) *api.SearchSettings {
 	x := s.Searched()
 	out := &api.SearchSettings{
 		Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map(), Links: s.Links,
-		Plain: s.Plain,
+		Plain: s.Plain, SynonymGroups: s.Synonyms.Groups(),
 	}
 	for _, f := range x.Fields {
 		if out.Fields == nil {

@@ -91,6 +91,9 @@ func text(c *api.Change) []byte {
 	}
 	b = appendField(b, `,"means":`, c.Means)
 	b = appendField(b, `,"key_hash":`, c.KeyHash)
+	if c.Created != 0 {
+		b = strconv.AppendInt(append(b, `,"created":`...), c.Created, 10)
+	}
 	if c.AsOf != 0 {
 		b = strconv.AppendUint(append(b, `,"as_of":`...), c.AsOf, 10)
 	}

@@ -98,6 +98,9 @@ func (p Pair) AppendRows(rows []*Line, at Position, collections map[entity.Colle
 		if !slices.ContainsFunc(filters, func(f Filter) bool { return f.Exact }) {
 			row, _ = rounded(row)
 		}
+		if !slices.ContainsFunc(filters, func(f Filter) bool { return f.Exact && f.Applied }) {
+			row.Created = 0
+		}
 		row.AsOf = p.AsOf
 		rows = append(rows, MakeLine(row, at))
 	}

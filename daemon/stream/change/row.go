@@ -23,7 +23,7 @@ func Row(key, value []byte, collections map[entity.CollectionID]entity.Collectio
 	switch kind {
 	case entity.DataItem:
 		i, err := entity.DecodeItem(value)
-		c.Kind, c.Attrs = api.KindItem, i.Attrs
+		c.Kind, c.Attrs, c.Created = api.KindItem, i.Attrs, i.Created
 		return c, err == nil, err
 	case entity.DataRow:
 		var r entity.Row

@@ -126,6 +126,8 @@ func writeScript(t *testing.T) []Step {
 
 	s.activate("sync", ident.CapSync)
 	s.withdrawals()
+	s.restoredCollections()
+	s.formerFields()
 
 	return s.steps
 }

@@ -49,6 +49,8 @@ export interface SearchSettings {
   plain?: boolean | undefined;
   /** The relative score boost that the most popular item receives; default 1. */
   popularity?: number | undefined;
+  /** Groups of words that all match each other. */
+  synonym_groups?: ReadonlyArray<ReadonlyArray<string>> | undefined;
   /** Maps a query word to other words that it also matches. Each entry is a one-way synonym. */
   synonyms?: Record<string, ReadonlyArray<string>> | undefined;
 }
@@ -81,6 +83,8 @@ export interface Schema {
   panel_entries?: number | undefined;
   /** Whether to store each user's interaction history, which personalized feeds need. By default an existing collection keeps its setting, and a new one stores them. */
   personal_feeds?: boolean | undefined;
+  /** For a new sharded collection, the name of a collection whose assignment of items to shards it copies. Restores and copies set this. */
+  placed_as?: string | undefined;
   /** The full-text search settings. */
   search?: SearchSettings | undefined;
   /** Whether the collection is sharded, so that only some members store each item. This is fixed when the collection is created. */
@@ -651,6 +655,8 @@ export interface Change<T = Attrs> {
   attrs?: T;
   /** The collection name. In a request, the default is "default", or "sharded" for routes under /sharded. */
   collection?: string;
+  /** For an item in a snapshot with include=all and applied=true, a number that is lower for items that were created earlier. */
+  created?: number;
   /** For a resolved line, the number of other lines since the previous one. */
   events?: number;
   /** The position after this line, which is the same on every member. */

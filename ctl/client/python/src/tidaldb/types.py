@@ -59,6 +59,8 @@ class SearchSettings(TypedDict):
     """Whether to treat strings as plain text, so that anything resembling an HTML tag or entity is searched literally."""
     popularity: NotRequired[float]
     """The relative score boost that the most popular item receives; default 1."""
+    synonym_groups: NotRequired[Sequence[Sequence[str]]]
+    """Groups of words that all match each other."""
     synonyms: NotRequired[Mapping[str, Sequence[str]]]
     """Maps a query word to other words that it also matches. Each entry is a one-way synonym."""
 
@@ -93,6 +95,8 @@ class Schema(TypedDict):
     """The number of user interactions sampled for collaborative filtering in personalized feeds; default 4000000."""
     personal_feeds: NotRequired[bool]
     """Whether to store each user's interaction history, which personalized feeds need. By default an existing collection keeps its setting, and a new one stores them."""
+    placed_as: NotRequired[str]
+    """For a new sharded collection, the name of a collection whose assignment of items to shards it copies. Restores and copies set this."""
     search: NotRequired[SearchSettings]
     """The full-text search settings."""
     sharded: NotRequired[bool]
@@ -672,6 +676,8 @@ class Change(TypedDict):
     """The attributes of the item, as a JSON object."""
     collection: NotRequired[str]
     """The collection name. In a request, the default is \"default\", or \"sharded\" for routes under /sharded."""
+    created: NotRequired[int]
+    """For an item in a snapshot with include=all and applied=true, a number that is lower for items that were created earlier."""
     events: NotRequired[int]
     """For a resolved line, the number of other lines since the previous one."""
     id: str
