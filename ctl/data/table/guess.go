@@ -47,7 +47,7 @@ func (r *Reader) Guesses() (guesses []Guess) {
 		if c.Type == Time && e.noOffset.line > 0 || c.hasLocalTimes() && !r.opts.keepsLocalTimes() {
 			guesses = append(guesses, Guess{"time-zone", "", r.opts.Location.String(), r.opts.zoneGiven})
 		}
-		if c.Type == Number && (e.units.symbol != "" || r.replacesPercentages(c)) {
+		if c.Type == Number && e.units.symbol != "" {
 			guesses = append(guesses, c.unitGuess())
 		}
 		if c.Type == List && !c.kept {
@@ -68,6 +68,12 @@ func (r *Reader) Guesses() (guesses []Guess) {
 	return guesses
 }
 
+// hadOtherMark reports whether earlier files had another decimal mark in some column.
+func (r *Reader) hadOtherMark(mark byte) bool {
+	earlier, isKnown := r.opts.Earlier[r.decimalGuess(0).Key()]
+	return isKnown && earlier != string(mark)
+}
+
 // inherit applies the decimal mark and date order from earlier files to c, where this file leaves them
 // ambiguous.
 func (r *Reader) inherit(c *column) {
@@ -75,7 +81,7 @@ func (r *Reader) inherit(c *column) {
 	// Programs write 1.125 like this in every locale, and so does an export of the collection.
 	looksUnformatted := r.delimiter == ',' && c.seen.units.symbol == "" && strings.Contains(c.seen.eitherMark.text, ".")
 	switch {
-	case c.mark != 0 || c.seen.eitherMark.line == 0:
+	case c.mark != 0 || c.seen.eitherMark.line == 0 || c.doubtsDots:
 	case mark == "," && looksUnformatted:
 		c.doubtsDots = true
 	case mark == "." || mark == ",":

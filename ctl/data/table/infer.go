@@ -36,7 +36,7 @@ type column struct {
 	inherited string // The flag and value inherited from earlier files, if any.
 
 	hadNumbers bool // The earlier values are numbers.
-	doubtsDots bool // The delimiter and earlier files disagree about the dot in 1.125.
+	doubtsDots bool // This file and earlier ones disagree about the dot in 1.125.
 
 	hasWrappers bool   // It contains Extended JSON values.
 	wrapperPath string // The path from the column to the first of them, such as ".$date"; empty if a filter cannot name it.
@@ -343,7 +343,11 @@ func (r *Reader) settle() {
 	}
 	for _, c := range r.columns {
 		c.mark = c.seen.mark()
-		if c.mark == 0 || mark != 0 && binding {
+		isBorrowed := c.mark == 0 && !binding && c.seen.eitherMark.line > 0
+		switch {
+		case isBorrowed && r.hadOtherMark(mark): // Perhaps it was in this column.
+			c.doubtsDots = true
+		case c.mark == 0 || mark != 0 && binding:
 			c.mark = mark
 		}
 		if c.mark == '.' && r.opts.Decimal == "" && c.seen.mayGroupByDots() {

@@ -10,6 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/currency"
+	"golang.org/x/text/unicode/norm"
 )
 
 // A column whose values share one unit holds numbers. A unit is a currency, or a measure such as % or ml. Only the
@@ -42,8 +45,8 @@ var (
 	// dataSizes are the measures that people search for as written, as in 128GB.
 	dataSizes = []string{"kB", "MB", "GB", "TB", "Mbps", "Gbps", "MP"}
 
-	// currencyCodes maps the most common currency signs to the codes that other files may use instead.
-	currencyCodes = map[string]string{"$": "USD", "€": "EUR", "£": "GBP"}
+	// currencyCodes maps the signs that mean only one currency, but are not its usual sign, to its code.
+	currencyCodes = map[string]string{"US$": "USD", "円": "JPY", "元": "CNY", "원": "KRW"}
 
 	// labelName matches the columns whose values are names, even if they look like quantities.
 	labelName = regexp.MustCompile(`(?i)(?:title|name)$`)
@@ -83,8 +86,8 @@ func (u unit) kind() string {
 
 // withoutUnit splits b into an amount and its unit, if it has one.
 func withoutUnit(b []byte) (amount []byte, _ unit) {
-	if amount, currency := withoutCurrency(b); currency != "" {
-		return amount, unit{symbol: currency}
+	if amount, sign := withoutCurrency(b); sign != "" {
+		return amount, unit{symbol: sign}
 	}
 
 	start := bytes.IndexFunc(b, isOutsideAmount)
@@ -193,10 +196,11 @@ func (c *column) unitGuess() Guess {
 	return Guess{Flag: UnitGuess, Scope: c.Name, Value: c.seen.units.symbol, Given: true}
 }
 
-// replacesPercentages reports whether c has only numbers such as 0.05, where earlier files had 5%.
+// replacesPercentages reports whether c has numbers such as 0.05, where earlier files had 5%. Other plain numbers, such
+// as 20, show that they are percentages too.
 func (r *Reader) replacesPercentages(c *column) bool {
 	units := &c.seen.units
-	areShares := units.symbol == "" && units.share.line > 0 && !units.exceedsOne
+	areShares := units.share.line > 0 && !units.exceedsOne
 	return areShares && r.opts.Earlier[c.unitGuess().Key()] == "%"
 }
 
@@ -215,24 +219,39 @@ func (r *Reader) checkUnit(c *column) error {
 	}
 
 	units, earlier := &c.seen.units, r.opts.Earlier[c.unitGuess().Key()]
-	hasOtherUnit := units.symbol != "" && earlier != "" && usualSymbol(units.symbol) != usualSymbol(earlier)
+	hasOtherUnit := units.symbol != "" && earlier != "" && !isSameUnit(units.symbol, earlier)
 
-	var conflict string
+	at, conflict := units.first, fmt.Sprintf("earlier files had the unit %q", earlier)
 	switch {
-	case hasOtherUnit, r.replacesPercentages(c):
-		conflict = fmt.Sprintf("earlier files had the unit %q", earlier)
+	case hasOtherUnit:
+	case r.replacesPercentages(c):
+		at = units.share
 	case r.addsMeasure(c):
 		conflict = "its earlier values had no unit"
 	default:
 		return nil
 	}
 
-	at := units.first.or(units.share)
 	return fmt.Errorf("line %d: column %q has %s, but %s; convert the values, or pass --number %s to store them as they are",
 		at.line, c.Name, excerpt([]byte(at.text)), conflict, flagValue(c.Name))
 }
 
-// usualSymbol returns one spelling for € and EUR, and for kr and kr. with its dot.
-func usualSymbol(symbol string) string {
-	return cmp.Or(currencyCodes[symbol], strings.TrimSuffix(symbol, "."))
+// isSameUnit reports whether a and b may be spellings of one unit, like PLN and zł. A sign such as kr fits several currencies.
+func isSameUnit(a, b string) bool {
+	codeA, signA := codeAndSign(a)
+	codeB, signB := codeAndSign(b)
+	if codeA != "" && codeB != "" {
+		return codeA == codeB
+	}
+	return signA == signB
+}
+
+// codeAndSign returns the ISO 4217 code of a unit, if it identifies one currency, and its shortest sign.
+func codeAndSign(symbol string) (code, sign string) {
+	symbol = strings.TrimSuffix(norm.NFKC.String(symbol), ".")
+	known, err := currency.ParseISO(cmp.Or(currencyCodes[symbol], symbol))
+	if err != nil {
+		return "", symbol
+	}
+	return known.String(), fmt.Sprint(currency.NarrowSymbol(known))
 }

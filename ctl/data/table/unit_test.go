@@ -95,10 +95,14 @@ func TestColumns_DotInAmountsMayGroupThousands(t *testing.T) {
 // A German spreadsheet writes 1125 as 1.125, and an export from the collection means a little over one by it.
 func TestColumns_DotAfterDecimalCommas(t *testing.T) {
 	commas := Options{Earlier: map[string]string{"decimal,": ",", "decimal;": ","}}
+	dots, both := Options{Earlier: map[string]string{"decimal;": "."}}, Options{Earlier: map[string]string{"decimal;": ""}}
 	check(t, []fileCase{
 		{name: "comma-delimited", file: "id,n\na,1.125\n", opts: commas, want: rows("failed f: line 2: …--decimal…")},
 		{name: "the column decides", file: "id,n\na,1.125\nb,0.5\n", opts: commas, want: rows(`id="a" n=1.125`, `id="b" n=0.5`)},
 		{name: "a comma", file: "id,n\na,\"1,125\"\n", opts: commas, want: rows(`id="a" n=1.125`)},
+		{name: "another column after both marks", file: "p;n\n5,50;1.125\n", opts: both, want: rows("failed f: line 2: …--decimal…")},
+		{name: "another column after dots", file: "p;n\n5,50;1.125\n", opts: dots, want: rows("failed f: line 2: …--decimal…")},
+		{name: "another column after commas", file: "p;n\n5,50;1.125\n", opts: commas, want: rows("p=5.5 n=1125")},
 		{name: "semicolons", file: "id;n\na;1.125\n", opts: commas, want: rows(`id="a" n=1125`)},
 	})
 }
@@ -132,14 +136,31 @@ func TestColumns_PercentagesAndCurrencyOfEarlierFiles(t *testing.T) {
 	}
 	percent, dollars := after("v\n5%\n", Options{}), after("v\n$5.00\n", Options{})
 	confirmed := Options{Earlier: percent.Earlier, Numbers: rows("v")}
+	numbers := map[string]Type{"v": Number}
 
 	check(t, []fileCase{
 		{name: "fractions", file: "v\n0.05\n1\n", opts: percent, want: rows(`failed f: line 2: …"0.05"…"%"…--number v…`)},
 		{name: "confirmed fractions", file: "v\n0.05\n", opts: confirmed, want: rows("v=0.05")},
-		{name: "after confirmed fractions", file: "v\n0.2\n", opts: after("v\n0.05\n", confirmed), want: rows("v=0.2")},
+		{name: "after confirmed fractions", file: "v\n0.2\n", opts: after("v\n0.05\n", confirmed), want: rows(`failed f: line 2: …"0.2"…"%"…`)},
+		{name: "percentages after those", file: "v\n2%\n", opts: after("v\n0.05\n", confirmed), stored: numbers, want: rows("v=2")},
+		{name: "fractions among percentages", file: "v\n15%\n0.05\n", opts: percent, stored: numbers, want: rows(`failed f: line 3: …"0.05"…"%"…`)},
 		{name: "bare percentages", file: "v\n0.5\n20\n", opts: percent, want: rows("v=0.5", "v=20")},
 		{name: "another currency", file: "v\n€4.00\n", opts: dollars, want: rows(`failed f: line 2: …"€4.00"…"$"…--number v…`)},
 		{name: "the currency's code", file: "v\n4.00 USD\n", opts: dollars, want: rows("v=4")},
 		{name: "bare prices", file: "v\n0.50\n", opts: dollars, want: rows("v=0.5")},
 	})
+}
+
+func TestIsSameUnit(t *testing.T) {
+	for want, pairs := range map[bool][]string{
+		true:  {"PLN zł", "SEK kr", "kr. DKK", "Kč CZK", "$ US$", "¥ 円", "¥ ￥", "€ EUR", "ml ml"},
+		false: {"USD CAD", "SEK NOK", "$ €", "$ R$", "US$ CAD", "zł CZK", "g kg"},
+	} {
+		for _, pair := range pairs {
+			a, b, _ := strings.Cut(pair, " ")
+			if isSameUnit(a, b) != want || isSameUnit(b, a) != want {
+				t.Errorf("%s and %s are the same: %t", a, b, !want)
+			}
+		}
+	}
 }
