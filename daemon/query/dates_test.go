@@ -82,7 +82,11 @@ func TestFilter_DateBoundsCoverTheirPeriods(t *testing.T) {
 	g.apply()
 
 	view := g.store.NewView()
-	defer view.Close()
+	defer func() {
+		if err := view.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
 	c, _ := scan(t, view)
 
 	orders := map[string][]int{"<": {-1}, "<=": {-1, 0}, ">=": {0, 1}, ">": {1}}
