@@ -93,19 +93,28 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 		}
 	}
 
+	accepted := schema
 	if !a.syncs {
-		schema.PlacedAs = ""
+		accepted = withoutSync(schema)
 	}
 
 	collection := client.NewCollection[struct{}](a.target.Client, name)
 	err = a.target.retry(ctx, func() error {
-		_, err := collection.Declare(ctx, schema.Explicit())
+		_, err := collection.Declare(ctx, accepted.Explicit())
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	return a.target.checkAnalysis(ctx, name, schema.Analysis, a.Warn)
+}
+
+// withoutSync returns the closest settings to s that a cluster accepts before it uses api.CapabilitySync. It keeps groups of
+// synonyms, which nothing could replace, so that the cluster refuses them.
+func withoutSync(s api.Schema) api.Schema {
+	s.PlacedAs = ""
+	s.Analysis = min(s.Analysis, text.Version4.Number())
+	return s
 }
 
 // exportAnalyses determines the analyzer version of each collection in an export.

@@ -50,6 +50,7 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	a := &applier{
 		Plan: p, Observer: o,
 		owned: map[string]bool{}, forgotten: map[[2]string]bool{}, own: map[string]map[string]uint64{}, replaced: map[string]bool{},
+		keepsAges: map[string]bool{},
 	}
 
 	if p.Resumes {
@@ -166,13 +167,14 @@ type applier struct {
 	at      load.Position // the position stored in the target
 	first   string        // the cursor at which this run has begun
 	result  Result
-	owned   map[string]bool // what this run has passed to setOwned, or has found stored
+	owned   map[string]bool // what this run has passed to setOwned
 	dated   bool            // the target accepts dated deletions
 	resends bool            // the target tracks which totals a merge has replaced
 	syncs   bool            // the target accepts the ages of items, and placed_as
 	whole   bool            // the input has sent kindWhole
 	watch   *watch          // nil once the collections are complete
 
+	keepsAges map[string]bool    // by collection, as far as it is known; see ages.go
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
 	own      map[string]map[string]uint64 // line counts from ownPositions, by collection and name
@@ -363,6 +365,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		}
 	case c.Kind == api.KindDeleteCollection:
 		delete(a.owned, c.Collection)
+		delete(a.keepsAges, c.Collection)
 		delete(a.own, c.Collection)
 		return nil
 	}

@@ -54,6 +54,10 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 	if err != nil {
 		return 0, err
 	}
+	s.hasAges, err = s.uses(ctx, api.CapabilitySync)
+	if err != nil {
+		return 0, err
+	}
 	analyses, err := s.analyses(ctx)
 	if err != nil {
 		return 0, err
@@ -108,6 +112,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 	in.sharded, in.deletes = map[string]bool{}, map[string]bool{}
 	analyses := newExportAnalyses()
 	in.analysis = analyses.of
+	in.ages = true
 	sum := sha256.New()
 	for l, err := range exportLines(ctx, file) {
 		if err != nil {

@@ -19,7 +19,8 @@ import (
 
 // bookkeeping matches the names of the sources in which transfers store their own progress.
 var bookkeeping = regexp.MustCompile(`^((copy|export)-[0-9a-f]{32}(-[0-9a-f]+)?|` +
-	claimSource + `|` + rowsSource + `|` + signalsSource + `|` + ownerSource + `|` + fillingSource + `|` + mergeSource + `)$`)
+	claimSource + `|` + rowsSource + `|` + signalsSource + `|` + ownerSource + `|` + agesSource + `|` +
+	fillingSource + `|` + mergeSource + `)$`)
 
 // travels reports whether c should be transferred. Bookkeeping from an earlier transfer into the source is
 // not, because it would be wrong in the target.

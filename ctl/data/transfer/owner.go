@@ -65,6 +65,9 @@ func (a *applier) claim(ctx context.Context, collection string) error {
 	if err := a.setOwned(ctx, collection, owned); err != nil {
 		return err
 	}
+	if err := a.claimAges(ctx, collection); err != nil {
+		return err
+	}
 	if err := a.openVisit(ctx, collection); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ type Restore struct {
 	from           Origin
 	to             *Destination
 	noInteractions bool
-	keepsAges      bool // the destination accepts the ages of items
+	syncs          bool // the destination uses api.CapabilitySync
 	meanwhile      Meanwhile
 }
 
@@ -94,14 +94,14 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 		return nil, err
 	}
 
-	r.keepsAges, err = target.uses(ctx, api.CapabilitySync)
+	r.syncs, err = target.uses(ctx, api.CapabilitySync)
 	if err != nil {
 		return nil, err
 	}
 
 	// Each shard samples users by the items that it has, so other shards would give other recommendations.
 	r.Schema.PlacedAs = cmp.Or(schema.PlacedAs, from.Collection)
-	if !schema.Sharded || !r.keepsAges || r.Schema.PlacedAs == name {
+	if !schema.Sharded || r.Schema.PlacedAs == name {
 		r.Schema.PlacedAs = ""
 	}
 
@@ -226,7 +226,7 @@ func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, erro
 			w.tick(ctx)
 			mark := position.RowOf(row.ID)
 			row.ID, row.AsOf, row.Collection = r.log, 0, r.to.Name // Without as_of, the target applies every line.
-			if !r.keepsAges {
+			if !r.syncs {
 				row.Created = 0
 			}
 
@@ -326,10 +326,18 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	return result, err
 }
 
+// accepted returns as much of r.Schema as the destination supports.
+func (r *Restore) accepted() api.Schema {
+	if r.syncs {
+		return r.Schema
+	}
+	return withoutSync(r.Schema)
+}
+
 // begin creates and claims the collection, and applies the relaxed settings that are used while it is filled.
 func (r *Restore) begin(ctx context.Context) error {
 	d := r.to
-	err := d.declare(ctx, relaxed(r.Schema), func(s *api.CollectionAnswer) (bool, error) { return s == nil, nil })
+	err := d.declare(ctx, relaxed(r.accepted()), func(s *api.CollectionAnswer) (bool, error) { return s == nil, nil })
 	if err != nil {
 		return fmt.Errorf("create the collection: %w", err)
 	}
@@ -346,7 +354,7 @@ func (r *Restore) begin(ctx context.Context) error {
 		return d.otherRestore(d.claim)
 	}
 	// Once there are rows, a concurrent run may have set the final settings.
-	return d.declare(ctx, relaxed(r.Schema), func(s *api.CollectionAnswer) (_ bool, err error) {
+	return d.declare(ctx, relaxed(r.accepted()), func(s *api.CollectionAnswer) (_ bool, err error) {
 		if s == nil {
 			return false, ErrDestinationDeleted
 		}
@@ -358,7 +366,7 @@ func (r *Restore) begin(ctx context.Context) error {
 // finish gives the collection its settings, and marks the restore as done.
 func (r *Restore) finish(ctx context.Context) error {
 	d := r.to
-	err := d.declare(ctx, r.Schema, func(s *api.CollectionAnswer) (bool, error) {
+	err := d.declare(ctx, r.accepted(), func(s *api.CollectionAnswer) (bool, error) {
 		if s == nil {
 			return false, ErrDestinationDeleted
 		}

@@ -66,6 +66,7 @@ type Input struct {
 	facts   bool            // any facts are included, as api.KindApplied lines
 	unhides bool            // the snapshot includes the items that users have unhidden
 	repeats bool            // the histories count repeated choices
+	ages    bool            // either all items have their ages, or none ever will
 	taken   time.Time       // when an export began; zero for a cluster
 	// deletes maps each collection that a file deletes to whether it is still absent at the end of the file.
 	// It is nil for a cluster.
@@ -99,6 +100,9 @@ type Source struct {
 	// CaughtUp, if not nil, is called in Follow mode once every write that was acknowledged before the start
 	// has been read.
 	CaughtUp func()
+
+	// hasAges is set if items are sent with their ages. Before an upgrade is final, the last release must be able to read them.
+	hasAges bool
 }
 
 // UnknownCollectionError reports a selected collection that the source does not have.
@@ -117,6 +121,10 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	if err != nil {
 		return Input{}, err
 	}
+	s.hasAges, err = s.uses(ctx, api.CapabilitySync)
+	if err != nil {
+		return Input{}, err
+	}
 	least, all, err := s.open(ctx)
 	if err != nil {
 		return Input{}, err
@@ -124,6 +132,7 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
 	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: true, unhides: true, lines: s.lines, scan: s.scan}
 	in.repeats = repeats
+	in.ages = s.hasAges
 	in.origin = clusterID
 	in.inventory = s.inventory
 	in.deletions = s.deletions

@@ -409,6 +409,12 @@ func (s *stream) send(c api.Change) error {
 		c.Schema = new(relaxed(*c.Schema))
 	}
 	s.target.needsSalt = s.target.needsSalt && c.Kind != api.KindInteraction
+	switch {
+	case !s.hasAges:
+		c.Created = 0
+	case c.Kind == api.KindItem && c.Created == 0: // It counts only if this change has created the item.
+		c.Created = int64(indexOf(c.ID))
+	}
 	c.ID, c.AsOf = s.at.log, 0 // without as_of, the target applies every line
 
 	line := Line{Kind: c.Kind, Collection: c.Collection, Cursor: s.at.String()}
