@@ -61,9 +61,11 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 			seen := map[string]bool{}
 			for raw := range filter.ValuesAt(h.Attrs, key) {
 				value, _, _ := entity.Value(raw)
-				if len(value) > api.MaxFacetValueBytes {
+				switch {
+				case seen[string(value)] || !keeps(string(value)):
+				case len(value) > api.MaxFacetValueBytes:
 					out.Truncated.Add(api.TruncatedFacet + attribute)
-				} else if !seen[string(value)] && keeps(string(value)) {
+				default:
 					seen[string(value)] = true
 					f.Values = append(f.Values, FacetValue{Value: entity.Unescaped(value), Count: 1})
 				}

@@ -112,7 +112,7 @@ func matchesNote(matches int, groups *int) string {
 // truncatedNote explains which part of a search was truncated, and how to get the rest.
 func truncatedNote(part string) string {
 	if attribute, ok := strings.CutPrefix(part, api.TruncatedFacet); ok {
-		return fmt.Sprintf("%s has more values; raise --facet-limit to see them, except for values over 128 bytes", attribute)
+		return fmt.Sprintf("%s has more values; raise --facet-limit to see them, except for values over %d bytes", attribute, api.MaxFacetValueBytes)
 	}
 	switch part {
 	case api.TruncatedCompletions:

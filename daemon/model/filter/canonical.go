@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"iter"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/model/entity"
 )
@@ -19,9 +20,16 @@ func AppendCanonical(b, raw []byte) []byte {
 	return append(b, value...)
 }
 
-// IsBlank reports whether the JSON scalar raw is a string that is empty or has only spaces. Exports write that for a
+// IsBlank reports whether the JSON scalar raw is a string that is empty or has only white space. Exports write that for a
 // missing value, so items that share it have nothing in common.
-func IsBlank(raw []byte) bool { return raw[0] == '"' && len(bytes.TrimLeft(raw[1:], " ")) == 1 }
+func IsBlank(raw []byte) bool {
+	if raw[0] != '"' {
+		return false
+	}
+
+	text := bytes.TrimSpace(raw[1 : len(raw)-1])
+	return len(text) == 0 || text[0] == '\\' && strings.TrimSpace(entity.Unescaped(text)) == ""
+}
 
 // AppendSole appends the canonical form of the scalars in values that are not blank. It returns false if there are none,
 // or if they differ.

@@ -55,7 +55,7 @@ func (x *interval) isReversed() bool {
 		return false
 	}
 	if x.from.IsDate() {
-		return x.From > x.To
+		return x.From > x.To && !isWithin(x.From, x.To)
 	}
 	return x.compare(&x.from, &x.to) > 0
 }

@@ -32,6 +32,8 @@ func TestRange_ComparesTimesInAnySpelling(t *testing.T) {
 		"at:2005-07-08..2005-07-08":       "abcd",
 		"at:2005-07-08T09:15..2005-07-08": "cd",
 		"at:2005-06..2005-07":             "abcde",
+		"at:2005-07-09..2005-07":          "e",
+		"at:2005-07-09..2005":             "e",
 		"at>2005-07":                      "",
 		"at<=2005":                        "abcde",
 	} {

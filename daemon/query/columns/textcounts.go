@@ -100,7 +100,7 @@ func (t *textCounts) count(place int32, n uint32) {
 func (t *textCounts) place(raw []byte) int32 {
 	value, _, _ := entity.Value(raw)
 	if len(value) > api.MaxFacetValueBytes {
-		t.long = true
+		t.long = t.long || t.keeps == nil || t.keeps(string(value))
 		return ignoredCode
 	}
 	if place, isKnown := t.places[string(value)]; isKnown {

@@ -67,7 +67,7 @@ func (m *market) stockVariants(random *rand.Rand, items int) (groups map[string]
 			groups[id] = strings.Repeat("long/", 60) + fmt.Sprint(n%3)
 			attrs["product"] = groups[id]
 		case 6:
-			attrs["product"], groups[id] = drawn[any](random, "", " ", []string{"", ""}), id
+			attrs["product"], groups[id] = drawn[any](random, "", " \u00a0", "\t\n", []string{"", ""}), id
 		case 7:
 			attrs["product"] = []any{"", n}
 		default:
@@ -356,7 +356,7 @@ func TestFacetQuery_SearchesMoreValuesThanAFacetCounts(t *testing.T) {
 		for k := range tagsPerItem {
 			tags = append(tags, fmt.Sprintf("tag %d", i*tagsPerItem+k))
 		}
-		m.write(itemOf(fmt.Sprint("p", i), map[string]any{"tags": append(tags, "Levi's")}))
+		m.write(itemOf(fmt.Sprint("p", i), map[string]any{"tags": append(tags, "Levi's", strings.Repeat("long ", 300))}))
 	}
 
 	for _, c := range bothCollections {
