@@ -74,10 +74,11 @@ func (s *session) operate() {
 	}
 	for _, job := range []string{
 		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled", "members add d",
-		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync", "hosts restore /store", "members restart c",
+		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync", "hosts restore /store",
 	} {
 		s.exits(exitcode.Usage, job, "tidalctl init") // So do these.
 	}
+	s.exits(exitcode.Usage, "members restart c", "--exec")
 	s.exits(exitcode.Unreachable, "hosts fetch other a --via false --dir other", "no host could be read")
 	s.run("top --once", "3 of 3 voters up")
 	s.run("report --out report.ndjson", "wrote")
