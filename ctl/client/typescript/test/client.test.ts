@@ -224,6 +224,15 @@ test("a refusal that names no record gives the records of its request", async ()
   await assert.rejects(shop.addSignals(Array.from({ length: 5000 }, () => view)), /contained records 4096 to 4999/);
 });
 
+test("an attribute's name in a list may contain commas", async () => {
+  const { shop, requests } = scripted(ok(1, '{"results":[]}'));
+  await shop.feed({ fields: ["size (w,h)", "title"] });
+  await shop.search("a", { facets: ["size (w,h)"], bounds: "price, year" as never });
+
+  assert.equal(requests[0]!.url.searchParams.get("fields"), '"size (w,h)",title');
+  assert.partialDeepStrictEqual(JSON.parse(requests[1]!.body), { facets: ["size (w,h)"], bounds: ["price", "year"] });
+});
+
 test("an argument that would be misread is refused", async () => {
   const { client, shop, requests } = scripted(ok());
   const untyped = (value: unknown): never => value as never;
