@@ -122,6 +122,9 @@ func dropVolatile(value any) {
 		for _, name := range volatileFields {
 			delete(value, name)
 		}
+		if _, isIndex := value["created"].(float64); isIndex { // In a receipt, it is a flag.
+			delete(value, "created")
+		}
 		if _, isSize := value["items"].(float64); isSize { // The count trails the search index.
 			delete(value, "items")
 		}

@@ -62,7 +62,11 @@ func TestFixtures_HaveEveryKind(t *testing.T) {
 		has[command.ScopeEntry+" "+e.Kind.String()] = true
 		for e.Kind == command.KindWrites && e.Writes.Len() > 0 {
 			for records, _ := e.Writes.Next(); records.Next(); {
-				has[command.ScopeRecord+" "+records.Kind().String()] = true
+				kind := records.Kind()
+				if kind == command.RecordItem && records.Item().Created != 0 {
+					kind = command.RecordAgedItem
+				}
+				has[command.ScopeRecord+" "+kind.String()] = true
 			}
 		}
 	}

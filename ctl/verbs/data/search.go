@@ -113,9 +113,14 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 
 const distinctHelp = "print only the best item with each value of this attribute, such as product"
 
-// entriesIn flattens the values of a repeated flag that lists attributes. Quoted names keep their quotes.
-func entriesIn(values []string) []string {
-	return slices.DeleteFunc(conditions.SplitEntries(strings.Join(values, ",")), func(entry string) bool { return entry == "" })
+// entriesIn flattens the values of a repeated flag that lists attributes, and drops repetitions. Quoted names keep their quotes.
+func entriesIn(values []string) (entries []string) {
+	for _, entry := range conditions.SplitEntries(strings.Join(values, ",")) {
+		if entry != "" && !slices.Contains(entries, entry) {
+			entries = append(entries, entry)
+		}
+	}
+	return entries
 }
 
 // attributesIn returns the names of the attributes in the values of a repeated flag, or nil if there are none.
