@@ -23,6 +23,7 @@ const (
 // The traits of drawn steps.
 const (
 	boundsNamesByNumbers trait = "a numeric bound on an attribute that holds names"
+	endsWithPeriod       trait = "a bound at the end of a day, a month or a year"
 	hasMissingCode       trait = "a file with a placeholder in a column of codes"
 )
 
@@ -42,6 +43,7 @@ type permitted struct {
 // permittedDifferences lists the intended differences from 0.8.0. The changelog describes each under "Before you upgrade".
 var permittedDifferences = []*permitted{
 	{trait: boundsNamesByNumbers, what: "a numeric bound no longer compares strings bytewise"},
+	{trait: endsWithPeriod, what: "a bound covers its whole period"},
 	{trait: hasMissingCode, what: "an import leaves out a missing code, as it does a missing number"},
 }
 

@@ -47,11 +47,17 @@ func (a *author) addListing(l *listing) {
 	if numericBoundOnMaker.MatchString(text) {
 		traits = append(traits, boundsNamesByNumbers)
 	}
+	if endOfPeriod.MatchString(text) {
+		traits = append(traits, endsWithPeriod)
+	}
 	a.add(step{text: strings.ReplaceAll(text, "\n", "%0A"), do: l.read, mayBeRefused: true, traits: traits})
 }
 
 // numericBoundOnMaker matches a condition such as maker>=3 or maker:Acme|1..2.
 var numericBoundOnMaker = regexp.MustCompile(`maker(?:[<>]=?"?-?\d|:\S*\d"?\.\."?-?\d)`)
+
+// endOfPeriod matches a condition such as added<=2025-03-10, added>2025 or released:2024-04..2025-01.
+var endOfPeriod = regexp.MustCompile(`(?:added|released)[^,]*(?:<=|>|\.\.)"?\d{4}(?:\\?-\d\d){0,2}(?:$|[",|)}]| \pL)`)
 
 func (s *side) token(scope api.Scope) string {
 	token, err := client.ScopedToken(auth.EnvKey, apiKey, scope, time.Now().Add(time.Hour))

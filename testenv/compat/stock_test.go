@@ -149,6 +149,9 @@ func (s *stock) drawRead(r *rand.Rand) (route string, query url.Values) {
 	if !query.Has("sort") {
 		maybe(8, "vector", strings.Trim(strings.ReplaceAll(fmt.Sprint(drawVector(r)), " ", ","), "[]"))
 	}
+	if query.Has("vector") && query.Get("limit") == "250" {
+		query.Set("depth", "250") // Otherwise 0.8.0 lowers it after the first page.
+	}
 	return "/search", query
 }
 
