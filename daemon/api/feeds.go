@@ -211,7 +211,7 @@ type Change struct {
 	KeyHash string `json:"key_hash,omitempty"`
 
 	// Created, of an item in a snapshot, is lower for items that were created earlier. It is sent only to a reader that asks
-	// for both IncludeAll and applied lines.
+	// for both IncludeAll and applied lines. With IncludeAll, a change has it too if it is itself a copy.
 	Created int64 `json:"created,omitempty"`
 
 	// AsOf, of a row of a snapshot, is the log index that it reflects: changes up to there are in it.

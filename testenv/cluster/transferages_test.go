@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -26,6 +28,22 @@ func (p *twoClusters) wantNewest(collection, want string) {
 		}
 		return err
 	})
+}
+
+// changesOf returns a page of the item lines in the collection chain.
+func (p *twoClusters) changesOf(c *Cluster, after, include string) client.Batch {
+	p.t.Helper()
+	reader, err := client.New(client.Options{Endpoints: []string{c.Members[0].HTTP}})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+
+	query := url.Values{"after": {after}, "collection": {"chain"}, "kind": {api.KindItem}, "include": {include}}
+	page, _, err := reader.Changes(p.t.Context(), api.DefaultFeed, query)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return page
 }
 
 func TestCopy_KeepsTheOrderOfCreation(t *testing.T) {
@@ -53,6 +71,23 @@ func TestCopy_KeepsTheOrderOfCreation(t *testing.T) {
 	p.exits(exitcode.OK, "-c old copy --to new --again --merge --yes", "is complete")
 	create(p.new, "shop", "own")
 	p.wantNewest("shop", "own g f e c a d b")
+
+	// A copy of a copy gets the ages from the log too.
+	p.must(p.old, "PUT", "/collections/chain", `{}`)
+	p.exits(exitcode.OK, "-c old copy --to new --collection chain", "is complete")
+	before := p.changesOf(p.new, api.AfterSnapshot, api.IncludeAll).Position
+	create(p.old, "chain", "b a")
+	p.exits(exitcode.OK, "-c old copy --to new --collection chain", "")
+	ages := map[string]int64{}
+	for _, c := range p.changesOf(p.new, before, api.IncludeAll).Changes {
+		ages[c.Item] = c.Created
+	}
+	if len(ages) != 2 || ages["b"] >= ages["a"] {
+		t.Errorf("the log of the copy has the ages %v", ages)
+	}
+	if items := p.changesOf(p.new, before, api.IncludeInteractions).Changes; len(items) != 2 || items[0].Created != 0 {
+		t.Errorf("a reader that has not asked for ages gets %+v", items)
+	}
 
 	// In a collection with other data, the items that a merge adds are new.
 	create(p.new, "mixed", "own")

@@ -139,6 +139,7 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 	case command.RecordItem:
 		r := records.Item()
 		c.Kind, c.Collection, c.Item, c.Attrs = api.KindItem, r.Collection, r.ID, r.Attrs
+		c.Created = r.Created
 	case command.RecordEmbedding:
 		r := records.Embedding()
 		c.Kind, c.Collection, c.Item, c.Vector = api.KindEmbedding, r.Collection, r.Item, floats(r.Vector)

@@ -27,8 +27,13 @@ func MakeLine(c api.Change, at Position) *Line {
 	return &Line{Change: c, Position: at, Text: text(&c)}
 }
 
-// Rounded returns l as a reader gets it that has not asked for the mantissas of totals.
+// Rounded returns l as a reader gets it that has not asked for the mantissas of totals and the ages of copied items.
 func (l *Line) Rounded() *Line {
+	if l.Created != 0 {
+		c := l.Change
+		c.Created = 0
+		return MakeLine(c, l.Position)
+	}
 	if l.Totals == nil {
 		return l
 	}

@@ -655,7 +655,7 @@ export interface Change<T = Attrs> {
   attrs?: T;
   /** The collection name. In a request, the default is "default", or "sharded" for routes under /sharded. */
   collection?: string;
-  /** For an item in a snapshot with include=all and applied=true, a number that is lower for items that were created earlier. */
+  /** For an item in a snapshot with include=all and applied=true, a number that is lower for items that were created earlier. With include=all, a change has it too if it is itself a copy. */
   created?: number;
   /** For a resolved line, the number of other lines since the previous one. */
   events?: number;

@@ -677,7 +677,7 @@ class Change(TypedDict):
     collection: NotRequired[str]
     """The collection name. In a request, the default is \"default\", or \"sharded\" for routes under /sharded."""
     created: NotRequired[int]
-    """For an item in a snapshot with include=all and applied=true, a number that is lower for items that were created earlier."""
+    """For an item in a snapshot with include=all and applied=true, a number that is lower for items that were created earlier. With include=all, a change has it too if it is itself a copy."""
     events: NotRequired[int]
     """For a resolved line, the number of other lines since the previous one."""
     id: str
