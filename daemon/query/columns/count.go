@@ -44,7 +44,7 @@ func (a *Attribute) Count(items text.Set, mostValues int) Counts {
 // CountMatching is like Count for the values that keeps accepts, which it gets as entity.Value returns them. If there are
 // too many of those, it still returns the ones that it has met first.
 func (a *Attribute) CountMatching(items text.Set, mostValues int, keeps func(value string) bool) Counts {
-	return a.count(items, mostValues, func(value string) bool { return !a.c.fail(a.c.view.Turn().Step()) && keeps(value) })
+	return a.count(items, mostValues, func(value string) bool { return a.c.Err() == nil && keeps(value) })
 }
 
 // count implements Count if keeps is nil, and otherwise CountMatching.

@@ -1,6 +1,8 @@
 package columns
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"testing"
@@ -103,5 +105,31 @@ func TestCount_IsExactOnceTheOrdinalsAreUsedUp(t *testing.T) {
 		if !tags.cached.ordinals.isFull() {
 			t.Errorf("round %d: the ordinals are not used up", round)
 		}
+	}
+}
+
+func TestCountMatching_StopsWhenItsRequestEnds(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 0)
+	g.number()
+	g.write(command.Item{ID: "a", Attrs: []byte(`{"tags":["x","y","z"]}`)})
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	view := g.view()
+	view.Until(ctx)
+	c := Open(view, new(entity.DefaultCollection()))
+
+	compared := 0
+	c.Attribute("tags").CountMatching(c.Exists(), 10, func(string) bool {
+		compared++
+		cancel()
+		return true
+	})
+
+	var err error
+	c.Close(&err)
+	if compared != 1 || !errors.Is(err, context.Canceled) {
+		t.Errorf("%d values were compared, want 1; error %v", compared, err)
 	}
 }
