@@ -13,6 +13,7 @@ const (
 	MaxFacetQueryBytes = 256      // of the words in facet_query
 	MaxDistinctScan    = 100_000  // items that distinct examines in one store to fill a page
 	MaxGroups          = 100_000  // values that SearchAnswer.Groups counts
+	MaxFacetGroups     = 250_000  // pairs of a facet value and a group that one shard counts exactly, divided among the facets
 	MaxDepth           = 10_000   // items of a list by vector
 	MaxQueryBytes      = 64 << 10 // of q, and of filter
 )
@@ -21,6 +22,12 @@ const (
 const (
 	MatchAny = "any" // items that lack words follow those that have all
 	MatchAll = "all" // only items with every word are found
+)
+
+// The values of the parameter facet_count.
+const (
+	CountItems  = "items"  // a facet counts the matches that have each value
+	CountGroups = "groups" // with distinct, a facet counts the groups in which some match has each value
 )
 
 // The parts of a response that SearchAnswer.Truncated names, and how to get the rest.
@@ -33,7 +40,7 @@ const (
 	TruncatedWords       = "words"       // q has more words than are searched: type fewer
 	TruncatedHighlights  = "highlights"  // a result has more places: request it with limit=1
 	TruncatedDistinct    = "distinct"    // too many items share their groups to find further ones: narrow the filter
-	TruncatedGroups      = "groups"      // there are more groups than are counted: narrow the filter
+	TruncatedGroups      = "groups"      // there are more groups than are counted exactly: narrow the filter
 )
 
 // RequireComplete makes a search fail unless all items are indexed.
@@ -73,6 +80,7 @@ type SearchRequest struct {
 	FacetQuery string   `json:"facet_query,omitempty"` // ATTRIBUTE:WORDS: only the facet's values in which each word begins some word
 	Snippet    []string `json:"snippet,omitempty"`     // ATTRIBUTE:N: each result gets an excerpt of N words
 	Distinct   string   `json:"distinct,omitempty"`    // an attribute: only the best item with each value is returned
+	FacetCount string   `json:"facet_count,omitempty"` // items or groups: what the facets count; default: items
 
 	Boost  []string `json:"boost,omitempty"`  // FILTER^FACTOR multiplies the scores of the items that satisfy the filter: at most 8
 	Near   string   `json:"near,omitempty"`   // LAT,LON in degrees: each result gets its distance from there
@@ -95,7 +103,7 @@ type SearchAnswer struct {
 	// DroppedWords are the words of q that a match lacks or, without matches, one of the first results.
 	DroppedWords []string `json:"dropped_words,omitempty"`
 	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute,
-	// highlight, snippet and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
+	// highlight, snippet and explain if no result has one, vector without embeddings, and depth, facet_limit, facet_count and selectable without what they refine.
 	// It also has boost without a score, a personal order without a user, and PARAMETER.ATTRIBUTE if no item has a suitable value there.
 	Ignored []string `json:"ignored,omitempty"`
 	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words,

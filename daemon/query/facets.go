@@ -13,12 +13,9 @@ import (
 
 // describe computes the facets, numeric bounds and group count that r requests over items.
 func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items text.Set) error {
-	most := r.facetLimit() + 1 // One extra value reveals whether the facet is truncated.
-	if index.Shards != nil {
-		most = present.MaxFacetValues
-	}
+	facets := r.facetRequest(index, items)
 	for _, attribute := range r.Facets {
-		facet, isPartial, err := present.CountFacet(index.Corpus, attribute, r.FacetQuery, items, most)
+		facet, isPartial, err := present.CountFacet(index.Corpus, attribute, items, facets)
 		if err != nil {
 			return err
 		}
@@ -26,6 +23,9 @@ func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items t
 			out.Truncated.Add(api.TruncatedFacet + attribute)
 		}
 		out.Facets = append(out.Facets, facet)
+	}
+	if facets.Groups != nil && facets.Groups.IsSampled {
+		out.Truncated.Add(api.TruncatedGroups)
 	}
 	if index.Shards == nil {
 		out.CutFacets(r)
@@ -42,6 +42,25 @@ func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items t
 	return nil
 }
 
+// facetRequest returns how index counts r's facets over items.
+func (r *SearchRequest) facetRequest(index *corpus.Index, items text.Set) present.FacetRequest {
+	if len(r.Facets) == 0 {
+		return present.FacetRequest{}
+	}
+
+	// One extra value reveals whether the facet is truncated.
+	facets := present.FacetRequest{Query: r.FacetQuery, Most: r.facetLimit() + 1}
+	mostHashes := 0
+	if index.Shards != nil {
+		facets.Most = present.MaxFacetValues
+		mostHashes = api.MaxFacetGroups / len(r.Facets)
+	}
+	if r.FacetGroups != "" {
+		facets.Groups = present.NewGroupCounter(index.Corpus, r.FacetGroups, items, mostHashes)
+	}
+	return facets
+}
+
 // DescribeHits computes the match count, and the groups, facets and bounds that r requests, from hits, which must
 // include their attributes.
 func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits []Hit) error {
@@ -54,19 +73,20 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 		f := Facet{Attribute: attribute, Values: []FacetValue{}}
 		key := filter.Key(attribute)
 		keeps := r.FacetQuery.Matcher(attribute)
+		counted := map[groupValue]bool{}
 		for _, h := range hits {
 			if err := turn.Step(); err != nil {
 				return err
 			}
-			seen := map[string]bool{}
+			group := r.FacetGroups.GroupOf(&h.Ranked)
 			for raw := range filter.ValuesAt(h.Attrs, key) {
 				value, _, _ := entity.Value(raw)
 				switch {
-				case seen[string(value)] || !keeps(string(value)):
+				case counted[groupValue{group, string(value)}] || !keeps(string(value)):
 				case len(value) > api.MaxFacetValueBytes:
 					out.Truncated.Add(api.TruncatedFacet + attribute)
 				default:
-					seen[string(value)] = true
+					counted[groupValue{group, string(value)}] = true
 					f.Values = append(f.Values, FacetValue{Value: entity.Unescaped(value), Count: 1})
 				}
 			}
@@ -90,6 +110,9 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 	}
 	return nil
 }
+
+// groupValue is a facet value with a group, or an item, that has it.
+type groupValue struct{ group, value string }
 
 // Widen makes the bounds of an attribute include b.
 func (out *SearchResult) Widen(attribute string, b api.Bounds) {

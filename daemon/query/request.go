@@ -67,6 +67,8 @@ type SearchRequest struct {
 	CountsGroups bool             `json:"CountsGroups,omitempty"`
 	FacetQuery   FacetQuery       `json:"FacetQuery,omitzero"`
 	Snippets     []SnippetRequest `json:"Snippets,omitempty"`
+	// FacetGroups makes the facets count the groups of that attribute instead of items.
+	FacetGroups Distinct `json:"FacetGroups,omitempty"`
 	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
 	Bounds    []string `json:"Bounds,omitempty"`
 	Highlight []string `json:"Highlight,omitempty"` // attributes to highlight

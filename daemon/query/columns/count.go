@@ -33,32 +33,37 @@ type Counts struct {
 type ValueCount struct {
 	Value string
 	Items uint32
+	// Groups holds the group of each of these items, if they were counted with a Grouping.
+	Groups []uint32
 }
 
-// Count returns the facet counts for items, which must come from NewSet. It gives up once there are more than mostValues
-// distinct values.
-func (a *Attribute) Count(items text.Set, mostValues int) Counts {
-	return a.count(items, mostValues, nil)
+// CountOptions refines a facet count.
+type CountOptions struct {
+	// MostValues is the number of distinct values beyond which the count gives up.
+	MostValues int
+	// Keeps, if set, selects the values to count, which it gets as entity.Value returns them. If there are too many of those,
+	// the count still returns the ones that it has met first.
+	Keeps func(value string) bool
+	// Grouping, if set, must cover the counted items. It fills ValueCount.Groups.
+	Grouping *Grouping
 }
 
-// CountMatching is like Count for the values that keeps accepts, which it gets as entity.Value returns them. If there are
-// too many of those, it still returns the ones that it has met first.
-func (a *Attribute) CountMatching(items text.Set, mostValues int, keeps func(value string) bool) Counts {
-	return a.count(items, mostValues, func(value string) bool { return a.c.Err() == nil && keeps(value) })
-}
-
-// count implements Count if keeps is nil, and otherwise CountMatching.
+// Count returns the facet counts for items, which must come from NewSet.
 //
 // Blocks that have ordinals cost one increment per item. The others are counted in a map keyed by value.
-func (a *Attribute) count(items text.Set, mostValues int, keeps func(value string) bool) Counts {
+func (a *Attribute) Count(items text.Set, o CountOptions) Counts {
 	c := a.c
+	if keeps := o.Keeps; keeps != nil {
+		o.Keeps = func(value string) bool { return c.Err() == nil && keeps(value) }
+	}
+
 	var shared *ordinals
 	var translated []*ordinalBlock
-	if c.Err() == nil && c.Converted() {
+	if c.Err() == nil && c.Converted() && o.Grouping == nil {
 		shared, translated = c.cache.ordinalsOf(a.inputs(), c.Blocks(), c.view.Revision())
 	}
 
-	byOrdinal, byText := idleCounts.Get().(*ordinalCounts), newTextCounts(mostValues, keeps)
+	byOrdinal, byText := idleCounts.Get().(*ordinalCounts), newTextCounts(o)
 	defer byOrdinal.release(shared)
 	defer byText.release()
 	mayTranslate, made := shared != nil, 0
@@ -80,7 +85,7 @@ func (a *Attribute) count(items text.Set, mostValues int, keeps func(value strin
 		} else if *offsets != (column.Bits{}) {
 			for values, some := range a.Blocks(block, offsets) {
 				byText.add(a, values, block, some)
-				if byText.isFull && keeps == nil {
+				if byText.isFull && o.Keeps == nil {
 					return Counts{TooMany: true}
 				}
 			}
@@ -88,7 +93,7 @@ func (a *Attribute) count(items text.Set, mostValues int, keeps func(value strin
 	}
 
 	counts := byOrdinal.merge(shared, byText)
-	counts.TooMany = byText.isFull || len(counts.Values) > mostValues
+	counts.TooMany = byText.isFull || len(counts.Values) > o.MostValues
 	return counts
 }
 
@@ -153,11 +158,11 @@ func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts 
 		}
 	}
 	values := shared.values
-	shared.mu.Unlock() // byText.keeps may yield to other requests.
+	shared.mu.Unlock() // byText.Keeps may yield to other requests.
 
 	for ordinal := firstOrdinal; ordinal < len(values); ordinal++ {
-		if counts[ordinal] > 0 && (byText.keeps == nil || byText.keeps(values[ordinal])) {
-			all.Values = append(all.Values, ValueCount{values[ordinal], counts[ordinal]})
+		if counts[ordinal] > 0 && (byText.Keeps == nil || byText.Keeps(values[ordinal])) {
+			all.Values = append(all.Values, ValueCount{Value: values[ordinal], Items: counts[ordinal]})
 		}
 	}
 	return all

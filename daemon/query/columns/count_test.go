@@ -38,13 +38,13 @@ func compareCounts(c *Columns, a *Attribute, values map[uint32][]string) error {
 			}
 		}
 
-		counts := a.Count(items, len(want))
+		counts := a.Count(items, CountOptions{MostValues: len(want)})
 		ok := !counts.TooMany
 		if got := byValue(counts); !ok || !maps.Equal(got, want) || counts.Long != wantLong {
 			return fmt.Errorf("with a step of %d, the items have %d values (within the limit: %t, long ones: %t), want %d (long ones: %t) or other counts",
 				step, len(got), ok, counts.Long, len(want), wantLong)
 		}
-		if !a.Count(items, len(want)-1).TooMany {
+		if !a.Count(items, CountOptions{MostValues: len(want) - 1}).TooMany {
 			return fmt.Errorf("%d values are within a limit of one less", len(want))
 		}
 	}
@@ -68,7 +68,7 @@ func TestCount_TakesTheSpellingsOfAValueForOne(t *testing.T) {
 	}
 
 	c := g.columns(g.view())
-	counts := c.Attribute("size").Count(c.Exists(), 10)
+	counts := c.Attribute("size").Count(c.Exists(), CountOptions{MostValues: 10})
 	if got, want := byValue(counts), (map[string]uint32{"1": 3, "2": 2, "3": 1}); !maps.Equal(got, want) {
 		t.Errorf("the counts are %v, want %v", got, want)
 	}
@@ -98,7 +98,7 @@ func TestCount_IsExactOnceTheOrdinalsAreUsedUp(t *testing.T) {
 		}
 
 		tags := c.Attribute("tags")
-		counts := tags.Count(some, 10_000)
+		counts := tags.Count(some, CountOptions{MostValues: 10_000})
 		if got := byValue(counts); counts.TooMany || len(got) != 1+valuesPerItem*some.Len() || int(got["all"]) != some.Len() {
 			t.Errorf("round %d: %d items have %d values, and %d have the common one", round, some.Len(), len(got), got["all"])
 		}
@@ -108,7 +108,7 @@ func TestCount_IsExactOnceTheOrdinalsAreUsedUp(t *testing.T) {
 	}
 }
 
-func TestCountMatching_StopsWhenItsRequestEnds(t *testing.T) {
+func TestCount_StopsWhenItsRequestEnds(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 0)
 	g.number()
@@ -121,11 +121,11 @@ func TestCountMatching_StopsWhenItsRequestEnds(t *testing.T) {
 	c := Open(view, new(entity.DefaultCollection()))
 
 	compared := 0
-	c.Attribute("tags").CountMatching(c.Exists(), 10, func(string) bool {
+	c.Attribute("tags").Count(c.Exists(), CountOptions{MostValues: 10, Keeps: func(string) bool {
 		compared++
 		cancel()
 		return true
-	})
+	}})
 
 	var err error
 	c.Close(&err)

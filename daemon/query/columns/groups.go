@@ -1,6 +1,8 @@
 package columns
 
 import (
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/model/text"
@@ -40,11 +42,14 @@ func (a *Attribute) soleOfSeveral(b []byte, n uint32, block *column.Block, codes
 	})
 }
 
-// SoleValues calls visit with the values of those items that have exactly one, and returns the number of the other
-// items. It visits each value at least once, and must not retain it. items must come from NewSet.
-func (a *Attribute) SoleValues(items text.Set, visit func(value []byte)) (others int) {
+// NoGroup is the group number of an item that does not have exactly one value, and so is a group of its own.
+const NoGroup = 0
+
+// SoleValues calls visit with each of items and the number of its group. number assigns that number, which must not be NoGroup,
+// to a value. It gets each value at least once, and must not retain it. items must come from NewSet.
+func (a *Attribute) SoleValues(items text.Set, number func(value []byte) uint32, visit func(n, group uint32)) {
 	var value []byte
-	var visited []bool // by code
+	var byCode []uint32
 	for block := range a.c.Blocks() {
 		offsets := BitsOf(items, block)
 		if *offsets == (column.Bits{}) {
@@ -52,23 +57,68 @@ func (a *Attribute) SoleValues(items text.Set, visit func(value []byte)) (others
 		}
 
 		for values, some := range a.Blocks(block, offsets) {
-			visited = append(visited[:0], make([]bool, values.Len())...)
+			byCode = append(byCode[:0], make([]uint32, values.Len())...)
 			for offset := range some.All {
-				codes := values.Codes(offset)
-				if len(codes) == 1 && visited[codes[0]] {
+				n, codes := block*column.BlockItems+offset, values.Codes(offset)
+				if len(codes) == 1 && byCode[codes[0]] != NoGroup {
+					visit(n, byCode[codes[0]])
 					continue
 				}
 
 				var isSole bool
-				value, isSole = a.soleValue(value[:0], block*column.BlockItems+offset, values, codes)
+				value, isSole = a.soleValue(value[:0], n, values, codes)
 				if !isSole {
-					others++
+					visit(n, NoGroup)
 					continue
 				}
-				visited[codes[0]] = len(codes) == 1 && !a.MayBeCut(values.Value(codes[0]))
-				visit(value)
+
+				group := number(value)
+				if len(codes) == 1 && !a.MayBeCut(values.Value(codes[0])) {
+					byCode[codes[0]] = group
+				}
+				visit(n, group)
 			}
 		}
 	}
-	return others
 }
+
+// Grouping numbers the groups of a set of items, where a group consists of the items with the same sole value.
+type Grouping struct {
+	// Hashes holds the hash of each group's value, by the group's number. It is the same on every member.
+	Hashes []uint64
+
+	byBlock []*[column.BlockItems]uint32 // each item's group; nil for a block without items of the set
+}
+
+// Grouping returns the groups of items, which must come from NewSet.
+func (a *Attribute) Grouping(items text.Set) *Grouping {
+	const groupBytes = 32 // in Hashes and in numbers
+
+	g := &Grouping{Hashes: make([]uint64, NoGroup+1), byBlock: make([]*[column.BlockItems]uint32, a.c.Blocks())}
+	numbers := map[uint64]uint32{}
+	number := func(value []byte) uint32 {
+		hash := xxhash.Sum64(value)
+		group, isKnown := numbers[hash]
+		if !isKnown {
+			group = uint32(len(g.Hashes))
+			numbers[hash] = group
+			g.Hashes = append(g.Hashes, hash)
+		}
+		return group
+	}
+
+	charged := 0
+	a.SoleValues(items, number, func(n, group uint32) {
+		groups := &g.byBlock[n/column.BlockItems]
+		if *groups == nil {
+			*groups = new([column.BlockItems]uint32)
+			a.c.Hold(4*column.BlockItems + groupBytes*(len(g.Hashes)-charged))
+			charged = len(g.Hashes)
+		}
+		(*groups)[n%column.BlockItems] = group
+	})
+	return g
+}
+
+// of returns the group of item n, which must be in the grouping's set.
+func (g *Grouping) of(n uint32) uint32 { return g.byBlock[n/column.BlockItems][n%column.BlockItems] }

@@ -11,15 +11,16 @@ import (
 
 // textCounts counts values in a map keyed by their text.
 type textCounts struct {
+	CountOptions
+
 	all    []textCount
 	places map[string]int // index into all, by value
 	byCode []int32        // scratch: for each code in a block, its index into all plus 1, or one of the codes below
 
-	keeps  func(value string) bool // nil keeps all values
-	most   int                     // values
-	bytes  int                     // of all values
-	isFull bool                    // a value was left out for lack of room
-	long   bool                    // a value was left out for its length
+	pairs  int  // the total length of all ValueCount.Groups
+	bytes  int  // of all values
+	isFull bool // a value was left out for lack of room
+	long   bool // a value was left out for its length
 }
 
 // Special values in textCounts.byCode.
@@ -27,6 +28,9 @@ const (
 	unknownCode = 0
 	ignoredCode = -1
 )
+
+// pairBytes is the memory of an element of ValueCount.Groups, including the slice's spare capacity.
+const pairBytes = 6
 
 type textCount struct {
 	ValueCount
@@ -36,9 +40,9 @@ type textCount struct {
 // idleTexts pools textCounts, because growing one to thousands of values leaves megabytes of garbage.
 var idleTexts = sync.Pool{New: func() any { return &textCounts{places: map[string]int{}} }}
 
-func newTextCounts(most int, keeps func(value string) bool) *textCounts {
+func newTextCounts(o CountOptions) *textCounts {
 	t := idleTexts.Get().(*textCounts)
-	t.most, t.keeps = most, keeps
+	t.CountOptions = o
 	return t
 }
 
@@ -57,6 +61,7 @@ func (t *textCounts) release() {
 
 // add counts the values in b, a block of a, of the items at offsets.
 func (t *textCounts) add(a *Attribute, b *column.Block, block uint32, offsets *column.Bits) {
+	pairs := t.pairs
 	t.byCode = append(t.byCode[:0], make([]int32, b.Len())...)
 	for offset := range offsets.All {
 		n := block*column.BlockItems + offset
@@ -76,6 +81,7 @@ func (t *textCounts) add(a *Attribute, b *column.Block, block uint32, offsets *c
 			t.addWhole(a, n)
 		}
 	}
+	a.c.Hold(pairBytes * (t.pairs - pairs))
 }
 
 // addWhole counts those values of item n that its column has only the beginning of.
@@ -90,9 +96,16 @@ func (t *textCounts) count(place int32, n uint32) {
 	if place == ignoredCode {
 		return
 	}
-	if x := &t.all[place-1]; x.last != n { // An item may have several spellings of one value.
-		x.Items++
-		x.last = n
+	x := &t.all[place-1]
+	if x.last == n { // An item may have several spellings of one value.
+		return
+	}
+
+	x.Items++
+	x.last = n
+	if t.Grouping != nil {
+		x.Groups = append(x.Groups, t.Grouping.of(n))
+		t.pairs++
 	}
 }
 
@@ -100,7 +113,7 @@ func (t *textCounts) count(place int32, n uint32) {
 func (t *textCounts) place(raw []byte) int32 {
 	value, _, _ := entity.Value(raw)
 	if len(value) > api.MaxFacetValueBytes {
-		t.long = t.long || t.keeps == nil || t.keeps(string(value))
+		t.long = t.long || t.Keeps == nil || t.Keeps(string(value))
 		return ignoredCode
 	}
 	if place, isKnown := t.places[string(value)]; isKnown {
@@ -108,11 +121,11 @@ func (t *textCounts) place(raw []byte) int32 {
 	}
 
 	text := string(value)
-	if t.isFull || t.keeps != nil && !t.keeps(text) {
+	if t.isFull || t.Keeps != nil && !t.Keeps(text) {
 		return ignoredCode
 	}
 	t.bytes += len(text)
-	t.isFull = len(t.all) >= t.most || t.bytes > MaxCountedBytes
+	t.isFull = len(t.all) >= t.MostValues || t.bytes > MaxCountedBytes
 	if t.isFull {
 		return ignoredCode
 	}

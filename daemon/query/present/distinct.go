@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/model/text"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/query/selection"
@@ -200,7 +201,17 @@ const hashBytes = 8
 // CountGroups returns the Groups of items.
 func CountGroups(c *corpus.Corpus, d Distinct, items text.Set) *Groups {
 	hashes := hashSet{}
-	others := c.Columns.Attribute(string(d)).SoleValues(items, hashes.add)
+	add := func(value []byte) uint32 {
+		hashes.add(value)
+		return columns.NoGroup + 1 // The groups need not be told apart.
+	}
+
+	others := 0
+	c.Columns.Attribute(string(d)).SoleValues(items, add, func(_, group uint32) {
+		if group == columns.NoGroup {
+			others++
+		}
+	})
 	return &Groups{Values: hashes.encode(), Others: others}
 }
 

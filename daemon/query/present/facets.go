@@ -28,6 +28,14 @@ type Facet struct {
 type FacetValue struct {
 	Value string `json:"Value"` // without quotes
 	Count int    `json:"Count"`
+	// Groups is only set by a shard that counts groups. Count then needs Facet.Sum, because shards may share groups.
+	Groups *ValueGroups `json:"Groups,omitempty"`
+}
+
+// add adds the count of an equal value.
+func (v *FacetValue) add(other FacetValue) {
+	v.Count += other.Count
+	v.Groups = v.Groups.plus(other.Groups)
 }
 
 // FacetQuery narrows the values of one facet to those that match what a user has typed. The zero FacetQuery narrows
@@ -53,20 +61,25 @@ func (q FacetQuery) Matcher(attribute string) func(value string) bool {
 	}
 }
 
-// Sum adds up the counts of equal values.
+// Sum adds up the counts of equal values. A group that several shards have counted for a value counts once.
 func (f *Facet) Sum() {
 	slices.SortFunc(f.Values, func(x, y FacetValue) int { return cmp.Compare(x.Value, y.Value) })
 	n := 0
 	for _, v := range f.Values {
 		if n > 0 && f.Values[n-1].Value == v.Value {
-			f.Values[n-1].Count += v.Count
+			f.Values[n-1].add(v)
 			continue
 		}
 		f.Values[n] = v
 		n++
 	}
-	f.Values = mergeSpellings(f.Values[:n], func(v FacetValue) string { return v.Value },
-		func(sum *FacetValue, v FacetValue) { sum.Count += v.Count })
+	f.Values = mergeSpellings(f.Values[:n], func(v FacetValue) string { return v.Value }, (*FacetValue).add)
+
+	for i, v := range f.Values {
+		if v.Groups != nil {
+			f.Values[i] = FacetValue{Value: v.Value, Count: v.Groups.union(v.Count)}
+		}
+	}
 }
 
 // mergeSpellings adds the count of each large number with an exponent to that of the equal integer, if values has both.
@@ -107,16 +120,29 @@ func (f *Facet) Cut(limit int) bool {
 	return more
 }
 
-// CountFacet counts the values of attribute among items that q keeps. The result is unordered, and is limited to the
-// top most values plus any ties. isPartial reports that some values were not counted. It fails with an *api.Problem if
-// there are too many distinct values, unless q searches them, and also if the query budget is exceeded.
-func CountFacet(c *corpus.Corpus, attribute string, q FacetQuery, items text.Set, most int) (_ Facet, isPartial bool, _ error) {
-	var counts columns.Counts
+// FacetRequest describes how the facets of one search are counted.
+type FacetRequest struct {
+	Query FacetQuery
+	// Most limits a facet to that many of its most frequent values, plus any ties.
+	Most int
+	// Groups, if set, makes a facet count groups instead of items.
+	Groups *GroupCounter
+}
+
+// CountFacet counts the values of attribute among items. The result is unordered. isPartial reports that some values were
+// not counted. It fails with an *api.Problem if there are too many distinct values, unless r.Query searches them, and also
+// if the query budget is exceeded.
+func CountFacet(c *corpus.Corpus, attribute string, items text.Set, r FacetRequest) (_ Facet, isPartial bool, _ error) {
+	q, most := r.Query, r.Most
+	options := columns.CountOptions{MostValues: MaxFacetValues}
 	if attribute == q.Attribute { // The first letter that a user types may match any number of values, and must not fail.
-		counts = c.Columns.Attribute(attribute).CountMatching(items, MaxFacetValues, q.Matcher(attribute))
-	} else {
-		counts = c.Columns.Attribute(attribute).Count(items, MaxFacetValues)
+		options.Keeps = q.Matcher(attribute)
 	}
+	if r.Groups != nil {
+		options.Grouping = r.Groups.grouping
+	}
+
+	counts := c.Columns.Attribute(attribute).Count(items, options)
 	if err := c.Columns.Err(); err != nil {
 		return Facet{}, false, err
 	}
@@ -126,14 +152,27 @@ func CountFacet(c *corpus.Corpus, attribute string, q FacetQuery, items text.Set
 	}
 
 	counts.Values = mergeSpellings(counts.Values, func(v columns.ValueCount) string { return v.Value },
-		func(sum *columns.ValueCount, v columns.ValueCount) { sum.Items += v.Items })
+		func(sum *columns.ValueCount, v columns.ValueCount) {
+			sum.Items += v.Items
+			sum.Groups = append(sum.Groups, v.Groups...)
+		})
+	var groups []*ValueGroups
+	if r.Groups != nil {
+		groups = r.Groups.count(counts.Values)
+	}
 
 	least := leastCount(counts.Values, most)
 	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, min(len(counts.Values), most))}
-	for _, v := range counts.Values {
-		if v.Items >= least {
-			f.Values = append(f.Values, FacetValue{Value: entity.Unescaped([]byte(v.Value)), Count: int(v.Items)})
+	for i, v := range counts.Values {
+		if v.Items < least {
+			continue
 		}
+
+		value := FacetValue{Value: entity.Unescaped([]byte(v.Value)), Count: int(v.Items)}
+		if groups != nil {
+			value.Groups = groups[i]
+		}
+		f.Values = append(f.Values, value)
 	}
 	return f, counts.Long || counts.TooMany, c.View.Turn().Hold(resultBytes * min(len(f.Values), most))
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/filter"
@@ -27,6 +28,8 @@ type plan struct {
 	awaited uint64         // with current: the index that a replica must reach; 0 means this member's applied index
 	queued  bool           // charge the read to its request's budget; see Data.inTurn
 
+	// shardsNeed lists the capabilities without which some member's shards would misread the query.
+	shardsNeed ident.Capabilities
 }
 
 // partSet represents the stores that hold a collection's items during one read. A replicated collection has a
@@ -74,6 +77,9 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 				return err
 			}
 			p.mayMixShards = used.Has(capMixedShards)
+			if !used.Has(how.shardsNeed) {
+				return d.checkFeatures(view, how.shardsNeed)
+			}
 
 			placement, err = apply.Placement(view)
 			return err

@@ -19,7 +19,9 @@ type SearchRequest struct {
 	Page Page
 	// Selectable computes each facet and bound without the filter's choices for its own attribute.
 	Selectable bool
-	Near       *Near // nil: the results have no distances; the order query.Closest needs it
+	// FacetsCountGroups makes the facets count the groups of Distinct instead of items.
+	FacetsCountGroups bool
+	Near              *Near // nil: the results have no distances; the order query.Closest needs it
 
 	// isFeed leaves the response undegraded by pending items that it does not lack. A search always reports them, because programs wait
 	// for the index with a search without words.
@@ -37,6 +39,12 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAnswer, ref Reflected, err error) {
 	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
+	if req.FacetsCountGroups && len(req.Facets) > 0 {
+		req.FacetGroups = req.Distinct
+	}
+	if req.FacetGroups != "" {
+		how.shardsNeed = capFacetGroups
+	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}
 		r := req.SearchRequest
@@ -82,6 +90,7 @@ func (r *SearchRequest) ignored(c *entity.Collection, hits []query.Hit) (paramet
 		"depth":       r.Depth != 0 && len(r.Vector) == 0,
 		"vector":      len(r.Vector) > 0 && c.Dimension == 0,
 		"facet_limit": r.FacetLimit != 0 && r.FacetLimit != api.DefaultFacetLimit && len(r.Facets) == 0,
+		"facet_count": r.FacetsCountGroups && r.FacetGroups == "",
 		"selectable":  r.Selectable && len(r.Facets)+len(r.Bounds) == 0,
 		"highlight":   len(r.Highlight) > 0 && inNoHit(func(h query.Hit) bool { return h.Highlights != nil }),
 		"snippet":     len(r.Snippets) > 0 && inNoHit(func(h query.Hit) bool { return h.Snippets != nil }),

@@ -456,6 +456,11 @@ func (p *ShardPart) bytes() (n int) {
 		}
 		for _, f := range p.Found.Facets {
 			n += hitBytes / 4 * len(f.Values)
+			for _, v := range f.Values {
+				if v.Groups != nil {
+					n += len(v.Groups.Hashes)
+				}
+			}
 		}
 	case p.Feed != nil:
 		for _, r := range p.Feed.Items {
