@@ -164,7 +164,7 @@ func (c twinClusters) compare(hop int, p probe, header ...string) (int, string) 
 func (c twinClusters) wantRefused(hop int, p probe, header ...string) {
 	c.t.Helper()
 	status, body := c.compare(hop, p, header...)
-	byLine := slices.Contains([]string{"POST /ingest", "POST /sources/{name}", "POST /feeds/{name}/subscribe"}, p.route)
+	byLine := slices.Contains([]string{"POST /ingest", "POST /multi", "POST /sources/{name}", "POST /feeds/{name}/subscribe"}, p.route)
 	refused := status == http.StatusForbidden || byLine
 	if !refused || !strings.Contains(body, blogScope) {
 		c.t.Errorf("%v, hop %d = %d %s, want a refusal that names the scope", p, hop, status, body)
@@ -226,6 +226,7 @@ func (c twinClusters) checkToken() {
 
 	c.crowded.send(0, signed, "GET", "/search?collection=posts", "")
 	c.wantRefused(1, probe{"GET /search", "/search?collection=payroll", ""}, "Authorization", "Bearer "+signed)
+	c.wantRefused(1, probe{"POST /multi", "/multi", `{"requests":[{"route":"feed","params":{"collection":"payroll"}}]}`}, "Authorization", "Bearer "+signed)
 }
 
 // checkFence sends the Go client's fence under the name of another collection. It must only use up its idempotency key.

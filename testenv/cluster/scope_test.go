@@ -260,6 +260,16 @@ func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
 			t.Errorf("%s: %d %v, want 403", request, status, answer)
 		}
 	}
+	for _, params := range []string{
+		`{"user":"bob"}`, `{"collection":"other"}`, `{"collection":"__feeds"}`, `{"fields":["cost"]}`, `{"filter":"cost:1"}`, `{"distinct":"cost"}`,
+	} {
+		body := fmt.Sprintf(`{"requests":[{"route":"search","params":%s},{"route":"feed","params":%[1]s},{"route":"feed"}]}`, params)
+		_, answer := c.ask(token, "POST", "/multi", body)
+		text := fmt.Sprint(answer)
+		if strings.Count(text, "status:403]") != 2 || !strings.Contains(text, "title:Oak") || strings.Contains(text, "secret") || strings.Contains(text, "cost:1]") {
+			t.Errorf("POST /multi with %s: %s, want two refusals and a feed within the scope", params, text)
+		}
+	}
 	if status, _ := c.ask(token, "POST", "/signals", `{"item":"a","signal":"view"}`, "Idempotency-Key", "k"); status != http.StatusForbidden {
 		t.Errorf("a signal with an idempotency key: %d, want 403", status)
 	}

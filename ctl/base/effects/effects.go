@@ -20,7 +20,7 @@ const maxInspected = 1 << 20
 var (
 	// harmlessPost matches the routes that use POST without changing what the command is about. The list of backups only
 	// reports on them, and a probe entry has no effect. A path may have a proxy's prefix.
-	harmlessPost = regexp.MustCompile(`/search$|/feeds/[^/]+/subscribe$|/cluster/(backups|probe)$`)
+	harmlessPost = regexp.MustCompile(`/search$|/multi$|/feeds/[^/]+/subscribe$|/cluster/(backups|probe)$`)
 	// namedByUser matches the routes whose last segment can be any name, such as "search".
 	namedByUser = regexp.MustCompile(`/sources/[^/]+$`)
 	// previewable matches the routes whose body has a dry_run field. In other bodies, it could be a user's attribute.

@@ -86,7 +86,7 @@ func (r *request) bound() (stop func(), err error) {
 	}
 	given := time.Duration(ms) * time.Millisecond
 	r.caller, r.until = r.Context(), time.Now().Add(given)
-	reads := r.reads() || r.URL.Path == "/search" || r.URL.Path == pathSharded+"/search"
+	reads := r.reads() || r.URL.Path == "/search" || r.URL.Path == pathSharded+"/search" || r.URL.Path == pathMulti
 	ctx, cancel := context.WithTimeoutCause(r.caller, given, &overdueError{given: given, reads: reads})
 	r.Request = r.WithContext(ctx)
 	return cancel, nil

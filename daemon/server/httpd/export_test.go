@@ -9,13 +9,14 @@ type RouteRow struct {
 	ForBackups         bool
 	ForSearches        bool
 	ForSignals         bool
+	Params             []string
 }
 
 // Routes returns the table of routes.
 func Routes() []RouteRow {
 	var all []RouteRow
 	for _, rt := range new(Server).routes() {
-		all = append(all, RouteRow{rt.method, rt.path, rt.class.String(), rt.role, rt.forBackups(), rt.forSearches(), rt.narrowRole() == auth.Signal})
+		all = append(all, RouteRow{rt.method, rt.path, rt.class.String(), rt.role, rt.forBackups(), rt.forSearches(), rt.narrowRole() == auth.Signal, rt.params})
 	}
 	return all
 }

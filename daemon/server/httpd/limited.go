@@ -38,6 +38,7 @@ var guards = map[string]guard{
 
 	"POST /search":         bySearchBody(api.DefaultCollection),
 	"POST /sharded/search": bySearchBody(api.ShardedCollection),
+	"POST /multi":          byRead,
 	"PATCH /items/{id}":    byPatchBody,
 	"POST /deletions":      byDeletionBody,
 
@@ -151,6 +152,9 @@ func byDeletionBody(s *Server, r *request) error {
 
 // byRecord marks a route whose handler passes every record through confineWrite or confineLines.
 func byRecord(*Server, *request) error { return nil }
+
+// byRead marks a route whose handler passes each of its reads to the guard of that read's own route.
+func byRead(*Server, *request) error { return nil }
 
 // byResponse marks a route that names no collection, and whose response leaves out those of other keys.
 func byResponse(*Server, *request) error { return nil }

@@ -192,6 +192,7 @@ var validBodies = map[string]string{
 	"ProbeRequest":       `{}`,
 	"PromoteRequest":     `{"region":"a","dry_run":true}`,
 	"ReseedRequest":      `{"region":"a","dry_run":true}`,
+	"MultiRequest":       `{"requests":[{"route":"feed"}]}`,
 	"BackupReport":       `{}`,
 	"BackupPolicyChange": `{"store":"/backups","set_by":"save"}`,
 	"BackupOffer":        `{"agent":"a","instance":"1"}`,

@@ -237,7 +237,7 @@ func TestOpenAPI_TagsAndExamples(t *testing.T) {
 			}
 		}
 	}
-	if want := 9; found != want {
+	if want := 10; found != want {
 		t.Errorf("%d examples are in the document, want %d", found, want)
 	}
 }

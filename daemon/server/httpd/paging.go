@@ -19,7 +19,7 @@ var pageParams = []string{"sort", "offset", "next", "fields", "exclude"}
 
 // presentationParams may change between the pages of a list. All other parameters select or order its items.
 var presentationParams = []string{
-	"limit", "offset", "next", "fields", "facets", "facet_limit", "bounds", "selectable", "explain", "highlight", "facet_query", "snippet",
+	"limit", "offset", "next", "fields", "facets", "facet_limit", "facet_count", "bounds", "selectable", "explain", "highlight", "facet_query", "snippet",
 	"require", "consistency", "min_index", "max_lag", "region",
 }
 

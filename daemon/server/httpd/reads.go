@@ -78,6 +78,11 @@ func (s *reads) getItem(w http.ResponseWriter, r *request) error {
 }
 
 func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
+	return s.feed(w, r, &api.SearchRequest{})
+}
+
+// feed responds with the feed that r's parameters select. lists holds exclude and fields, if they were given as JSON arrays.
+func (s *reads) feed(w http.ResponseWriter, r *request, lists *api.SearchRequest) error {
 	p := r.withTokenUser(r.params)
 	user, badUser := p.id("user", "")
 	collection, badCollection := p.id("collection", api.DefaultCollection)
@@ -91,7 +96,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	explain, badExplain := p.flag("explain")
 	require, badRequire := p.choice("require", api.RequireComplete)
 	read, badRead := p.read()
-	l, badListing := p.listing("feed", &api.SearchRequest{})
+	l, badListing := p.listing("feed", lists)
 	boosts, badBoosts := p.boosts()
 	near, badNear := p.near()
 	err := cmp.Or(badUser, badCollection, badLimit, badDiversity, badOrder, badSeen, badLike, badFilter, badExplain, badRequire, badRead, badListing,

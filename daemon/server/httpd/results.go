@@ -93,7 +93,7 @@ func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain fun
 	if begun {
 		_, _ = w.Write(body) // an error means that the caller is gone
 	} else {
-		if r, ok := w.(*recorder); ok {
+		if r, ok := w.(*recorder); ok && !r.isBuffered() {
 			accept.ExpectBody(r.request.Request, len(body))
 		}
 		writeBody(w, http.StatusOK, "application/json", body)

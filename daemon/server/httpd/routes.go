@@ -108,7 +108,7 @@ func (rt route) needsBaseline(p params) bool {
 	case writeOnLeader:
 		return p["ack"] != api.AckLocal
 	}
-	return rt.path == data.PathShards || strings.HasPrefix(rt.path, "/collections/")
+	return rt.path == data.PathShards || rt.path == pathMulti || strings.HasPrefix(rt.path, "/collections/")
 }
 
 // pathIngest is where records come in as a stream.
@@ -120,8 +120,11 @@ const pathSubscribe = "/feeds/{name}/subscribe"
 // aStream is the maxBody of a route whose body has no bound.
 const aStream = -1
 
+// freshnessParams choose which state a read must reflect.
+var freshnessParams = []string{"consistency", "min_index", "max_lag"}
+
 // readParams choose which state a read must reflect, and of which member.
-var readParams = []string{"consistency", "min_index", "max_lag", "region"}
+var readParams = slices.Concat(freshnessParams, []string{"region"})
 
 // rankedParams say what a feed is for.
 var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "distinct", "require", "order", "seen", "explain"}, pageParams, steeringParams, readParams)
@@ -165,6 +168,7 @@ func (s *Server) routes() []route {
 		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, even if nothing was stored about the user; collection=* selects every collection; 400 without a collection if the key can see several", s.writes.deleteUser},
 		{"GET", "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, steeringParams, readParams), 0, auth.Read, "200", s.reads.getSearch},
 		{"POST", "/search", inRegion, readParams, api.MaxBodyBytes, auth.Read, "200", s.reads.postSearch},
+		{"POST", pathMulti, here, freshnessParams, api.MaxBodyBytes, auth.Read, "200, with the status and body of each search and feed", s.postMulti},
 		{"POST", pathSharded + "/items", writeOnLeader, conditional(itemParams...), api.MaxBodyBytes, auth.Write, "same as without /sharded", s.writes.intoSharded(s.writes.records(api.KindItem, replaced))},
 		{"POST", pathSharded + "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "same as without /sharded", s.writes.intoSharded(s.writes.records(api.KindSignal, noContent))},
 		{"POST", pathSharded + "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "same as without /sharded", s.writes.intoSharded(s.writes.records(api.KindEmbedding, noContent))},

@@ -18,7 +18,7 @@ import (
 // searchParams say what a search is for.
 var searchParams = []string{
 	"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require",
-	"match", "depth", "facet_limit", "bounds", "selectable", "facet_query", "snippet", "distinct",
+	"match", "depth", "facet_limit", "bounds", "selectable", "facet_query", "snippet", "distinct", "facet_count",
 }
 
 func (s *reads) getSearch(w http.ResponseWriter, r *request) error {
@@ -36,17 +36,15 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
 		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
 		"max_lag": body.MaxLag, "match": body.Match, "facet_query": body.FacetQuery, "distinct": body.Distinct,
-		"boost": joinBoosts(body.Boost), "near": body.Near, "within": body.Within, "place": body.Place,
+		"boost": joinBoosts(body.Boost), "near": body.Near, "within": body.Within, "place": body.Place, "facet_count": body.FacetCount,
 	}
 	for name, n := range map[string]uint64{"depth": body.Depth, "facet_limit": body.FacetLimit} {
 		if n != 0 {
 			p[name] = strconv.FormatUint(n, 10)
 		}
 	}
-	for _, name := range []string{"q", "filter", "near", "within", "place"} { // the body is large only for the sake of vectors
-		if n := len(p[name]); n > api.MaxQueryBytes {
-			return api.BadField(name, "has %d bytes, limit %d", n, api.MaxQueryBytes).Exceeds(float64(n), api.MaxQueryBytes, "bytes")
-		}
+	if err := p.checkLengths(); err != nil {
+		return err
 	}
 	maps.DeleteFunc(p, func(_, value string) bool { return value == "" })
 	for name, value := range r.params {
@@ -56,6 +54,16 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 		delete(p, "min_index")
 	}
 	return s.search(w, r, p, body)
+}
+
+// checkLengths limits the strings from a request body, which is large only for the sake of vectors.
+func (p params) checkLengths() error {
+	for _, name := range []string{"q", "filter", "near", "within", "place"} {
+		if n := len(p[name]); n > api.MaxQueryBytes {
+			return api.BadField(name, "has %d bytes, limit %d", n, api.MaxQueryBytes).Exceeds(float64(n), api.MaxQueryBytes, "bytes")
+		}
+	}
+	return nil
 }
 
 // searchBody returns the body of POST /search, which it decodes only for the first caller. After an error the request must end.
@@ -113,6 +121,7 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	}
 	badFacets = cmp.Or(badFacets, checkAttributes("facets", facets, api.MaxFacets, "whose values you want to count", "*", filter.ID))
 	facetLimit, badFacetLimit := p.uint("facet_limit", api.DefaultFacetLimit, 1, api.MaxFacetLimit)
+	facetCount, badFacetCount := p.choice("facet_count", api.CountItems, api.CountGroups)
 	bounds, badBounds := p.attributes("bounds", body.Bounds)
 	badBounds = cmp.Or(badBounds, checkAttributes("bounds", bounds, api.MaxFacets, "whose minimum and maximum you want", "*", filter.ID))
 	selectable, badSelectable := p.flag("selectable")
@@ -151,12 +160,16 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 
 	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacetQuery, badFacets, badDiversity, badTypos, badHighlight, badExplain,
 		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth, badBoosts, badNear,
-		badSnippet, badDistinct)
-	return data.SearchRequest{Read: read, Page: l.page, Near: near, Selectable: selectable || body.Selectable, SearchRequest: query.SearchRequest{
+		badSnippet, badDistinct, badFacetCount)
+	asked := query.SearchRequest{
 		Collection: collection, Text: strings.ToValidUTF8(p["q"], " "), Vector: vector, Filter: conditions, User: user, Limit: int(limit),
 		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
 		Complete: require != "", Sort: l.sort, Without: l.without, AllWords: match == api.MatchAll, Depth: int(depth),
 		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1, Boosts: boosts, Personal: order == api.OrderPersonal,
 		FacetQuery: facetQuery, Snippets: snippets, Distinct: distinct,
-	}}, err
+	}
+	return data.SearchRequest{
+		SearchRequest: asked, Read: read, Page: l.page, Near: near,
+		Selectable: selectable || body.Selectable, FacetsCountGroups: facetCount == api.CountGroups,
+	}, err
 }

@@ -10,7 +10,7 @@ import (
 // forSearches reports whether the search role also grants access to rt.
 func (rt route) forSearches() bool {
 	path := strings.TrimPrefix(rt.path, pathSharded)
-	return path == "/search" || path == "/feed"
+	return path == "/search" || path == "/feed" || path == pathMulti
 }
 
 // checkSearchScope limits the search role, whose keys may be public. It denies access to the system collections,

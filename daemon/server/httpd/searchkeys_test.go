@@ -17,7 +17,7 @@ func TestSearchRole_Routes(t *testing.T) {
 			got = append(got, rt.Method+" "+rt.Path)
 		}
 	}
-	if want := []string{"GET /feed", "GET /search", "POST /search", "GET /sharded/feed", "GET /sharded/search", "POST /sharded/search"}; !slices.Equal(got, want) {
+	if want := []string{"GET /feed", "GET /search", "POST /search", "POST /multi", "GET /sharded/feed", "GET /sharded/search", "POST /sharded/search"}; !slices.Equal(got, want) {
 		t.Errorf("the role search permits %q, want %q", got, want)
 	}
 }

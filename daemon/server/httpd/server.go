@@ -139,6 +139,8 @@ type Server struct {
 	document document
 	rates    rates
 
+	multiRoutes map[string]*countedRoute // by api.MultiRead.Route
+
 	// The handlers, by what they serve.
 	writes      *writes
 	reads       *reads
@@ -199,7 +201,9 @@ func New(opts Options) *Server {
 	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request, opts.Activate, opts.Audit,
 		newMajority(draining, opts.Data.CatchUp, opts.Election), &feedLocks{}}
 	s.fleet = &fleet{followers: following, hub: opts.Events, access: opts.Access}
-	s.mux = s.newMux(s.routes())
+	routes := s.routes()
+	s.mux = s.newMux(routes)
+	s.multiRoutes = s.multiRoutesOf(routes)
 
 	s.http = &http.Server{
 		Handler:           s,
@@ -417,30 +421,14 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // endpoint makes the handler of a route: what every request goes through, outermost first.
 func (s *Server) endpoint(rt route) http.Handler {
-	name := strings.TrimSpace(rt.method + " " + rt.path)
-	m := s.metrics.route(name)
+	counted := s.counted(rt)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		start := time.Now()
 		rec := &recorder{ResponseWriter: w, head: r.Method == http.MethodHead}
 		req := &rec.request
-		req.Request, req.seen.Route, req.seen.ID = r, name, requestID(r.Header)
+		req.Request, req.seen.Route, req.seen.ID = r, counted.name, requestID(r.Header)
 		w.Header().Set(api.HeaderRequestID, req.seen.ID)
-		defer func() {
-			if v := recover(); v != nil {
-				if v == http.ErrAbortHandler {
-					panic(v)
-				}
-				s.panicked(rt.path, v, "request_id", req.seen.ID)
-				if rec.status != 0 {
-					panic(http.ErrAbortHandler) // the answer has begun: break it off, visibly
-				}
-				writeProblem(rec, api.NewProblem(api.CodeInternal, "the request handler failed; see the member's log for details"))
-			}
-			took := time.Since(start)
-			m.observe(rec.status, took)
-			recordVitals(s.opts.Self, &rt, rec, took)
-			s.count(&rt, rec, start, took)
-		}()
+		defer s.finish(counted, rec, time.Now())
+
 		p := s.opts.Self.Position()
 		setPosition(rec.Header(), p.Member, p.Term, p.Applied)
 		if targetOf(r) == p.Member {
@@ -448,15 +436,8 @@ func (s *Server) endpoint(rt route) http.Handler {
 		}
 		s.opts.setCORS(rec.Header(), r)
 		if err := s.serve(rec, r, rt); err != nil {
-			pr := api.ProblemOf(err)
-			req.note(pr)
+			pr := s.failed(counted, req, err)
 			s.releaseClient(rec, req, err)
-			if pr.Status == http.StatusUnauthorized || pr.Status == http.StatusForbidden {
-				s.opts.Audit.Refused(req.seen.Key, journal.RequestRefused{Code: pr.Code, Route: rt.method + " " + rt.path, Client: hostOf(r.RemoteAddr)})
-			}
-			if pr.Code == api.CodeInternal {
-				s.log.Error("request failed", "request_id", req.seen.ID, "route", rt.path, "err", err)
-			}
 			if !rec.bodyEnded && mustLinger(r, rt) {
 				linger(s.draining, rec, r.Body, func() { writeProblem(rec, pr) })
 				return
@@ -464,6 +445,54 @@ func (s *Server) endpoint(rt route) http.Handler {
 			writeProblem(rec, pr)
 		}
 	})
+}
+
+// countedRoute is a route with its metrics.
+type countedRoute struct {
+	route
+	name    string // the method and the path
+	metrics routeMetrics
+}
+
+func (s *Server) counted(rt route) *countedRoute {
+	name := strings.TrimSpace(rt.method + " " + rt.path)
+	return &countedRoute{route: rt, name: name, metrics: s.metrics.route(name)}
+}
+
+// finish adds a request to the member's statistics. It must be deferred, because it also turns a panic into a response.
+func (s *Server) finish(rt *countedRoute, w *recorder, start time.Time) {
+	if v := recover(); v != nil {
+		if v == http.ErrAbortHandler {
+			panic(v)
+		}
+		s.panicked(rt.path, v, "request_id", w.request.seen.ID)
+		if w.status != 0 {
+			panic(http.ErrAbortHandler) // the answer has begun: break it off, visibly
+		}
+		writeProblem(w, errPanicked())
+	}
+
+	took := time.Since(start)
+	rt.metrics.observe(w.status, took)
+	recordVitals(s.opts.Self, &rt.route, w, took)
+	s.count(&rt.route, w, start, took)
+}
+
+func errPanicked() *api.Problem {
+	return api.NewProblem(api.CodeInternal, "the request handler failed; see the member's log for details")
+}
+
+// failed records that r has failed with err, and returns the problem to respond with.
+func (s *Server) failed(rt *countedRoute, r *request, err error) *api.Problem {
+	p := api.ProblemOf(err)
+	r.note(p)
+	if p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden {
+		s.opts.Audit.Refused(r.seen.Key, journal.RequestRefused{Code: p.Code, Route: rt.method + " " + rt.path, Client: hostOf(r.RemoteAddr)})
+	}
+	if p.Code == api.CodeInternal {
+		s.log.Error("request failed", "request_id", r.seen.ID, "route", rt.path, "err", err)
+	}
+	return p
 }
 
 // panicked records a bug.
@@ -538,7 +567,7 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		return err
 	}
 	defer stop()
-	if rt.class == inRegion || rt.path == data.PathShards {
+	if rt.class == inRegion || rt.path == data.PathShards || rt.path == pathMulti {
 		defer s.open(w, req)()
 	}
 	r = req.Request
@@ -549,15 +578,13 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 			return err
 		}
 	}
-	if checkScope != nil {
-		if err := checkScope(s, req); err != nil {
-			return err
-		}
+	if rt.path == pathMulti {
+		err = checkMulti(req)
+	} else {
+		err = s.checkTarget(req, checkScope)
 	}
-	if req.narrowRole == auth.Search {
-		if err := checkSearchScope(req); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	if name := targetOf(r); name != "" && name != s.opts.Self.Position().Member {
 		if req.narrowRole == auth.Signal { // the other member would not check the signals
@@ -585,6 +612,20 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		return s.forward.onLeader(w, req, rt.handle)
 	}
 	return rt.handle(w, req)
+}
+
+// checkTarget returns an error unless r's key may use the collection and the user that r names. checkScope is the result of
+// guardFor.
+func (s *Server) checkTarget(r *request, checkScope guard) error {
+	if checkScope != nil {
+		if err := checkScope(s, r); err != nil {
+			return err
+		}
+	}
+	if r.narrowRole == auth.Search {
+		return checkSearchScope(r)
+	}
+	return nil
 }
 
 // checkCluster refuses a request that names another cluster.

@@ -71,6 +71,7 @@ func descriptions() map[string]described {
 		"GET /feed":                         {"Get a ranked or personalized feed", nil, false, map[int]any{200: api.FeedAnswer{}}, false},
 		"GET /search":                       {"Run a full-text, vector or hybrid search", nil, false, map[int]any{200: api.SearchAnswer{}}, false},
 		"POST /search":                      {"Run a search with its parameters in the request body", api.SearchRequest{}, false, map[int]any{200: api.SearchAnswer{}}, false},
+		"POST /multi":                       {"Run several searches and ranked feeds in one call", api.MultiRequest{}, false, map[int]any{200: api.MultiAnswer{}}, false},
 		"GET /cluster/status":               {"Get the status of the cluster and of each member, as seen by this member", nil, false, map[int]any{200: api.Status{}}, false},
 		"GET /cluster/status/local":         {"Get this member's own status", nil, false, map[int]any{200: api.LocalStatus{}}, false},
 		"GET /cluster/members":              {"List the members", nil, false, map[int]any{200: api.Members{}}, false},
@@ -160,6 +161,7 @@ func parameters() map[string]object {
 		"facets":        anyText("attributes whose values are counted across all matches, separated by commas; as in all parameters, a name may be in double quotes"),
 		"facet_limit":   number("the maximum number of values per facet; default: 100", 1, api.MaxFacetLimit),
 		"facet_query":   anyText("ATTRIBUTE:WORDS, such as brand:ac, returns only those values of the facet in which each typed word begins some word, ignoring case and accents"),
+		"facet_count":   choice("what the facets count: items (the default) or, with distinct, groups", api.CountItems, api.CountGroups),
 		"snippet":       anyText("ATTRIBUTE:N, such as overview:20, adds the N words of the attribute that best match the query to each result; separate several with commas"),
 		"distinct":      anyText("an attribute, such as product: only the best item with each value is returned, across all pages"),
 		"bounds":        anyText("numeric attributes whose minimum and maximum across all matches are returned, separated by commas"),
@@ -234,7 +236,7 @@ func tags() []object {
 
 func tagOf(rt Route) string {
 	switch first, _, _ := strings.Cut(strings.TrimPrefix(rt.Like, "/"), "/"); first {
-	case "items", "deletions", "users", "signals", "embeddings", "hardnegs", "ingest", "sources", "collections", "feed", "search":
+	case "items", "deletions", "users", "signals", "embeddings", "hardnegs", "ingest", "sources", "collections", "feed", "search", "multi":
 		return tagData
 	case "feeds":
 		return tagFeeds
@@ -255,6 +257,7 @@ func examples() map[string]string {
 		"POST /hardnegs":          `{"user":"u7","item":"m0001","op":"hide"}`,
 		"POST /api/v1/events":     `{"cluster":"pg-17","kind":"failover","health":"degraded","text":"standby missing","labels":{"region":"eu"},"expect":"3m"}`,
 		"POST /search":            `{"q":"godfahter","filter":"genre:Crime","limit":10}`,
+		"POST /multi":             `{"requests":[{"route":"search","params":{"q":"godfahter"}},{"route":"feed","params":{"order":"trending","limit":5}}]}`,
 		"POST /cluster/promote":   `{"region":"us-west"}`,
 		"POST /cluster/reseed":    `{"region":"us-west"}`,
 		"POST /cluster/partition": `{"members":["us-west"],"duration_ms":30000}`,

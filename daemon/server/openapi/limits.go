@@ -29,6 +29,15 @@ func elements(least, most float64) rule {
 	}
 }
 
+// anyOf is the rule for a field that holds one of the named schemas.
+func anyOf(names ...string) rule {
+	return func(s *schema.Schema) {
+		for _, name := range names {
+			s.AnyOf = append(s.AnyOf, &schema.Schema{Ref: "#/components/schemas/" + name})
+		}
+	}
+}
+
 // values applies r to the values of a map.
 func values(r rule) rule { return func(s *schema.Schema) { r(s.Values.(*schema.Schema)) } }
 
@@ -78,6 +87,7 @@ func rules() map[string]rule {
 		"SearchRequest.facets":      elements(0, api.MaxFacets),
 		"SearchRequest.bounds":      elements(0, api.MaxFacets),
 		"SearchRequest.facet_limit": between(0, api.MaxFacetLimit),
+		"SearchRequest.facet_count": words(api.CountItems, api.CountGroups),
 		"SearchRequest.depth":       between(0, api.MaxDepth),
 		"SearchRequest.match":       words(api.MatchAny, api.MatchAll),
 		"SearchRequest.highlight":   elements(0, api.MaxHighlighted),
@@ -87,6 +97,11 @@ func rules() map[string]rule {
 		"SearchRequest.require":     words(api.RequireComplete),
 		"SearchRequest.consistency": words(api.ConsistencyLocal, api.ConsistencyLinearizable),
 		"SearchRequest.order":       words(api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear),
+
+		"MultiRequest.requests": elements(0, api.MaxMultiRequests),
+		"MultiRead.route":       words(api.RouteSearch, api.RouteFeed),
+		"MultiRead.params":      anyOf("SearchRequest", "RankRequest"),
+		"MultiResponse.body":    anyOf("SearchAnswer", "FeedAnswer", "Problem"),
 
 		"DeletionRequest.ids": elements(1, api.MaxDeleted),
 

@@ -69,6 +69,7 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 		path[strings.ToLower(rt.Method)] = op
 	}
 	problem := components.Of(api.Problem{})
+	components.Of(api.RankRequest{}) // Only a rule refers to it.
 	schemas, err := byName(components)
 	if err != nil {
 		return nil, err
@@ -241,5 +242,6 @@ func requestOf(t reflect.Type) bool {
 			return true
 		}
 	}
-	return t == reflect.TypeFor[api.SignalType]()
+	nested := []reflect.Type{reflect.TypeFor[api.SignalType](), reflect.TypeFor[api.MultiRead](), reflect.TypeFor[api.RankRequest]()}
+	return slices.Contains(nested, t)
 }

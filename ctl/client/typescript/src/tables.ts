@@ -11,6 +11,7 @@ export const search = {
   diversity: "string",
   exclude: "strings",
   explain: "boolean",
+  facet_count: "string",
   facet_limit: "integer",
   facet_query: "string",
   facets: "strings",

@@ -235,7 +235,7 @@ export interface SearchAnswer<T = Attrs> {
   facets?: Record<string, Record<string, number>>;
   /** With distinct, the number of groups among the matches. */
   groups?: number;
-  /** The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, highlight, snippet and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied. */
+  /** The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, highlight, snippet and explain if no result has one, vector if there are no embeddings, and depth, facet_limit, facet_count and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied. */
   ignored?: Array<string>;
   /** Present while some items are not indexed yet. */
   indexing?: Indexing;
@@ -721,6 +721,8 @@ export interface SearchParams {
   exclude?: ReadonlyArray<Id> | null | undefined;
   /** Whether to include a breakdown of each score. */
   explain?: boolean | null | undefined;
+  /** What the facets count: items (the default) or, with distinct, groups. */
+  facet_count?: "items" | "groups" | null | undefined;
   /** The maximum number of values per facet; default 100. */
   facet_limit?: number | null | undefined;
   /** ATTRIBUTE:WORDS, such as brand:ac, returns only those values of the facet in which each typed word begins some word, ignoring case and accents. */

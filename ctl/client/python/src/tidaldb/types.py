@@ -260,7 +260,7 @@ class SearchAnswer(TypedDict):
     groups: NotRequired[int]
     """With distinct, the number of groups among the matches."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, highlight, snippet and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied."""
+    """The parameters that had no effect on this page: sort.ATTRIBUTE, diversity and distinct if no result has the attribute, highlight, snippet and explain if no result has one, vector if there are no embeddings, and depth, facet_limit, facet_count and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied."""
     indexing: NotRequired[Indexing]
     """Present while some items are not indexed yet."""
     lag_events: int | None
@@ -743,6 +743,8 @@ class SearchParams(TypedDict):
     """The ids of items to exclude."""
     explain: NotRequired[bool | None]
     """Whether to include a breakdown of each score."""
+    facet_count: NotRequired[Literal["items", "groups"] | None]
+    """What the facets count: items (the default) or, with distinct, groups."""
     facet_limit: NotRequired[int | None]
     """The maximum number of values per facet; default 100."""
     facet_query: NotRequired[str | None]
