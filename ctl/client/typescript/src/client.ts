@@ -2,6 +2,7 @@ import { Collection, type WriteOptions } from "./collection.js";
 import { type CallOptions, Connection, type ConnectionOptions } from "./connection.js";
 import type { Written } from "./errors.js";
 import { type ChangeBatch, follow } from "./follow.js";
+import { type Read, type ReadResults, multi } from "./multi.js";
 import { checkOptions, connectionOptions, plain, signalOf } from "./options.js";
 import * as tables from "./tables.js";
 import { checkedKey } from "./token.js";
@@ -36,6 +37,15 @@ export class Client {
   async collections(parameters: ReadParams = {}, options: CallOptions = {}): Promise<CollectionSize[]> {
     const response = await this.#connection.read<Collections>("GET", "/collections", tables.read, plain(parameters, "parameters"), signalOf(options));
     return response.collections;
+  }
+
+  /**
+   * Runs several searches and feeds in one HTTP request, and returns a result for each in the same order.
+   *
+   * A read uses the "default" collection unless its parameters name another. A read that a member rejects does not fail the others.
+   */
+  async multi<const R extends readonly Read[]>(reads: R, options: CallOptions = {}): Promise<ReadResults<R>> {
+    return multi<R, Attrs>(this.#connection, reads, "default", signalOf(options));
   }
 
   /** Deletes a user's history and list of hidden items from every collection. */

@@ -1,15 +1,15 @@
 // Sends requests to the members of a cluster, with retries and failover.
 
 import { InvalidError, ProblemError } from "./errors.js";
+import type { MultiRead } from "./multiread.js";
 import { Pacer } from "./pacer.js";
 import { Preference } from "./preference.js";
 import { Retries, errorOf, leastRetryMs } from "./retry.js";
 import { allowsNoStore, cacheOptions, isRenderingSignal } from "./runtime.js";
 import { asInteger, asNumber } from "./strings.js";
-import * as tables from "./tables.js";
 import { Watchdog, sleep } from "./timers.js";
 import { byteLength, toJSON } from "./values.js";
-import { type Failure, type Request, type Success, type Table, encodeParameters, failureOfError, outcomeOf, targetOf, timedOut } from "./wire.js";
+import { type Failure, type Request, type Success, type Table, encodeParameters, failureOfError, outcomeOf, targetOf, timedOut, withLists } from "./wire.js";
 
 export interface ConnectionOptions {
   /** The members' URLs, as an array or a comma-separated string. */
@@ -30,6 +30,14 @@ export interface Credentials {
   current(): string | undefined | Promise<string>;
   /** Called when a member rejects a secret. Reports whether `current` may now return a fresh one. */
   expire?(secret: string | undefined): boolean;
+}
+
+/** Changes a request between attempts. */
+interface Reviser {
+  /** Returns a failure if a part of a successful response is worth another attempt. */
+  failureIn?(success: Success): Failure | undefined;
+  /** Returns the request to send after a failure, or undefined to repeat the last one. */
+  requestAfter(failure: Failure): Request | undefined;
 }
 
 export const maxBodyBytes = 1 << 20;
@@ -103,15 +111,32 @@ export class Connection {
     const own = this.#lastWrite;
     if (given === 0 || own <= (given ?? 0)) {
       const { success } = await this.#requiring(given, this.#send(request({ min_index: given || undefined }), signal));
-      return withLists(success) as T;
+      return withLists(success.body) as T;
     }
 
     // A restored or recreated cluster may never reach the index of the last write. Fall back to a linearizable read, which also sees every
     // acknowledged write and reports the cluster's current index.
     const fallback = request({ consistency: "linearizable" });
-    const { sent, success } = await this.#requiring(own, this.#send(request({ min_index: own }), signal, fallback));
+    const reviser: Reviser = { requestAfter: (failure) => (failure.reason === "index_timeout" ? fallback : undefined) };
+    const { sent, success } = await this.#requiring(own, this.#send(request({ min_index: own }), signal, reviser));
     if (sent === fallback && success.index < own && this.#lastWrite === own) this.#lastWrite = success.index;
-    return withLists(success) as T;
+    return withLists(success.body) as T;
+  }
+
+  /**
+   * Performs several reads in one request, which see this client's earlier writes. The reads that fail transiently are sent again.
+   *
+   * It throws only if the call was aborted, or if no member has responded to the individual reads.
+   */
+  async readMulti(reads: MultiRead, signal: AbortSignal | undefined): Promise<void> {
+    const own = this.#lastWrite;
+    try {
+      await this.#send(reads.firstRequest(own), signal, reads);
+    } catch (error) {
+      if (signal?.aborted || !reads.hasResults()) throw error;
+    }
+
+    if (this.#lastWrite === own) this.#lastWrite = reads.reachableIndex;
   }
 
   /** Performs a read with exactly the request's parameters, and returns the response body without parsing it. */
@@ -131,8 +156,8 @@ export class Connection {
     }
   }
 
-  /** Tries each endpoint in turn. If a member times out waiting for min_index, later attempts send fallback instead. */
-  async #send(request: Request, signal: AbortSignal | undefined, fallback?: Request): Promise<{ sent: Request; success: Success }> {
+  /** Tries each endpoint in turn. The reviser can change the request after a failure. */
+  async #send(request: Request, signal: AbortSignal | undefined, reviser?: Reviser): Promise<{ sent: Request; success: Success }> {
     if (!this.#fetch && typeof fetch === "undefined") throw new InvalidError("fetch: this runtime has no global fetch; pass one as an option");
 
     // Time in the queue says nothing about a member, so the clocks start afterwards.
@@ -147,7 +172,9 @@ export class Connection {
         const endpoint = this.endpoints[position]!;
         const began = performance.now();
         const remaining = Math.max(deadline - began, Math.min(leastRetryMs, this.timeoutMs));
-        const outcome = await this.#attempt(endpoint, request, secret, Math.min(retries.attemptTimeoutMs, remaining), signal);
+        const response = await this.#attempt(endpoint, request, secret, Math.min(retries.attemptTimeoutMs, remaining), signal);
+        const partialFailure = "body" in response ? reviser?.failureIn?.(response) : undefined;
+        const outcome = partialFailure ?? response;
         if ("body" in outcome) {
           this.preference.set(position);
           return { sent: request, success: outcome };
@@ -158,11 +185,11 @@ export class Connection {
         signal?.throwIfAborted();
         if (outcome.uncertain && request.repeatable === false) throw errorOf(new Map([[endpoint, outcome]]));
 
+        request = reviser?.requestAfter(outcome) ?? request;
         if (outcome.problem?.status === 401 && !renewed && this.#credentials.expire?.(secret)) {
           renewed = true;
           continue;
         }
-        if (fallback && outcome.reason === "index_timeout") request = fallback;
         if (retries.movesOn(outcome)) {
           position = (position + 1) % this.endpoints.length;
           this.preference.set(position); // This carries over to the next request, even if this one gives up.
@@ -217,11 +244,4 @@ export class Connection {
     // Members never redirect, and another server that does so must not get the request.
     return send(url, { method: request.method, headers, body: request.body ?? null, signal, keepalive, redirect: "manual", ...caching });
   }
-}
-
-function withLists({ body }: Success): unknown {
-  for (const name of tables.pageLists) {
-    if (body[name] === null) body[name] = [];
-  }
-  return body;
 }

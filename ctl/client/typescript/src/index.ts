@@ -6,6 +6,7 @@ export type { CallOptions, ConnectionOptions } from "./connection.js";
 export { InvalidError, LostError, PartialWriteError, ProblemError, RefusedError, TidalError, TooManyMissingError, UnknownOutcomeError, UnreachableError } from "./errors.js";
 export type { Refusal, Written } from "./errors.js";
 export type { ChangeBatch } from "./follow.js";
+export type { FeedRead, Read, ReadResult, ReadResults, SearchRead } from "./multi.js";
 export type { ReplaceOptions, Replaced } from "./replace.js";
 export { type Scope, scopedToken } from "./token.js";
 export type * from "./types.js";

@@ -1,6 +1,7 @@
 // Search and ranked feeds, shared by the server-side and browser clients.
 
 import type { CallOptions, Connection } from "./connection.js";
+import { type Read, type ReadResults, multi } from "./multi.js";
 import { forCollection, signalOf } from "./options.js";
 import * as tables from "./tables.js";
 import type { Attrs, FeedAnswer, FeedParams, SearchAnswer, SearchParams } from "./types.js";
@@ -46,5 +47,14 @@ export class Ranking<T = Attrs> {
   /** Yields all pages of the ranked feed. */
   feedPages(parameters: FeedParams = {}, options: CallOptions = {}): AsyncGenerator<FeedAnswer<T>, void> {
     return pages(parameters, (page) => this.feed(page, options));
+  }
+
+  /**
+   * Runs several searches and feeds in one HTTP request, and returns a result for each in the same order.
+   *
+   * A read uses this collection unless its parameters name another. A read that a member rejects does not fail the others.
+   */
+  async multi<const R extends readonly Read[]>(reads: R, options: CallOptions = {}): Promise<ReadResults<R, T>> {
+    return multi<R, T>(this.#connection, reads, this.name, signalOf(options));
   }
 }

@@ -2,6 +2,7 @@
 
 import { InvalidError } from "./errors.js";
 import { converters } from "./strings.js";
+import * as tables from "./tables.js";
 import type { Problem } from "./types.js";
 import { checkedFilter, fromJSON, isIterable, toId, toText } from "./values.js";
 
@@ -163,6 +164,14 @@ export function parseObject(text: string): Fields | undefined {
   }
 }
 
+/** Replaces the null lists in a response body with empty ones, and returns the body. */
+export function withLists(body: Fields): Fields {
+  for (const name of tables.pageLists) {
+    if (body[name] === null) body[name] = [];
+  }
+  return body;
+}
+
 export function isAccepted(response: Response): boolean {
   return response.ok && response.headers.has("Tidal-Member");
 }
@@ -174,6 +183,7 @@ export function isAccepted(response: Response): boolean {
  */
 function indexInBody(body: Fields): number | undefined {
   if ("results" in body && typeof body.applied_index === "number") return body.applied_index;
+  if (Array.isArray(body.responses)) return 0; // Each response of POST /multi has its own index.
 
   const isAcknowledgement = body.ack === "quorum" && typeof body.accepted === "number";
   return isAcknowledgement && typeof body.index === "number" ? body.index : undefined;
