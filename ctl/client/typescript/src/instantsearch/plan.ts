@@ -1,0 +1,9 @@
+// The form in which each kind of request is translated, which keeps the translation free of I/O.
+
+import type { Read } from "../multi.js";
+
+/** The reads that one request of the widgets needs, and the function that builds its result from their responses. */
+export interface Plan<Answer, Result> {
+  reads: Read[];
+  resultOf(answers: Answer[], elapsedMs: number): Result;
+}

@@ -1,0 +1,107 @@
+// Translates a search for hits and its response.
+
+import { InvalidError } from "../errors.js";
+import type { SearchRead } from "../multi.js";
+import type { SearchAnswer, SearchParams } from "../types.js";
+import type { ResultDetails, SearchRequest, SearchResult } from "./contract.js";
+import { facetBounds, facetCounts, facetNamesOf, facetRequests } from "./facets.js";
+import { checkBoxAttributes } from "./geo.js";
+import { contentOf, hitOf, styleOf } from "./hits.js";
+import { type Index, parseIndexName } from "./indexes.js";
+import type { SearchDefaults, Settings } from "./options.js";
+import { type WidgetParameters, checkedParameters, refuseAll, searchParameters } from "./parameters.js";
+import type { Plan } from "./plan.js";
+import { clausesOf } from "./refinements.js";
+import { selectionOf } from "./selection.js";
+
+const defaultHitsPerPage = 20;
+
+// The maximum `offset` of a search.
+const maxOffset = 10_000;
+
+/** Plans the searches of one call. Throws an InvalidError for a parameter that has no translation. */
+export function planSearches(requests: readonly SearchRequest[], settings: Settings): Plan<SearchAnswer, SearchResult>[] {
+  const searches = requests.map(({ indexName, params, ...others }) => {
+    refuseAll(others);
+    return { indexName, parameters: checkedParameters(params, searchParameters) };
+  });
+
+  // The search that counts one list's values filters on the other lists, but does not name their facets.
+  const facetNames = searches.flatMap(({ parameters }) => facetNamesOf(parameters));
+  return searches.map(({ indexName, parameters }) => planSearch(indexName, parameters, facetNames, settings));
+}
+
+function planSearch(indexName: string, parameters: WidgetParameters, facetNames: readonly string[], settings: Settings): Plan<SearchAnswer, SearchResult> {
+  const defaults = settings.search;
+  const index = parseIndexName(indexName);
+  const clauses = clausesOf(parameters, facetNames);
+  const selection = selectionOf(index.collection, parameters, clauses, defaults);
+
+  const { page = 0, hitsPerPage = defaultHitsPerPage } = parameters;
+  const offset = page * hitsPerPage;
+  if (offset > maxOffset) throw new InvalidError(`page: ${page} would skip ${offset} hits, limit ${maxOffset}`);
+
+  const listing = { ...orderingOf(index, parameters, defaults), ...contentOf(parameters, defaults), limit: hitsPerPage, offset };
+  const reads = facetRequests(selection, parameters, clauses, settings.ranges).map((facets, position): SearchRead => {
+    const returnsHits = position === 0 && hitsPerPage > 0;
+    return { route: "search", params: { ...selection, ...facets, ...(returnsHits ? listing : {}) } };
+  });
+
+  function resultOf(answers: SearchAnswer[], elapsedMs: number): SearchResult {
+    const answer = answers[0]!;
+    if (parameters.insideBoundingBox) checkBoxAttributes(answer.ignored ?? [], defaults.place);
+
+    // Partial matches follow the counted ones. Listing them would contradict nbHits and the facets.
+    const nbHits = countOf(answer, offset);
+    const counted = answer.results.slice(0, Math.max(nbHits - offset, 0));
+
+    const style = styleOf(parameters);
+    const facetTotal = parameters.facetingAfterDistinct === false ? (answer.matches ?? nbHits) : nbHits;
+    const isExact = answer.matches !== null && answers.every(({ degraded, truncated }) => !degraded && !truncated?.includes("groups"));
+    return {
+      hits: counted.map((result) => hitOf(result, style, defaults.place)),
+      nbHits,
+      nbPages: pageCount(nbHits, hitsPerPage),
+      page,
+      hitsPerPage,
+      facets: facetCounts(answers, parameters, clauses, facetTotal),
+      facets_stats: facetBounds(answers),
+      exhaustiveNbHits: isExact,
+      exhaustiveFacetsCount: isExact,
+      index: indexName,
+      query: style.query,
+      params: "",
+      processingTimeMS: elapsedMs,
+      tidal: detailsOf(answer),
+    };
+  }
+  return { reads, resultOf };
+}
+
+/** Chooses the order. The index name comes first, then aroundLatLng, enablePersonalization and the `search` option. */
+function orderingOf(index: Index, parameters: WidgetParameters, defaults: SearchDefaults): Pick<SearchParams, "order" | "sort"> {
+  if (index.ordering) return index.ordering;
+  if (parameters.aroundLatLng) return { order: "near", sort: defaults.sort };
+  if (parameters.enablePersonalization) return { order: "personal" };
+
+  const optsOut = parameters.enablePersonalization === false && defaults.order === "personal";
+  return optsOut ? {} : { order: defaults.order, sort: defaults.sort };
+}
+
+/** Returns the number of groups or matches. If Tidal could not count them, it returns a lower bound that keeps the next page reachable. */
+function countOf(answer: SearchAnswer, offset: number): number {
+  const lowerBound = offset + answer.results.length + (answer.next ? 1 : 0);
+  return answer.groups ?? answer.matches ?? lowerBound;
+}
+
+function pageCount(nbHits: number, hitsPerPage: number): number {
+  if (hitsPerPage === 0) return 0;
+
+  const reachablePages = Math.floor(maxOffset / hitsPerPage) + 1;
+  return Math.min(Math.ceil(nbHits / hitsPerPage), reachablePages);
+}
+
+function detailsOf({ corrections = {}, degraded, dropped_words = [], ignored = [], truncated = [] }: SearchAnswer): ResultDetails {
+  // Bounds are requested for every facet, so it is no mistake that some of them are not numeric.
+  return { corrections, degraded, dropped_words, ignored: ignored.filter((name) => !name.startsWith("bounds.")), truncated };
+}
