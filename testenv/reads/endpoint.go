@@ -43,8 +43,12 @@ func (e endpoint) call(ctx context.Context, r request) ([]byte, error) {
 }
 
 func (e endpoint) send(ctx context.Context, r request) error {
-	_, err := e.call(ctx, r)
-	return err
+	for _, part := range append([]request{r}, r.then...) {
+		if _, err := e.call(ctx, part); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // get sends r and decodes the response into v.
@@ -56,10 +60,17 @@ func (e endpoint) get(ctx context.Context, r request, v any) error {
 	return json.Unmarshal(answer, v)
 }
 
-// ids returns the item ids from either Tidal's "results" or Meilisearch's "hits".
+// ids returns the item ids from either Tidal's "results" or Meilisearch's "hits". Of several reads, it takes the first.
 func (e endpoint) ids(ctx context.Context, r request) (ids []string, err error) {
-	var answer struct{ Results, Hits []struct{ ID string } }
+	type page struct{ Results, Hits []struct{ ID string } }
+	var answer struct {
+		page
+		Responses []struct{ Body page }
+	}
 	err = e.get(ctx, r, &answer)
+	if len(answer.Responses) > 0 {
+		answer.page = answer.Responses[0].Body
+	}
 	for _, hit := range append(answer.Results, answer.Hits...) {
 		ids = append(ids, hit.ID)
 	}

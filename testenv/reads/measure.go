@@ -86,7 +86,7 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		theirs.server = b.bare
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
-	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved}, r.peer) && b.smaller == 0:
+	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved, peerSeparate, peerItemFacets}, r.peer) && b.smaller == 0:
 		theirs.server = b.tidal
 	}
 	sides = []side{ours}

@@ -17,6 +17,8 @@ const (
 	peerSmaller     = "smaller Tidal"
 	peerUnsteered   = "Tidal without steering"
 	peerEstablished = "an established user"
+	peerSeparate    = "separate requests"
+	peerItemFacets  = "facets that count items"
 	peerUnmoved     = "Tidal without moves"
 
 	pageItems = 20
@@ -25,7 +27,10 @@ const (
 )
 
 // request is a GET of path, or a POST if it has a body. For PostgreSQL, see postgres.ids.
-type request struct{ path, body string }
+type request struct {
+	path, body string
+	then       []request // sent after it, and measured as a part of it
+}
 
 // row is one query type, which becomes a row in the results table.
 type row struct {
@@ -132,6 +137,10 @@ var rows = []row{
 	{name: "personal-words", peer: peerUnsteered, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(page("/search", "q", titleWords(r, c)[0]), url.Values{"order": {"personal"}, "user": {fmt.Sprint("u", r.IntN(c.users))}})
 	}},
+	{name: "multi", peer: peerSeparate, ask: keystroke},
+	{name: "group-facets", peer: peerItemFacets, ask: func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(page("/search", "q", titleWords(r, c)[0], "distinct", "brand", "facets", "genre,rating"), url.Values{"facet_count": {"groups"}})
+	}},
 	{name: "cold-vectors", peer: peerPgvector, cold: true},
 	{name: "vectors", peer: peerPgvector},
 	{name: "category", peer: peerFormer, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
@@ -146,6 +155,27 @@ var rows = []row{
 	}},
 	{name: "moved-2", peer: peerUnmoved, moves: 2, ask: nearestVehicles},
 	{name: "moved-20", peer: peerUnmoved, moves: 20, ask: nearestVehicles},
+}
+
+// keystroke returns the seven searches of a page with several refinement lists, as one call and as separate requests.
+func keystroke(r *rand.Rand, c *catalogue) (together, separate request) {
+	q := titleWords(r, c)[0]
+	searches := []object{{"q": q, "limit": pageItems}}
+	for _, attribute := range []string{"genre", "brand"} {
+		for rating := range 3 {
+			searches = append(searches, object{"q": q, "limit": 0, "facets": []string{attribute}, "filter": fmt.Sprint("rating>=", 3*rating)})
+		}
+	}
+
+	var reads []object
+	var requests []request
+	for _, search := range searches {
+		reads = append(reads, object{"route": "search", "params": search})
+		requests = append(requests, request{path: "/search", body: encode(search)})
+	}
+	separate = requests[0]
+	separate.then = requests[1:]
+	return request{path: "/multi", body: encode(object{"requests": reads})}, separate
 }
 
 // mildBoosts doubles the score for 70% of the items, and halves it for one large brand.

@@ -144,6 +144,9 @@ func probes(t *testing.T, s apiSchema) (all []probe) {
 			if s.Items.Type == "number" {
 				list[i] = 1
 			}
+			if s.Items.Ref != "" {
+				list[i] = map[string]any{}
+			}
 		}
 		all = append(all, probe{list[1:], true}, probe{list, false})
 	}
