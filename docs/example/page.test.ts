@@ -1,173 +1,274 @@
-// Uses the page in Chromium while the catalogue is imported again and again. SCREENSHOTS names a directory for pictures.
+// Uses the shop in Chromium, against a real cluster.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
-import { test } from "node:test";
-import { type Page, chromium } from "playwright-core";
-import { call } from "./backend.ts";
-import { type Example, start } from "./dev.ts";
-import type { Film, Page as Results, Session } from "./tidal.ts";
+import { type TestContext, after, test } from "node:test";
+import { Client, scopedToken } from "tidaldb";
+import { makeProducts } from "./catalogue/products.ts";
+import type { Item, Variant } from "./catalogue/variant.ts";
+import { start } from "./dev.ts";
+import { Visitor, launchBrowser } from "./visitor.ts";
 
-const markup = "<img src=x onerror=alert(1)>";
+const browser = await launchBrowser();
+after(() => browser.close());
 
-function findBrowser(): string {
-  const paths = (process.env.PATH ?? "").split(delimiter).flatMap((dir) => ["chromium", "google-chrome"].map((name) => join(dir, name)));
-  return process.env.CHROMIUM ?? paths.find(existsSync) ?? assert.fail("chromium is not in PATH; set CHROMIUM");
+const example = await start(0);
+after(example.stop);
+
+const shop = new Client({ endpoints: example.cluster.url, key: example.cluster.backendKey }).collection<Variant>("shop");
+const catalogue = makeProducts().flatMap((product) => product.variants);
+
+/** Returns a new visitor. The test fails if their page has a problem other than the expected ones. */
+async function newVisitor(t: TestContext, expectedProblems: string[] = []): Promise<Visitor> {
+  const visitor = await Visitor.create(browser, example);
+
+  t.after(async () => {
+    await visitor.page.close();
+    assert.deepEqual([...new Set(visitor.problems)], expectedProblems);
+  });
+  return visitor;
 }
 
-/** Imports the films with changed ratings, and one new film. */
-async function importCatalogue(example: Example, films: Film[], round: number): Promise<void> {
-  const rows = films.map((film, i) => ({ id: film.id, ...film.attrs, rating: 1 + ((i + round) % 9) }));
-  rows.push({ id: `new-${round}`, title: `Premiere ${round} ${markup}`, genre: "Drama", rating: 5 });
-  const args = ["import", "items", "-", "--yes", "--endpoint", example.tidal.url];
-  await new Promise((resolve, reject) => {
-    const env = { ...process.env, TIDALCTL_TOKEN_FILE: example.tokenFile };
-    const child = execFile(join(example.programs, "tidalctl"), args, { env }, (error) => (error ? reject(error) : resolve(null)));
-    child.stdin!.end(rows.map((row) => JSON.stringify(row)).join("\n"));
-  });
+function countProducts(items: Item[]): number {
+  return new Set(items.map((item) => item.product)).size;
 }
 
-const idsOn = (page: Page): Promise<string[]> => page.locator("#films li").evaluateAll((cards) => cards.map((card) => card.dataset.id!));
-const heading = (page: Page, text: string | RegExp): Promise<void> => page.locator("#heading", { hasText: text }).waitFor();
+/** Returns the ids of the items that a user has shown interest in, or has only seen. */
+async function history(user: string, means: "interest" | "seen"): Promise<string[]> {
+  const { interactions } = await shop.getUser(user, { consistency: "linearizable" });
+  const matching = interactions.filter((interaction) => interaction.means === means);
 
-async function picture(page: Page, name: string): Promise<void> {
-  if (process.env.SCREENSHOTS) await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}.png`) });
+  return matching.map(({ item }) => item).sort();
 }
 
-test("the page works while the catalogue is imported", { timeout: 600_000 }, async (t) => {
-  let importing = true;
-  let importer = Promise.resolve();
-  t.after(() => {
-    importing = false;
-    return importer.catch(() => {}); // The test reports its error.
-  });
-  const example = await start(0);
-  t.after(example.stop);
-  const browser = await chromium.launch({ executablePath: findBrowser(), args: ["--disable-quic"] });
-  t.after(() => browser.close());
+async function feedOrder(user: string): Promise<string> {
+  const { order } = await shop.feed({ user, consistency: "linearizable" });
+  return order;
+}
 
-  const all = (filter: string): Promise<Results> => call(example.tidal, "GET", `/feed?limit=1000&consistency=linearizable&filter=${filter}`);
-  const films = (await all("")).results;
+/** Searches for tents, looks at the first, and returns its id. */
+async function lookAtTent(visitor: Visitor): Promise<string> {
+  await visitor.search("dome tent");
+  const [id] = await visitor.ids("#hits");
 
-  let imports = 0;
-  await importCatalogue(example, films, imports++);
-  importer = (async (): Promise<void> => {
-    while (importing) await importCatalogue(example, films, imports++);
-  })();
+  await visitor.sending("view", () => visitor.page.locator("#hits .card").first().click());
+  await visitor.page.locator("#related .card").first().waitFor();
+  return id!;
+}
 
-  const page = await browser.newPage({ viewport: { width: 1200, height: 800 } });
-  const problems: string[] = [];
-  page.on("pageerror", (error) => problems.push(error.message));
-  page.on("response", (response) => response.status() >= 400 && problems.push(`${response.status()} ${response.url()}`));
-  await page.goto(example.url);
+test("a search tolerates typos, highlights its matches and lists each product once", async (t) => {
+  const visitor = await newVisitor(t);
+  await visitor.open();
+  await visitor.productCount(countProducts(catalogue));
 
-  await t.test("a visitor gets popular films and a new one, as text", async () => {
-    await heading(page, "Popular");
-    assert.match((await page.locator("#films li.new strong").first().textContent())!, /^Premiere \d+ <img/);
-    assert.equal(await page.locator("#films img").count(), 0);
-    await picture(page, "popular");
-  });
+  await visitor.search("waterprof hiking boots");
+  const first = visitor.page.locator("#hits .card").first();
+  assert.deepEqual(await first.locator("h3 mark").allTextContents(), ["Hiking", "Boots"]);
+  assert.match(await first.locator(".snippet mark").first().innerText(), /^waterproof$/i);
 
-  await t.test("a search follows the keys, and a genre narrows it", async () => {
-    await page.getByLabel("Search titles").pressSequentially("star wa");
-    await heading(page, "“star wa”");
-    assert.match((await page.locator("#films strong").first().textContent())!, /Star Wars/);
-    await picture(page, "search");
+  const titles = await visitor.page.locator("#hits h3").allTextContents();
+  assert.equal(new Set(titles).size, titles.length);
 
-    await page.getByLabel("Search titles").fill("dark knihgt");
-    await heading(page, "“dark knihgt”");
-    assert.equal(await page.locator("#corrections").textContent(), "Showing “knight” for “knihgt”");
-    assert.deepEqual(await page.locator("#films li").first().locator("mark").allTextContents(), ["Dark", "Knight"]);
-    assert.equal(await page.locator("#films li").first().getAttribute("class"), null);
-    assert.ok((await page.locator("#films li.partial").count()) > 0);
-    await picture(page, "corrected");
+  await visitor.search("xylophone");
+  assert.ok(await visitor.page.getByText("We found nothing for “xylophone”").isVisible());
+});
 
-    await page.getByLabel("Search titles").fill("man");
-    await heading(page, "“man”");
-    const comedy = page.locator("#genres button", { hasText: /^Comedy/ });
-    const count = (await comedy.textContent())!.split(" ")[1];
-    await comedy.click();
-    await heading(page, new RegExp(`^${count} for`));
-    assert.match((await page.locator("#films small").first().textContent())!, /^Comedy/);
-  });
+test("a keystroke is one HTTP request", async (t) => {
+  const visitor = await newVisitor(t);
 
-  await t.test("a director is suggested, and can stand for all their films", async () => {
-    await page.reload();
-    await page.getByLabel("Search titles").fill("godfather");
-    await heading(page, "3 for “godfather”");
-    await page.getByLabel("Director", { exact: true }).fill("copp");
-    await page.locator("#directors option", { hasText: "Francis Ford Coppola" }).waitFor({ state: "attached" });
+  // Each selected facet adds a search of its own, which must travel in the same request.
+  await visitor.open("/?refinementList[brand][0]=Fellwick&refinementList[colour][0]=Red&range[price]=20:300");
+  visitor.requests.length = 0;
 
-    await page.getByLabel("One per director").check();
-    await heading(page, "1 for “godfather”");
-    assert.equal(await page.locator("#films li").count(), 1);
-    await picture(page, "distinct");
+  let typed = "";
+  for (const key of "jacket") {
+    typed += key;
+    await visitor.searchBox.press(key);
+    await visitor.resultsFor(typed);
+  }
 
-    await page.getByLabel("One per director").uncheck();
-    await page.getByLabel("Director", { exact: true }).clear();
-    await page.getByLabel("Search titles").clear();
-  });
+  const paths = visitor.requests.map((request) => new URL(request.url()).pathname);
+  assert.deepEqual(paths, Array(typed.length).fill("/multi"));
+});
 
-  await t.test("scrolling with impressions shows each film of a genre once", async () => {
-    await page.context().clearCookies();
-    const received: string[] = [];
-    page.on("response", async (response) => {
-      const isFeed = response.url().includes("/feed?limit=11") && response.url().includes("Horror") && response.request().method() === "GET";
-      if (isFeed) received.push(...((await response.json()) as Results).results.map((film) => film.id));
-    });
-    await page.reload();
-    await heading(page, "Popular");
-    await page.locator("#genres button", { hasText: /^Horror/ }).click();
-    await page.locator("#genres [aria-pressed=true]").waitFor();
-    while (await page.getByText("That is all.").isHidden()) {
-      await page.mouse.wheel(0, 500);
-      await page.evaluate(() => new Promise(requestAnimationFrame));
-    }
+test("filters count products, and survive a reload", async (t) => {
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  await visitor.open();
 
-    const { user }: Session = await (await page.request.get(`${example.url}/session`)).json();
-    const history = await call<{ interactions: { item: string }[] }>(example.tidal, "GET", `/users/${user}?limit=1000&consistency=linearizable`);
-    const listed = await idsOn(page);
-    const met = new Set([...listed, ...history.interactions.map((x) => x.item)]); // Some were on the page before the genre was chosen.
-    assert.deepEqual((await all("genre:Horror")).results.filter((film) => !met.has(film.id)), []);
-    assert.equal(new Set(received).size, received.length);
-    assert.ok(received.length > 100 && history.interactions.length > 50, `${received.length} films, ${history.interactions.length} impressions`);
-  });
+  await page.locator("#categories").getByText("Footwear").click();
+  await page.locator("#categories").getByText("Boots").click();
+  const boots = catalogue.filter((item) => item.categories.lvl1 === "Footwear > Boots");
+  await visitor.productCount(countProducts(boots));
 
-  await t.test("the first click counts, and a login keeps the history", async () => {
-    await page.context().clearCookies();
-    await page.reload();
-    await page.getByLabel("Search titles").fill("godfather");
-    await heading(page, "“godfather”");
-    const [watched, hidden] = await idsOn(page);
-    await page.locator(`[data-id="${watched}"]`).getByText("Watch").click();
-    await page.getByText("Watched").waitFor();
-    await page.locator(`[data-id="${hidden}"]`).getByText("Not for me").click();
-    await page.locator(`[data-id="${hidden}"]`).waitFor({ state: "detached" });
+  await page.getByPlaceholder("Find a brand").fill("scar");
+  await page.locator("#brands mark").click();
+  const ofBrand = boots.filter((item) => item.brand === "Scarthorn");
+  await visitor.productCount(countProducts(ofBrand));
 
-    await page.getByLabel("Your name").fill("Ada");
-    await page.getByText("Log in").click();
-    await page.getByText("Log out").waitFor();
-    await heading(page, "For you");
-    assert.deepEqual((await idsOn(page)).filter((id) => id === watched || id === hidden), []);
-    await picture(page, "personal");
-    await page.setViewportSize({ width: 390, height: 800 });
-    await picture(page, "phone");
+  await page.locator("#colours").getByText("Black").click();
+  await page.getByText("In stock only").click();
+  await page.locator("#sort select").selectOption({ label: "Lowest price" });
+  await page.waitForURL(/sortBy/);
 
-    await page.getByLabel("Search titles").fill("night");
-    await heading(page, "“night”");
-    const searched = page.waitForResponse((response) => (response.request().postData() ?? "").includes('"order":"personal"'));
-    await page.getByLabel("Personal results").check();
-    assert.equal((await searched).status(), 200);
-    await page.getByLabel("Search titles").fill("");
+  await page.reload();
+  const wanted = ofBrand.filter((item) => item.colour === "Black" && item.in_stock).sort((a, b) => a.price - b.price);
+  await visitor.productCount(wanted.length);
+  const wantedIds = wanted.map((item) => item.id);
+  assert.deepEqual(await visitor.ids("#hits"), wantedIds);
 
-    await page.getByText("Log out").click();
-    await heading(page, "Popular");
-  });
+  await page.getByText("Clear filters").click();
+  await visitor.productCount(countProducts(catalogue));
+});
 
-  importing = false;
-  await importer;
-  assert.deepEqual(problems, []);
-  assert.ok(imports > 2, `only ${imports} imports`);
+test("a price limit stays in place when the query changes", async (t) => {
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  await visitor.open();
+
+  const maximum = page.getByRole("slider").last();
+  await maximum.press("ArrowLeft");
+  await page.locator("#refinements").getByText("Up to €599").waitFor();
+
+  await visitor.search("mug");
+  await page.waitForURL(/query=mug/);
+  assert.deepEqual(await page.locator(".ais-CurrentRefinements-categoryLabel").allTextContents(), ["Up to €599"]);
+});
+
+test("on a phone, the filters are in a drawer", async (t) => {
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  await page.setViewportSize({ width: 390, height: 844 });
+  await visitor.open();
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  assert.ok(await page.locator("#filters").isHidden());
+
+  await page.getByRole("button", { name: "Filters" }).click();
+  await page.locator("#categories").getByText("Packs").click();
+  const packs = countProducts(catalogue.filter((item) => item.categories.lvl0 === "Packs"));
+  await page.getByRole("button", { name: `Show ${packs} products` }).click();
+  assert.ok(await page.locator("#filters").isHidden());
+});
+
+test("a click personalizes the feed, and an impression does not", async (t) => {
+  const visitor = await newVisitor(t);
+  await visitor.sending("shown", () => visitor.open());
+  const { user } = await visitor.session();
+
+  const shown = await visitor.ids("#for-you");
+  assert.deepEqual(await history(user, "seen"), shown.toSorted());
+  assert.equal(await feedOrder(user), "score");
+
+  const tent = await lookAtTent(visitor);
+  assert.deepEqual(await history(user, "interest"), [tent]);
+  assert.equal(await feedOrder(user), "personal");
+
+  await visitor.page.keyboard.press("Escape");
+  await visitor.searchBox.clear();
+  await visitor.page.locator("#for-you .card", { hasText: "Tent" }).nth(1).waitFor();
+
+  const recommended = await visitor.ids("#for-you");
+  const repeated = recommended.filter((id) => id === tent || shown.includes(id));
+  assert.deepEqual(repeated, []);
+});
+
+test("a product has a link of its own, and adding it to the cart is a conversion", async (t) => {
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  const colours = catalogue.filter((item) => item.title === "Drift Rain Jacket" && item.in_stock);
+  const [linked, chosen] = colours as [Item, Item];
+
+  await visitor.open(`/#item=${linked.id}`);
+  await page.locator("#details").getByRole("link", { name: chosen.colour }).click();
+  await page.getByText(`Colour: ${chosen.colour}`).waitFor();
+  await page.locator("#related .card").first().waitFor();
+  assert.ok(!(await page.locator("#related h3").allTextContents()).includes(chosen.title));
+
+  await visitor.sending("cart", () => page.getByRole("button", { name: "Add to cart" }).click());
+  assert.deepEqual(await page.locator("#cart-lines li").allTextContents(), [`${chosen.title}, ${chosen.colour}€${chosen.price}`]);
+
+  const { user } = await visitor.session();
+  assert.ok((await history(user, "interest")).includes(chosen.id));
+});
+
+test("a link to a product that no longer exists says so", async (t) => {
+  const visitor = await newVisitor(t);
+  await visitor.open("/#item=discontinued");
+
+  await visitor.page.getByText("This product is no longer available").waitFor();
+  assert.ok(await visitor.page.locator("#failure").isHidden());
+});
+
+test("logging in keeps the visitor's history", async (t) => {
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  await visitor.open("/?query=tent");
+  const anonymous = await visitor.session();
+  const tent = await lookAtTent(visitor);
+  await page.keyboard.press("Escape");
+
+  await page.getByRole("button", { name: "Log in" }).click();
+  await page.getByLabel("Your name").fill("tester");
+  await page.getByRole("button", { name: "Continue" }).click();
+  await page.getByRole("button", { name: "tester" }).waitFor();
+  await page.locator("#for-you .card", { hasText: "Tent" }).nth(1).waitFor();
+
+  assert.deepEqual(await history("account-tester", "interest"), [tent]);
+  assert.deepEqual(await history(anonymous.user, "interest"), []);
+
+  await page.getByRole("button", { name: "tester" }).click();
+  await page.getByRole("button", { name: "Log out" }).click();
+  await page.locator("#for-you .card").first().waitFor();
+  const { user } = await visitor.session();
+  assert.equal(await feedOrder(user), "score");
+});
+
+test("the page replaces an expired token", async (t) => {
+  const visitor = await newVisitor(t, ["401 /multi"]);
+  const session = await visitor.session();
+
+  const yesterday = Date.now() - 86_400_000;
+  const clock = t.mock.method(Date, "now", () => yesterday);
+  const token = await scopedToken("page", example.cluster.pageKey, { collections: ["shop"], user: session.user, expiresInSeconds: 3600 });
+  clock.mock.restore();
+
+  await visitor.page.route("**/session", (route) => route.fulfill({ json: { ...session, token } }), { times: 1 });
+  await visitor.open();
+  await visitor.search("boots");
+
+  const sessionRequests = visitor.requests.filter((request) => request.url().endsWith("/session"));
+  assert.equal(sessionRequests.length, 2);
+});
+
+test("markup in an item or a query stays text", async (t) => {
+  const markup = `<img src=x onerror="alert(1)">`;
+  const item: Item = {
+    ...catalogue[0]!,
+    id: `hostile-"${markup}`,
+    product: "hostile",
+    title: `Zeppelin ${markup}`,
+    brand: `Brand ${markup}`,
+    description: `A zeppelin &lt;img src=x&gt; ${markup}`,
+    categories: { lvl0: `Toys ${markup}`, lvl1: `Toys ${markup} > Airships` },
+    colour: `Red ${markup}`,
+    colours: ["red; background: url(/stolen)"],
+  };
+  await shop.putItems([item]);
+  t.after(() => shop.deleteItems([item.id]));
+
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  await visitor.open();
+  await visitor.search("zeppelin");
+  assert.equal(await page.locator("#hits h3").textContent(), item.title);
+
+  await page.getByPlaceholder("Find a brand").fill("brand");
+  await page.locator("#brands mark").click();
+  await page.locator("#refinements").getByText(item.brand).waitFor();
+
+  await page.locator("#hits .card").click();
+  await page.locator("#details").getByRole("heading", { name: item.title }).waitFor();
+  await page.getByRole("button", { name: "Add to cart" }).click();
+
+  await visitor.search(`nothing ${markup}`);
+  assert.equal(await page.locator("img").count(), 0);
 });
