@@ -3,11 +3,14 @@
 import { InvalidError } from "../errors.js";
 import type { SearchParams } from "../types.js";
 
+/** The parameters that order a search's results. */
+export type Ordering = Pick<SearchParams, "order" | "sort">;
+
 /** What an index name selects. */
 export interface Index {
   collection: string;
   /** The order that the name asks for, if any. */
-  ordering?: Pick<SearchParams, "order" | "sort">;
+  ordering?: Ordering;
 }
 
 const orders = ["new", "trending", "personal"] as const;

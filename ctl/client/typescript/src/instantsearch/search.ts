@@ -2,22 +2,25 @@
 
 import { InvalidError } from "../errors.js";
 import type { SearchRead } from "../multi.js";
-import type { SearchAnswer, SearchParams } from "../types.js";
+import type { SearchAnswer } from "../types.js";
 import type { ResultDetails, SearchRequest, SearchResult } from "./contract.js";
 import { facetBounds, facetCounts, facetNamesOf, facetRequests } from "./facets.js";
 import { checkBoxAttributes } from "./geo.js";
 import { contentOf, hitOf, styleOf } from "./hits.js";
-import { type Index, parseIndexName } from "./indexes.js";
+import { type Index, type Ordering, parseIndexName } from "./indexes.js";
 import type { SearchDefaults, Settings } from "./options.js";
 import { type WidgetParameters, checkedParameters, refuseAll, searchParameters } from "./parameters.js";
 import type { Plan } from "./plan.js";
 import { clausesOf } from "./refinements.js";
-import { selectionOf } from "./selection.js";
+import { type Selection, selectionOf } from "./selection.js";
 
 const defaultHitsPerPage = 20;
 
 // The maximum `offset` of a search.
 const maxOffset = 10_000;
+
+// Up to this many words, Tidal always ranks the matches before the partial matches.
+const maxShortQueryWords = 5;
 
 /** Plans the searches of one call. Throws an InvalidError for a parameter that has no translation. */
 export function planSearches(requests: readonly SearchRequest[], settings: Settings): Plan<SearchAnswer, SearchResult>[] {
@@ -41,7 +44,8 @@ function planSearch(indexName: string, parameters: WidgetParameters, facetNames:
   const offset = page * hitsPerPage;
   if (offset > maxOffset) throw new InvalidError(`page: ${page} would skip ${offset} hits, limit ${maxOffset}`);
 
-  const listing = { ...orderingOf(index, parameters, defaults), ...contentOf(parameters, defaults), limit: hitsPerPage, offset };
+  const ordering = withMatchesFirst(orderingOf(index, parameters, defaults), selection);
+  const listing = { ...ordering, ...contentOf(parameters, defaults), limit: hitsPerPage, offset };
   const reads = facetRequests(selection, parameters, clauses, settings.ranges).map((facets, position): SearchRead => {
     const returnsHits = position === 0 && hitsPerPage > 0;
     return { route: "search", params: { ...selection, ...facets, ...(returnsHits ? listing : {}) } };
@@ -79,13 +83,20 @@ function planSearch(indexName: string, parameters: WidgetParameters, facetNames:
 }
 
 /** Chooses the order. The index name comes first, then aroundLatLng, enablePersonalization and the `search` option. */
-function orderingOf(index: Index, parameters: WidgetParameters, defaults: SearchDefaults): Pick<SearchParams, "order" | "sort"> {
+function orderingOf(index: Index, parameters: WidgetParameters, defaults: SearchDefaults): Ordering {
   if (index.ordering) return index.ordering;
   if (parameters.aroundLatLng) return { order: "near", sort: defaults.sort };
   if (parameters.enablePersonalization) return { order: "personal" };
 
   const optsOut = parameters.enablePersonalization === false && defaults.order === "personal";
   return optsOut ? {} : { order: defaults.order, sort: defaults.sort };
+}
+
+/** Sorts a long query by score, which lists only matches. Its plain ranking could put partial matches among them. */
+function withMatchesFirst(ordering: Ordering, { q = "", vector }: Selection): Ordering {
+  const isByRelevance = !ordering.order && !ordering.sort && !vector;
+  const words = q.match(/[\p{L}\p{N}]+/gu) ?? [];
+  return isByRelevance && words.length > maxShortQueryWords ? { sort: "_score:desc" } : ordering;
 }
 
 /** Returns the number of groups or matches. If Tidal could not count them, it returns a lower bound that keeps the next page reachable. */
