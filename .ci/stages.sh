@@ -430,6 +430,7 @@ stage_clients() {
   # The build of the example checks its types.
   release_programs
   TIDAL_BIN=$(dirname "$TIDALD") npm --prefix docs/example test
+  TIDAL_BIN=$(dirname "$TIDALD") npm --prefix testenv/instantsearch test
 }
 
 # The test builds the packages in a directory of its own, and runs ruff, mypy, eslint and tsc there.
