@@ -79,6 +79,19 @@ var _ = func(ctx context.Context, key, genre string, done chan<- error) error {
 	}
 	fmt.Println(len(found.Results), found.Corrections, found.Facets)
 
+	hits := films.PrepareSearch(api.SearchRequest{Q: "alien"})
+	picks := films.After(written.Index).PrepareFeed(client.RankQuery{User: "ada", Limit: 5})
+	if err := c.Multi(ctx, hits, picks); err != nil {
+		return err // the whole call failed
+	}
+	if hits.Err != nil {
+		return hits.Err
+	}
+	fmt.Println(len(hits.Page.Results), "hits")
+	if picks.Err == nil { // the page can do without recommendations
+		fmt.Println(len(picks.Page.Results), "picks")
+	}
+
 	catalogue := []client.Item[Film]{{ID: "alien", Attrs: Film{Title: "Alien"}}, {ID: "heat", Attrs: Film{Title: "Heat"}}}
 	synced, err := films.ReplaceAll(ctx, slices.Values(catalogue), client.MaxMissing(0.25))
 	if err != nil {

@@ -74,11 +74,7 @@ func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (r
 // Retry calls request until it succeeds or fails with an error that is not Retryable. It gives up when ctx ends, or after RetryTimeout
 // if ctx has no deadline, and then returns the last error together with the cause of ctx.
 func Retry(ctx context.Context, request func(context.Context) error) error {
-	limit := keyLifetime
-	if _, ok := ctx.Deadline(); !ok {
-		limit = RetryTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := withRetryTimeout(ctx)
 	defer cancel()
 
 	var last error
@@ -94,6 +90,14 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 		return err
 	}
 	return fmt.Errorf("%w (gave up: %w)", last, context.Cause(ctx))
+}
+
+// withRetryTimeout limits ctx to RetryTimeout if it has no deadline, and to keyLifetime otherwise.
+func withRetryTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, keyLifetime)
+	}
+	return context.WithTimeout(ctx, RetryTimeout)
 }
 
 // retryRead sends a read-only request with hedging and retries, and returns the response body.
