@@ -54,7 +54,7 @@ def parameters_of(target: Callable[..., object]) -> Iterator[Parameter]:
 
 def argument(parameter: Parameter, by_name: bool) -> str:
     if parameter.kind is Parameter.VAR_POSITIONAL:
-        return "None, None, None"  # Only __exit__ and __aexit__ take *args.
+        return ", ".join([f"arg_{parameter.name}"] * 3)  # __exit__ and __aexit__ take three.
 
     is_keyword = parameter.kind is Parameter.KEYWORD_ONLY or (by_name and parameter.kind is not Parameter.POSITIONAL_ONLY)
     value = f"arg_{parameter.name}"
@@ -100,7 +100,7 @@ def attributes_of(cls: type[Any]) -> dict[str, object]:
 
 def class_checks(name: str, cls: type[Any]) -> Iterator[Check]:
     for base in map(render, cls.__mro__[1:-1]):
-        if "tidaldb._" not in base:
+        if "tidaldb._" not in base and base != "typing.Generic":
             yield name, function([f"instance: {name}"], base, "instance")
 
     for attribute, annotation in attributes_of(cls).items():

@@ -12,7 +12,7 @@ from decimal import Decimal
 
 import numpy as np
 
-from tidaldb import AsyncClient, AsyncCollection, Client, Collection, InvalidError, ProblemError, RefusedError, quote
+from tidaldb import AsyncClient, AsyncCollection, Client, Collection, InvalidError, PreparedRead, ProblemError, RefusedError, quote
 
 ODD_IDS = ["a/b", ".", "..", "../x", "a b", " a", "100%", "%2F", "a+b?c#d", "é😀", 'q"\\', "a,b"]
 
@@ -28,6 +28,8 @@ class Blocking:
             result = getattr(self._target, name)(*arguments, **keywords)
             if isinstance(result, AsyncCollection):
                 return Blocking(result, self._loop)
+            if isinstance(result, PreparedRead):
+                return result
             return self._loop.run_until_complete(collect(result) if inspect.isasyncgen(result) else result)
 
         return call
@@ -63,6 +65,19 @@ class MemberTest(unittest.TestCase):
 
         self.shop.create(half_life="24h")
         self.assertEqual(list(self.shop.settings()["signals"]), ["view"])
+
+    def test_multi_returns_what_single_reads_do(self):
+        self.shop.put_items([{"id": id, "title": "mug", "price": price} for price, id in enumerate(ODD_IDS)])
+        search = {"q": "mug", "sort": "price:desc", "limit": 3, "require": "complete"}
+        feed = {"sort": "price:asc", "like": [], "exclude": ["."], "fields": ["price"], "limit": "2", "user": 7, "seen": "include"}
+        missing = self.tidal.collection(self.name + " missing")
+
+        found, error, ranked = self.tidal.multi(self.shop.prepare_search(**search), missing.prepare_feed(), self.shop.prepare_feed(**feed))
+
+        self.assertEqual([item["id"] for item in found["results"]], ODD_IDS[:-4:-1])
+        self.assertEqual(error.code, "unknown_collection")
+        self.assertEqual(ranked["results"], self.shop.feed(**feed)["results"])
+        self.assertEqual([item["id"] for item in self.shop.feed(**feed, next=ranked["next"])["results"]], ODD_IDS[3:5])
 
     def test_replace_all_compares_decimals_exactly(self):
         for last_digit, updated in ("1", 0), ("2", 1), ("20", 0):

@@ -29,7 +29,7 @@ def stream(*lines):
     return httpx.Response(200, headers={"Tidal-Member": "m"}, content=(text[i : i + 1] for i in range(len(text))))
 
 
-class RetriesTest(unittest.TestCase):
+class ScriptedTest(unittest.TestCase):
     def client(self, *script):
         """Returns a client whose requests get the outcomes of the script in turn. The last one repeats."""
         self.requests, self.now = [], 0.0
@@ -51,6 +51,8 @@ class RetriesTest(unittest.TestCase):
         self.addCleanup(mock.patch.stopall)
         return Client("http://a,http://b/prefix/", KEY + "\n", transport=httpx.MockTransport(respond))
 
+
+class RetriesTest(ScriptedTest):
     def test_a_retried_drop_spares_a_successor(self):
         script = ok(id=2, version=5), httpx.ReadError("reset"), problem(412, "precondition_failed", headers={"Tidal-Member": "m"})
         self.client(*script, ok(id=3, version=9)).collection("films").drop()

@@ -16,6 +16,7 @@ from ._errors import (
     UnknownOutcomeError,
     UnreachableError,
 )
+from ._multi import PreparedRead
 from ._results import ChangeBatch, Refusal, Replaced, Written
 from ._sync import Client, Collection
 from ._token import scoped_token
@@ -30,6 +31,7 @@ __all__ = [
     "InvalidError",
     "LostError",
     "PartialWriteError",
+    "PreparedRead",
     "ProblemError",
     "Refusal",
     "RefusedError",

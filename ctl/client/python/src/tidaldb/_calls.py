@@ -52,6 +52,14 @@ def next_page(parameters: Mapping[str, Any], page: Mapping[str, Any]) -> dict[st
     return {**parameters, "next": page["next"], "offset": None}
 
 
+def needs_last_write(min_index: Any, last_write: int) -> bool:
+    """Reports whether a read must wait for the client's last write instead of the min_index that the caller gave."""
+    is_malformed = isinstance(min_index, str) and min_index != ""  # The member refuses it.
+    if is_malformed or min_index == 0:
+        return False
+    return last_write > (min_index or 0)
+
+
 @dataclass(frozen=True)
 class Calls:
     """The calls for one collection."""
@@ -75,11 +83,10 @@ class Calls:
         parameters = reusable(parameters)
         given: Any = as_integer(parameters.get("min_index"))
         own = self.cluster.last_write
-        is_malformed = isinstance(given, str) and given != ""  # The member refuses it.
-        if is_malformed or given == 0 or own <= (given or 0):
+        if not needs_last_write(given, own):
             with self.cluster.requiring(given):
                 _, response = yield from send(self.cluster, request({"min_index": given or None}), self.timeout)
-            return _with_lists(response.body)
+            return with_lists(response.body)
 
         # A restored or recreated cluster may never reach the index of the last write. Fall back to a linearizable read, which also sees
         # every acknowledged write and reports the cluster's current index.
@@ -88,12 +95,12 @@ class Calls:
             sent, response = yield from send(self.cluster, request({"min_index": own}), self.timeout, fallback)
         if sent is fallback and response.index < own:
             self.cluster.was_replaced(own, response.index)
-        return _with_lists(response.body)
+        return with_lists(response.body)
 
     def _get(self, path: str, table: Mapping[str, str], parameters: Mapping[str, Any]) -> Call[Any]:
-        return self._read("GET", path, table, self._for_collection(parameters))
+        return self._read("GET", path, table, self.for_collection(parameters))
 
-    def _for_collection(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
+    def for_collection(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
         if parameters.get("collection") not in (None, self.collection):
             raise InvalidError(f"collection: differs from {self.collection!r}, the collection that this method was called on")
         return {**parameters, "collection": self.collection}
@@ -154,7 +161,7 @@ class Calls:
         return response.body
 
     def search(self, q: str, parameters: Mapping[str, Any]) -> Call[Any]:
-        return self._read("POST", "/search", _tables.SEARCH, {**self._for_collection(parameters), "q": q or None})
+        return self._read("POST", "/search", _tables.SEARCH, {**self.for_collection(parameters), "q": q or None})
 
     def feed(self, parameters: Mapping[str, Any]) -> Call[Any]:
         return self._get("/feed", _tables.FEED, parameters)
@@ -226,7 +233,7 @@ def note_progress(error: TidalError, written: Written) -> None:
         error.effect = "partial"
 
 
-def _with_lists(body: dict[str, Any]) -> dict[str, Any]:
+def with_lists(body: dict[str, Any]) -> dict[str, Any]:
     for name in _tables.PAGE_LISTS:
         if name in body and body[name] is None:
             body[name] = []

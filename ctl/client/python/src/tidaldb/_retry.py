@@ -2,7 +2,7 @@
 
 import random
 import time
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from typing import Any, TypeAlias, TypeVar
 
@@ -128,10 +128,17 @@ class Retries:
         return lost
 
 
-def send(cluster: Cluster, request: Request, timeout: float, fallback: Request | None = None) -> Call[tuple[Request, Response]]:
+def send(
+    cluster: Cluster,
+    request: Request,
+    timeout: float,
+    fallback: Request | None = None,
+    remainder: Callable[[Response], tuple[Request, Failure] | None] | None = None,
+) -> Call[tuple[Request, Response]]:
     """Tries each endpoint in turn until a member accepts the request. Returns the request that succeeded and its response.
 
-    If a member times out waiting for the request's min_index, later attempts send fallback instead.
+    If a member times out waiting for the request's min_index, later attempts send fallback instead. If a response can be a partial
+    success, remainder inspects it, and returns the request for the rest together with the failure that decides how to retry.
     """
     deadline = time.monotonic() + timeout
     if not (yield Admission(request.writes, timeout)):
@@ -146,8 +153,11 @@ def send(cluster: Cluster, request: Request, timeout: float, fallback: Request |
         with cluster.awaiting(position):
             outcome = yield Attempt(endpoint, request, min(retries.attempt_timeout, remaining))
         if isinstance(outcome, Response):
-            cluster.prefer(position)
-            return request, outcome
+            rest = remainder(outcome) if remainder else None
+            if rest is None:
+                cluster.prefer(position)
+                return request, outcome
+            request, outcome = rest
 
         if outcome.uncertain and not request.repeatable:
             raise LostError(f"the write may have been applied: {error_of({endpoint: outcome})}")

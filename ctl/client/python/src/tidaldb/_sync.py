@@ -5,17 +5,19 @@ import ssl
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import ExitStack
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar, cast, overload
 
 import httpx
 from typing_extensions import Self, Unpack
 
-from . import _batches, types
+from . import _batches, _multi, types
 from ._calls import Calls, next_page, reusable
 from ._cluster import Cluster, checked_timeout
+from ._errors import ProblemError
 from ._follow import STREAM_ENDED, BrokenStream, Follower
 from ._fork import PerProcess
 from ._http import CLOSED, Settings
+from ._multi import PreparedRead
 from ._replace import DEFAULT_MAX_MISSING, Replacement
 from ._results import ChangeBatch, Replaced, Written
 from ._retry import Call
@@ -25,6 +27,8 @@ from ._wire import NETWORK_ERRORS, Failure, failure_of_error, is_accepted, outco
 from .types import Id
 
 T = TypeVar("T")
+U = TypeVar("U")
+V = TypeVar("V")
 
 
 class Client:
@@ -78,6 +82,25 @@ class Client:
     def delete_user(self, user: Id, *, idempotency_key: str | None = None) -> Written:
         """Deletes a user's history and list of hidden items from every collection."""
         return self._run(self._everywhere().delete_user(user, idempotency_key))
+
+    @overload
+    def multi(self, first: PreparedRead[T], second: PreparedRead[U], /) -> tuple[T | ProblemError, U | ProblemError]: ...
+
+    @overload
+    def multi(
+        self, first: PreparedRead[T], second: PreparedRead[U], third: PreparedRead[V], /
+    ) -> tuple[T | ProblemError, U | ProblemError, V | ProblemError]: ...
+
+    @overload
+    def multi(self, *reads: PreparedRead[T]) -> tuple[T | ProblemError, ...]: ...
+
+    def multi(self, *reads: PreparedRead[Any]) -> tuple[Any, ...]:
+        """Runs up to 32 searches and feeds in one request (multi-search), and returns each one's page or ProblemError, in order.
+
+        The reads come from prepare_search and prepare_feed, on any of this client's collections. Those that fail temporarily are retried
+        until the shortest of the collections' timeouts. An error is raised only if the whole call fails.
+        """
+        return self._run(_multi.multi(self._cluster, reads))
 
     def follow(self, feed: str = "default", **parameters: Unpack[types.FollowParams]) -> Generator[ChangeBatch, None, None]:
         """Streams a change feed from the position `after`, yielding at least one batch a second until you exit the loop.
@@ -253,6 +276,14 @@ class Collection:
     def feed_pages(self, **parameters: Unpack[types.FeedParams]) -> Iterator[types.FeedAnswer]:
         """Yields all pages of the ranked feed."""
         return self._pages(self._calls.feed, parameters)
+
+    def prepare_search(self, q: str = "", **parameters: Unpack[types.SearchParams]) -> PreparedRead[types.SearchAnswer]:
+        """Returns a search for Client.multi, without sending a request. It takes the parameters of search, except region."""
+        return _multi.prepare(self._calls, "search", {**parameters, "q": q or None})
+
+    def prepare_feed(self, **parameters: Unpack[types.FeedParams]) -> PreparedRead[types.FeedAnswer]:
+        """Returns a feed for Client.multi, without sending a request. It takes the parameters of feed, except region."""
+        return _multi.prepare(self._calls, "feed", parameters)
 
     def _write(self, kind: _batches.Kind, records: Iterable[object], key: str | None) -> Written:
         write = _batches.BatchedWrite(self._calls, kind, records, key)
