@@ -27,7 +27,8 @@ const patience = 5 * time.Minute
 // task is what a scenario asks of a client. The programs in the directory drivers get it as JSON.
 type task struct {
 	// Do is "write", which adds signals and then reads the item i0; "follow", which reads that many signals from the change feed;
-	// "sync", which replaces all items; or "sign", which makes a token for the items of a brand.
+	// "sync", which replaces all items; "multi", which writes an item and then reads three collections in one call; or "sign",
+	// which makes a token for the items of a brand.
 	Do         string   `json:"do"`
 	Endpoints  []string `json:"endpoints"`
 	Key        string   `json:"key"`
@@ -55,9 +56,10 @@ type report struct {
 	Read                   int     // the views of i0 that the client has read after its write
 	Users                  []string
 	Position, Token        string
+	Outcomes               []string // of the reads in a multi call: the id of each result, or the error code
 
 	counts        // of a sync
-	Index  uint64 // of a sync
+	Index  uint64 // of a sync, or of the write before a multi call
 }
 
 // driver carries out tasks with one of the clients.
@@ -113,6 +115,8 @@ func runInGo(t testing.TB, k task) (r report) {
 		err = followInGo(ctx, c, k, &r)
 	case "sync":
 		err = syncInGo(ctx, t, c, k, &r)
+	case "multi":
+		err = multiInGo(ctx, c, k, &r)
 	case "sign":
 		scope := api.Scope{Collections: []string{k.Collection}, User: "ann", Filter: "brand:" + client.Quote(k.Brand)}
 		r.Token, err = client.ScopedToken("shop", k.Key, scope, time.Now().Add(time.Hour))

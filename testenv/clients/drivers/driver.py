@@ -9,8 +9,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from tidaldb import AsyncClient, ChangeBatch, Client, TidalError, quote, scoped_token
-from tidaldb.types import ItemAnswer, Signal
+from tidaldb import AsyncClient, ChangeBatch, Client, ProblemError, TidalError, quote, scoped_token
+from tidaldb.types import FeedAnswer, ItemAnswer, SearchAnswer, Signal
 
 mode, task = sys.argv[1], json.loads(sys.argv[2])
 report: dict[str, Any] = {"users": []}
@@ -34,6 +34,10 @@ def note_count(item: ItemAnswer | None) -> None:
     report["read"] = item["signals"]["view"]["count"]
 
 
+def note_outcomes(*outcomes: SearchAnswer | FeedAnswer | ProblemError) -> None:
+    report["outcomes"] = [outcome.code if isinstance(outcome, ProblemError) else outcome["results"][0]["id"] for outcome in outcomes]
+
+
 def is_last(batch: ChangeBatch) -> bool:
     report["users"] += [change["user"] for change in batch.changes]
     report["position"] = batch.position
@@ -49,6 +53,13 @@ def run() -> None:
         shop = client.collection(task["collection"])
         if task["do"] == "sync":
             report.update(asdict(shop.replace_all(catalogue(), **limit)))
+            return
+
+        if task["do"] == "multi":
+            report["index"] = shop.put_items([{"id": "mug", "title": "Blue mug"}]).index
+            other, missing = client.collection(f"{shop.name} other"), client.collection(f"{shop.name} missing")
+            reads = shop.prepare_search("blue", require="complete"), other.prepare_feed(limit=1), missing.prepare_feed()
+            note_outcomes(*client.multi(*reads))
             return
 
         start = time.perf_counter()
@@ -67,6 +78,13 @@ async def run_async() -> None:
         shop = client.collection(task["collection"])
         if task["do"] == "sync":
             report.update(asdict(await shop.replace_all(catalogue(), **limit)))
+            return
+
+        if task["do"] == "multi":
+            report["index"] = (await shop.put_items([{"id": "mug", "title": "Blue mug"}])).index
+            other, missing = client.collection(f"{shop.name} other"), client.collection(f"{shop.name} missing")
+            reads = shop.prepare_search("blue", require="complete"), other.prepare_feed(limit=1), missing.prepare_feed()
+            note_outcomes(*await client.multi(*reads))
             return
 
         start = time.perf_counter()

@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { Client, type Item, type Signal, TidalError, quote, scopedToken } from "tidaldb";
 
 interface Task {
-  do: "write" | "follow" | "sync" | "sign";
+  do: "write" | "follow" | "sync" | "multi" | "sign";
   endpoints: string[];
   key: string;
   collection: string;
@@ -50,6 +50,16 @@ async function sync(client: Client): Promise<object> {
   return client.collection(task.collection).replaceAll(items.values(), { maxMissing: task.max_missing });
 }
 
+async function multi(client: Client): Promise<object> {
+  const { index } = await client.collection(task.collection).putItems([{ id: "mug", title: "Blue mug" }]);
+  const results = await client.multi([
+    { route: "search", params: { collection: task.collection, q: "blue", require: "complete" } },
+    { route: "feed", params: { collection: `${task.collection} other`, limit: 1 } },
+    { route: "feed", params: { collection: `${task.collection} missing` } },
+  ]);
+  return { index, outcomes: results.map((result) => (result.ok ? result.body.results[0]?.id : result.error.code)) };
+}
+
 async function sign(): Promise<object> {
   const scope = { collections: [task.collection], user: "ann", filter: `brand:${quote(task.brand)}`, expiresInSeconds: 3600 };
   return { token: await scopedToken("shop", task.key, scope) };
@@ -68,4 +78,4 @@ function reportOf(error: unknown): object {
 }
 
 const client = new Client({ endpoints: task.endpoints, key: task.key, timeoutMs: 300_000 });
-console.log(JSON.stringify(await { write, follow, sync, sign }[task.do](client).catch(reportOf)));
+console.log(JSON.stringify(await { write, follow, sync, multi, sign }[task.do](client).catch(reportOf)));
