@@ -32,6 +32,7 @@ func TestSearch_FlagsBecomeParameters(t *testing.T) {
 	for line, want := range map[string]string{
 		"chair": "limit=10&q=chair", // members of the last release refuse later parameters
 		"--distinct p --snippet a:5 --snippet b --facet-query c:d": "distinct=p&facet_query=c%3Ad&limit=10&snippet=a%3A5%2Cb",
+		"--distinct p --facets c --facet-count groups":             "distinct=p&facet_count=groups&facets=c&limit=10",
 		"--typos=false --highlight title":                          "highlight=title&limit=10&typos=false",
 		"--order trending --offset 20":                             "limit=10&offset=20&order=trending",
 		"--sort price:asc --next AQ":                               "limit=10&next=AQ&sort=price%3Aasc",
@@ -43,6 +44,25 @@ func TestSearch_FlagsBecomeParameters(t *testing.T) {
 	} {
 		if got, _ := search(t, api.SearchAnswer{}, strings.Fields(line)...); got != want {
 			t.Errorf("search %s asks for %s, want %s", line, got, want)
+		}
+	}
+}
+
+func TestSearch_SaysWhatFacetsCount(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		count   string
+		ignored []string
+		want    string
+	}{
+		{api.CountItems, nil, "MATCHES colour red 2"},
+		{api.CountGroups, nil, "GROUPS colour red 2"},
+		{api.CountGroups, []string{"facet_count"}, "MATCHES colour red 2"},
+		{api.CountGroups, []string{"facet_count"}, "--facet-count groups has no effect without both --distinct and --facets"},
+	} {
+		found := api.SearchAnswer{Facets: map[string]map[string]int{"colour": {"red": 2}}, Ignored: tc.ignored}
+		if _, out := search(t, found, "--facets", "colour", "--facet-count", tc.count); !strings.Contains(out, tc.want) {
+			t.Errorf("--facet-count %s: the output lacks %q:\n%s", tc.count, tc.want, out)
 		}
 	}
 }

@@ -26,6 +26,8 @@ func ignoredNotes(ignored []string) (notes []string) {
 			notes = append(notes, fmt.Sprintf(note, attribute))
 		case entry == "distinct":
 			notes = append(notes, "--distinct has no effect, because none of these items has that attribute")
+		case entry == "facet_count":
+			notes = append(notes, "--facet-count groups has no effect without both --distinct and --facets")
 		case entry == "snippet":
 			notes = append(notes, "none of these items has text in the attributes of --snippet")
 		case entry == "boost":

@@ -19,7 +19,7 @@ import (
 // NewSearchCmd returns the "tidalctl search" command.
 func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("search", "Search results: search.", api.SearchAnswer{})
-	var filter, user, collection, sort, order, next, match, facetQuery, distinct string
+	var filter, user, collection, sort, order, next, match, facetQuery, facetCount, distinct string
 	var fields, exclude, facets, bounds, highlight, snippets []string
 	var limit, offset, facetLimit int
 	var explain, typos, selectable bool
@@ -40,6 +40,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
   tidalctl search dark night --match all --filter genre:Drama --facets genre --bounds rating --selectable
   tidalctl search --facet-query director:spi --limit 0
   tidalctl search lamp --distinct product --snippet overview:20
+  tidalctl search lamp --distinct product --facets colour --facet-count groups
   tidalctl search --order trending --explain
   tidalctl search night --user u7 --order personal --boost 'rating:8..^1.5'
   tidalctl search cafe --near 52.52,13.40 --within 2km --order near
@@ -51,10 +52,11 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
 				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","), "limit": strconv.Itoa(limit),
 				"match": match, "bounds": strings.Join(bounds, ","),
-				"facet_query": facetQuery, "snippet": strings.Join(snippets, ","), "distinct": distinct,
+				"facet_query": facetQuery, "facet_count": facetCount, "snippet": strings.Join(snippets, ","), "distinct": distinct,
 			})
 			steering.addTo(query)
 			columns := searchColumns{fields: attributesIn(fields), highlight: attributesIn(highlight)}
+			columns.groups = facetCount == api.CountGroups
 			columns.chosen = cmd.Flags().Changed("fields")
 			if columns.chosen {
 				// A highlight is of no use without its text.
@@ -96,6 +98,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	flags.StringArrayVar(&facets, "facets", nil, "count the values of these comma-separated attributes across all matches")
 	flags.IntVar(&facetLimit, "facet-limit", api.DefaultFacetLimit, "print this many of each facet's most frequent values, up to 10000")
 	flags.StringVar(&facetQuery, "facet-query", "", "print only the values of a facet in which each typed word begins a word, such as brand:ac")
+	flags.StringVar(&facetCount, "facet-count", "", "what --facets counts: items, or the groups of --distinct (default items)")
 	flags.StringArrayVar(&snippets, "snippet", nil, "print the words of an attribute that best match the query, such as overview:20")
 	flags.StringVar(&distinct, "distinct", "", distinctHelp)
 	flags.StringArrayVar(&bounds, "bounds", nil, "print the minimum and maximum of these comma-separated attributes across all matches")
@@ -107,6 +110,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	steering.register(cmd)
 	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear)
 	kit.FlagWords(cmd, "match", api.MatchAll, api.MatchAny)
+	kit.FlagWords(cmd, "facet-count", api.CountItems, api.CountGroups)
 	f.OfferCollections().Complete(cmd, "collection")
 	return cmd
 }

@@ -21,6 +21,7 @@ type searchColumns struct {
 	chosen    bool // --fields was given, so hide the default title column even if fields is empty
 	fields    []string
 	highlight []string
+	groups    bool // --facet-count groups was given
 }
 
 // attributes returns the attribute paths to show as columns, without duplicates.
@@ -65,7 +66,8 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 	return output.Document{Kind: "search", Value: searchAnswer(found), Names: ids, View: func(bool) output.View {
 		v := output.View{Sections: []output.Section{resultsTable(found.Results, columns)}}
 		if len(found.Facets) > 0 {
-			v.Sections = append(v.Sections, facetsTable(found.Facets))
+			countsGroups := columns.groups && !slices.Contains(found.Ignored, "facet_count")
+			v.Sections = append(v.Sections, facetsTable(found.Facets, countsGroups))
 		}
 		if len(found.Bounds) > 0 {
 			v.Sections = append(v.Sections, boundsTable(found.Bounds))
@@ -120,7 +122,7 @@ func truncatedNote(part string) string {
 	case api.TruncatedDistinct:
 		return "too many items share their --distinct values to find all groups; narrow the filter"
 	case api.TruncatedGroups:
-		return "there are more groups than can be counted"
+		return "there are more groups than can be counted exactly; narrow the filter"
 	case api.TruncatedWords:
 		return "only the first 64 words were searched"
 	case api.TruncatedHighlights:
@@ -210,8 +212,13 @@ func snippetCell(s api.Snippet) string {
 }
 
 // facetsTable lists the values of each attribute, the most frequent ones first.
-func facetsTable(facets map[string]map[string]int) output.Section {
-	t := kit.Table("facet", "value", "matches>")
+func facetsTable(facets map[string]map[string]int, countsGroups bool) output.Section {
+	unit := "matches>"
+	if countsGroups {
+		unit = "groups>"
+	}
+
+	t := kit.Table("facet", "value", unit)
 	for _, attribute := range slices.Sorted(maps.Keys(facets)) {
 		counts := facets[attribute]
 		byCount := func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), strings.Compare(a, b)) }
