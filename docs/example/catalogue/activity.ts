@@ -12,7 +12,7 @@ export interface ShopEvent {
   time: string;
 }
 
-const shoppers = 1500;
+const shoppers = 4000;
 const trendingProducts = 8;
 
 const minute = 60_000;
@@ -37,7 +37,7 @@ function visit(random: Random, user: string, products: Product[], now: number): 
   for (const kind of random.sample(suitable, 2)) {
     const shelf = products.filter((product) => product.kind === kind);
 
-    for (let left = random.between(2, 4); left > 0; left--) {
+    for (let left = random.between(3, 5); left > 0; left--) {
       at += minute;
       events.push(...lookAt(random, user, random.pick(shelf, 2), at));
     }
@@ -47,7 +47,7 @@ function visit(random: Random, user: string, products: Product[], now: number): 
 
 /** Returns a burst of interest in a product during the last few hours, which makes it trend. */
 function burst(random: Random, product: Product, now: number): ShopEvent[] {
-  const views = Array.from({ length: random.between(10, 14) }, (_, i) => {
+  const views = Array.from({ length: random.between(40, 60) }, (_, i) => {
     return lookAt(random, `fan-${product.kind.picture}-${i}`, product, now - random.between(minute, 6 * hour));
   });
   return views.flat();
