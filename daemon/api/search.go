@@ -20,8 +20,9 @@ const (
 
 // The values of the parameter match.
 const (
-	MatchAny = "any" // items that lack words follow those that have all
-	MatchAll = "all" // only items with every word are found
+	MatchAny  = "any"  // items that lack words follow those that have all
+	MatchAll  = "all"  // only items with every word are found
+	MatchBest = "best" // only the items that SearchAnswer.Matches counts are found
 )
 
 // The values of the parameter facet_count.
@@ -42,6 +43,9 @@ const (
 	TruncatedDistinct    = "distinct"    // too many items share their groups to find further ones: narrow the filter
 	TruncatedGroups      = "groups"      // there are more groups than are counted exactly: narrow the filter
 )
+
+// AllAttributes, in the parameter highlight, stands for every searched attribute.
+const AllAttributes = "*"
 
 // RequireComplete makes a search fail unless all items are indexed.
 const RequireComplete = "complete"
@@ -71,7 +75,7 @@ type SearchRequest struct {
 	Fields  []string `json:"fields,omitzero"`   // attributes to return; default: all
 	Exclude []string `json:"exclude,omitempty"` // ids of items to leave out
 
-	Match      string   `json:"match,omitempty"`       // all or any; default: any
+	Match      string   `json:"match,omitempty"`       // all, best or any; default: any
 	Depth      uint64   `json:"depth,omitempty"`       // length of the list by vector: at most 10,000; default 200, or limit if that is more
 	FacetLimit uint64   `json:"facet_limit,omitempty"` // values of each facet: at most 10,000; default 100
 	Bounds     []string `json:"bounds,omitempty"`      // attributes whose lowest and highest numbers are returned

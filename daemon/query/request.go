@@ -25,12 +25,14 @@ type SearchRequest struct {
 	Phrases []Phrase `json:"Phrases,omitempty"`
 	NoTypos bool     `json:"NoTypos,omitempty"` // no word is corrected
 	// AllWords requires every word to match, even in the vector search results.
-	AllWords bool          `json:"AllWords,omitempty"`
-	Filter   filter.Filter `json:"Filter"`
-	Without  []string      `json:"Without"`          // ids of items to leave out
-	User     string        `json:"User"`             // optional; items that this user hides are left out
-	Unseen   bool          `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
-	Scope    Scope         `json:"-"`                // a shard gets it once for all queries
+	AllWords bool `json:"AllWords,omitempty"`
+	// OnlyMatches ranks every match before the partial matches, so that DropPartial can remove those.
+	OnlyMatches bool          `json:"OnlyMatches,omitempty"`
+	Filter      filter.Filter `json:"Filter"`
+	Without     []string      `json:"Without"`          // ids of items to leave out
+	User        string        `json:"User"`             // optional; items that this user hides are left out
+	Unseen      bool          `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
+	Scope       Scope         `json:"-"`                // a shard gets it once for all queries
 
 	// These fields determine the order.
 
@@ -178,6 +180,17 @@ func (out *SearchResult) Settle() {
 	if out.Groups != nil {
 		out.Groups = &Groups{}
 	}
+}
+
+// DropPartial removes the partial matches from the settled result of r, which must have OnlyMatches.
+func (out *SearchResult) DropPartial(r *SearchRequest) {
+	out.Partial = 0
+
+	// A sorted list has partial matches only if it has no others, and every result of a vector search is a match.
+	isByRelevance := out.Words > 0 && len(r.Sort) == 0 && len(r.Vector) == 0
+	out.Hits = slices.DeleteFunc(out.Hits, func(h Hit) bool {
+		return out.Words > 0 && out.Matches == 0 || isByRelevance && !h.Full && !h.Leads
+	})
 }
 
 // IndexBehindError reports that items are not indexed yet.

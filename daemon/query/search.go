@@ -133,6 +133,9 @@ func (s search) byText() (SearchResult, error) {
 	if err != nil {
 		return SearchResult{}, err
 	}
+	if s.OnlyMatches {
+		matches.Matches = matches.AllLeading()
+	}
 	out := SearchResult{Matches: matches.Count, Full: matches.Complete > 0, Relaxed: matches.Relaxed, Bests: matches.proposed}
 
 	var ranking rank.Ranking

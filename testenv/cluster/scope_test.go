@@ -280,6 +280,15 @@ func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
 		}
 	}
 
+	// The wildcard covers only searched attributes, so it cannot locate words in a hidden one.
+	c.must("PUT", "/collections/notes", map[string]any{"search": map[string]any{"fields": map[string]int{"title": 1}}})
+	c.must("POST", "/items", []map[string]any{{"collection": "notes", "id": "n", "title": "Oak", "supplier": "Oak"}})
+	titles := c.token(api.Scope{Collections: []string{"notes"}, Attributes: []string{"title"}})
+	_, found := c.ask(titles, "GET", "/search?collection=notes&q=oak&highlight=*&require=complete", "")
+	if text := fmt.Sprint(found); !strings.Contains(text, "highlights:map[title:") || strings.Contains(text, "supplier") {
+		t.Errorf("highlight=* with a token: %s", text)
+	}
+
 	for _, body := range []string{`{"item":"a","signal":"view"}`, `[{"item":"b","signal":"view","user":"ann"}]`} {
 		if status, answer := c.ask(token, "POST", "/signals", body); status >= 300 {
 			t.Errorf("POST /signals %s: %d %v", body, status, answer)

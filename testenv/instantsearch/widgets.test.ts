@@ -86,7 +86,7 @@ for (const library of libraries) {
         const infinite = distinct === (collection === "sharded");
         const escapeHTML = distinct;
 
-        const adapter: Setup["adapter"] = { search: { highlight: searched, distinct: distinct ? "product" : undefined }, ranges: ["temperature"] };
+        const adapter: Setup["adapter"] = { search: { distinct: distinct ? "product" : undefined }, ranges: ["temperature"] };
         await using tab = await newTab();
         await tab.open(library, { collection, adapter, infinite, escapeHTML });
         await new Shopper(tab, { items, distinct, infinite }, new Random(name)).browse(checksPerPage);

@@ -54,3 +54,24 @@ func (w *elementWalk) walk(value, path []byte) (found bool) {
 	}
 	return found
 }
+
+// appendStringPaths appends the path of each string in value, which is at path. A path may occur several times.
+func appendStringPaths(paths []string, path string, value []byte) []string {
+	switch {
+	case len(path) > entity.MaxIDBytes: // No parameter could name it. This also bounds the recursion through objects.
+	case value[0] == '"':
+		paths = append(paths, path)
+	case value[0] == '[':
+		for element := range entity.Elements(value) {
+			paths = appendStringPaths(paths, path, element)
+		}
+	case value[0] == '{':
+		if path != "" {
+			path += "."
+		}
+		for key, member := range entity.Members(value) {
+			paths = appendStringPaths(paths, path+entity.Unescaped(key), member)
+		}
+	}
+	return paths
+}

@@ -141,7 +141,7 @@ func (h *highlighter) expect(w interpret.Word, bit wordSet) {
 
 // mark adds highlights to hit.
 func (h *highlighter) mark(hit *Hit) error {
-	for _, path := range h.paths {
+	for _, path := range h.pathsIn(hit.Attrs) {
 		if err := h.corpus.View.Err(); err != nil {
 			return err
 		}
@@ -162,6 +162,27 @@ func (h *highlighter) mark(hit *Hit) error {
 		}
 	}
 	return nil
+}
+
+// pathsIn returns the paths to highlight in an item, with api.AllAttributes replaced by the item's searched strings.
+func (h *highlighter) pathsIn(attrs []byte) []string {
+	if !slices.Contains(h.paths, api.AllAttributes) {
+		return h.paths
+	}
+
+	fields := h.corpus.Schema.Searched().Fields
+	paths := slices.DeleteFunc(appendStringPaths(nil, "", attrs), func(path string) bool {
+		covers := func(f entity.SearchField) bool { return path == f.Name || strings.HasPrefix(path, f.Name+".") }
+		return len(fields) > 0 && !slices.ContainsFunc(fields, covers)
+	})
+	for _, path := range h.paths {
+		if path != api.AllAttributes {
+			paths = append(paths, path)
+		}
+	}
+
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // placesAt returns the highlights in the strings at path. It skips further strings once it has more than

@@ -147,6 +147,17 @@ func (m *Matches) WithWordsOf(best Bests) *Matches {
 	return m
 }
 
+// AllLeading returns m with all of its matches in the top tier, however long the query is.
+func (m *Matches) AllLeading() *Matches {
+	if m.Relaxed.Selected != gradeBest {
+		return m
+	}
+
+	all := *m
+	all.Leading = m.Set
+	return &all
+}
+
 // asGoodAs returns a new set of the items that contain a best item's words, or more words than it does.
 // Without the second rule, one item with a rare word would displace every item with two common ones. leading
 // is the subset that ranks before all other items.

@@ -202,6 +202,9 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 		found.Building = found.Building || building
 	}
 	found.Settle()
+	if r.OnlyMatches {
+		found.DropPartial(&r)
+	}
 	return found, err
 }
 

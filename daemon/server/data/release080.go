@@ -12,8 +12,9 @@ import (
 // 0.8.0 neither marks seen items, nor accepts ShardTop.Consumed or the cursor of such a feed.
 const capMixedShards = ident.CapDated
 
-// capFacetGroups must be active before the facets of a sharded collection count groups. A member of 0.8.0 would count items.
-const capFacetGroups = ident.CapSync
+// capSearchPage must be active before a sharded collection is searched with facet_count=groups or match=best. A member of
+// 0.8.0 would count items, and rank some matches among the partial matches.
+const capSearchPage = ident.CapSync
 
 // switchedQuery is a ShardQuery with the switches that select the ranking rules of a 0.8.0 holder. Such a holder reads
 // an absent switch as the rule of its oldest predecessor. In JSON, Feed and Search replace the embedded fields.

@@ -42,8 +42,8 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.FacetsCountGroups && len(req.Facets) > 0 {
 		req.FacetGroups = req.Distinct
 	}
-	if req.FacetGroups != "" {
-		how.shardsNeed = capFacetGroups
+	if req.FacetGroups != "" || req.OnlyMatches {
+		how.shardsNeed = capSearchPage
 	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}

@@ -125,7 +125,7 @@ func TestServer_ListsInParametersAsPeopleTypeThem(t *testing.T) {
 			t.Errorf("fields=%s: got %+v, want c with both attributes, and its title counted", fields, got)
 		}
 	}
-	for query, field := range map[string]string{"highlight=*": "highlight", "facets=*": "facets", "facets=id": "facets"} {
+	for query, field := range map[string]string{"snippet=*": "snippet", "facets=*": "facets", "facets=id": "facets"} {
 		if p := wantProblem(t, n.get("/search?q=chair&"+query), api.CodeBadRequest); p.Field != field {
 			t.Errorf("%s is refused for %q, want %s", query, p.Field, field)
 		}

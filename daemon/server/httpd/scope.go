@@ -56,7 +56,12 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 	if err := r.checkNamed(asked.Collection, asked.User); err != nil || r.scope == nil {
 		return err
 	}
-	paths := slices.Concat(asked.Facets, asked.Bounds, asked.Highlight, page.Fields)
+	paths := slices.Concat(asked.Facets, asked.Bounds, page.Fields)
+	for _, path := range asked.Highlight {
+		if path != api.AllAttributes { // A token can only search for words if it may see all searched attributes.
+			paths = append(paths, path)
+		}
+	}
 	if d := asked.Diversity; d.Most > 0 {
 		paths = append(paths, d.Attribute)
 	}

@@ -125,12 +125,12 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	bounds, badBounds := p.attributes("bounds", body.Bounds)
 	badBounds = cmp.Or(badBounds, checkAttributes("bounds", bounds, api.MaxFacets, "whose minimum and maximum you want", "*", filter.ID))
 	selectable, badSelectable := p.flag("selectable")
-	match, badMatch := p.choice("match", api.MatchAny, api.MatchAll)
+	match, badMatch := p.choice("match", api.MatchAny, api.MatchBest, api.MatchAll)
 	depth, badDepth := p.uint("depth", 0, 1, api.MaxDepth)
 	diversity, badDiversity := p.diversity()
 	typos, badTypos := p.flag("typos") // true also for an empty value
 	highlight, badHighlight := p.attributes("highlight", body.Highlight)
-	badHighlight = cmp.Or(badHighlight, checkAttributes("highlight", highlight, api.MaxHighlighted, "to highlight", "*"))
+	badHighlight = cmp.Or(badHighlight, checkAttributes("highlight", highlight, api.MaxHighlighted, "to highlight"))
 	snippets, badSnippet := parseSnippets(p.entries("snippet", body.Snippet))
 	distinct, badDistinct := p.distinct()
 	explain, badExplain := p.flag("explain")
@@ -166,7 +166,7 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
 		Complete: require != "", Sort: l.sort, Without: l.without, AllWords: match == api.MatchAll, Depth: int(depth),
 		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1, Boosts: boosts, Personal: order == api.OrderPersonal,
-		FacetQuery: facetQuery, Snippets: snippets, Distinct: distinct,
+		FacetQuery: facetQuery, Snippets: snippets, Distinct: distinct, OnlyMatches: match == api.MatchBest,
 	}
 	return data.SearchRequest{
 		SearchRequest: asked, Read: read, Page: l.page, Near: near,

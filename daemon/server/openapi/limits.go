@@ -89,7 +89,7 @@ func rules() map[string]rule {
 		"SearchRequest.facet_limit": between(0, api.MaxFacetLimit),
 		"SearchRequest.facet_count": words(api.CountItems, api.CountGroups),
 		"SearchRequest.depth":       between(0, api.MaxDepth),
-		"SearchRequest.match":       words(api.MatchAny, api.MatchAll),
+		"SearchRequest.match":       words(api.MatchAny, api.MatchBest, api.MatchAll),
 		"SearchRequest.highlight":   elements(0, api.MaxHighlighted),
 		"SearchRequest.snippet":     elements(0, api.MaxHighlighted),
 		"SearchRequest.fields":      elements(0, api.MaxFields),

@@ -733,12 +733,12 @@ export interface SearchParams {
   fields?: ReadonlyArray<string> | null | undefined;
   /** Up to 16 conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-studio:"Warner, Bros.". */
   filter?: string | null | undefined;
-  /** The attributes to return match offsets for. */
+  /** The attributes to return match offsets for; * means all searched attributes. */
   highlight?: ReadonlyArray<string> | null | undefined;
   /** The maximum number of results; default 20. */
   limit?: number | null | undefined;
-  /** With all, items must contain every query word. With any (the default), partial matches are returned after the full matches. */
-  match?: "any" | "all" | null | undefined;
+  /** With all, items must contain every query word. With best, only the items that matches counts are returned. With any (the default), partial matches are returned after the full matches. */
+  match?: "any" | "best" | "all" | null | undefined;
   /** The maximum staleness, such as 5s. The response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale. */
   max_lag?: string | null | undefined;
   /** The response includes the write with this log index, and all earlier ones. */

@@ -104,7 +104,7 @@ test("the index name, the widgets and the search option decide the order, in tha
     ["shop/order/new", {}, { collection: "shop", order: "new" }],
     ["shop/sort/w/h:asc,id:desc", around, { order: undefined, sort: "w/h:asc,id:desc", within: "300m" }],
     ["shop", { enablePersonalization: false, query: "one two three four five " }, { sort: undefined }],
-    ["shop", { enablePersonalization: false, query: "one two three four five six" }, { sort: "_score:desc" }],
+    ["shop", { enablePersonalization: false, query: "one two three four five six" }, { sort: undefined, order: undefined, match: "best" }],
   ];
   for (const [indexName, params, expected] of cases) {
     assertFields((await readsOf(params, { search }, indexName))[0], expected);
@@ -135,7 +135,7 @@ test("a parameter without a translation is an error that names it, and nothing i
     [{ distinct: true }, /^distinct: .*search\.distinct/],
     [{ distinct: 3 }, /^distinct: .*got 3/],
     [{ facets: ["*"] }, /^facets: /],
-    [{ attributesToHighlight: ["*"] }, /^attributesToHighlight: /],
+    [{ attributesToSnippet: ["*:5"] }, /^attributesToSnippet: /],
     [{ attributesToSnippet: ["*:5"] }, /^attributesToSnippet: /],
     [{ attributesToRetrieve: ["*", "-cost"] }, /^attributesToRetrieve: .*-cost/],
     [{ facetFilters: ["brand"] }, /^facetFilters: .*"brand"/],
@@ -184,15 +184,15 @@ test("a read that Tidal rejects fails the search with its error", async () => {
 test("hits and pages cover only what the facets count", async () => {
   const page = { page: 1, hitsPerPage: 3 };
   const cases: [Fields, string[], Fields][] = [
-    [{ matches: 4, partial_matches: 9 }, ["a"], { nbHits: 4, nbPages: 2, exhaustiveNbHits: true }],
-    [{ matches: 0, partial_matches: 9 }, [], { nbHits: 0, nbPages: 0 }],
+    [{ matches: 4 }, ["a"], { nbHits: 4, nbPages: 2, exhaustiveNbHits: true }],
+    [{ matches: 0 }, [], { nbHits: 0, nbPages: 0 }],
     [{ matches: 50, groups: 5 }, ["a", "b"], { nbHits: 5, nbPages: 2 }],
     [{ matches: 1_000_000 }, ["a", "b", "c"], { nbHits: 1_000_000, nbPages: 3334 }],
     [{ matches: null, next: "x" }, ["a", "b", "c"], { nbHits: 7, nbPages: 3, exhaustiveNbHits: false }],
     [{ matches: 6, degraded: true }, ["a", "b", "c"], { exhaustiveNbHits: false, exhaustiveFacetsCount: false }],
   ];
   for (const [answer, ids, expected] of cases) {
-    const result = await resultOf(page, [{ results: rows("a", "b", "c"), ...answer }]);
+    const result = await resultOf(page, [{ results: rows(...ids), ...answer }]);
     assert.deepEqual(result.hits.map((hit) => hit.objectID), ids);
     assertFields(result, expected);
   }
@@ -274,7 +274,7 @@ test("a facet search marks the typed prefixes, and escapes the values", async ()
   const [result] = await searchClient.searchForFacetValues([{ indexName: "shop/order/new", params }]);
 
   assert.deepEqual(requests, [[{
-    collection: "shop", q: "mug", filter: '"g:brand":"x"', distinct: "product", limit: 0,
+    collection: "shop", q: "mug", filter: '"g:brand":"x"', distinct: "product", match: "best", limit: 0,
     facets: ["g:brand"], facet_query: '"g:brand":ec', facet_limit: 3, facet_count: "groups",
   }]]);
   assert.deepEqual(result!.facetHits, [

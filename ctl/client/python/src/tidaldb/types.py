@@ -756,11 +756,11 @@ class SearchParams(TypedDict):
     filter: NotRequired[str | None]
     """Up to 16 conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-studio:\"Warner, Bros.\"."""
     highlight: NotRequired[Sequence[str] | None]
-    """The attributes to return match offsets for."""
+    """The attributes to return match offsets for; * means all searched attributes."""
     limit: NotRequired[int | None]
     """The maximum number of results; default 20."""
-    match: NotRequired[Literal["any", "all"] | None]
-    """With all, items must contain every query word. With any (the default), partial matches are returned after the full matches."""
+    match: NotRequired[Literal["any", "best", "all"] | None]
+    """With all, items must contain every query word. With best, only the items that matches counts are returned. With any (the default), partial matches are returned after the full matches."""
     max_lag: NotRequired[str | None]
     """The maximum staleness, such as 5s. The response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale."""
     min_index: NotRequired[int | None]

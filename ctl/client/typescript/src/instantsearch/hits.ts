@@ -12,9 +12,6 @@ import type { WidgetParameters } from "./parameters.js";
 /** A result of a search or a feed. */
 type Result = Pick<SearchItem, "id" | "attrs" | "distance" | "highlights" | "snippets">;
 
-// Tidal only highlights the attributes that a search lists.
-const defaultHighlights = ["title", "name", "description"];
-
 // The length that InstantSearch's users expect if attributesToSnippet gives none.
 const defaultSnippetWords = 10;
 
@@ -33,15 +30,13 @@ export function fieldsOf({ attributesToRetrieve }: WidgetParameters, defaultFiel
 
 /** Returns the parameters that select a search's attributes, highlights and snippets. */
 export function contentOf(parameters: WidgetParameters, defaults: SearchDefaults): Pick<SearchParams, "fields" | "highlight" | "snippet"> {
-  const listed = named("attributesToHighlight", parameters.attributesToHighlight) ?? defaults.highlight;
+  const highlight = parameters.attributesToHighlight ?? defaults.highlight ?? ["*"];
   const snippet = named("attributesToSnippet", parameters.attributesToSnippet)?.map(withLength) ?? defaults.snippet;
 
   // Highlights are offsets, so the text of their attributes has to be returned too.
   const retrieved = fieldsOf(parameters, defaults.fields);
   const isRestricted = retrieved && !retrieved.includes("*");
-  const fields = isRestricted ? [...new Set([...retrieved, ...(listed ?? [])])] : undefined;
-
-  const highlight = listed ?? defaultHighlights.filter((name) => fields?.includes(name) ?? true);
+  const fields = isRestricted ? [...new Set([...retrieved, ...highlight.filter((name) => name !== "*")])] : undefined;
   return { fields, highlight, snippet };
 }
 

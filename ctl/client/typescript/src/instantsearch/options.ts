@@ -41,7 +41,7 @@ export interface AdapterOptions extends ConnectionOptions {
    * Tidal parameters for every search, such as `distinct`, `boost` or `order: "personal"`.
    *
    * `filter` applies in addition to the refinements. With `distinct`, hits, facets and pages count groups. `highlight` lists the attributes
-   * in which matches are marked, and defaults to title, name and description. `place` locates the coordinates for geo search.
+   * in which matches are marked, and defaults to all searched ones. `place` locates the coordinates for geo search.
    */
   search?: SearchDefaults | undefined;
   /** Tidal parameters for the recommendation widgets. `boost`, `distinct`, `exclude`, `fields` and `filter` default to those in `search`. */

@@ -12,15 +12,12 @@ import type { SearchDefaults, Settings } from "./options.js";
 import { type WidgetParameters, checkedParameters, refuseAll, searchParameters } from "./parameters.js";
 import type { Plan } from "./plan.js";
 import { clausesOf } from "./refinements.js";
-import { type Selection, selectionOf } from "./selection.js";
+import { selectionOf } from "./selection.js";
 
 const defaultHitsPerPage = 20;
 
 // The maximum `offset` of a search.
 const maxOffset = 10_000;
-
-// Up to this many words, Tidal always ranks the matches before the partial matches.
-const maxShortQueryWords = 5;
 
 /** Plans the searches of one call. Throws an InvalidError for a parameter that has no translation. */
 export function planSearches(requests: readonly SearchRequest[], settings: Settings): Plan<SearchAnswer, SearchResult>[] {
@@ -44,7 +41,7 @@ function planSearch(indexName: string, parameters: WidgetParameters, facetNames:
   const offset = page * hitsPerPage;
   if (offset > maxOffset) throw new InvalidError(`page: ${page} would skip ${offset} hits, limit ${maxOffset}`);
 
-  const ordering = withMatchesFirst(orderingOf(index, parameters, defaults), selection);
+  const ordering = orderingOf(index, parameters, defaults);
   const listing = { ...ordering, ...contentOf(parameters, defaults), limit: hitsPerPage, offset };
   const reads = facetRequests(selection, parameters, clauses, settings.ranges).map((facets, position): SearchRead => {
     const returnsHits = position === 0 && hitsPerPage > 0;
@@ -55,15 +52,12 @@ function planSearch(indexName: string, parameters: WidgetParameters, facetNames:
     const answer = answers[0]!;
     if (parameters.insideBoundingBox) checkBoxAttributes(answer.ignored ?? [], defaults.place);
 
-    // Partial matches follow the counted ones. Listing them would contradict nbHits and the facets.
     const nbHits = countOf(answer, offset);
-    const counted = answer.results.slice(0, Math.max(nbHits - offset, 0));
-
     const style = styleOf(parameters);
     const facetTotal = parameters.facetingAfterDistinct === false ? (answer.matches ?? nbHits) : nbHits;
     const isExact = answer.matches !== null && answers.every(({ degraded, truncated }) => !degraded && !truncated?.includes("groups"));
     return {
-      hits: counted.map((result) => hitOf(result, style, defaults.place)),
+      hits: answer.results.map((result) => hitOf(result, style, defaults.place)),
       nbHits,
       nbPages: pageCount(nbHits, hitsPerPage),
       page,
@@ -90,13 +84,6 @@ function orderingOf(index: Index, parameters: WidgetParameters, defaults: Search
 
   const optsOut = parameters.enablePersonalization === false && defaults.order === "personal";
   return optsOut ? {} : { order: defaults.order, sort: defaults.sort };
-}
-
-/** Sorts a long query by score, which lists only matches. Its plain ranking could put partial matches among them. */
-function withMatchesFirst(ordering: Ordering, { q = "", vector }: Selection): Ordering {
-  const isByRelevance = !ordering.order && !ordering.sort && !vector;
-  const words = q.match(/[\p{L}\p{N}]+/gu) ?? [];
-  return isByRelevance && words.length > maxShortQueryWords ? { sort: "_score:desc" } : ordering;
 }
 
 /** Returns the number of groups or matches. If Tidal could not count them, it returns a lower bound that keeps the next page reachable. */

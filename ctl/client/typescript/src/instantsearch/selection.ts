@@ -25,7 +25,7 @@ export function selectionOf(collection: string, parameters: WidgetParameters, cl
     q: parameters.query || undefined,
     filter: toFilter(clauses, [box, defaults.filter]),
     distinct: distinctOf(parameters, defaults.distinct),
-    match: matchOf(parameters) ?? defaults.match,
+    match: matchOf(parameters, defaults),
     typos: parameters.typoTolerance ?? defaults.typos,
     limit: 0,
   };
@@ -40,7 +40,8 @@ export function distinctOf({ distinct }: WidgetParameters, attribute: SearchPara
   return attribute;
 }
 
-function matchOf({ removeWordsIfNoResults }: WidgetParameters): SearchParams["match"] {
-  if (removeWordsIfNoResults === undefined) return undefined;
-  return removeWordsIfNoResults === "none" ? "all" : "any";
+/** Never asks for partial matches, which would contradict nbHits and the facets. */
+function matchOf({ removeWordsIfNoResults }: WidgetParameters, defaults: SearchDefaults): SearchParams["match"] {
+  const needsAllWords = removeWordsIfNoResults === undefined ? defaults.match === "all" : removeWordsIfNoResults === "none";
+  return needsAllWords ? "all" : "best";
 }
