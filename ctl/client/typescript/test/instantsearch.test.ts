@@ -364,3 +364,36 @@ test("an event that cannot be sent goes to onError", async () => {
     assert.match(String(await reported.promise), message);
   }
 });
+
+test("a facet search marks joined words, and characters inside a Chinese word", async () => {
+  const cases = [["levis", "Levi's", "<mark>Levi&#39;s</mark>"], ["为", "华为", "华<mark>为</mark>"], ["c", "Coca-Cola", "<mark>C</mark>oca-<mark>C</mark>ola"]];
+  for (const [facetQuery, value, highlighted] of cases) {
+    const { searchClient } = scripted({}, { facets: { brand: { [value!]: 1 } } });
+    const [result] = await searchClient.searchForFacetValues([{ indexName: "shop", params: { facetName: "brand", facetQuery } }]);
+    assert.equal(result!.facetHits[0]!.highlighted, highlighted);
+  }
+});
+
+test("a product that no longer exists has no related products, and leaves the other recommendations alone", async () => {
+  const { searchClient } = scripted({}, { status: 404, code: "not_found", effect: "none" }, { results: rows("a"), order: "trending" });
+  const requests = [{ indexName: "shop", model: "related-products", objectID: "gone" }, { indexName: "shop", model: "trending-items" }];
+  const { results } = await searchClient.getRecommendations(requests);
+  assert.deepEqual(results.map(({ hits }) => hits.length), [0, 1]);
+});
+
+test("recommendations do not arrive before the first search", async () => {
+  const slowSearch = Promise.withResolvers<void>();
+  async function fetch(_: string, init: RequestInit): Promise<Response> {
+    if ((init.body as string).includes('"search"')) await slowSearch.promise;
+    else setTimeout(slowSearch.resolve, 20);
+    return Response.json({ responses: [{ status: 200, body: { results: [], matches: 0, ignored: ["highlight", "filter.prise"] } }] });
+  }
+  const { searchClient } = scripted({ fetch });
+
+  const arrivals: unknown[] = [];
+  await Promise.all([
+    searchClient.getRecommendations([{ indexName: "shop", model: "trending-items" }]).then(() => arrivals.push("recommendations")),
+    searchClient.search([{ indexName: "shop", params: {} }]).then(({ results }) => arrivals.push(results[0]!.tidal.ignored)),
+  ]);
+  assert.deepEqual(arrivals, [["filter.prise"], "recommendations"]);
+});

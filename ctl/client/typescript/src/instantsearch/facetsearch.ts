@@ -15,6 +15,10 @@ import { type Selection, selectionOf } from "./selection.js";
 const defaultMaxFacetHits = 10;
 
 const wordPattern = /[\p{L}\p{N}\p{M}]+/gu;
+const letterPattern = /[\p{L}\p{N}]\p{M}*/gu;
+
+// In a script without spaces, any character can begin a word.
+const wordStartPattern = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]|(?<![\p{L}\p{N}\p{M}])[\p{L}\p{N}]/gu;
 
 /** Plans a search for facet values. Throws an InvalidError for a parameter that has no translation. */
 export function planFacetSearch({ indexName, params, ...others }: SearchRequest, settings: Settings): Plan<SearchAnswer, FacetValuesResult> {
@@ -44,21 +48,32 @@ export function planFacetSearch({ indexName, params, ...others }: SearchRequest,
   return { reads: [{ route: "search", params: search }], resultOf };
 }
 
-/** Returns the beginnings of the words in value that equal a typed word, ignoring case and accents. Tidal returns no offsets for facets. */
+/**
+ * Returns the parts of value that equal a typed word and begin one of its words, ignoring case and accents. As in Tidal, a typed word
+ * can span several, such as levis in Levi's. Tidal returns no offsets for facets.
+ */
 function prefixSpans(value: string, typed: string): Span[] {
   const prefixes = new Set((typed.match(wordPattern) ?? []).map(folded));
+  const longest = Math.max(0, ...[...prefixes].map((prefix) => prefix.length));
 
   const spans: Span[] = [];
-  for (const { 0: word, index: start } of value.matchAll(wordPattern)) {
-    const length = longestPrefix(word, prefixes);
+  for (const { index: start } of value.matchAll(wordStartPattern)) {
+    const isInEarlierSpan = start < (spans.at(-1)?.end ?? 0);
+    const length = isInEarlierSpan ? 0 : longestPrefix(value.slice(start), prefixes, longest);
     if (length > 0) spans.push({ start, end: start + length });
   }
   return spans;
 }
 
-function longestPrefix(word: string, prefixes: ReadonlySet<string>): number {
-  let length = word.length;
-  while (length > 0 && !prefixes.has(folded(word.slice(0, length)))) length--;
+/** Returns the length of the longest beginning of text whose letters and digits are one of prefixes, or 0. */
+function longestPrefix(text: string, prefixes: ReadonlySet<string>, longest: number): number {
+  let length = 0;
+  let letters = "";
+  for (const { 0: letter, index } of text.matchAll(letterPattern)) {
+    letters += folded(letter);
+    if (letters.length > longest) break;
+    if (prefixes.has(letters)) length = index + letter.length;
+  }
   return length;
 }
 

@@ -6,4 +6,6 @@ import type { Read } from "../multi.js";
 export interface Plan<Answer, Result> {
   reads: Read[];
   resultOf(answers: Answer[], elapsedMs: number): Result;
+  /** Stands in for a read about an item that does not exist. Without it, that read fails the whole call. */
+  ifNotFound?: Answer;
 }

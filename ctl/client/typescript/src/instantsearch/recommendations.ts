@@ -25,6 +25,8 @@ interface WidgetRequest extends RecommendRequest {
   queryParameters?: object;
 }
 
+type Recommended = Pick<FeedAnswer, "results" | "order" | "degraded" | "ignored">;
+
 const defaultMaxRecommendations = 30;
 
 const queryParameterNames: readonly ParameterName[] = [
@@ -33,7 +35,7 @@ const queryParameterNames: readonly ParameterName[] = [
 ];
 
 /** Plans the feed for a recommendation widget. Throws an InvalidError for a model or a parameter that has no translation. */
-export function planRecommendations(request: WidgetRequest, settings: Settings): Plan<FeedAnswer, RecommendResult> {
+export function planRecommendations(request: WidgetRequest, settings: Settings): Plan<Recommended, RecommendResult> {
   const { indexName, model, objectID, facetName, facetValue, maxRecommendations, threshold, queryParameters, ...others } = request;
   check("model", model, oneOf("related-products", "trending-items"));
   refuseAll(others);
@@ -60,7 +62,7 @@ export function planRecommendations(request: WidgetRequest, settings: Settings):
     limit,
   };
 
-  function resultOf(answers: FeedAnswer[], elapsedMs: number): RecommendResult {
+  function resultOf(answers: Recommended[], elapsedMs: number): RecommendResult {
     const { results, order, degraded, ignored = [] } = answers[0]!;
     if (box) checkBoxAttributes(ignored, place);
 
@@ -68,7 +70,10 @@ export function planRecommendations(request: WidgetRequest, settings: Settings):
     const hits = results.map((result) => hitOf(result, style, place));
     return { hits, index: indexName, processingTimeMS: elapsedMs, tidal: { order, degraded } };
   }
-  return { reads: [{ route: "feed", params }], resultOf };
+
+  // A product page can outlive its product, which must not take the page's other recommendations with it.
+  const ifNotFound = { results: [], order: "like", degraded: false };
+  return { reads: [{ route: "feed", params }], resultOf, ifNotFound };
 }
 
 function rankingOf(model: string, objectID: string | undefined, { enablePersonalization }: WidgetParameters): Pick<FeedParams, "like" | "order" | "seen"> {

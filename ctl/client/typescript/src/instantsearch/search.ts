@@ -100,6 +100,7 @@ function pageCount(nbHits: number, hitsPerPage: number): number {
 }
 
 function detailsOf({ corrections = {}, degraded, dropped_words = [], ignored = [], truncated = [] }: SearchAnswer): ResultDetails {
-  // Bounds are requested for every facet, so it is no mistake that some of them are not numeric.
-  return { corrections, degraded, dropped_words, ignored: ignored.filter((name) => !name.startsWith("bounds.")), truncated };
+  // The adapter always asks for highlights, and for the bounds of every facet, so it is no mistake if they have no effect.
+  const isMistake = (name: string): boolean => name !== "highlight" && !name.startsWith("bounds.");
+  return { corrections, degraded, dropped_words, ignored: ignored.filter(isMistake), truncated };
 }

@@ -13,9 +13,12 @@ export type Reader = (reads: Read[]) => Promise<ReadResult<unknown>[]>;
 
 /** Returns a search client that runs its reads with `read`. */
 export function createSearchClient(settings: Settings, read: Reader): SearchClient {
+  let firstSearch: Promise<unknown> | undefined;
+
   async function search<T>(requests: readonly SearchRequest[]): Promise<{ results: SearchResult<T>[] }> {
-    const results = await run(planSearches(requests, settings), read);
-    return { results: results as SearchResult<T>[] };
+    const running = run(planSearches(requests, settings), read);
+    firstSearch ??= running;
+    return { results: (await running) as SearchResult<T>[] };
   }
 
   // The widgets pass an array, although the libraries' types declare the other form.
@@ -35,6 +38,12 @@ export function createSearchClient(settings: Settings, read: Reader): SearchClie
   async function getRecommendations<T>(requests: readonly RecommendRequest[]): Promise<{ results: RecommendResult<T>[] }> {
     const plans = requests.map((request) => planRecommendations(request, settings));
     const results = await run(plans, read);
+
+    // InstantSearch renders every widget when recommendations arrive, and infiniteHits throws unless it has had a search result by then.
+    if (firstSearch) {
+      await Promise.allSettled([firstSearch]);
+      await new Promise((resolve) => setTimeout(resolve));
+    }
     return { results: results as RecommendResult<T>[] };
   }
 
@@ -47,9 +56,12 @@ async function run<Answer, Result>(plans: readonly Plan<Answer, Result>[], read:
   const outcomes = await read(plans.flatMap((plan) => plan.reads));
   const elapsedMs = Math.round(performance.now() - began);
 
-  const answers = outcomes.map((outcome) => {
-    if (!outcome.ok) throw outcome.error;
-    return outcome.body as Answer;
+  return plans.map((plan) => {
+    const answers = outcomes.splice(0, plan.reads.length).map((outcome) => {
+      if (outcome.ok) return outcome.body as Answer;
+      if (outcome.error.code === "not_found" && plan.ifNotFound) return plan.ifNotFound;
+      throw outcome.error;
+    });
+    return plan.resultOf(answers, elapsedMs);
   });
-  return plans.map((plan) => plan.resultOf(answers.splice(0, plan.reads.length), elapsedMs));
 }
