@@ -16,6 +16,7 @@ const (
 	MaxWeight         = 1e6
 	MaxDimension      = 4096      // floats of an embedding
 	MaxLineBytes      = 128 << 10 // one line of a stream
+	MaxChangeBytes    = 1 << 20   // one line of a change feed, which may hold a collection's settings
 	DefaultCollection = "default"
 	ShardedCollection = "sharded" // of the routes below /sharded
 )
@@ -126,8 +127,8 @@ type Schema struct {
 	PlacedAs string `json:"placed_as,omitempty"`
 }
 
-// Explicit returns s with the defaults of PersonalFeeds and Search.Fields spelled out. Declaring the result replaces
-// these two settings, whereas omitting them keeps the values that the collection has.
+// Explicit returns s with the defaults of PersonalFeeds, Search.Fields and Search.Rules spelled out. Declaring the result
+// replaces these settings, whereas omitting them keeps the values that the collection has.
 func (s Schema) Explicit() Schema {
 	if s.PersonalFeeds == nil {
 		s.PersonalFeeds = new(true)
@@ -139,6 +140,9 @@ func (s Schema) Explicit() Schema {
 	}
 	if search.Fields == nil {
 		search.Fields = map[string]int{}
+	}
+	if search.Rules == nil {
+		search.Rules = map[string]Rule{}
 	}
 	s.Search = &search
 	return s
@@ -291,8 +295,10 @@ type FeedAnswer struct {
 	Next string `json:"next,omitempty"`
 	// Ignored is as in a SearchAnswer. It has order if like has decided the order, and seen without a user.
 	Ignored []string `json:"ignored,omitempty"`
-	// Truncated has "distinct" if the list ends early because too many items share their groups.
+	// Truncated has "distinct" if the list ends early because too many items share their groups, and "rules" as in a SearchAnswer.
 	Truncated []string `json:"truncated,omitempty"`
+	// Rules is as in a SearchAnswer.
+	Rules []string `json:"rules,omitempty"`
 	// UnknownLike has the ids in the parameter like that no item has. The feed is that for the other ones.
 	UnknownLike []string `json:"unknown_like,omitempty"`
 }
@@ -330,6 +336,8 @@ type FeedExplanation struct {
 	Trend *TrendExplanation `json:"trend,omitempty"`
 
 	Boost *BoostExplanation `json:"boost,omitempty"`
+
+	PinExplanation
 }
 
 // FeedRanks are the ranks of an item in the lists from which a feed is merged, from 1; left out: it is not in the list.

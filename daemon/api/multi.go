@@ -52,6 +52,7 @@ type RankRequest struct {
 	Near      string   `json:"near,omitempty"`
 	Within    string   `json:"within,omitempty"`
 	Place     string   `json:"place,omitempty"`
+	Rules     string   `json:"rules,omitempty"`
 
 	Limit   *uint64  `json:"limit,omitempty"`
 	Offset  uint64   `json:"offset,omitempty"`

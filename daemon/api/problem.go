@@ -72,6 +72,14 @@ func BadField(field, format string, args ...any) *Problem {
 	return p
 }
 
+// At returns a copy of p, a result of BadField, that names field instead.
+func (p *Problem) At(field string) *Problem {
+	moved := *p
+	moved.Field = field
+	moved.Detail = field + ": " + strings.TrimPrefix(p.Detail, p.Field+": ")
+	return &moved
+}
+
 // TooLarge refuses something that has more than limit bytes.
 func TooLarge(what string, limit int64) *Problem {
 	p := NewProblem(CodeTooLarge, fmt.Sprintf("the %s is larger than %d bytes", what, limit))

@@ -42,6 +42,7 @@ const (
 	TruncatedHighlights  = "highlights"  // a result has more places: request it with limit=1
 	TruncatedDistinct    = "distinct"    // too many items share their groups to find further ones: narrow the filter
 	TruncatedGroups      = "groups"      // there are more groups than are counted exactly: narrow the filter
+	TruncatedRules       = "rules"       // the rules that apply have more pins or boosts than a request can use: let fewer of them overlap
 )
 
 // AllAttributes, in the parameter highlight, stands for every searched attribute.
@@ -90,6 +91,9 @@ type SearchRequest struct {
 	Near   string   `json:"near,omitempty"`   // LAT,LON in degrees: each result gets its distance from there
 	Within string   `json:"within,omitempty"` // only items at most so far from Near: 500m, 25km or 10mi
 	Place  string   `json:"place,omitempty"`  // PATH or LATPATH,LONPATH: where items have their places; default: the usual attributes
+
+	Rules   string       `json:"rules,omitempty"`   // on or off: whether merchandising rules apply; default: on
+	Preview *RulePreview `json:"preview,omitempty"` // tries rules without saving them; it needs the role read
 }
 
 // SearchAnswer is the body of GET and POST /search.
@@ -111,8 +115,10 @@ type SearchAnswer struct {
 	// It also has boost without a score, a personal order without a user, and PARAMETER.ATTRIBUTE if no item has a suitable value there.
 	Ignored []string `json:"ignored,omitempty"`
 	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words,
-	// distinct, groups.
+	// distinct, groups, rules.
 	Truncated []string `json:"truncated,omitempty"`
+	// Rules names the merchandising rules that apply, in order of precedence.
+	Rules []string `json:"rules,omitempty"`
 	// Exhausted says that results are few because diversity has passed over too many items.
 	Exhausted bool `json:"exhausted"`
 	// Corrections has the words that were found instead of words that no item contains.
@@ -173,6 +179,8 @@ type SearchExplanation struct {
 	// Count is the number of days on which the user chose the item, if there are several. PersonalFactor includes the lift for
 	// these repeats.
 	Count int `json:"count,omitempty"`
+
+	PinExplanation
 }
 
 // SearchRanks are the ranks of an item, from 1, by text and by vector; left out: it is not within the depth.
@@ -200,6 +208,8 @@ type SearchSettings struct {
 	Synonyms map[string][]string `json:"synonyms,omitempty"`
 	// SynonymGroups has groups of words that all find each other: [["couch", "sofa"]].
 	SynonymGroups [][]string `json:"synonym_groups,omitempty"`
+	// Rules are the merchandising rules, by name. Nil keeps the present rules, and an empty map removes them.
+	Rules map[string]Rule `json:"rules,omitzero"`
 	// Links says that links are searched like other words. Default: only those in titles, and in Fields whose whole text is one.
 	Links bool `json:"links,omitempty"`
 	// Plain says that texts have no markup, so what looks like a tag or an entity is searched as it is written.

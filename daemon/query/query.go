@@ -116,7 +116,7 @@ func Collection(view *state.View, name string) (entity.Collection, error) {
 	if !ok {
 		return entity.Collection{}, &NoCollectionError{Name: name}
 	}
-	c, err := entity.DecodeCollection(name, record)
+	c, err := entity.BorrowCollection(name, record)
 	if err != nil {
 		return entity.Collection{}, fmt.Errorf("read collection %q: %w", name, err)
 	}

@@ -112,6 +112,20 @@ func (r *SearchRequest) HasWords() bool {
 // Describes reports whether r asks for facets, bounds or the number of groups, which depend on all matches.
 func (r *SearchRequest) Describes() bool { return len(r.Facets)+len(r.Bounds) > 0 || r.CountsGroups }
 
+// Plain returns r without grouping, pagination, facets and bounds.
+func (r SearchRequest) Plain() SearchRequest {
+	r.Distinct = ""
+	r.Diversity = Diversity{}
+
+	r.Skip = 0
+	r.Shown = Shown{}
+
+	r.Facets = nil
+	r.Bounds = nil
+	r.CountsGroups = false
+	return r
+}
+
 // ListDepth returns Depth or its default.
 func (r *SearchRequest) ListDepth() int { return cmp.Or(r.Depth, max(FusedItems, r.Limit)) }
 
@@ -136,6 +150,8 @@ type SearchResult struct {
 	// counts the items with the same words as the best item, or with more words. With a vector, it is the
 	// length of the list.
 	Matches int `json:"Matches"`
+	// Included is how many of Matches are counted only because they are pinned.
+	Included int `json:"-"`
 	// Partial is the number of partial matches, which are listed in addition to Matches.
 	Partial int        `json:"Partial,omitempty"`
 	Words   int        `json:"-"` // number of query words
@@ -185,12 +201,18 @@ func (out *SearchResult) Settle() {
 // DropPartial removes the partial matches from the settled result of r, which must have OnlyMatches.
 func (out *SearchResult) DropPartial(r *SearchRequest) {
 	out.Partial = 0
+	out.Hits = slices.DeleteFunc(out.Hits, func(h Hit) bool { return !out.IsMatch(r, &h) })
+}
 
-	// A sorted list has partial matches only if it has no others, and every result of a vector search is a match.
-	isByRelevance := out.Words > 0 && len(r.Sort) == 0 && len(r.Vector) == 0
-	out.Hits = slices.DeleteFunc(out.Hits, func(h Hit) bool {
-		return out.Words > 0 && out.Matches == 0 || isByRelevance && !h.Full && !h.Leads
-	})
+// IsMatch reports whether Matches counts h, a hit in the settled result of r, which must have OnlyMatches.
+func (out *SearchResult) IsMatch(r *SearchRequest, h *Hit) bool {
+	switch {
+	case out.Words == 0 || len(r.Vector) > 0:
+		return true
+	case out.Matches == 0:
+		return false
+	}
+	return len(r.Sort) > 0 || h.Full || h.Leads // A sorted list has partial matches only if it has no others.
 }
 
 // IndexBehindError reports that items are not indexed yet.

@@ -62,7 +62,7 @@ func unquotedNumber(v jsontext.Value) jsontext.Value {
 }
 
 // idFields are the fields of request bodies whose strings may be written as integers.
-var idFields = []string{"id", "ids", "item", "user", "exclude", "like", "q"}
+var idFields = []string{"id", "ids", "item", "user", "exclude", "like", "q", "pin", "hide"}
 
 // usualForms lets Object read ids and times as a Decoder does.
 var usualForms = json.WithUnmarshalers(json.JoinUnmarshalers(json.UnmarshalFromFunc(unmarshalID), json.UnmarshalFromFunc(unmarshalTime)))

@@ -32,6 +32,8 @@ type Declared struct {
 	// The defaults of these two settings store and reveal more than any other value, so omitting them does not reset them.
 	keepsPersonalFeeds bool
 	keepsSearchFields  bool
+	// Rules are usually maintained by other people than the program that declares the collection.
+	keepsRules bool
 }
 
 // Declaration is Schema for the body of a PUT, which may be a whole api.CollectionAnswer.
@@ -48,29 +50,40 @@ func Declaration(body []byte) (Declared, error) {
 		fields = slices.DeleteFunc(fields, func(f field) bool { return slices.Contains(reportedFields, f.name) })
 	}
 
-	// A response says that all attributes are searched by having search settings without fields.
-	namesSearchFields := isResponse && has(fields, "search") || slices.ContainsFunc(fields, hasSearchFields)
-	d := Declared{keepsPersonalFeeds: !has(fields, "personal_feeds"), keepsSearchFields: !namesSearchFields}
+	// A response says that all attributes are searched, or that there are no rules, by having search settings without them.
+	hasAllSearchSettings := isResponse && has(fields, "search")
+	d := Declared{
+		keepsPersonalFeeds: !has(fields, "personal_feeds"),
+		keepsSearchFields:  !hasAllSearchSettings && !hasSearchSetting(fields, "fields"),
+		keepsRules:         !hasAllSearchSettings && !hasSearchSetting(fields, "rules"),
+	}
 	d.Schema, d.Sharded, err = schemaOf(fields)
 	return d, err
 }
 
-func hasSearchFields(f field) bool {
-	if f.name != "search" {
-		return false
-	}
-	settings, err := within(f.name, f)
-	return err == nil && has(settings, "fields")
+func hasSearchSetting(fields []field, name string) bool {
+	return slices.ContainsFunc(fields, func(f field) bool {
+		if f.name != "search" {
+			return false
+		}
+		settings, err := within(f.name, f)
+		return err == nil && has(settings, name)
+	})
 }
 
 // KeepsSettings reports whether the result of Over depends on the collection's current settings.
-func (d Declared) KeepsSettings() bool { return d.keepsPersonalFeeds || d.keepsSearchFields }
+func (d Declared) KeepsSettings() bool {
+	return d.keepsPersonalFeeds || d.keepsSearchFields || d.keepsRules
+}
 
-// Over returns the declared schema, with personal_feeds and search.fields taken from current if the body omits them.
+// Over returns the declared schema, with personal_feeds, search.fields and search.rules taken from current if the body omits them.
 func (d Declared) Over(current entity.Schema) entity.Schema {
 	s := d.Schema
 	if d.keepsPersonalFeeds {
 		s.NoInteractions = current.NoInteractions
+	}
+	if d.keepsRules {
+		s.Rules = current.Rules
 	}
 
 	if fields := current.Searched().Fields; d.keepsSearchFields && len(fields) > 0 {
@@ -206,7 +219,7 @@ func wholeNumber(f field, least, most uint64) (int, error) {
 }
 
 // search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …, "synonym_groups": …,
-// "links": bool, "plain": bool}. All are optional. The last four go to schema.
+// "rules": …, "links": bool, "plain": bool}. All are optional. The last five go to schema.
 func search(f field, schema *entity.Schema) (*entity.Search, error) {
 	settings, err := within(f.name, f)
 	if err != nil {
@@ -226,6 +239,8 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 			schema.Synonyms, err = synonyms(path, o)
 		case "synonym_groups":
 			groups, err = synonymGroups(path, o)
+		case "rules":
+			schema.Rules, err = merchandisingRules(path, o)
 		case "links":
 			schema.Links, err = trueOrFalse(path, o)
 		case "plain":

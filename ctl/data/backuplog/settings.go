@@ -36,6 +36,7 @@ func differences(have, want *entity.Schema) []string {
 		"search":            reflect.DeepEqual(have.Search, want.Search),
 		"search.links":      have.Links == want.Links,
 		"search.plain":      have.Plain == want.Plain,
+		"search.rules":      have.Rules == want.Rules,
 		"search.synonyms":   have.Synonyms == want.Synonyms,
 		"signals":           slices.Equal(have.Types, want.Types),
 		"signals.means":     maps.Equal(have.Meanings, want.Meanings),

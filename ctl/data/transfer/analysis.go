@@ -93,14 +93,14 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 		}
 	}
 
-	accepted := schema
+	accepted := schema.Explicit()
 	if !a.syncs {
-		accepted = withoutSync(schema)
+		accepted = withoutSync(accepted)
 	}
 
 	collection := client.NewCollection[struct{}](a.target.Client, name)
 	err = a.target.retry(ctx, func() error {
-		_, err := collection.Declare(ctx, accepted.Explicit())
+		_, err := collection.Declare(ctx, accepted)
 		return err
 	})
 	if err != nil {
@@ -110,10 +110,20 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 }
 
 // withoutSync returns the closest settings to s that a cluster accepts before it uses api.CapabilitySync. It keeps groups of
-// synonyms, which nothing could replace, so that the cluster refuses them.
+// synonyms and rules, which nothing could replace, so that the cluster refuses them. s must have search settings.
 func withoutSync(s api.Schema) api.Schema {
 	s.PlacedAs = ""
 	s.Analysis = min(s.Analysis, text.Version4.Number())
+	return withoutEmptyRules(s)
+}
+
+// withoutEmptyRules returns s, which must have search settings, for a collection that has no rules to remove. A member of 0.8.0
+// would refuse the empty setting.
+func withoutEmptyRules(s api.Schema) api.Schema {
+	if search := *s.Search; len(search.Rules) == 0 {
+		search.Rules = nil
+		s.Search = &search
+	}
 	return s
 }
 

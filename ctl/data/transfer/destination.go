@@ -172,7 +172,11 @@ func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted fun
 		if settings != nil {
 			condition = client.IfMatch(settings.ETag())
 		}
-		_, err = collection.DeclareIf(ctx, schema.Explicit(), condition)
+		declared := schema.Explicit()
+		if settings == nil || len(settings.Search.Rules) == 0 {
+			declared = withoutEmptyRules(declared)
+		}
+		_, err = collection.DeclareIf(ctx, declared, condition)
 		if client.HasCode(err, api.CodePreconditionFailed) {
 			return errBehind
 		}

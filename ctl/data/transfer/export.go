@@ -28,7 +28,7 @@ const (
 const exportVersion = 1
 
 // maxLineBytes bounds a line of an export. Settings are the longest: 64 KiB, of which each byte may be escaped.
-const maxLineBytes = 1 << 20
+const maxLineBytes = api.MaxChangeBytes
 
 type header struct {
 	Kind    string    `json:"kind"`

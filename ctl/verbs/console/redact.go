@@ -15,7 +15,7 @@ const removed = "(removed)"
 
 var (
 	// private lists the JSON fields that hold user data or application-supplied text.
-	private = []string{"user", "item", "prefix", "note", "last_error", "checkpoint.error", "failing.cause", "synonyms", "synonym_groups"}
+	private = []string{"user", "item", "prefix", "note", "last_error", "checkpoint.error", "failing.cause", "synonyms", "synonym_groups", "search.rules"}
 
 	// prose lists the JSON fields that hold messages, which may quote private data.
 	prose = []string{"text", "detail", "held_by", "error", "message", "value", "title", "log_error", "Missing"}
@@ -94,7 +94,7 @@ func (r *redactor) dropPrivate(parent, name string, v any) any {
 			r.cited = append(r.cited, text)
 		}
 		return removed
-	case name == "synonyms", name == "synonym_groups":
+	case name == "synonyms", name == "synonym_groups", name == "rules":
 		return nil
 	}
 	return v

@@ -138,7 +138,8 @@ const CapOwners Capabilities = 1 << 34
 
 // CapSync covers the deletion of an item that keeps its signals, its embedding and its place in histories, version 5 of
 // the analysis of texts, groups of synonyms, index records that list the formerly searched attributes, and copies that keep
-// the ages of their items and their assignment to shards. It also covers facet_count and match=best in shards.
+// the ages of their items and their assignment to shards. It also covers merchandising rules, and facet_count and match=best
+// in shards.
 const CapSync Capabilities = 1 << 35
 
 // LastRelease is the only earlier release whose members can run in one cluster with this version.

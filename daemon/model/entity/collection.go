@@ -95,6 +95,8 @@ type Schema struct {
 	Plain bool
 	// Synonyms apply to the text of a search, so they do not concern the index.
 	Synonyms Synonyms
+	// Rules apply to the results of searches and feeds, so they do not concern the index either.
+	Rules Rules
 	// NoInteractions reports that the collection stores no interactions of users, so it has no personal feeds.
 	NoInteractions bool
 	// NewItemMilli is the score that an item has when it is created, in thousandths: 0 to MaxMilli. It decays like a signal.
@@ -379,6 +381,14 @@ func (c Collection) Encode() []byte {
 // DecodeCollection decodes the record of the collection called name. The result shares no memory with b. Errors:
 // *FormatError.
 func DecodeCollection(name string, b []byte) (Collection, error) {
+	c, err := BorrowCollection(name, b)
+	c.Rules = Rules(strings.Clone(string(c.Rules)))
+	return c, err
+}
+
+// BorrowCollection is like DecodeCollection for a record that is never modified. The result's Rules share its memory, because
+// copying them would take longer than most searches.
+func BorrowCollection(name string, b []byte) (Collection, error) {
 	d := fields.MakeReader(b)
 	version := d.Version(collectionVersion1, collectionSearched+collectionLineage+collectionCounted)
 	c := Collection{Name: name}
@@ -436,7 +446,7 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 		c.Search = readSearch(&d)
 	}
 	if flags&collectionExtras != 0 {
-		c.ReadExtras(&d)
+		c.borrowExtras(&d)
 	}
 	if err := finish(&d, "collection"); err != nil {
 		return Collection{}, err
@@ -534,5 +544,5 @@ func (s *Schema) Validate() error {
 	if err := s.Synonyms.validate(); err != nil {
 		return fmt.Errorf("synonyms: %w", err)
 	}
-	return s.Search.validate()
+	return cmp.Or(s.Rules.validate(), s.Search.validate())
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/fields"
 )
@@ -35,6 +36,7 @@ var extras = []extra{
 	switchExtra(9, func(s *Schema) *bool { return &s.Links }),
 	switchExtra(10, func(s *Schema) *bool { return &s.Plain }),
 	{11, func(s *Schema) []byte { return []byte(s.PlacedAs) }, decodePlacedAs},
+	rulesExtra,
 }
 
 func decodePlacedAs(s *Schema, value []byte) error {
@@ -63,6 +65,12 @@ func (s *Schema) Extras() []byte {
 
 // ReadExtras decodes a non-nil result of Extras into s. Errors are recorded in d.
 func (s *Schema) ReadExtras(d *fields.Reader) {
+	s.borrowExtras(d)
+	s.Rules = Rules(strings.Clone(string(s.Rules)))
+}
+
+// borrowExtras is like ReadExtras, but s.Rules shares its memory with the input of d.
+func (s *Schema) borrowExtras(d *fields.Reader) {
 	count, last := d.Count(1), uint64(0)
 	if count == 0 {
 		d.Failf("an empty list of optional settings")

@@ -92,7 +92,7 @@ func (s *Schema) NeedsProse() bool {
 
 // NeedsSync reports whether s has settings that the log may only have if it uses the capability sync.
 func (s *Schema) NeedsSync() bool {
-	return s.Analysis >= text.Version5 || s.Synonyms.hasGroups() || s.PlacedAs != ""
+	return s.Analysis >= text.Version5 || s.Synonyms.hasGroups() || s.PlacedAs != "" || s.Rules != ""
 }
 
 // NamedAnalysis returns the version of the analysis that a declaration names. If it names none, a collection keeps its version, and a

@@ -152,6 +152,29 @@ func Places(s string) iter.Seq2[int, int] {
 	}
 }
 
+// Words iterates over the words in s without possessive endings. In scripts without spaces, each character is a word, so that
+// one text contains another if it contains its words in sequence.
+func Words(s string) iter.Seq[string] {
+	return func(yield func(word string) bool) {
+		for t := range tokens(s) {
+			run := s[t.start:t.end]
+			if !t.unspaced {
+				if !IsPossessive(s, t.start, t.end) && !yield(run) {
+					return
+				}
+				continue
+			}
+
+			at := characters(run)
+			for i := range len(at) - 1 {
+				if !yield(run[at[i]:at[i+1]]) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // stemmed returns the term for word in version 2 and later. The result is valid until a is next used.
 func (a *Analyzer) stemmed(word string) []byte {
 	if term, ok := a.known.get(word); ok {

@@ -13,7 +13,7 @@ import (
 
 const (
 	// recordBytes is the memory overhead of a record.
-	recordBytes = 232
+	recordBytes = 248
 	// stripes is the number of groups of keys for which the last write is remembered.
 	stripes = 1024
 )
@@ -69,6 +69,25 @@ func GetThrough(view *state.View, read func(key []byte) ([]byte, bool, error), k
 	return slices.Clip(value), ok, nil
 }
 
+// Derived returns the value that derive computes from the record at key, which must be in view. It caches the value for as long as
+// Get caches the record, so a key can have only one kind of derived value, which must be immutable. derive also returns the
+// value's size in bytes.
+func Derived[T any](view *state.View, key []byte, derive func() (_ *T, bytes int, _ error)) (*T, error) {
+	c, err := state.CacheOf(view, memory.Records, newRecords)
+	if err != nil {
+		return nil, err
+	}
+	if known := c.derived(key, view.Revision()); known != nil {
+		return known.(*T), nil
+	}
+
+	value, size, err := derive()
+	if err == nil {
+		c.addDerived(key, view.Revision(), value, size)
+	}
+	return value, err
+}
+
 func isKept(key []byte) bool { return len(key) > 0 && slices.Contains(recordTables, key[0]) }
 
 // records caches the current values of recently read keys. A commit invalidates the keys that it writes.
@@ -94,6 +113,8 @@ type record struct {
 
 	key    string
 	number itemNumber // zero if not in byNumber
+
+	derived any // see Derived; nil if there is none
 }
 
 func newRecords(account *memory.Account, revision uint64) *records {
@@ -111,6 +132,25 @@ func (s *records) get(key []byte, revision uint64) (value []byte, ok bool) {
 	}
 	r.entry.Touch()
 	return slices.Clip(r.value), true
+}
+
+func (s *records) derived(key []byte, revision uint64) any {
+	s.account.Lock()
+	defer s.account.Unlock()
+	if r := s.byKey[string(key)]; s.holds(r, revision) {
+		return r.derived
+	}
+	return nil
+}
+
+// addDerived attaches a value that was computed at revision to the record of key, if that is the same record.
+func (s *records) addDerived(key []byte, revision uint64, value any, bytes int) {
+	s.account.Lock()
+	defer s.account.Unlock()
+	if r := s.byKey[string(key)]; s.holds(r, revision) && r.derived == nil {
+		r.derived = value
+		r.entry.Resize(r.entry.Bytes() + int64(bytes))
+	}
 }
 
 // holds reports whether r, which may be nil, is valid at revision. REQUIRES: account held.

@@ -38,16 +38,25 @@ func (d Distinct) GroupOf(item *rank.Item) string {
 
 // OtherThan returns the filter for the items that are not in a group with one of hits, which must have their attributes.
 func (d Distinct) OtherThan(hits []Hit) filter.Filter {
-	others := filter.Condition{Attribute: string(d), Not: true}
-	for i := range hits {
-		if group := d.GroupOf(&hits[i].Ranked); group[0] == valueGroup {
-			others.Values = append(others.Values, entity.Unescaped([]byte(group[1:])))
-		}
-	}
+	others := d.SameAs(hits)
 	if len(others.Values) == 0 {
 		return nil
 	}
+
+	others.Not = true
 	return filter.Filter{others}
+}
+
+// SameAs returns the condition that an item has the group value of one of hits, which must have their attributes. It has no
+// values if each of them is a group of its own.
+func (d Distinct) SameAs(hits []Hit) filter.Condition {
+	same := filter.Condition{Attribute: string(d)}
+	for i := range hits {
+		if group := d.GroupOf(&hits[i].Ranked); group[0] == valueGroup {
+			same.Values = append(same.Values, entity.Unescaped([]byte(group[1:])))
+		}
+	}
+	return same
 }
 
 // Collapse returns the first of items in each group, except for the groups in shown. item returns the item of a result,

@@ -91,6 +91,8 @@ type Item struct {
 	// Distance is in metres, and is computed from Attrs by the member that received the request. It is nil if
 	// there is no origin or the item has no location.
 	Distance *float64 `json:"-"`
+	// PinnedBy names the merchandising rule that has pinned the item, if any. Like Distance, it is never set by a shard.
+	PinnedBy string `json:"-"`
 }
 
 // Precedence compares the items of a popularity feed by descending mass, then ascending id. See Steering for

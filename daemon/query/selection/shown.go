@@ -34,6 +34,13 @@ func (s Shown) Has(id string) bool {
 	return found
 }
 
+// Union returns the items of both s and other, which must have the same seed.
+func (s Shown) Union(other Shown) Shown {
+	hashes := slices.Concat(s.Hashes, other.Hashes)
+	slices.Sort(hashes)
+	return Shown{s.Seed, slices.Compact(hashes)}
+}
+
 // With returns a copy of s with ids added.
 func (s Shown) With(ids []string) Shown {
 	hashes := append(make([]uint32, 0, len(s.Hashes)+len(ids)), s.Hashes...)

@@ -20,13 +20,15 @@ import (
 //	version 1  | skip uvarint … |
 //	version 3  | parts uvarint | (skip uvarint | shown uvarint) … | hashes |
 //	version 4  | depth uvarint | 1 or 3 u8 | the fields of that version |
+//	version 5  | count uvarint | hashes of pinned items | 1, 3 or 4 u8 | the fields of that version |
 //
 // The hashes are sorted and their deltas are Rice-coded, so 999 of them take fewer than 4,000 characters.
 const (
-	skipCursorVersion  = 1
-	shownCursorVersion = 3
-	deepCursorVersion  = 4
-	cursorHeader       = 1 + 8
+	skipCursorVersion   = 1
+	shownCursorVersion  = 3
+	deepCursorVersion   = 4
+	pinnedCursorVersion = 5
+	cursorHeader        = 1 + 8
 	// maxPosition ensures that a position plus a limit fits in a 32-bit int.
 	maxPosition = math.MaxInt32 / 2
 )
@@ -42,6 +44,17 @@ type cursor struct {
 	counts []int
 	// depth is the depth of a vector search if the first page's limit has raised it, and otherwise 0.
 	depth int
+	// pinned holds the pinned items before the page, which the other fields do not count. It has the same seed as shown.
+	pinned query.Shown
+}
+
+// position returns the number of results before the page.
+func (c cursor) position() int {
+	n := c.shown.Len() + c.pinned.Len()
+	for _, skip := range c.skips {
+		n += skip
+	}
+	return n
 }
 
 // mayRemember reports whether pages starting offset items after c may track the items shown. Deep pages must
@@ -89,12 +102,20 @@ func (c cursor) encode() string {
 
 // header returns the bytes that precede the fields of version.
 func (c cursor) header(version byte) []byte {
-	if c.depth == 0 {
-		return binary.BigEndian.AppendUint64([]byte{version}, c.shown.Seed)
+	// Each optional part is a version that wraps the next one.
+	var versions []byte
+	if hashes := c.pinned.Hashes; len(hashes) > 0 {
+		hashes = hashes[:min(len(hashes), api.MaxRemembered)] // Only rules that keep changing could pin so many.
+		versions = binary.AppendUvarint(append(versions, pinnedCursorVersion), uint64(len(hashes)))
+		versions = appendHashes(versions, hashes)
 	}
+	if c.depth != 0 {
+		versions = binary.AppendUvarint(append(versions, deepCursorVersion), uint64(c.depth))
+	}
+	versions = append(versions, version)
 
-	b := binary.BigEndian.AppendUint64([]byte{deepCursorVersion}, c.shown.Seed)
-	return append(binary.AppendUvarint(b, uint64(c.depth)), version)
+	b := binary.BigEndian.AppendUint64([]byte{versions[0]}, c.shown.Seed)
+	return append(b, versions[1:]...)
 }
 
 // depthOf returns the depth of the vector search that a cursor continues. A bad cursor is reported when its page is opened.
@@ -122,6 +143,10 @@ func decodeCursor(text string, list uint64, parts ...int) (c cursor, err error) 
 	}
 
 	version := b[0]
+	if version == pinnedCursorVersion {
+		c.pinned.Hashes = readHashes(&d, number(api.MaxRemembered))
+		version = d.U8()
+	}
 	if version == deepCursorVersion {
 		c.depth, version = number(api.MaxDepth), d.U8()
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/model/rules"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -328,6 +329,7 @@ type FeedRequest struct {
 	Explain    bool
 	Complete   bool // return an error if items of a shard are missing, or if Like or Filter may miss some
 	Read
+	Merchandising
 
 	Sort    query.Sort // replaces the order by scores; not with Like or Diversity
 	Without []string   // ids of items to leave out
@@ -337,6 +339,7 @@ type FeedRequest struct {
 	Near   *Near // as in a SearchRequest
 
 	shown query.Shown // the items of earlier pages
+	pins  []*pin      // see ruling
 	// mixes makes a personalized feed of a sharded collection reserve positions for unseen items.
 	mixes     bool
 	positions query.Positions
@@ -361,7 +364,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	if len(req.Sort) > 0 {
 		return d.sortedFeed(ctx, req)
 	}
-	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true, usesRules: !req.NoRules}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
@@ -452,7 +455,19 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if err != nil {
 		return err
 	}
-	p.expect(&query.SearchRequest{Filter: req.Filter, Boosts: req.Boosts})
+	asSearch := query.SearchRequest{Filter: req.Filter, Boosts: req.Boosts, User: req.User, Without: req.Without}
+	p.expect(&asSearch)
+
+	// A pinned item is neither similar to the given ones, nor one that the user has chosen before.
+	allowsPins := len(req.Like) == 0 && !req.Again
+	ruled, err := p.merchandise(req.Merchandising, rules.Request{IsFeed: true, Filter: req.Filter}, &asSearch, allowsPins)
+	if err != nil {
+		return err
+	}
+	req.Boosts = asSearch.Boosts
+	req.Without = asSearch.Without
+	req.pins = ruled.pins
+
 	req.Filter = slices.Concat(p.scope.Items, req.Filter, circle)
 	feed, next, err := p.feedPage(req)
 
@@ -478,8 +493,9 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	}
 	out.Next = next
 	out.Ignored = p.ignored
-	out.Truncated = feed.Truncated
-	isExplained := func(r query.Ranked) bool { return r.Explanation != nil || r.Factors != query.Factors{} }
+	out.Rules = ruled.names
+	out.Truncated = ruled.truncated(feed.Truncated)
+	isExplained := func(r query.Ranked) bool { return r.Explanation != nil || isSteered(&r) }
 	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, isExplained) {
 		out.Ignored = append(out.Ignored, "explain")
 	}
@@ -498,6 +514,9 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 		}
 		if req.Explain {
 			explainBoosts(&out.Results[i], boostExplanation(r.Factors, req.Boosts))
+		}
+		if req.Explain && r.PinnedBy != "" {
+			out.Results[i].Explanation = &api.FeedExplanation{Because: []string{}, Popularity: r.Score, PinExplanation: pinExplanation(&r)}
 		}
 	}
 	return nil

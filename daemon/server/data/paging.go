@@ -34,6 +34,9 @@ type window struct {
 	distinct query.Distinct
 	// mixes is set if the feed of a sharded collection reserves positions for unseen items.
 	mixes bool
+
+	pins     []*pin      // those that earlier pages have not shown, sorted by position
+	unranked query.Shown // the items that are pinned now or were on an earlier page, which the ranking leaves out
 }
 
 // listShape describes the list that a page belongs to.
@@ -43,6 +46,7 @@ type listShape struct {
 	mayMix    bool // see FeedRequest.mayMix
 	diversity query.Diversity
 	distinct  query.Distinct
+	pins      []*pin // that satisfy the filter, in order of precedence
 }
 
 // openPage plans the read of a page of up to limit items. Errors are of type *api.Problem.
@@ -87,12 +91,16 @@ func (p *partSet) openPage(page Page, limit int, shape listShape) (w window, err
 		w.shards.consumed = consumedOf(w.from.skips)
 	}
 
+	w.from.pinned.Seed = page.List
+	followingPins := w.expectPins(placed(shape.pins))
+
 	if shown := w.from.shown.Len(); like || w.diverse && (depth == 0 || shown > 0) {
 		w.depth = api.MaxFeedLimit - shown
 	}
-	if w.depth > 0 && w.drop >= w.depth {
-		return w, api.BadField("offset", "%d is above the limit %d for results with vector, like or diversity; raise depth to page further through a vector search", w.drop, w.depth-1).
-			Exceeds(float64(w.drop), float64(w.depth-1), "")
+	if w.depth > 0 && w.drop >= w.depth+followingPins {
+		offset, last := w.drop+len(w.pins)-followingPins, w.depth+len(w.pins)-1
+		return w, api.BadField("offset", "%d is above the limit %d for results with vector, like or diversity; raise depth to page further through a vector search", offset, last).
+			Exceeds(float64(offset), float64(last), "")
 	}
 	return w, nil
 }
@@ -131,13 +139,16 @@ func (w window) positions() query.Positions {
 	return positions
 }
 
-// shown returns the items shown on earlier pages. If there are none it returns the zero value, which shard
-// queries omit.
+// shown returns the items that the ranking must leave out: those shown on earlier pages, and the pinned ones. If there
+// are none it returns the zero value, which shard queries omit.
 func (w window) shown() query.Shown {
-	if w.from.shown.Len() == 0 {
-		return query.Shown{}
+	switch {
+	case w.unranked.Len() > 0:
+		return w.from.shown.Union(w.unranked)
+	case w.from.shown.Len() > 0:
+		return w.from.shown
 	}
-	return w.from.shown
+	return query.Shown{}
 }
 
 // reads returns the number of items to read, and how many leading items can be read without their documents.
@@ -154,9 +165,9 @@ func (w window) reads() (limit, skip int) {
 	return w.drop + w.limit + 1, w.drop
 }
 
-// cut extracts the page from items and returns the next page's cursor, if any. passed means that the
+// cut extracts the page from items, adds its pinned items, and returns the next page's cursor, if any. passed means that the
 // diversity limit skipped an item. short reports that the page is not full because the depth was reached.
-func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked) (page []T, next string, short bool) {
+func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked, itemOf func(query.Hit) T) (page []T, next string, short bool) {
 	end, first := w.drop+w.limit, w.drop == 0 && w.from.shown.Len() == 0
 	if w.depth > 0 && !first && end > w.depth {
 		end, short = w.depth, len(items) >= w.depth
@@ -168,6 +179,19 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 	if w.diverse && end < w.depth {
 		more = more || full && w.drop == 0 || passed && w.from.counts != nil
 	}
+
+	page, pinned := items[min(w.drop, end):end], 0
+	if len(w.pins) > 0 {
+		s := splice(w, items[:end], !more || short, itemOf)
+		if isLeftOver := s.ranked < end || s.pinned < len(w.pins); isLeftOver {
+			more = true
+			short = false
+		}
+		page = s.page
+		end = s.ranked
+		pinned = s.pinned
+	}
+
 	if more && w.limit > 0 && !short {
 		ids := make([]string, end)
 		parts := make([]int, end)
@@ -176,10 +200,9 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 			ids[i] = w.distinct.GroupOf(item)
 			parts[i] = w.partOf(item)
 		}
-		next = w.after(ids, parts)
+		next = w.after(ids, parts, w.pinnedAfter(pinned))
 	}
 
-	page = items[min(w.drop, end):end]
 	if w.Fields != nil {
 		fields := query.NewProjection(w.Fields)
 		for i := range page {
@@ -191,14 +214,14 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 }
 
 // after returns the next page's cursor, or "" if the list cannot continue. ids lists the dropped items
-// followed by the current page, or their groups. parts holds the partOf each.
-func (w window) after(ids []string, parts []int) string {
-	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts), depth: w.from.depth}
+// followed by the current page, or their groups. parts holds the partOf each. pinned is as in a cursor.
+func (w window) after(ids []string, parts []int, pinned query.Shown) string {
+	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts), depth: w.from.depth, pinned: pinned}
 	if w.shards == nil {
 		c.skips[0] = 0 // ids already includes the skipped items.
 	}
 
-	skipped := w.drop
+	skipped := min(w.drop, len(ids)) // Only pinned items may be left after the offset.
 	if c.counts == nil {
 		skipped = len(ids)
 	} else if w.diverse { // Diversity is applied afresh on the next page, so positions do not carry over.
@@ -227,7 +250,7 @@ func (w window) after(ids []string, parts []int) string {
 }
 
 // searchPage uses search to read one page of results for r, and returns it with the next page's cursor.
-func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) (query.SearchResult, string, error) {
+func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher, pins []*pin) (query.SearchResult, string, error) {
 	depth, isDefault := 0, r.Depth == 0
 	if len(r.Vector) > 0 {
 		// The depth decides which items match, so all pages need the same.
@@ -240,7 +263,8 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 			depth *= 2
 		}
 	}
-	w, err := p.openPage(page, r.Limit, listShape{depth: depth, diversity: r.Diversity, distinct: r.Distinct})
+	shape := listShape{depth: depth, diversity: r.Diversity, distinct: r.Distinct, pins: admitted(pins, r.Filter, r.Distinct)}
+	w, err := p.openPage(page, r.Limit, shape)
 	if err != nil {
 		return query.SearchResult{}, "", err
 	}
@@ -264,7 +288,11 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 	for i := range found.Hits {
 		p.measure(&found.Hits[i].Ranked)
 	}
-	hits, next, short := cut(w, found.Hits, found.Passed, func(h *query.Hit) *query.Ranked { return &h.Ranked })
+	for _, x := range w.pins {
+		p.measure(&x.Ranked)
+	}
+	rankedOf := func(h *query.Hit) *query.Ranked { return &h.Ranked }
+	hits, next, short := cut(w, found.Hits, found.Passed, rankedOf, func(h query.Hit) query.Hit { return h })
 	found.Hits, found.Exhausted = hits, short || found.Exhausted && len(hits) < w.limit
 	return found, next, nil
 }
@@ -283,6 +311,7 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	}
 
 	shape := listShape{like: len(req.Like) > 0, mayMix: req.mayMix(), diversity: req.Diversity, distinct: req.Distinct}
+	shape.pins = admitted(req.pins, req.Filter, req.Distinct)
 	w, err := p.openPage(req.Page, req.Limit, shape)
 	if err != nil {
 		return query.Ranking{}, "", err
@@ -303,7 +332,11 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	for i := range ranking.Items {
 		p.measure(&ranking.Items[i])
 	}
-	page, next, short := cut(w, ranking.Items, ranking.Passed, func(r *query.Ranked) *query.Ranked { return r })
+	for _, x := range w.pins {
+		p.measure(&x.Ranked)
+	}
+	rankedOf := func(r *query.Ranked) *query.Ranked { return r }
+	page, next, short := cut(w, ranking.Items, ranking.Passed, rankedOf, func(h query.Hit) query.Ranked { return h.Ranked })
 	ranking.Items, ranking.Exhausted = page, short || ranking.Exhausted && len(page) < w.limit
 	return ranking, next, nil
 }
@@ -335,16 +368,18 @@ func ignored(sort query.Sort, d query.Diversity, distinct query.Distinct, items 
 
 // sortedFeed implements Feed for a request with Sort, by running it as a search with no query text.
 func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
-	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, isFeed: true, Near: req.Near, SearchRequest: query.SearchRequest{
+	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Merchandising: req.Merchandising, Page: req.Page, isFeed: true, Near: req.Near, SearchRequest: query.SearchRequest{
 		Collection: req.Collection, Filter: req.Filter, User: req.User, Unseen: req.User != "" && !req.Seen, Limit: req.Limit,
 		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain, Boosts: req.Boosts, Distinct: req.Distinct,
 	}})
 	out := api.FeedAnswer{
 		Results: make([]api.FeedItem, len(found.Results)), Order: api.OrderSorted, Next: found.Next, Ignored: found.Ignored,
-		Reflects: found.Reflects, Degraded: found.Degraded, UnavailableShards: found.UnavailableShards,
+		Reflects: found.Reflects, Degraded: found.Degraded, UnavailableShards: found.UnavailableShards, Rules: found.Rules,
 	}
-	if slices.Contains(found.Truncated, api.TruncatedDistinct) {
-		out.Truncated = []string{api.TruncatedDistinct}
+	for _, part := range found.Truncated {
+		if part == api.TruncatedDistinct || part == api.TruncatedRules {
+			out.Truncated = append(out.Truncated, part)
+		}
 	}
 	if req.Sort[0] == query.Newest {
 		out.Order = api.OrderNew

@@ -184,7 +184,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 							return searchShards(d, r), nil
 						}
 					}
-					found, next, err := (&partSet{shards: d}).searchPage(p, r, search)
+					found, next, err := (&partSet{shards: d}).searchPage(p, r, search, nil)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -235,7 +235,7 @@ func TestCursor_ContinuesBeyondTheLargestOffset(t *testing.T) {
 				t.Fatalf("after %d items, the search skips %d", 10_000+got, r.Skip)
 			}
 			return query.SearchResult{Hits: make([]query.Hit, min(r.Limit, total))}, nil
-		})
+		}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

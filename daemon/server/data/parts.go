@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/filter"
+	"github.com/tidaldb/tidal/daemon/model/rules"
 	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -28,6 +29,8 @@ type plan struct {
 	awaited uint64         // with current: the index that a replica must reach; 0 means this member's applied index
 	queued  bool           // charge the read to its request's budget; see Data.inTurn
 
+	usesRules bool // the read applies merchandising rules
+
 	// shardsNeed lists the capabilities without which some member's shards would misread the query.
 	shardsNeed ident.Capabilities
 }
@@ -39,6 +42,7 @@ type partSet struct {
 	c     entity.Collection
 	now   int64 // log time, in Unix milliseconds
 	scope Scope
+	rules *rules.Set // nil if the collection has none, or if the read is neither a search nor a feed
 	// mayMixShards reports that every member supports mixed feeds in sharded collections. See capMixedShards.
 	mayMixShards bool
 	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
@@ -70,6 +74,12 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
+		}
+		if how.usesRules {
+			p.rules, err = query.RulesOf(view, &p.c)
+			if err != nil {
+				return err
+			}
 		}
 		if p.c.Sharded { // Query the shards later, so that no view is held across network calls.
 			used, err := features(view)
@@ -177,7 +187,26 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 }
 
 // search returns the top hits for r.
-func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err error) {
+func (p *partSet) search(r query.SearchRequest) (query.SearchResult, error) {
+	found, err := p.searchAll(r)
+	if r.OnlyMatches {
+		found.DropPartial(&r)
+	}
+	return found, err
+}
+
+// aside is like searchAll, for a search to which the page's cursor does not apply.
+func (p *partSet) aside(r query.SearchRequest) (query.SearchResult, error) {
+	if x := p.shards; x != nil {
+		from := x.from
+		x.from = nil
+		defer func() { x.from = from }()
+	}
+	return p.searchAll(r)
+}
+
+// searchAll is like search, but keeps the partial matches even if r has OnlyMatches.
+func (p *partSet) searchAll(r query.SearchRequest) (found query.SearchResult, err error) {
 	if r.HasWords() {
 		if err := p.scope.checkTexts(&p.c); err != nil {
 			return query.SearchResult{}, err
@@ -202,9 +231,6 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 		found.Building = found.Building || building
 	}
 	found.Settle()
-	if r.OnlyMatches {
-		found.DropPartial(&r)
-	}
 	return found, err
 }
 

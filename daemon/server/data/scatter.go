@@ -337,10 +337,7 @@ func recount(x *scatter, terms []*query.DictionaryTerm) {
 // here, and not by the shards.
 func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	front := func(part query.SearchRequest, order func(a, b hit) int) query.SearchResult {
-		part.Facets, part.Bounds, part.Diversity, part.Shown = nil, nil, query.Diversity{}, query.Shown{}
-		part.Distinct = ""
-		part.CountsGroups = false
-		out := searchList(x, part, order)
+		out := searchList(x, part.Plain(), order)
 		if out.Matches+out.Partial > r.Depth {
 			out.Truncated.Add(api.TruncatedResults)
 		}

@@ -42,10 +42,7 @@ func (s *Scope) hidesTexts(c *entity.Collection) bool {
 
 // lookUp returns the items with the given ids that are in scope, omitting any whose shard does not respond.
 func (p *partSet) lookUp(ids []string) ([]query.Hit, error) {
-	if p.shards != nil {
-		p.shards.from = nil // The page cursor does not apply to this lookup.
-	}
-	found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Attribute: filter.ID, Values: ids}}, Limit: len(ids)})
+	found, err := p.aside(query.SearchRequest{Filter: filter.Filter{{Attribute: filter.ID, Values: ids}}, Limit: len(ids)})
 	return found.Hits, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/rules"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -16,6 +17,7 @@ import (
 type SearchRequest struct {
 	query.SearchRequest
 	Read
+	Merchandising
 	Page Page
 	// Selectable computes each facet and bound without the filter's choices for its own attribute.
 	Selectable bool
@@ -37,7 +39,7 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 }
 
 func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAnswer, ref Reflected, err error) {
-	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true, usesRules: !req.NoRules}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	if req.FacetsCountGroups && len(req.Facets) > 0 {
 		req.FacetGroups = req.Distinct
@@ -53,12 +55,21 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		}
 		r.CountsGroups = r.Distinct != "" && !req.isFeed
 		r.SetInput(r.Text) // Only the coordinator parses the syntax, so shards cannot interpret it differently.
-		search := p.search
+		p.expect(&r)
+
+		asked := rules.Request{IsFeed: req.isFeed, Text: r.Text, Filter: req.Filter}
+		ruled, err := p.merchandise(req.Merchandising, asked, &r, len(r.Sort) == 0)
+		if err != nil {
+			return err
+		}
+
+		search := func(each query.SearchRequest) (query.SearchResult, error) {
+			return p.searchCounting(ruled.pins, r.Distinct, each)
+		}
 		if req.Selectable {
 			search = selectable(search)
 		}
-		p.expect(&r)
-		found, next, err := p.searchPage(req.Page, r, search)
+		found, next, err := p.searchPage(req.Page, r, search, ruled.pins)
 		if err != nil {
 			return err
 		}
@@ -72,6 +83,8 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if req.isFeed && found.Whole {
 			found.Unindexed = 0
 		}
+		out.Rules = ruled.names
+		found.Truncated = ruled.truncated(found.Truncated)
 		fill(&out, found)
 		if req.Explain {
 			explainFactors(out.Results, found.Hits, r.Boosts)
@@ -94,7 +107,7 @@ func (r *SearchRequest) ignored(c *entity.Collection, hits []query.Hit) (paramet
 		"selectable":  r.Selectable && len(r.Facets)+len(r.Bounds) == 0,
 		"highlight":   len(r.Highlight) > 0 && inNoHit(func(h query.Hit) bool { return h.Highlights != nil }),
 		"snippet":     len(r.Snippets) > 0 && inNoHit(func(h query.Hit) bool { return h.Snippets != nil }),
-		"explain":     r.Explain && inNoHit(func(h query.Hit) bool { return h.Explanation != nil || h.Trend != nil || h.Factors != query.Factors{} }),
+		"explain":     r.Explain && inNoHit(func(h query.Hit) bool { return h.Explanation != nil || h.Trend != nil || isSteered(&h.Ranked) }),
 		"boost":       len(r.Boosts) > 0 && !hasScore(r.Sort),
 		"order":       r.Personal && r.User == "",
 	} {
@@ -126,7 +139,8 @@ func (d *Data) readInTurn(ctx context.Context, how Read, from func(view *state.V
 func fill(out *api.SearchAnswer, found query.SearchResult) {
 	out.Results = make([]api.SearchItem, len(found.Hits))
 	for i, h := range found.Hits {
-		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights, Partial: found.Words > 0 && !h.Full}
+		isPartial := found.Words > 0 && !h.Full && h.PinnedBy == ""
+		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights, Partial: isPartial}
 		out.Results[i].Distance = h.Distance
 		out.Results[i].Snippets = h.Snippets
 		if e := h.Explanation; e != nil {
@@ -140,12 +154,12 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 			out.Results[i].Explanation = x
 		}
 		explainTrend(&out.Results[i], h.Trend)
-		out.Relaxed = out.Relaxed || found.Words > 0 && !h.Full
+		out.Relaxed = out.Relaxed || isPartial
 		if h.MorePlaces {
 			found.Truncated.Add(api.TruncatedHighlights)
 		}
 	}
-	out.Relaxed = out.Relaxed || found.Words > 0 && found.Matches > 0 && (!found.Full || len(found.Relaxed.Dropped) > 0)
+	out.Relaxed = out.Relaxed || found.Words > 0 && found.Matches > found.Included && (!found.Full || len(found.Relaxed.Dropped) > 0)
 	if found.Groups != nil {
 		groups, isCut := found.Groups.Count()
 		out.Groups = &groups

@@ -73,10 +73,19 @@ func boostExplanation(f query.Factors, boosts []query.Boost) *api.BoostExplanati
 	return e
 }
 
-// explainFactors adds each hit's boost and personalization factors, if any, to its result's explanation.
+// isSteered reports whether a boost, personalization or a pin has affected item's place.
+func isSteered(item *query.Ranked) bool {
+	return item.Factors != query.Factors{} || item.PinnedBy != ""
+}
+
+func pinExplanation(item *query.Ranked) api.PinExplanation {
+	return api.PinExplanation{Pinned: item.PinnedBy != "", Rule: item.PinnedBy}
+}
+
+// explainFactors adds each hit's boost, personalization factor and pin, if any, to its result's explanation.
 func explainFactors(results []api.SearchItem, hits []query.Hit, boosts []query.Boost) {
 	for i, h := range hits {
-		if h.Factors == (query.Factors{}) {
+		if !isSteered(&h.Ranked) {
 			continue
 		}
 		if results[i].Explanation == nil {
@@ -85,6 +94,7 @@ func explainFactors(results []api.SearchItem, hits []query.Hit, boosts []query.B
 		results[i].Explanation.Boost = boostExplanation(h.Factors, boosts)
 		results[i].Explanation.PersonalFactor = h.Factors.Personal
 		results[i].Explanation.Count = h.Factors.Count
+		results[i].Explanation.PinExplanation = pinExplanation(&h.Ranked)
 	}
 }
 

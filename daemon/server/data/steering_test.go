@@ -34,14 +34,19 @@ func newMarket(t *testing.T, features ident.Capabilities) *market {
 	m := &market{pair: pairOf(newTwins(t, 3)), t: t, attrs: map[string][]byte{}, viewed: map[[2]string]bool{}}
 	t.Cleanup(m.x.close)
 	m.x.entry(command.EncodeFeature(features))
+	m.declare("")
+	return m
+}
 
+// declare creates both collections, or replaces their rules.
+func (m *market) declare(rules entity.Rules) {
 	schema := entity.DefaultCollection().Schema
+	schema.Rules = rules
 	schema.Types = append(schema.Types, entity.SignalType{Name: "no"})
 	schema.Meanings = map[string]entity.Meaning{"no": entity.Dislike}
 	m.x.write(func(c string) command.Record {
 		return command.Collection{Name: c, Schema: schema, Sharded: c == "parts"}
 	})
-	return m
 }
 
 // write applies records to both collections, and indexes them.
@@ -123,7 +128,7 @@ func (m *market) read(r listing) (page []result, next, description string, _ err
 		feed, _, err := m.entry.Feed(ctx, FeedRequest{
 			Collection: r.Collection, Limit: r.Limit, User: r.User, Diversity: r.Diversity, ByScore: r.byScore, Seen: r.seen, Again: r.again, Like: r.like,
 			Filter: r.Filter, Explain: true, Complete: true, Read: r.Read, Sort: r.Sort, Page: r.Page, Boosts: r.Boosts, Near: r.Near,
-			Distinct: r.Distinct,
+			Distinct: r.Distinct, Without: r.Without, Merchandising: r.Merchandising,
 		})
 		for _, x := range feed.Results {
 			e := cmp.Or(x.Explanation, &api.FeedExplanation{})

@@ -165,7 +165,7 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 				return searchShards(d, r), nil
 			}
 		}
-		found, next, err := (&partSet{shards: d}).searchPage(p, r, search)
+		found, next, err := (&partSet{shards: d}).searchPage(p, r, search, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ func (r *request) adoptFeedBody() (lists *api.SearchRequest, _ error) {
 	given := params{
 		"seen": body.Seen, "filter": body.Filter, "order": body.Order, "sort": body.Sort, "boost": joinBoosts(body.Boost),
 		"diversity": body.Diversity, "distinct": body.Distinct, "near": body.Near, "within": body.Within, "place": body.Place,
-		"next": body.Next, "require": body.Require, "consistency": body.Consistency, "max_lag": body.MaxLag,
+		"next": body.Next, "require": body.Require, "consistency": body.Consistency, "max_lag": body.MaxLag, "rules": body.Rules,
 	}
 	if err := given.checkLengths(); err != nil {
 		return nil, err

@@ -227,7 +227,7 @@ var errEnded = errors.New("the stream has ended")
 
 // run serves the stream to its end. By then everything that was begun is settled.
 func (st *stream) run(r *request) {
-	st.in = bufio.NewReaderSize(st.body, api.MaxLineBytes)
+	st.in = bufio.NewReaderSize(st.body, maxLineBytes(st.copies))
 	awaitBody(r, st.in)
 	st.parts, st.free = make(chan *part, partsMax), make(chan *part, partsMax+2)
 	st.room, st.end.Refused = newWindow(), new(uint64(0))
@@ -357,9 +357,17 @@ func (st *stream) readLine(p *part) error {
 	return nil
 }
 
+// maxLineBytes returns the limit on a line. ofFeed selects that for the output of a change feed, which includes settings.
+func maxLineBytes(ofFeed bool) int {
+	if ofFeed {
+		return api.MaxChangeBytes
+	}
+	return api.MaxLineBytes
+}
+
 // skipLine refuses a line that is too long, of which start was read.
 func (st *stream) skipLine(p *part, start []byte) (err error) {
-	why := api.TooLarge("line", api.MaxLineBytes)
+	why := api.TooLarge("line", int64(maxLineBytes(st.copies)))
 	if cause := record.NoLine(start); cause != nil {
 		why.Detail += "; " + api.ProblemOf(cause).Detail
 	}

@@ -91,13 +91,16 @@ func (s *Server) postMulti(w http.ResponseWriter, call *request) error {
 // multiReadsOf decodes the body of a call. It leaves each read's parameters for that read to decode.
 func multiReadsOf(body []byte) ([]api.MultiRead, error) {
 	var call api.MultiRequest
+	const example = `{"requests":[{"route":"search","params":{"q":"boots"}}]}`
 	if err := record.Object(body, &call); err != nil {
-		return nil, err
+		p := api.ProblemOf(err)
+		p.Detail += "; a call looks like " + example
+		return nil, p
 	}
 
 	switch n := len(call.Requests); {
 	case call.Requests == nil:
-		return nil, api.BadField("requests", `is missing; expected an array such as [{"route":"search","params":{"q":"boots"}}]`)
+		return nil, api.BadField("requests", "is missing; a call looks like %s", example)
 	case n > api.MaxMultiRequests:
 		return nil, api.BadField("requests", "has %d requests, limit %d", n, api.MaxMultiRequests).Exceeds(float64(n), api.MaxMultiRequests, "requests")
 	}
@@ -157,6 +160,9 @@ func (s *Server) serveMultiRead(w *recorder, rt route, params []byte, refusal er
 		var lists *api.SearchRequest
 		lists, malformed = r.adoptFeedBody()
 		handle = func(w http.ResponseWriter, r *request) error { return s.reads.feed(w, r, lists) }
+	}
+	if malformed != nil && r.body[0] != '{' {
+		malformed = api.ProblemOf(malformed).At("params")
 	}
 	if err := cmp.Or(refusal, malformed); err != nil {
 		return err

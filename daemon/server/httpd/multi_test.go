@@ -127,6 +127,7 @@ func TestMulti_NamesWhatIsMalformed(t *testing.T) {
 	for read, want := range map[string]string{
 		`{"route":"items"}`:        `route: "items" is not one of search, feed`,
 		searchRead(`{"query":""}`): "query: there is no such field",
+		feedRead(`"limit=2"`):      "params: is a string, expected an object",
 		feedRead(`{"q":"hat"}`):    "q: there is no such field",
 		feedRead(`{"limit":"2"}`):  "limit: is a string, expected an integer",
 	} {

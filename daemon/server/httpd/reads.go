@@ -99,8 +99,9 @@ func (s *reads) feed(w http.ResponseWriter, r *request, lists *api.SearchRequest
 	l, badListing := p.listing("feed", lists)
 	boosts, badBoosts := p.boosts()
 	near, badNear := p.near()
+	merchandising, badRules := p.merchandising(nil)
 	err := cmp.Or(badUser, badCollection, badLimit, badDiversity, badOrder, badSeen, badLike, badFilter, badExplain, badRequire, badRead, badListing,
-		badBoosts, badNear, badDistinct)
+		badBoosts, badNear, badDistinct, badRules)
 	if err == nil {
 		asked := query.SearchRequest{Collection: collection, User: user, Filter: filter, Diversity: diversity, Distinct: distinct, Sort: l.sort, Boosts: boosts}
 		err = r.confine(&asked, &read, &l.page)
@@ -116,7 +117,7 @@ func (s *reads) feed(w http.ResponseWriter, r *request, lists *api.SearchRequest
 		Collection: collection, Limit: int(limit), User: user, Diversity: diversity, Distinct: distinct, Read: read,
 		ByScore: order == api.OrderScore, Seen: seen == api.SeenInclude || isAgain, Again: isAgain, Like: like, Filter: filter, Explain: explain,
 		Complete: require != "",
-		Page:     l.page, Sort: l.sort, Without: l.without, Boosts: boosts, Near: near,
+		Page:     l.page, Sort: l.sort, Without: l.without, Boosts: boosts, Near: near, Merchandising: merchandising,
 	})
 	if err != nil {
 		return err

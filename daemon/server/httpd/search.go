@@ -36,7 +36,7 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
 		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
 		"max_lag": body.MaxLag, "match": body.Match, "facet_query": body.FacetQuery, "distinct": body.Distinct,
-		"boost": joinBoosts(body.Boost), "near": body.Near, "within": body.Within, "place": body.Place, "facet_count": body.FacetCount,
+		"boost": joinBoosts(body.Boost), "near": body.Near, "within": body.Within, "place": body.Place, "facet_count": body.FacetCount, "rules": body.Rules,
 	}
 	for name, n := range map[string]uint64{"depth": body.Depth, "facet_limit": body.FacetLimit} {
 		if n != 0 {
@@ -139,6 +139,7 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	order, badOrder := p.choice("order", api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear)
 	boosts, badBoosts := p.boosts()
 	near, badNear := p.near()
+	merchandising, badRules := p.merchandising(body.Preview)
 
 	noTypos := p["typos"] != "" && !typos
 	if body.Typos != nil {
@@ -160,7 +161,7 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 
 	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacetQuery, badFacets, badDiversity, badTypos, badHighlight, badExplain,
 		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth, badBoosts, badNear,
-		badSnippet, badDistinct, badFacetCount)
+		badSnippet, badDistinct, badFacetCount, badRules)
 	asked := query.SearchRequest{
 		Collection: collection, Text: strings.ToValidUTF8(p["q"], " "), Vector: vector, Filter: conditions, User: user, Limit: int(limit),
 		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
@@ -169,7 +170,7 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 		FacetQuery: facetQuery, Snippets: snippets, Distinct: distinct, OnlyMatches: match == api.MatchBest,
 	}
 	return data.SearchRequest{
-		SearchRequest: asked, Read: read, Page: l.page, Near: near,
+		SearchRequest: asked, Read: read, Page: l.page, Near: near, Merchandising: merchandising,
 		Selectable: selectable || body.Selectable, FacetsCountGroups: facetCount == api.CountGroups,
 	}, err
 }

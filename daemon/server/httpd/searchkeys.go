@@ -34,6 +34,11 @@ func checkSearchScope(r *request) error {
 		}
 	}
 
+	// A preview can boost by attributes that a token hides, and shows campaigns that have not begun.
+	if body.Preview != nil {
+		return notAllowed("previewing rules needs a key with the role read")
+	}
+
 	namesUser := r.params["user"] != "" || body.User != ""
 	if namesUser && r.scope == nil { // confine compares the user with the token's.
 		return notAllowed("naming a user needs a key with the role read, or a scoped token for that user")

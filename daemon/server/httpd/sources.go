@@ -192,8 +192,8 @@ func (s *sources) decodePart(r *request, p *command.Part, checkSignal func(*comm
 		}
 		before := d.Out.Count()
 		var err error
-		if len(line) > api.MaxLineBytes {
-			err = api.TooLarge("line", api.MaxLineBytes)
+		if limit := maxLineBytes(form != ""); len(line) > limit {
+			err = api.TooLarge("line", int64(limit))
 		} else if trimmed := bytes.Trim(line, " \t\r\n"); len(trimmed) > 0 {
 			err = read(trimmed)
 		}

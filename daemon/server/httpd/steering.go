@@ -2,8 +2,6 @@ package httpd
 
 import (
 	"math"
-	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -13,9 +11,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/server/data"
 )
 
-// steeringParams lists the boosting and geo search parameters shared by searches and feeds. An empty value is
+// steeringParams lists the boosting, merchandising and geo search parameters shared by searches and feeds. An empty value is
 // treated as absent, because HTML forms submit empty fields.
-var steeringParams = []string{"boost", "near", "within", "place"}
+var steeringParams = []string{"boost", "near", "within", "place", "rules"}
 
 // boostSeparator joins multiple boost values. It is invalid UTF-8, so it cannot appear in a valid filter.
 const boostSeparator = "\xff"
@@ -46,55 +44,26 @@ func (p params) boosts() (boosts []query.Boost, _ error) {
 	}
 
 	for text := range strings.SplitSeq(joined, boostSeparator) {
-		boost, err := parseBoost(text)
+		conditions, factor, err := filter.ParseBoost(text)
 		if err != nil {
 			return nil, err
 		}
-		boosts = append(boosts, boost)
+		boosts = append(boosts, query.Boost{Filter: conditions, Factor: factor})
 	}
 	return boosts, nil
 }
 
-var (
-	// furtherFactor detects a mistaken comma-separated list of boosts, such as a:1^2,b:2^3. The first factor
-	// would be parsed as part of a filter value, and silently match nothing.
-	furtherFactor = regexp.MustCompile(`\^\s*[0-9.]+\s*,`)
-	inQuotes      = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
-)
-
-// parseBoost reads FILTER^FACTOR. The factor follows the last caret, so the filter may have others.
-func parseBoost(text string) (query.Boost, error) {
-	caret := strings.LastIndexByte(text, '^')
-	factor, isNumber := parseDecimal(text[caret+1:])
-	switch {
-	case caret < 0 || !isNumber:
-		return query.Boost{}, api.BadField("boost", "%s does not end with a factor; expected FILTER^FACTOR, such as in_stock:true^1.5", quoted(text))
-	case factor < api.MinBoostFactor:
-		return query.Boost{}, api.BadField("boost", "the factor %g in %s is below the minimum of %g; use a filter to exclude items", factor, quoted(text), api.MinBoostFactor).
-			Exceeds(factor, api.MinBoostFactor, "")
-	case factor > api.MaxBoostFactor:
-		return query.Boost{}, api.BadField("boost", "the factor %g in %s is above the limit %d", factor, quoted(text), api.MaxBoostFactor).
-			Exceeds(factor, api.MaxBoostFactor, "")
+// merchandising parses the rules parameter. preview may be nil.
+func (p params) merchandising(preview *api.RulePreview) (data.Merchandising, error) {
+	if p["rules"] == "" {
+		return data.Merchandising{Preview: preview}, nil
 	}
 
-	conditions, err := filter.Parse(text[:caret])
-	switch {
-	case err != nil:
-		return query.Boost{}, api.BadField("boost", "%s, %v", quoted(text), err)
-	case len(conditions) == 0:
-		return query.Boost{}, api.BadField("boost", "%s has no filter; expected FILTER^FACTOR, such as in_stock:true^2", quoted(text))
-	case furtherFactor.MatchString(inQuotes.ReplaceAllString(text[:caret], `""`)):
-		return query.Boost{}, api.BadField("boost", "%s has several factors; repeat the parameter for each boost, or put a value with ^ in quotes", quoted(text))
+	rules, err := p.choice("rules", api.RulesOn, api.RulesOff)
+	if rules == api.RulesOff && preview != nil {
+		err = api.BadField("preview", "cannot be combined with rules=off")
 	}
-	return query.Boost{Filter: conditions, Factor: factor}, nil
-}
-
-// parseDecimal parses a finite decimal number. It ignores surrounding spaces, because a plus sign in a URL is
-// decoded as a space.
-func parseDecimal(text string) (float64, bool) {
-	text = strings.TrimSpace(text)
-	number, err := strconv.ParseFloat(text, 64)
-	return number, err == nil && strings.Trim(text, "0123456789+-.eE") == ""
+	return data.Merchandising{NoRules: rules == api.RulesOff, Preview: preview}, err
 }
 
 // near parses the near, within and place parameters. It returns nil if near is not set.
@@ -147,8 +116,8 @@ func (p params) checkWithoutNear() error {
 // parsePoint reads LAT,LON.
 func parsePoint(text string) (geo.Point, error) {
 	first, second, _ := strings.Cut(text, ",")
-	lat, isLatitude := parseDecimal(first)
-	lon, isLongitude := parseDecimal(second)
+	lat, isLatitude := filter.ParseDecimal(first)
+	lon, isLongitude := filter.ParseDecimal(second)
 	point, inRange := geo.PointAt(lat, lon)
 	switch {
 	case !isLatitude || !isLongitude:
@@ -173,7 +142,7 @@ var radiusUnits = []struct {
 func parseRadius(text string) (geo.Distance, error) {
 	for _, unit := range radiusUnits {
 		number, hasUnit := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), unit.name)
-		length, isNumber := parseDecimal(number)
+		length, isNumber := filter.ParseDecimal(number)
 		switch {
 		case !hasUnit || !isNumber:
 		case length < 0:

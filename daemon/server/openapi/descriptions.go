@@ -146,6 +146,7 @@ func parameters() map[string]object {
 		"near":          anyText("the centre of a geo search, as LAT,LON in degrees; each result includes its distance from this point in metres"),
 		"within":        anyText("a radius filter around near, such as 500m, 25km or 10mi"),
 		"place":         anyText("the attributes that hold an item's location, as PATH or LATPATH,LONPATH; default: common names such as latitude and longitude, or location"),
+		"rules":         choice("whether merchandising rules apply; default: on", api.RulesOn, api.RulesOff),
 		"seen":          choice("whether to leave out the items that the user has interacted with; default: exclude", api.SeenExclude, api.SeenInclude),
 		"typos":         flag("whether to correct typos"),
 		"highlight":     anyText("attributes to return match offsets for, separated by commas; * means all searched attributes"),

@@ -88,6 +88,7 @@ func rules() map[string]rule {
 		"SearchRequest.bounds":      elements(0, api.MaxFacets),
 		"SearchRequest.facet_limit": between(0, api.MaxFacetLimit),
 		"SearchRequest.facet_count": words(api.CountItems, api.CountGroups),
+		"SearchRequest.rules":       words(api.RulesOn, api.RulesOff),
 		"SearchRequest.depth":       between(0, api.MaxDepth),
 		"SearchRequest.match":       words(api.MatchAny, api.MatchBest, api.MatchAll),
 		"SearchRequest.highlight":   elements(0, api.MaxHighlighted),
@@ -97,6 +98,13 @@ func rules() map[string]rule {
 		"SearchRequest.require":     words(api.RequireComplete),
 		"SearchRequest.consistency": words(api.ConsistencyLocal, api.ConsistencyLinearizable),
 		"SearchRequest.order":       words(api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear),
+
+		"Rule.match":     words(api.RuleExact, api.RuleContains),
+		"Rule.from":      timestamp,
+		"Rule.until":     timestamp,
+		"RulePreview.at": timestamp,
+		"Pin.id":         id,
+		"Pin.position":   between(1, api.MaxPinPosition),
 
 		"MultiRequest.requests": elements(0, api.MaxMultiRequests),
 		"MultiRead.route":       words(api.RouteSearch, api.RouteFeed),

@@ -242,6 +242,8 @@ func requestOf(t reflect.Type) bool {
 			return true
 		}
 	}
-	nested := []reflect.Type{reflect.TypeFor[api.SignalType](), reflect.TypeFor[api.MultiRead](), reflect.TypeFor[api.RankRequest]()}
+	nested := []reflect.Type{
+		reflect.TypeFor[api.SignalType](), reflect.TypeFor[api.MultiRead](), reflect.TypeFor[api.RankRequest](), reflect.TypeFor[api.RulePreview](),
+	}
 	return slices.Contains(nested, t)
 }

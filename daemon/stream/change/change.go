@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/model/rules"
 )
 
 // Entry is a committed log entry with its void records.
@@ -260,7 +261,7 @@ func schema(s entity.Schema) *api.Schema {
 	for _, t := range s.Types {
 		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight, Means: s.Meanings[t.Name].Name()}
 	}
-	if s.Search != nil || s.Synonyms != "" || s.Links || s.Plain {
+	if s.Search != nil || s.Synonyms != "" || s.Rules != "" || s.Links || s.Plain {
 		out.Search = SearchSettings(&s)
 	}
 	for _, a := range s.Attributes {
@@ -279,6 +280,7 @@ func SearchSettings(s *entity.Schema) *api.SearchSettings {
 		Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map(), Links: s.Links,
 		Plain: s.Plain, SynonymGroups: s.Synonyms.Groups(),
 	}
+	out.Rules, _ = rules.Decode(s.Rules) // Only rules.Encode produces them.
 	for _, f := range x.Fields {
 		if out.Fields == nil {
 			out.Fields = map[string]int{}

@@ -37,6 +37,34 @@ export interface Embedding {
   vector: Vector;
 }
 
+/** An item that a rule puts at a position in the results. */
+export interface Pin {
+  /** The item's id. */
+  id: Id;
+  /** The position across all pages, from 1. */
+  position: number;
+}
+
+/** A merchandising rule, which pins, hides or boosts items in the searches and feeds that meet all of its conditions. */
+export interface Rule {
+  /** Up to 8 boosts such as brand:acme^2. */
+  boost?: ReadonlyArray<string> | undefined;
+  /** The rule applies to the searches and feeds whose filter has all of these conditions, such as category:boots. */
+  filter?: string | undefined;
+  /** When the rule begins to apply; default always. */
+  from?: Time | undefined;
+  /** The ids of up to 1,000 items to leave out. */
+  hide?: ReadonlyArray<string> | undefined;
+  /** With exact (the default), the search has no other words. With contains, it has these words next to each other. In a rule without a query, exact allows no other filter conditions, and contains is the default. */
+  match?: "exact" | "contains" | undefined;
+  /** Up to 100 items with their positions. */
+  pin?: ReadonlyArray<Pin> | undefined;
+  /** The rule applies to searches for these words. An empty query is the search without words or, with contains, every search. */
+  query?: string | undefined;
+  /** When the rule no longer applies; default never. */
+  until?: Time | undefined;
+}
+
 /** A collection's full-text search settings. */
 export interface SearchSettings {
   /** The searchable attributes and their weights, from 1 to 100. With an empty object, all attributes are searched, and titles have a weight of 3. By default an existing collection keeps its fields, and a new one searches all attributes. */
@@ -49,6 +77,8 @@ export interface SearchSettings {
   plain?: boolean | undefined;
   /** The relative score boost that the most popular item receives; default 1. */
   popularity?: number | undefined;
+  /** Up to 2,000 merchandising rules, by name. A PUT that omits them keeps the present ones. */
+  rules?: Record<string, Rule> | undefined;
   /** Groups of words that all match each other. */
   synonym_groups?: ReadonlyArray<ReadonlyArray<string>> | undefined;
   /** Maps a query word to other words that it also matches. Each entry is a one-way synonym. */
@@ -151,10 +181,14 @@ export interface SearchExplanation {
   count?: number;
   /** With order=personal, the factor by which personalization multiplied the score. */
   personal_factor?: number;
+  /** Whether a merchandising rule has pinned the result. */
+  pinned?: boolean;
   /** The part that comes from the item's signals. */
   popularity: number;
   /** In a hybrid search, the ranks that the score is computed from. */
   rank?: SearchRanks;
+  /** The name of the rule that has pinned the result. */
+  rule?: string;
   /** With order=trending, the inputs to the trending score. */
   trend?: TrendExplanation;
   /** Each query word's contribution. */
@@ -251,7 +285,9 @@ export interface SearchAnswer<T = Attrs> {
   relaxed?: boolean;
   /** The items, best first. */
   results: Array<SearchItem<T>>;
-  /** The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words, distinct or groups. */
+  /** The names of the merchandising rules that apply, in order of precedence. */
+  rules?: Array<string>;
+  /** The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words, distinct, groups or rules. */
   truncated?: Array<string>;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
@@ -279,10 +315,14 @@ export interface FeedExplanation {
   neighbours: number;
   /** The part of the score that comes from similar users, or from similarity to the items listed in because. */
   personal: number;
+  /** Whether a merchandising rule has pinned the result. */
+  pinned?: boolean;
   /** The part of the score that comes from the item's signals. */
   popularity: number;
   /** With like, the item's rank in each of the merged lists. */
   rank?: FeedRanks;
+  /** The name of the rule that has pinned the result. */
+  rule?: string;
   /** With order=trending, the inputs to the trending score. */
   trend?: TrendExplanation;
 }
@@ -321,7 +361,9 @@ export interface FeedAnswer<T = Attrs> {
   order: string;
   /** The items, best first. */
   results: Array<FeedItem<T>>;
-  /** Contains distinct if the list ends early because too many items share their groups. */
+  /** The names of the merchandising rules that apply, in order of precedence. */
+  rules?: Array<string>;
+  /** Contains distinct if the list ends early because too many items share their groups, and rules if some pins or boosts were left out. */
   truncated?: Array<string>;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
@@ -703,6 +745,14 @@ export interface Change<T = Attrs> {
   weight?: number;
 }
 
+/** Rules that one search tries without saving them. */
+export interface RulePreview {
+  /** The time that decides which rules are in force; default now. */
+  at?: Time | undefined;
+  /** The rules to add or replace, by name. A rule that is null is left out. */
+  rules?: Record<string, Rule> | undefined;
+}
+
 /** Search parameters. */
 export interface SearchParams {
   /** Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that match its filter by a factor from 0.01 to 100. */
@@ -753,10 +803,14 @@ export interface SearchParams {
   order?: "new" | "trending" | "personal" | "near" | null | undefined;
   /** The attributes that hold an item's location, as PATH or LATPATH,LONPATH. By default, common names are used, such as latitude and longitude, or location. */
   place?: string | null | undefined;
+  /** Tries other merchandising rules without saving them. It needs the read role. */
+  preview?: RulePreview | null | undefined;
   /** the member that should serve the request; default: the member that receives it */
   region?: string | null | undefined;
   /** With complete, the search fails unless all items are indexed and all shards respond. */
   require?: "complete" | null | undefined;
+  /** Whether merchandising rules apply; default on. */
+  rules?: "on" | "off" | null | undefined;
   /** Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets). */
   selectable?: boolean | null | undefined;
   /** Up to 16 excerpts such as overview:20. Each adds the 20 words of the attribute that best match the query to every result. */
@@ -813,6 +867,8 @@ export interface FeedParams {
   region?: string | null | undefined;
   /** wait until all previously written items are indexed, and fail on a timeout or if a shard is unavailable */
   require?: "complete" | null | undefined;
+  /** whether merchandising rules apply; default: on */
+  rules?: "on" | "off" | null | undefined;
   /** whether to leave out the items that the user has interacted with; default: exclude */
   seen?: "exclude" | "include" | null | undefined;
   /** sort by attributes instead of by score, such as price:asc,year:desc; with order=near, it breaks ties in distance */

@@ -46,6 +46,27 @@ class Embedding(TypedDict):
     """Finite numbers, each stored as the nearest 32-bit float. All embeddings of a collection have the same dimension."""
 
 
+class Pin(TypedDict):
+    """An item that a rule puts at a position in the results."""
+
+    id: Id
+    """The item's id."""
+    position: int
+    """The position across all pages, from 1."""
+
+
+Rule = TypedDict("Rule", {
+    "boost": NotRequired[Sequence[str]],
+    "filter": NotRequired[str],
+    "from": NotRequired[Time],
+    "hide": NotRequired[Sequence[str]],
+    "match": NotRequired[Literal["exact", "contains"]],
+    "pin": NotRequired[Sequence[Pin]],
+    "query": NotRequired[str],
+    "until": NotRequired[Time],
+})
+
+
 class SearchSettings(TypedDict):
     """A collection's full-text search settings."""
 
@@ -59,6 +80,8 @@ class SearchSettings(TypedDict):
     """Whether to treat strings as plain text, so that anything resembling an HTML tag or entity is searched literally."""
     popularity: NotRequired[float]
     """The relative score boost that the most popular item receives; default 1."""
+    rules: NotRequired[Mapping[str, Rule]]
+    """Up to 2,000 merchandising rules, by name. A PUT that omits them keeps the present ones."""
     synonym_groups: NotRequired[Sequence[Sequence[str]]]
     """Groups of words that all match each other."""
     synonyms: NotRequired[Mapping[str, Sequence[str]]]
@@ -170,10 +193,14 @@ class SearchExplanation(TypedDict):
     """With order=personal, the number of days on which the user chose the item, if there are several. personal_factor includes the lift for these repeats."""
     personal_factor: NotRequired[float]
     """With order=personal, the factor by which personalization multiplied the score."""
+    pinned: NotRequired[bool]
+    """Whether a merchandising rule has pinned the result."""
     popularity: float
     """The part that comes from the item's signals."""
     rank: NotRequired[SearchRanks]
     """In a hybrid search, the ranks that the score is computed from."""
+    rule: NotRequired[str]
+    """The name of the rule that has pinned the result."""
     trend: NotRequired[TrendExplanation]
     """With order=trending, the inputs to the trending score."""
     words: list[WordScore] | None
@@ -275,8 +302,10 @@ class SearchAnswer(TypedDict):
     """Whether a query word is missing from a result on this page, or from an item counted in matches."""
     results: list[SearchItem]
     """The items, best first."""
+    rules: NotRequired[list[str]]
+    """The names of the merchandising rules that apply, in order of precedence."""
     truncated: NotRequired[list[str]]
-    """The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words, distinct or groups."""
+    """The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words, distinct, groups or rules."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
 
@@ -305,10 +334,14 @@ class FeedExplanation(TypedDict):
     """The number of similar users who interacted with the item."""
     personal: float
     """The part of the score that comes from similar users, or from similarity to the items listed in because."""
+    pinned: NotRequired[bool]
+    """Whether a merchandising rule has pinned the result."""
     popularity: float
     """The part of the score that comes from the item's signals."""
     rank: NotRequired[FeedRanks]
     """With like, the item's rank in each of the merged lists."""
+    rule: NotRequired[str]
+    """The name of the rule that has pinned the result."""
     trend: NotRequired[TrendExplanation]
     """With order=trending, the inputs to the trending score."""
 
@@ -349,8 +382,10 @@ class FeedAnswer(TypedDict):
     """The order that was used: score, personal, again, like, new, trending, near or sorted. Scores of different orders are not comparable."""
     results: list[FeedItem]
     """The items, best first."""
+    rules: NotRequired[list[str]]
+    """The names of the merchandising rules that apply, in order of precedence."""
     truncated: NotRequired[list[str]]
-    """Contains distinct if the list ends early because too many items share their groups."""
+    """Contains distinct if the list ends early because too many items share their groups, and rules if some pins or boosts were left out."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
     unknown_like: NotRequired[list[str]]
@@ -724,6 +759,15 @@ class Change(TypedDict):
     """The weight of a signal."""
 
 
+class RulePreview(TypedDict):
+    """Rules that one search tries without saving them."""
+
+    at: NotRequired[Time]
+    """The time that decides which rules are in force; default now."""
+    rules: NotRequired[Mapping[str, Rule]]
+    """The rules to add or replace, by name. A rule that is null is left out."""
+
+
 class SearchParams(TypedDict):
     """Search parameters."""
 
@@ -775,10 +819,14 @@ class SearchParams(TypedDict):
     """The ranking: new (newest first), trending (rising activity), personal (personalized for the user) or near (closest first)."""
     place: NotRequired[str | None]
     """The attributes that hold an item's location, as PATH or LATPATH,LONPATH. By default, common names are used, such as latitude and longitude, or location."""
+    preview: NotRequired[RulePreview | None]
+    """Tries other merchandising rules without saving them. It needs the read role."""
     region: NotRequired[str | None]
     """the member that should serve the request; default: the member that receives it"""
     require: NotRequired[Literal["complete"] | None]
     """With complete, the search fails unless all items are indexed and all shards respond."""
+    rules: NotRequired[Literal["on", "off"] | None]
+    """Whether merchandising rules apply; default on."""
     selectable: NotRequired[bool | None]
     """Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets)."""
     snippet: NotRequired[Sequence[str] | None]
@@ -836,6 +884,8 @@ class FeedParams(TypedDict):
     """the member that should serve the request; default: the member that receives it"""
     require: NotRequired[Literal["complete"] | None]
     """wait until all previously written items are indexed, and fail on a timeout or if a shard is unavailable"""
+    rules: NotRequired[Literal["on", "off"] | None]
+    """whether merchandising rules apply; default: on"""
     seen: NotRequired[Literal["exclude", "include"] | None]
     """whether to leave out the items that the user has interacted with; default: exclude"""
     sort: NotRequired[str | None]
