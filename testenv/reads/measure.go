@@ -64,6 +64,8 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		err = b.meili.loadByBrand(ctx, b.data)
 	case r.peer == peerBare && b.smaller == 0:
 		err = b.startBareHandler(ctx, page("/feed"))
+	case r.peer == peerUnruled:
+		err = b.setRules(ctx)
 	case r.moves > 0:
 		err = b.tidal.once(ctx, vehicles, b.tidal.loadVehicles)
 		ours.write = func(ctx context.Context) error { return b.tidal.moveVehicles(ctx, r.moves) }
@@ -86,7 +88,7 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		theirs.server = b.bare
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
-	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved, peerSeparate, peerItemFacets}, r.peer) && b.smaller == 0:
+	case slices.Contains([]string{peerUnsteered, peerEstablished, peerUnmoved, peerSeparate, peerItemFacets, peerUnruled}, r.peer) && b.smaller == 0:
 		theirs.server = b.tidal
 	}
 	sides = []side{ours}

@@ -19,6 +19,7 @@ const (
 	peerEstablished = "an established user"
 	peerSeparate    = "separate requests"
 	peerItemFacets  = "facets that count items"
+	peerUnruled     = "rules=off"
 	peerUnmoved     = "Tidal without moves"
 
 	pageItems = 20
@@ -45,7 +46,9 @@ type row struct {
 }
 
 // loadsData reports whether r needs more data than the catalogue.
-func (r row) loadsData() bool { return r.peer == peerPgvector || r.needsVisitors || r.moves > 0 }
+func (r row) loadsData() bool {
+	return r.peer == peerPgvector || r.needsVisitors || r.moves > 0 || r.peer == peerUnruled
+}
 
 // rows lists the query types. The rows that load more data come last, so that it cannot affect the others.
 var rows = []row{
@@ -155,6 +158,8 @@ var rows = []row{
 	}},
 	{name: "moved-2", peer: peerUnmoved, moves: 2, ask: nearestVehicles},
 	{name: "moved-20", peer: peerUnmoved, moves: 20, ask: nearestVehicles},
+	{name: "idle-rules", peer: peerUnruled, ask: ruled("")},
+	{name: "pins", peer: peerUnruled, ask: ruled(campaignFilter)},
 }
 
 // keystroke returns the seven searches of a page with several refinement lists, as one call and as separate requests.

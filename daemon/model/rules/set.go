@@ -54,7 +54,6 @@ func keyOf(c filter.Condition) valueKey {
 // Compile indexes rules, which Encode has accepted. language is the collection's, and decides how words are stemmed.
 func Compile(rules map[string]api.Rule, language string) (*Set, error) {
 	s := &Set{language: language, byWords: map[string][]*rule{}, byFilter: map[valueKey][]*rule{}}
-	analyzer := s.analyzer()
 
 	var all []*rule
 	for _, name := range slices.Sorted(maps.Keys(rules)) {
@@ -70,7 +69,7 @@ func Compile(rules map[string]api.Rule, language string) (*Set, error) {
 			continue
 		}
 
-		terms := termsOf(analyzer, *r.Query)
+		terms := s.termsOf(*r.Query)
 		key := joined(terms)
 		r.words = len(terms)
 		s.byWords[key] = append(s.byWords[key], r)
@@ -119,14 +118,16 @@ func byPrecedence(a, b *rule) int {
 	return cmp.Or(cmp.Compare(kind(a), kind(b)), cmp.Compare(b.words, a.words), cmp.Compare(len(b.conditions), len(a.conditions)))
 }
 
-// analyzer returns a new analyzer. Rules do not depend on the index, so they always use the latest version.
-func (s *Set) analyzer() *text.Analyzer { return text.NewAnalyzerOf(s.language, text.Latest) }
-
 // maxRequestWords is the number of words of a request that are compared with rules. A search ignores any further ones.
 const maxRequestWords = 64
 
 // termsOf returns the stems of a query's words. It removes accents first, because they can change how a word is stemmed.
-func termsOf(analyzer *text.Analyzer, query string) (terms []string) {
+func (s *Set) termsOf(query string) (terms []string) {
+	// Rules do not depend on the index, so they always use the latest version. A borrowed analyzer caches the stems, which the
+	// search then does not have to compute again.
+	analyzer := text.BorrowAnalyzer(s.language, text.Latest)
+	defer analyzer.Release()
+
 	for word := range text.Words(query) {
 		if folded := analyzer.Fold(word); folded != "" {
 			terms = append(terms, analyzer.Term(folded))
@@ -152,7 +153,7 @@ type Request struct {
 func (s *Set) matching(r Request) []*rule {
 	var found []*rule
 	if !r.IsFeed && len(s.byWords) > 0 {
-		found = s.withWords(termsOf(s.analyzer(), r.Text))
+		found = s.withWords(s.termsOf(r.Text))
 	}
 	for _, c := range r.Filter {
 		found = append(found, s.byFilter[keyOf(c)]...)
