@@ -233,7 +233,10 @@ func TestRules_PagesAreTheRankingWithThePinsInsertedAndTheHiddenItemsRemoved(t *
 			want = want[r.Page.Offset:]
 		}
 		pages := min((len(want)+r.Limit-1)/r.Limit+1, 15)
-		got, _ := m.pages(r, pages)
+		got, lastCounts := m.pages(r, pages)
+		if _, firstCounts := m.pages(r, 1); firstCounts != lastCounts {
+			t.Fatalf("%+v with %+v counts %s on its first page, and %s on its last", r, c.rule, firstCounts, lastCounts)
+		}
 		if want = want[:min(len(want), pages*r.Limit)]; !slices.Equal(resultIDs(got), want) {
 			t.Fatalf("%+v with %+v lists\n%v, want\n%v", r, c.rule, resultIDs(got), want)
 		}
