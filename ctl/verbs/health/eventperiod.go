@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor/timeline"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -49,18 +50,18 @@ func parsePeriod(since, until string, now time.Time) (period, error) {
 	switch {
 	// In "--since 23:00 --until 01:00", the end is the first such time after the start. After a duration, that
 	// only applies if the most recent occurrence is too early.
-	case end.timeOfDay && (start.absolute || end.at.Before(start.at)):
-		end.at = onDayOf(start.at, end.at)
-		if end.at.Before(start.at) {
-			end.at = end.at.AddDate(0, 0, 1)
+	case end.TimeOfDay && (start.Absolute || end.At.Before(start.At)):
+		end.At = kit.OnDayOf(start.At, end.At)
+		if end.At.Before(start.At) {
+			end.At = end.At.AddDate(0, 0, 1)
 		}
 
 	// The same date for both means that whole day, rather than its first second.
-	case end.dateOnly && end.at.Equal(start.at):
-		end.at = end.at.AddDate(0, 0, 1).Add(-time.Second)
+	case end.DateOnly && end.At.Equal(start.At):
+		end.At = end.At.AddDate(0, 0, 1).Add(-time.Second)
 	}
 
-	p := period{since: start.at, until: end.at}
+	p := period{since: start.At, until: end.At}
 	if p.since.After(now) {
 		return p, fmt.Errorf("--since %s is in the future; it is now %s", since, withZone(now))
 	}
@@ -68,30 +69,21 @@ func parsePeriod(since, until string, now time.Time) (period, error) {
 		return p, fmt.Errorf("--until %s (%s) is before --since %s (%s)", until, withZone(p.until), since, withZone(p.since))
 	}
 
-	if start.ambiguous {
-		p.notes = append(p.notes, "--since "+since+" means "+withZone(start.at))
+	if start.Ambiguous {
+		p.notes = append(p.notes, "--since "+since+" means "+withZone(start.At))
 	}
-	if end.ambiguous {
-		p.notes = append(p.notes, "--until "+until+" means "+withZone(end.at))
+	if end.Ambiguous {
+		p.notes = append(p.notes, "--until "+until+" means "+withZone(end.At))
 	}
 	return p, nil
 }
 
-// moment is one end of a period.
-type moment struct {
-	at        time.Time
-	absolute  bool // it was not given as a duration
-	timeOfDay bool // it had no date
-	dateOnly  bool // it had no time of day
-	ambiguous bool // it had no date or no zone
-}
-
-func parseMoment(flag, text string, now time.Time) (moment, error) {
+func parseMoment(flag, text string, now time.Time) (kit.Moment, error) {
 	switch text {
 	case "":
-		return moment{}, nil
+		return kit.Moment{}, nil
 	case "now":
-		return moment{at: now}, nil
+		return kit.Moment{At: now}, nil
 	case "today":
 		text = now.Format(time.DateOnly)
 	case "yesterday":
@@ -101,55 +93,18 @@ func parseMoment(flag, text string, now time.Time) (moment, error) {
 	if ago, err := api.ParseDuration(strings.TrimSuffix(text, " ago")); err == nil {
 		switch {
 		case ago < 0:
-			return moment{}, fmt.Errorf("%s %s: expected a positive duration", flag, text)
+			return kit.Moment{}, fmt.Errorf("%s %s: expected a positive duration", flag, text)
 		case ago == 0:
-			return moment{}, nil
+			return kit.Moment{}, nil
 		}
-		return moment{at: now.Add(-ago)}, nil
+		return kit.Moment{At: now.Add(-ago)}, nil
 	}
 
-	if m, ok := parseAbsolute(text, now); ok {
+	if m, ok := kit.ParseAbsolute(text, now); ok {
 		return m, nil
 	}
-	return moment{}, fmt.Errorf("%s %q: expected a duration (12h, 1d or 2w), a time of day (03:00 or 03:00Z), a date (2026-12-27) "+
+	return kit.Moment{}, fmt.Errorf("%s %q: expected a duration (12h, 1d or 2w), a time of day (03:00 or 03:00Z), a date (2026-12-27) "+
 		"or a timestamp (2026-12-27T03:00:00Z)", flag, text)
-}
-
-// parseAbsolute parses a date, a time of day or both. It rejects zone abbreviations other than UTC, because they are
-// ambiguous.
-func parseAbsolute(text string, now time.Time) (moment, bool) {
-	text = strings.Replace(strings.ToUpper(text), "UTC", "Z", 1)
-	layouts := []string{
-		time.DateOnly, "15:04", time.TimeOnly, "2006-01-02 15:04", time.DateTime, "2006-01-02T15:04", "2006-01-02T15:04:05",
-	}
-
-	for _, layout := range layouts {
-		for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"} {
-			at, err := time.ParseInLocation(layout+zone, text, now.Location())
-			if err != nil {
-				continue
-			}
-
-			// A time of day means its most recent occurrence.
-			timeOfDay := !strings.HasPrefix(layout, time.DateOnly)
-			if timeOfDay {
-				at = onDayOf(now, at)
-				if at.After(now) {
-					at = at.AddDate(0, 0, -1)
-				}
-			}
-			return moment{
-				at: at, absolute: true, timeOfDay: timeOfDay, dateOnly: layout == time.DateOnly, ambiguous: timeOfDay || zone == "",
-			}, true
-		}
-	}
-	return moment{}, false
-}
-
-// onDayOf returns clock's time of day on the date that day has in clock's location.
-func onDayOf(day, clock time.Time) time.Time {
-	year, month, date := day.In(clock.Location()).Date()
-	return time.Date(year, month, date, clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), clock.Location())
 }
 
 // withZone formats at in its own zone and, if that differs, in UTC.
