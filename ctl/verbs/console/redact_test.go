@@ -19,6 +19,7 @@ func TestRedactor(t *testing.T) {
 		`{"any":"to https://u:p/w@hooks.example:8443/T0/abc?k=v#f failed"}`:            `{"any":"to https://hooks.example:8443 failed"}`,
 		`{"store":"s3://id:secret@bucket/orders?token=x"}`:                             `{"store":"s3://bucket/orders"}`,
 		`{"checkpoint":{"error":"no","note":"n"},"error":"timeout"}`:                   `{"checkpoint":{"error":"(removed)","note":"(removed)"},"error":"timeout"}`,
+		`{"search":{"language":"english","rules":{"sale":{"query":"boots"}}}}`:         `{"search":{"language":"english","rules":null}}`,
 		`{"search":{"synonym_groups":[["a","b"]]}}`:                                    `{"search":{"synonym_groups":null}}`,
 		`{"attributes":{"note":"string"},"search":{"synonyms":{"a":["b"]}}}`:           `{"attributes":{"note":"string"},"search":{"synonyms":null}}`,
 		`{"client":"192.0.2.7","endpoint":"http://192.0.2.7:1","signals":{"item":{}}}`: `{"client":"(removed)","endpoint":"http://192.0.2.7:1","signals":{"item":{}}}`,
