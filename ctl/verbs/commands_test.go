@@ -193,6 +193,8 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"items delete":       "a --confirm=default",
 		"items set":          "a year=1995 --yes",
 		"members scale":      "db --voters 3 --confirm=db",
+		"rules remove":       "sale --yes",
+		"rules set":          "sale --query heist --pin a:1 --yes",
 		"users delete":       "ada --collection default --confirm=ada",
 	})
 	for _, command := range []string{"init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"} {

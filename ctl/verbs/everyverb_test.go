@@ -129,6 +129,9 @@ func everyVerb(t *testing.T) (lines map[string][]string, endpoints []string) {
 	for _, line := range []string{"list", "show films", "create films", "set films --half-life 30d", "delete films --confirm=films"} {
 		lines["tidalctl collections "+strings.Fields(line)[0]] = []string{"collections " + line + " --timeout 1s"}
 	}
+	for _, line := range []string{"list", "show sale", "set sale --query heist --pin 1:1 --yes", "remove sale --yes"} {
+		lines["tidalctl rules "+strings.Fields(line)[0]] = []string{"rules " + line + " --timeout 1s"}
+	}
 	for _, line := range []string{"certificates", "authority", "peer-key", "api-key operator"} {
 		lines["tidalctl rotate "+strings.Fields(line)[0]] = []string{"rotate " + line + " --dry-run"} // TestRotate_… checks the documents of a directory.
 	}

@@ -33,6 +33,8 @@ var foreignWords = map[string]string{
 	"items set":          "put insert upsert add create edit patch",
 	"recommend":          "feed recommendations rank",
 	"search":             "query find grep select",
+	"rules":              "merchandising curation curations overrides pin pins",
+	"rules set":          "add create edit",
 	"feeds":              "feed changes changefeed changefeeds change-feed change-feeds cdc webhook webhooks",
 	"feeds follow":       "tail watch subscribe consume",
 	"feeds rewind":       "seek reset",

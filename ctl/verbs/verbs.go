@@ -61,7 +61,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 		),
 		group(ctl.GroupData,
 			data.NewItemsCmd(f), data.NewUsersCmd(f), data.NewRecommendCmd(f), data.NewSearchCmd(f), data.NewCollectionsCmd(f),
-			move.NewEvaluateCmd(f), data.NewBenchCmd(f),
+			data.NewRulesCmd(f), move.NewEvaluateCmd(f), data.NewBenchCmd(f),
 		),
 		group(ctl.GroupMove, move.NewImportCmd(f), move.NewExportCmd(f), move.NewCopyCmd(f), feeds.NewFeedsCmd(f)),
 		group(ctl.GroupClusters, about.NewContextCmd(f), health.NewFleetCmd(f, fullScreen(f, console.NewFleetTopCmd(f)))),

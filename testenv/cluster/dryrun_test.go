@@ -34,6 +34,9 @@ func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/cluster/probe" { // It is part of the safety check, and its entry has no effect.
 		return c.Transport.RoundTrip(r)
 	}
+	if r.URL.Path == "/search" { // It is a read, even with POST.
+		return c.Transport.RoundTrip(r)
+	}
 
 	if r.GetBody == nil && r.Method != http.MethodGet {
 		c.writes.Add(1)
@@ -93,6 +96,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	must("backup save DIR/store")
 	must("export DIR/all.ndjson")
 	must("items set kept title=Kept --replace --yes")
+	must("rules set sale --query kept --pin kept:1 --yes")
 	must("feeds create paused")
 	must("feeds pause paused")
 	must("backup save DIR/store")
@@ -137,6 +141,8 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"heal":               {"--all": 0},
 		"items delete":       {"--filter id:* --confirm=default": 0, "kept --confirm=default": 0, "--filter year:": 64, "kept --collection none": 5},
 		"items set":          {"kept year=1": 0, "new year=1 --replace": 0, "none year=1": 5, "kept year": 64},
+		"rules remove":       {"sale": 0, "none": 5},
+		"rules set":          {"new --query kept --hide kept": 0, "sale --until 7d": 0, "sale --pin kept": 64, "sale --until 7d --collection none": 5},
 		"users delete":       {"ada --collection default --confirm=ada": 0, "ada": 64, "ada --all-collections": 0, "ada --collection none": 5},
 		"join":               {"": 0, "--name none": 64},
 		"leader transfer":    {"FOLLOWER": 0},

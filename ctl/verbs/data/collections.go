@@ -172,7 +172,7 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
-			"links", links, "markup", markup, "analysis", analysisOf(c.CollectionAnswer),
+			"rules", countIfSet(len(c.Search.Rules)), "links", links, "markup", markup, "analysis", analysisOf(c.CollectionAnswer),
 			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "history retention", retention,
 			"panel entries", countIfSet(c.PanelEntries), "like min users", countIfSet(c.LikeMinUsers),
 			"sharded", kit.YesOrDash(c.Sharded),

@@ -90,10 +90,8 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 		}
 
 		var checks []api.Check
-		for _, warning := range s.filterWarnings(ctx, filter) {
-			check := kit.Passed("filter", "%s", warning)
-			check.Warning = true
-			checks = append(checks, check)
+		for _, text := range s.filterWarnings(ctx, filter) {
+			checks = append(checks, warning("filter", "%s", text))
 		}
 		return append(checks, kit.Effect("%s would be deleted permanently, with signals and embeddings", sentence)), nil
 	})

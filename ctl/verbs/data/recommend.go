@@ -182,6 +182,7 @@ func recommendationDocument(r recommendation) output.Document {
 		if r.NotPersonal != "" {
 			v.Notes = append(v.Notes, "This feed is not personalized: "+r.NotPersonal+".")
 		}
+		v.Notes = append(v.Notes, appliedRulesNotes(r.Rules)...)
 		v.Notes = append(v.Notes, ignoredNotes(r.Ignored)...)
 		shared := func(i api.FeedItem) bool {
 			return i.Explanation != nil && (i.Explanation.Neighbours > 0 || i.Explanation.Personal > 0)
@@ -315,6 +316,8 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 	var reasons []string
 	switch {
 	case e == nil:
+	case e.Pinned:
+		reasons = append(reasons, pinnedText(e.PinExplanation))
 	case e.Trend != nil:
 		reasons = append(reasons, fmt.Sprintf("recent signals total %s, compared with an expected %s", words.Score(e.Trend.Recent), words.Score(e.Trend.Expected)))
 	case e.Count > 0:

@@ -81,6 +81,7 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 		if found.Relaxed {
 			v.Notes = append(v.Notes, "some of these items do not match every word; --match all leaves them out")
 		}
+		v.Notes = append(v.Notes, appliedRulesNotes(found.Rules)...)
 		v.Notes = append(v.Notes, ignoredNotes(found.Ignored)...)
 		if slices.Contains(found.Ignored, "order") {
 			v.Notes = append(v.Notes, "this search is not personalized, because no --user was given")
@@ -123,6 +124,8 @@ func truncatedNote(part string) string {
 		return "too many items share their --distinct values to find all groups; narrow the filter"
 	case api.TruncatedGroups:
 		return "there are more groups than can be counted exactly; narrow the filter"
+	case api.TruncatedRules:
+		return fmt.Sprintf("a request can use %d pins and %d boosts, so the last rules lose some of theirs", api.MaxPins, api.MaxBoosts)
 	case api.TruncatedWords:
 		return "only the first 64 words were searched"
 	case api.TruncatedHighlights:
@@ -299,6 +302,10 @@ func becauseOf(e *api.SearchExplanation) string {
 	if e == nil {
 		return ""
 	}
+	if e.Pinned { // Its score has no bearing on its position.
+		return pinnedText(e.PinExplanation)
+	}
+
 	var parts []string
 	for _, w := range e.Words {
 		parts = append(parts, fmt.Sprintf("%s %.1f", w.Term, w.Score))

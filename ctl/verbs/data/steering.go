@@ -6,13 +6,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// steeringFlags holds the boosting and geo search flags shared by search and recommend.
+// steeringFlags holds the boosting, geo search and merchandising flags shared by search and recommend.
 type steeringFlags struct {
 	boosts              []string
 	near, within, place string
+	rules               string
 }
 
 func (s *steeringFlags) register(cmd *cobra.Command) {
@@ -21,6 +23,8 @@ func (s *steeringFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&s.near, "near", "", "print the distance of each item from this latitude and longitude, such as 52.52,13.40")
 	flags.StringVar(&s.within, "within", "", "only items within this radius of --near, such as 500m, 25km or 10mi")
 	flags.StringVar(&s.place, "place", "", "the location attribute, or the latitude and longitude attributes (default: detected by name)")
+	flags.StringVar(&s.rules, "rules", "", "off ignores the collection's merchandising rules (default on)")
+	kit.FlagWords(cmd, "rules", api.RulesOn, api.RulesOff)
 }
 
 // addTo adds the parameters for the flags that are set.
@@ -28,7 +32,7 @@ func (s *steeringFlags) addTo(query url.Values) {
 	for _, boost := range s.boosts {
 		query.Add("boost", boost)
 	}
-	for name, value := range map[string]string{"near": s.near, "within": s.within, "place": s.place} {
+	for name, value := range map[string]string{"near": s.near, "within": s.within, "place": s.place, "rules": s.rules} {
 		if value != "" {
 			query.Set(name, value)
 		}
