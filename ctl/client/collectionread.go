@@ -33,6 +33,7 @@ type RankQuery struct {
 	Fields      []string // the attributes to return, or nil for all
 	Explain     bool     // adds a breakdown of each score
 	Complete    bool     // fails rather than return a degraded page
+	NoRules     bool     // ignores the collection's merchandising rules
 
 	Limit  int    // 1 to 1,000; 0 means 20
 	Offset int    // the number of results before the page: at most 10,000
@@ -157,6 +158,9 @@ func (q RankQuery) encode() (url.Values, error) {
 	}
 	if q.Explain {
 		query.Set("explain", "true")
+	}
+	if q.NoRules {
+		query.Set("rules", api.RulesOff)
 	}
 	if q.Complete {
 		query.Set("require", api.RequireComplete)

@@ -78,8 +78,8 @@ func WithoutKey() WriteOption {
 }
 
 // Declare creates the collection or replaces its settings. If schema sets neither a half-life nor signal
-// types, both get their defaults. PersonalFeeds and Search.Fields keep their values if they are nil; see
-// [api.Schema.Explicit].
+// types, both get their defaults. PersonalFeeds, Search.Fields and Search.Rules keep their values if they
+// are nil; see [api.Schema.Explicit].
 func (c *Collection[T]) Declare(ctx context.Context, schema api.Schema) (Written, error) {
 	return c.declare(ctx, schema, nil)
 }

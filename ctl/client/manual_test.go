@@ -92,6 +92,11 @@ var _ = func(ctx context.Context, key, genre string, done chan<- error) error {
 		fmt.Println(len(picks.Page.Results), "picks")
 	}
 
+	rule := api.Rule{Query: new("space"), Until: time.Now().AddDate(0, 0, 7), Pin: []api.Pin{{ID: "alien", Position: 1}}}
+	if _, err := films.SetRule(ctx, "space-week", rule); err != nil {
+		return err
+	}
+
 	catalogue := []client.Item[Film]{{ID: "alien", Attrs: Film{Title: "Alien"}}, {ID: "heat", Attrs: Film{Title: "Heat"}}}
 	synced, err := films.ReplaceAll(ctx, slices.Values(catalogue), client.MaxMissing(0.25))
 	if err != nil {

@@ -105,6 +105,9 @@ func (q RankQuery) params() feedParams {
 	if q.IncludeSeen {
 		request.Seen = api.SeenInclude
 	}
+	if q.NoRules {
+		request.Rules = api.RulesOff
+	}
 	if q.Complete {
 		request.Require = api.RequireComplete
 	}

@@ -27,8 +27,8 @@ const patience = 5 * time.Minute
 // task is what a scenario asks of a client. The programs in the directory drivers get it as JSON.
 type task struct {
 	// Do is "write", which adds signals and then reads the item i0; "follow", which reads that many signals from the change feed;
-	// "sync", which replaces all items; "multi", which writes an item and then reads three collections in one call; or "sign",
-	// which makes a token for the items of a brand.
+	// "sync", which replaces all items; "multi", which writes an item and then reads three collections in one call; "rules",
+	// which changes merchandising rules and reads with and without them; or "sign", which makes a token for the items of a brand.
 	Do         string   `json:"do"`
 	Endpoints  []string `json:"endpoints"`
 	Key        string   `json:"key"`
@@ -56,7 +56,8 @@ type report struct {
 	Read                   int     // the views of i0 that the client has read after its write
 	Users                  []string
 	Position, Token        string
-	Outcomes               []string // of the reads in a multi call: the id of each result, or the error code
+	Outcomes               []string // of several reads: the id of each one's first result, or its error code
+	Rules                  []string // the sorted names of the collection's rules
 
 	counts        // of a sync
 	Index  uint64 // of a sync, or of the write before a multi call
@@ -117,6 +118,8 @@ func runInGo(t testing.TB, k task) (r report) {
 		err = syncInGo(ctx, t, c, k, &r)
 	case "multi":
 		err = multiInGo(ctx, c, k, &r)
+	case "rules":
+		err = rulesInGo(ctx, c, k, &r)
 	case "sign":
 		scope := api.Scope{Collections: []string{k.Collection}, User: "ann", Filter: "brand:" + client.Quote(k.Brand)}
 		r.Token, err = client.ScopedToken("shop", k.Key, scope, time.Now().Add(time.Hour))

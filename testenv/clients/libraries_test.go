@@ -42,6 +42,7 @@ func TestSoak_Libraries(t *testing.T) {
 	t.Run("Sync", b.syncs)
 	t.Run("OwnWrites", b.ownWrites)
 	t.Run("Multi", b.multi)
+	t.Run("Rules", b.rules)
 	t.Run("ChangeFeed", b.changeFeed)
 	t.Run("TooManyRequests", b.tooManyRequests)
 	t.Run("TLS", b.privateAuthority)

@@ -129,6 +129,10 @@ func (b *builder) objectOf(name string, s *schema, input bool) object {
 			f.types = union{{kind: kindAttrs}}
 		case name == "Problem" && key == "code": // Newer servers may add error codes.
 			f.types = union{{kind: kindString}}
+		case name == "Rule" && key == "hide": // A member also accepts integers.
+			f.types = union{{kind: kindList, element: union{{kind: kindID}}}}
+		case name == "RulePreview" && key == "rules": // Null leaves a rule out.
+			f.types = union{{kind: kindMap, element: union{b.component("Rule", input), {kind: kindNull}}}}
 		case slices.Contains(outputs, name) && slices.Contains(pageLists, key):
 			f.types = f.types.withoutNull()
 		}

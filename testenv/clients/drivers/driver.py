@@ -6,17 +6,20 @@ import sys
 import time
 from collections.abc import Iterator
 from dataclasses import asdict
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from tidaldb import AsyncClient, ChangeBatch, Client, ProblemError, TidalError, quote, scoped_token
-from tidaldb.types import FeedAnswer, ItemAnswer, SearchAnswer, Signal
+from tidaldb.types import FeedAnswer, ItemAnswer, Rule, SearchAnswer, Signal
 
 mode, task = sys.argv[1], json.loads(sys.argv[2])
 report: dict[str, Any] = {"users": []}
 options: dict[str, Any] = {"endpoints": task["endpoints"], "key": task["key"], "ca_file": task["authority"] or None, "timeout": 300}
 key = task["idempotency_key"] or None
 limit: dict[str, float] = {"max_missing": task["max_missing"]} if "max_missing" in task else {}
+sale: Rule = {"filter": "kind:mug", "until": datetime(2100, 1, 1), "pin": [{"id": 7, "position": 1}], "hide": [6]}
+mugs: dict[str, Any] = {"filter": "kind:mug", "require": "complete"}
 
 
 def signals() -> Iterator[Signal]:
@@ -62,6 +65,20 @@ def run() -> None:
             note_outcomes(*client.multi(*reads))
             return
 
+        if task["do"] == "rules":
+            shop.set_rule("sale", sale)
+            shop.delete_rule("old")
+            report["rules"] = sorted(shop.rules())
+            note_outcomes(
+                *client.multi(shop.prepare_search(**mugs), shop.prepare_feed(**mugs), shop.prepare_feed(**mugs, rules="off")),
+                shop.search(**mugs, rules="off"),
+                shop.feed(**mugs, rules="off"),
+                shop.search(**mugs, preview={"rules": {"sale": None}}),
+            )
+            settings: Any = shop.settings()
+            client.collection(f"{shop.name} twin").create(**settings)
+            return
+
         start = time.perf_counter()
         report["accepted"] = shop.add_signals(signals(), idempotency_key=key).accepted
         report["seconds"] = time.perf_counter() - start
@@ -85,6 +102,20 @@ async def run_async() -> None:
             other, missing = client.collection(f"{shop.name} other"), client.collection(f"{shop.name} missing")
             reads = shop.prepare_search("blue", require="complete"), other.prepare_feed(limit=1), missing.prepare_feed()
             note_outcomes(*await client.multi(*reads))
+            return
+
+        if task["do"] == "rules":
+            await shop.set_rule("sale", sale)
+            await shop.delete_rule("old")
+            report["rules"] = sorted(await shop.rules())
+            note_outcomes(
+                *await client.multi(shop.prepare_search(**mugs), shop.prepare_feed(**mugs), shop.prepare_feed(**mugs, rules="off")),
+                await shop.search(**mugs, rules="off"),
+                await shop.feed(**mugs, rules="off"),
+                await shop.search(**mugs, preview={"rules": {"sale": None}}),
+            )
+            settings: Any = await shop.settings()
+            await client.collection(f"{shop.name} twin").create(**settings)
             return
 
         start = time.perf_counter()

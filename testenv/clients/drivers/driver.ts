@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { Client, type Item, type Signal, TidalError, quote, scopedToken } from "tidaldb";
 
 interface Task {
-  do: "write" | "follow" | "sync" | "multi" | "sign";
+  do: "write" | "follow" | "sync" | "multi" | "rules" | "sign";
   endpoints: string[];
   key: string;
   collection: string;
@@ -60,6 +60,28 @@ async function multi(client: Client): Promise<object> {
   return { index, outcomes: results.map((result) => (result.ok ? result.body.results[0]?.id : result.error.code)) };
 }
 
+async function rules(client: Client): Promise<object> {
+  const shop = client.collection(task.collection);
+  await shop.setRule("sale", { query: undefined, filter: "kind:mug", until: new Date("2100-01-01"), pin: [{ id: 7, position: 1 }], hide: [6] });
+  await shop.deleteRule("old");
+
+  const mugs = { collection: task.collection, filter: "kind:mug", require: "complete" } as const;
+  const together = await client.multi([{ route: "search", params: mugs }, { route: "feed", params: mugs }, { route: "feed", params: { ...mugs, rules: "off" } }]);
+  const alone = [
+    await shop.search("", { ...mugs, rules: "off" }),
+    await shop.feed({ ...mugs, rules: "off" }),
+    await shop.search("", { ...mugs, preview: { rules: { sale: null } } }),
+  ];
+  const outcomes = [
+    ...together.map((result) => (result.ok ? result.body.results[0]?.id : result.error.code)),
+    ...alone.map((page) => page.results[0]?.id),
+  ];
+
+  const { search } = await shop.settings();
+  await client.collection(`${task.collection} twin`).create({ search });
+  return { outcomes, rules: Object.keys(await shop.rules()).sort() };
+}
+
 async function sign(): Promise<object> {
   const scope = { collections: [task.collection], user: "ann", filter: `brand:${quote(task.brand)}`, expiresInSeconds: 3600 };
   return { token: await scopedToken("shop", task.key, scope) };
@@ -78,4 +100,4 @@ function reportOf(error: unknown): object {
 }
 
 const client = new Client({ endpoints: task.endpoints, key: task.key, timeoutMs: 300_000 });
-console.log(JSON.stringify(await { write, follow, sync, multi, sign }[task.do](client).catch(reportOf)));
+console.log(JSON.stringify(await { write, follow, sync, multi, rules, sign }[task.do](client).catch(reportOf)));

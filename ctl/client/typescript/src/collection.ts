@@ -6,7 +6,7 @@ import { Ranking, pages } from "./ranking.js";
 import { type ReplaceOptions, type Replaced, Replacement } from "./replace.js";
 import { convertedSettings } from "./strings.js";
 import * as tables from "./tables.js";
-import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
+import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Rule, Schema, Signal, UserHistory, UserParams } from "./types.js";
 import { attrsToJSON, checkedFilter, toId, toJSON, toText } from "./values.js";
 import { type Fields, type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
 
@@ -33,6 +33,9 @@ export interface ConditionalOptions extends WriteOptions {
 
 // A member applies these defaults only if both are missing, and refuses either setting without the other.
 const defaultSettings = { half_life: "168h", signals: { view: { weight: 1 } } };
+
+// A merge patch keeps the fields that it omits, so replacing a rule has to clear them.
+const clearedRule: Record<keyof Rule, null> = { query: null, match: null, filter: null, from: null, until: null, pin: null, hide: null, boost: null };
 
 const mostRecords = 4096;
 const mostDeletions = 1000;
@@ -89,6 +92,27 @@ export class Collection<T = Attrs> extends Ranking<T> {
     const request = { method: "PATCH", path: this.#settingsPath(), query: [], body: toJSON(convertedSettings(patch), "patch") };
     const { body } = await this.#connection.write(request, signalOf(options));
     return body as unknown as CollectionAnswer;
+  }
+
+  /** Returns the merchandising rules by name, including those that are not in force. */
+  async rules(parameters: ReadParams = {}, options: CallOptions = {}): Promise<Record<string, Rule>> {
+    const { search } = await this.settings(parameters, options);
+    return search?.rules ?? {};
+  }
+
+  /** Creates a merchandising rule or replaces all of its fields. The other rules do not change. */
+  async setRule(name: string, rule: Rule, options: CallOptions = {}): Promise<void> {
+    const given = Object.entries(plain(rule, "rule")).filter(([, value]) => value !== undefined);
+    await this.#patchRule(name, { ...clearedRule, ...Object.fromEntries(given) }, options);
+  }
+
+  /** Deletes a merchandising rule, if it exists. */
+  async deleteRule(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#patchRule(name, null, options);
+  }
+
+  async #patchRule(name: string, patch: object | null, options: CallOptions): Promise<void> {
+    await this.patchSettings({ search: { rules: { [toId(name, "name")]: patch } } }, options);
   }
 
   /** Deletes the collection and all its data, if it exists. Requires an API key with the operate role. */

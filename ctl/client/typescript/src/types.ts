@@ -54,7 +54,7 @@ export interface Rule {
   /** When the rule begins to apply; default always. */
   from?: Time | undefined;
   /** The ids of up to 1,000 items to leave out. */
-  hide?: ReadonlyArray<string> | undefined;
+  hide?: ReadonlyArray<Id> | undefined;
   /** With exact (the default), the search has no other words. With contains, it has these words next to each other. In a rule without a query, exact allows no other filter conditions, and contains is the default. */
   match?: "exact" | "contains" | undefined;
   /** Up to 100 items with their positions. */
@@ -750,7 +750,7 @@ export interface RulePreview {
   /** The time that decides which rules are in force; default now. */
   at?: Time | undefined;
   /** The rules to add or replace, by name. A rule that is null is left out. */
-  rules?: Record<string, Rule> | undefined;
+  rules?: Record<string, Rule | null> | undefined;
 }
 
 /** Search parameters. */

@@ -195,6 +195,18 @@ class AsyncCollection:
         """Updates the settings given in patch and returns the complete settings."""
         return cast(types.CollectionAnswer, await self._run(self._calls.patch_settings(patch)))
 
+    async def rules(self, **parameters: Unpack[types.ReadParams]) -> dict[str, types.Rule]:
+        """Returns the merchandising rules by name, including those that are not in force."""
+        return cast(dict[str, types.Rule], await self._run(self._calls.rules(parameters)))
+
+    async def set_rule(self, name: str, rule: types.Rule) -> None:
+        """Creates a merchandising rule or replaces all of its fields. The other rules do not change."""
+        await self._run(self._calls.set_rule(name, rule))
+
+    async def delete_rule(self, name: str) -> None:
+        """Deletes a merchandising rule, if it exists."""
+        await self._run(self._calls.delete_rule(name))
+
     async def drop(self) -> None:
         """Deletes the collection and all its data, if it exists. Requires an API key with the operate role."""
         await self._run(self._calls.drop())

@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from . import _tables
+from . import _tables, types
 from ._cluster import Cluster
 from ._errors import InvalidError, ProblemError, TidalError
 from ._results import Written
 from ._retry import Call, send
 from ._strings import as_integer, converted_settings
-from ._values import is_model, to_json
+from ._values import is_model, to_id, to_json
 from ._wire import Query, Request, Response, encode_parameters, segment
 
 # Always ask for a quorum: if the cluster defaults to ack=leader, responses do not list rejected records.
@@ -159,6 +159,24 @@ class Calls:
         body = to_json(converted_settings(patch), "patch")
         response = yield from self.write(Request("PATCH", self._settings_path, body=body, writes=True))
         return response.body
+
+    def rules(self, parameters: Mapping[str, Any]) -> Call[Any]:
+        settings = yield from self.settings(parameters)
+        return settings.get("search", {}).get("rules", {})
+
+    def set_rule(self, name: str, rule: Mapping[str, object]) -> Call[Any]:
+        if not isinstance(rule, Mapping):
+            raise InvalidError(f"rule: expected a dictionary, got {type(rule).__name__}")
+
+        # A merge patch keeps the fields that it omits.
+        cleared = dict.fromkeys(types.Rule.__annotations__)
+        return self._patch_rule(name, {**cleared, **rule})
+
+    def delete_rule(self, name: str) -> Call[Any]:
+        return self._patch_rule(name, None)
+
+    def _patch_rule(self, name: str, patch: Mapping[str, object] | None) -> Call[Any]:
+        return self.patch_settings({"search": {"rules": {to_id(name, "name"): patch}}})
 
     def search(self, q: str, parameters: Mapping[str, Any]) -> Call[Any]:
         return self._read("POST", "/search", _tables.SEARCH, {**self.for_collection(parameters), "q": q or None})

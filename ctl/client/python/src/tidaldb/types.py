@@ -59,7 +59,7 @@ Rule = TypedDict("Rule", {
     "boost": NotRequired[Sequence[str]],
     "filter": NotRequired[str],
     "from": NotRequired[Time],
-    "hide": NotRequired[Sequence[str]],
+    "hide": NotRequired[Sequence[Id]],
     "match": NotRequired[Literal["exact", "contains"]],
     "pin": NotRequired[Sequence[Pin]],
     "query": NotRequired[str],
@@ -764,7 +764,7 @@ class RulePreview(TypedDict):
 
     at: NotRequired[Time]
     """The time that decides which rules are in force; default now."""
-    rules: NotRequired[Mapping[str, Rule]]
+    rules: NotRequired[Mapping[str, Rule | None]]
     """The rules to add or replace, by name. A rule that is null is left out."""
 
 
