@@ -45,10 +45,22 @@ export function checkSelections(display: Display, scan: Scan): void {
 
 function checkCategories(entries: Entry[], scan: Scan): void {
   const isOpen = (path: string): boolean => `${scan.choices.categories} > `.startsWith(`${path} > `);
-  const isVisible = (path: string): boolean => !path.includes(" > ") || isOpen(path.slice(0, path.lastIndexOf(" > ")));
+  const parentOf = (path: string): string => path.split(" > ").slice(0, -1).join(" > ");
+  const pathsOf = (item: Item): string[] => Object.values(item.categories);
 
-  const counts = scan.counts(scan.matches("categories"), (item) => Object.values(item.categories));
-  const expected = [...counts].filter(([path]) => isVisible(path)).map(([value, count]) => ({ value, count, selected: isOpen(value) }));
+  // A category is counted on its parent's page, with that page's campaign. Only the selected one is counted on its own page.
+  const selected = scan.choices.categories;
+  const counts = new Map<string, number>();
+  const steps = selected === "" ? [] : selected.split(" > ");
+  for (let depth = 0; depth <= steps.length; depth++) {
+    const parent = steps.slice(0, depth).join(" > ");
+    const children = scan.counts(scan.with({ categories: parent }).matches(), (item) => pathsOf(item).filter((path) => parentOf(path) === parent));
+    for (const [path, count] of children) counts.set(path, count);
+  }
+  if (counts.has(selected) || scan.matches().length > 0) counts.set(selected, scan.count(scan.matches()));
+  counts.delete("");
+
+  const expected = [...counts].map(([value, count]) => ({ value, count, selected: isOpen(value) }));
 
   const byValue = (a: Entry, b: Entry): number => (a.value < b.value ? -1 : 1);
   assert.deepEqual(entries.toSorted(byValue), expected.sort(byValue));
@@ -84,8 +96,8 @@ function checkHits({ hits, hasNextPage, total }: Display, scan: Scan, infinite: 
   const items = hits.map(({ id }) => matches.get(id) ?? assert.fail(`the hit ${id} is not a match`));
   assert.equal(scan.count(items), items.length, "a hit or a product is repeated");
 
-  const ranking = scan.ranking()?.slice(start, end);
-  if (ranking) assert.deepEqual(items.map((item) => item.id), ranking.map((item) => item.id));
+  const ranking = scan.ranking().slice(start, end);
+  assert.deepEqual(items.map((item) => item.id), ranking.map((item, position) => (item ?? items[position]!).id));
 
   hits.forEach(({ passages }, position) => checkPassages(passages, items[position]!, query));
 }

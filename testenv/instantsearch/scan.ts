@@ -1,5 +1,6 @@
 // The test oracle: it computes what a page should display by scanning the items, without InstantSearch or Tidal.
 
+import type { Campaign } from "./campaigns.ts";
 import type { Item } from "./catalogue.ts";
 import { areas, yearRanges } from "./pages/setup.ts";
 
@@ -85,30 +86,54 @@ const tests: Record<Refinement, (item: Item, choices: Choices) => boolean> = {
   map: (item, { map }) => map === undefined || isInArea(item, areas[map]!),
 };
 
+/** A collection, and how a page counts its items. */
+export interface Stock {
+  items: readonly Item[];
+  campaigns: readonly Campaign[];
+  /** Whether the variants of a product count as one. */
+  distinct: boolean;
+}
+
 /** The items of a collection as a page with given choices sees them. */
 export class Scan {
   readonly choices: Choices;
-  readonly #distinct: boolean;
-  readonly #failures: { item: Item; failed: string[] }[];
+  readonly #stock: Stock;
+  readonly #campaigns: Campaign[];
 
-  /** With distinct, the variants of a product count as one. */
-  constructor(items: readonly Item[], choices: Choices, distinct: boolean) {
+  constructor(stock: Stock, choices: Choices) {
     this.choices = choices;
-    this.#distinct = distinct;
-    this.#failures = items.map((item) => {
-      const failed = Object.entries(tests).filter(([, passes]) => !passes(item, choices));
-      return { item, failed: failed.map(([name]) => name) };
-    });
+    this.#stock = stock;
+    this.#campaigns = stock.campaigns.filter((campaign) => campaign.appliesTo(choices));
   }
 
-  /** Returns the items that satisfy all refinements, or all but the ignored one. */
-  matches(ignored?: Refinement): Item[] {
-    return this.#failures.filter(({ failed }) => failed.every((name) => name === ignored)).map(({ item }) => item);
+  /** Returns the scan for other choices, to which other campaigns may apply. */
+  with(change: Partial<Choices>): Scan {
+    return new Scan(this.#stock, { ...this.choices, ...change });
+  }
+
+  /** Returns the items that satisfy all refinements, or all but the ignored one. A pinned item need not match the query. */
+  matches(ignored?: keyof typeof cleared): Item[] {
+    if (ignored) return this.with({ [ignored]: cleared[ignored] }).matches();
+
+    const hidden = this.#campaigns.flatMap((campaign) => campaign.hidden);
+    const pinned = this.pins().map((campaign) => campaign.pinned);
+    const isMatch = (item: Item): boolean => this.#passesFilters(item) && tests.query(item, this.choices);
+    return this.#stock.items.filter((item) => pinned.includes(item) || (!hidden.includes(item) && isMatch(item)));
+  }
+
+  /** Returns the campaigns whose pins take effect, ordered by position. Sorting turns pins off. */
+  pins(): Campaign[] {
+    if (this.choices.order !== "") return [];
+    return this.#campaigns.filter(({ pinned }) => this.#passesFilters(pinned)).sort((a, b) => a.position - b.position);
+  }
+
+  #passesFilters(item: Item): boolean {
+    return Object.entries(tests).every(([name, passes]) => name === "query" || passes(item, this.choices));
   }
 
   /** Returns the key that an item is counted under. */
   groupOf(item: Item): string {
-    return this.#distinct ? item.product : item.id;
+    return this.#stock.distinct ? item.product : item.id;
   }
 
   count(items: readonly Item[]): number {
@@ -121,16 +146,26 @@ export class Scan {
     return new Map([...all].map((value) => [value, this.count(items.filter((item) => values(item).includes(value)))]));
   }
 
-  /** Returns the counts of a list. Only an AND list is narrowed by its own selection. */
-  listCounts(list: List): Map<string, number> {
+  /** Returns the counts of a list as a search for its values finds them. Only an AND list is narrowed by its own selection. */
+  searchedCounts(list: List): Map<string, number> {
     const items = this.matches(list === "features" ? undefined : list);
     return this.counts(items, (item) => valuesOf(item, list));
   }
 
-  /** Returns the hits of all pages in order, or undefined if they are ranked by relevance. */
-  ranking(): Item[] | undefined {
+  /** Returns the counts of a list. Those of the selected values describe the hits, whichever campaigns the selection brings. */
+  listCounts(list: List): Map<string, number> {
+    const counts = this.searchedCounts(list);
+    const ofHits = this.counts(this.matches(), (item) => valuesOf(item, list));
+    for (const value of this.choices[list]) {
+      counts.delete(value);
+      if (ofHits.has(value)) counts.set(value, ofHits.get(value)!);
+    }
+    return counts;
+  }
+
+  /** Returns the hits of all pages in order. An entry is undefined if it is ranked by relevance. */
+  ranking(): (Item | undefined)[] {
     const { order, query } = this.choices;
-    if (order === "" && query !== "") return undefined;
 
     // Items without a price come last in both directions. Without signals, the default order is by id.
     const direction = order.endsWith("desc") ? -1 : 1;
@@ -139,6 +174,11 @@ export class Scan {
     const sorted = this.matches().sort((a, b) => byPrice(a, b) || (a.id < b.id ? -1 : 1));
 
     const groups = Map.groupBy(sorted, (item) => this.groupOf(item));
-    return [...groups.values()].map((variants) => variants[0]!);
+    for (const { pinned } of this.pins()) groups.delete(this.groupOf(pinned));
+
+    const isByRelevance = order === "" && query !== "";
+    const ranking = [...groups.values()].map((variants) => (isByRelevance ? undefined : variants[0]));
+    for (const { pinned, position } of this.pins()) ranking.splice(position - 1, 0, pinned);
+    return ranking;
   }
 }

@@ -1,18 +1,16 @@
 // Uses a page's widgets at random, and checks the page after every click and keystroke.
 
 import assert from "node:assert/strict";
-import { type Item, vocabulary } from "./catalogue.ts";
+import { vocabulary } from "./catalogue.ts";
 import { checkDisplay, checkList, checkSelections } from "./checks.ts";
 import type { Display } from "./display.ts";
 import { areas, orders, yearRanges } from "./pages/setup.ts";
 import type { Random } from "./random.ts";
-import { type Choices, type List, Scan, cleared, initialChoices, searchedWords, wordsOf } from "./scan.ts";
+import { type Choices, type List, Scan, type Stock, cleared, initialChoices, searchedWords, wordsOf } from "./scan.ts";
 import type { Tab } from "./tab.ts";
 
 /** The collection and the kind of page that a shopper uses. */
-export interface Shop {
-  items: readonly Item[];
-  distinct: boolean;
+export interface Shop extends Stock {
   infinite: boolean;
 }
 
@@ -65,7 +63,7 @@ export class Shopper {
   }
 
   #scan(): Scan {
-    return new Scan(this.#shop.items, this.#choices, this.#shop.distinct);
+    return new Scan(this.#shop, this.#choices);
   }
 
   async #check(): Promise<void> {
@@ -108,7 +106,7 @@ export class Shopper {
   /** Types a letter into a list's search box, checks the values that it finds, and toggles one of them. */
   async #searchList(list: "brand" | "tags"): Promise<void> {
     const { page } = this.#tab;
-    const counts = this.#scan().listCounts(list);
+    const counts = this.#scan().searchedCounts(list);
     const initials = [...counts.keys()].flatMap(wordsOf).map((word) => word[0]!);
     if (initials.length === 0) return;
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Browser } from "playwright-core";
 import type { FeedParams } from "tidaldb";
+import { campaignsOf, rulesOf } from "./campaigns.ts";
 import { catalogueOf } from "./catalogue.ts";
 import { type Setup, hitsPerPage, recommendationLimit } from "./pages/setup.ts";
 import { buildPages } from "./project.ts";
@@ -19,11 +20,13 @@ const seed = process.env.CI_SEED ?? "1";
 const checksPerPage = Number(process.env.CHECKS ?? 40);
 
 const items = catalogueOf(new Random(seed));
+const campaigns = campaignsOf(items, new Random(`campaigns ${seed}`));
 const libraries: Library[] = ["plain", "react"];
 const searched = ["title", "description", "notes", "maker.name", "authors.name"];
 
-// Only "popular" gets signals, so the order of the other two stays predictable.
-const collections = ["replicated", "sharded", "popular"];
+// Only "popular" gets signals, so the order of the others stays predictable. Those whose names end in "rules" have the campaigns.
+const browsed = ["replicated", "sharded", "replicated-rules", "sharded-rules"];
+const collections = [...browsed, "popular"];
 
 // The users who viewed the first of these items also viewed the second, although the third is more popular than both.
 const viewed = items[0]!.id;
@@ -43,7 +46,8 @@ before(async () => {
   const search = { plain: true, fields: Object.fromEntries(searched.map((name) => [name, 1])) };
   for (const name of collections) {
     const collection = site.tidal.collection(name);
-    await collection.create({ sharded: name === "sharded", signals, search });
+    const rules = name.endsWith("rules") ? rulesOf(campaigns) : undefined;
+    await collection.create({ sharded: name.startsWith("sharded"), signals, search: { ...search, rules } });
     await collection.putItems(items);
     await collection.search("lamp", { require: "complete" });
   }
@@ -78,18 +82,20 @@ async function sendingSignals(tab: Tab, action: () => Promise<unknown>): Promise
 }
 
 for (const library of libraries) {
-  for (const collection of ["replicated", "sharded"]) {
+  for (const collection of browsed) {
     for (const distinct of [false, true]) {
       const name = `${library}: random refinements of a ${collection} collection ${distinct ? "with" : "without"} distinct, seed ${seed}`;
       test(name, async () => {
         // Each library is tested with all four combinations of these.
-        const infinite = distinct === (collection === "sharded");
+        const infinite = distinct === collection.startsWith("sharded");
         const escapeHTML = distinct;
 
         const adapter: Setup["adapter"] = { search: { distinct: distinct ? "product" : undefined }, ranges: ["temperature"] };
         await using tab = await newTab();
         await tab.open(library, { collection, adapter, infinite, escapeHTML });
-        await new Shopper(tab, { items, distinct, infinite }, new Random(name)).browse(checksPerPage);
+
+        const shop = { items, campaigns: collection.endsWith("rules") ? campaigns : [], distinct, infinite };
+        await new Shopper(tab, shop, new Random(name)).browse(checksPerPage);
       });
     }
   }
@@ -139,6 +145,12 @@ for (const library of libraries) {
     await assert.rejects(opened, /^Error: optionalWords: is not supported/);
   });
 }
+
+test("enableRules: false gives the page without the campaigns", async () => {
+  await using tab = await newTab();
+  await tab.open("plain", { collection: "sharded-rules", configure: { enableRules: false } });
+  await new Shopper(tab, { items, campaigns: [], distinct: false, infinite: false }, new Random(`no rules ${seed}`)).browse(checksPerPage);
+});
 
 test("a radius keeps the nearby items, nearest first", async () => {
   const origin = items[0]!._geoloc;

@@ -274,7 +274,7 @@ test("a facet search marks the typed prefixes, and escapes the values", async ()
   const [result] = await searchClient.searchForFacetValues([{ indexName: "shop/order/new", params }]);
 
   assert.deepEqual(requests, [[{
-    collection: "shop", q: "mug", filter: '"g:brand":"x"', distinct: "product", match: "best", limit: 0,
+    collection: "shop", q: "mug", filter: '"g:brand":"x"', distinct: "product", match: "best", order: "new", limit: 0,
     facets: ["g:brand"], facet_query: '"g:brand":ec', facet_limit: 3, facet_count: "groups",
   }]]);
   assert.deepEqual(result!.facetHits, [
@@ -396,4 +396,48 @@ test("recommendations do not arrive before the first search", async () => {
     searchClient.search([{ indexName: "shop", params: {} }]).then(({ results }) => arrivals.push(results[0]!.tidal.ignored)),
   ]);
   assert.deepEqual(arrivals, [["filter.prise"], "recommendations"]);
+});
+
+test("enableRules overrides the option in searches, facet searches and recommendations", async () => {
+  const { searchClient, requests } = scripted();
+  const params = { enableRules: false };
+  await searchClient.search([{ indexName: "shop", params }]);
+  await searchClient.searchForFacetValues([{ indexName: "shop", params: { ...params, facetName: "brand" } }]);
+  const trending = { indexName: "shop", model: "trending-items", queryParameters: params };
+  await searchClient.getRecommendations([trending]);
+  assert.deepEqual(requests.flat().map((read) => read.rules), ["off", "off", "off"]);
+
+  const options = { search: { rules: "off" } } as const;
+  assertFields((await readsOf({}, options))[0], { rules: "off" });
+  assertFields((await readsOf({ enableRules: true }, options))[0], { rules: "on" });
+});
+
+test("a result names its rules, and markPinned marks its pinned hits", async () => {
+  const results = [{ id: "a", attrs: {}, explanation: { pinned: true } }, { id: "b", attrs: { _pinned: true } }];
+  const result = await resultOf({}, [{ results, rules: ["sale"], ignored: ["explain"] }], { markPinned: true });
+
+  assert.deepEqual(result.appliedRules, [{ objectID: "sale" }]);
+  assertFields(result.tidal, { rules: ["sale"], ignored: [] });
+  assert.deepEqual(result.hits.map((hit) => hit._pinned), [true, undefined]);
+  assertFields((await readsOf({}, { markPinned: true }))[0], { explain: true });
+});
+
+test("a page cannot preview rules", () => {
+  const search = { preview: {} } as Options["search"];
+  assert.throws(() => scripted({ search }), /search\.preview: cannot be set/);
+});
+
+test("a selected value has the count of the search for hits if other rules apply there", async () => {
+  const forCounts = { facets: "kind", hitsPerPage: 0, analytics: false, clickAnalytics: false };
+  const answers = [{ facets: { kind: { mug: 4 } }, rules: ["mugs"] }, { facets: { kind: { mug: 5, cup: 2 } } }];
+  const { results } = await scripted({}, ...answers).searchClient.search([
+    { indexName: "shop", params: { facets: ["kind"], facetFilters: [["kind:mug"]] } },
+    { indexName: "shop", params: forCounts },
+  ]);
+  assert.deepEqual(results[1]!.facets, { kind: { mug: 4, cup: 2 } });
+});
+
+test("a search for counts has the order that turns pins off, if it has a query", async () => {
+  assertFields((await readsOf({ query: "mug", hitsPerPage: 0 }, {}, "shop/sort/price:asc"))[0], { sort: "price:asc" });
+  assertFields((await readsOf({ hitsPerPage: 0 }, {}, "shop/sort/price:asc"))[0], { sort: undefined });
 });

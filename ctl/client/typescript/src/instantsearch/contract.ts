@@ -40,10 +40,12 @@ export type Hit<T = Attrs> = T & {
   _snippetResult?: Record<string, Marked>;
   /** With aroundLatLng, the distance to the item's nearest location in metres. */
   _distance?: number;
+  /** With the option markPinned, true if a merchandising rule has pinned the item. */
+  _pinned?: true;
 };
 
 /** The parts of Tidal's response that have no counterpart in InstantSearch. */
-export type ResultDetails = Pick<SearchAnswer, "corrections" | "degraded" | "dropped_words" | "ignored" | "truncated">;
+export type ResultDetails = Pick<SearchAnswer, "corrections" | "degraded" | "dropped_words" | "ignored" | "rules" | "truncated">;
 
 /** A page of hits. */
 export interface SearchResult<T = Attrs> {
@@ -58,6 +60,8 @@ export interface SearchResult<T = Attrs> {
   facets_stats: Record<string, Bounds>;
   exhaustiveNbHits: boolean;
   exhaustiveFacetsCount: boolean;
+  /** The merchandising rules that apply, in order of precedence. objectID is a rule's name. */
+  appliedRules: { objectID: string }[];
   index: string;
   query: string;
   params: string;
@@ -72,8 +76,8 @@ export interface RecommendResult<T = Attrs> {
   index: string;
   /** The duration of the request in milliseconds, including the network. */
   processingTimeMS: number;
-  /** The ranking that Tidal used, which is "personal" once the feed is personalized. */
-  tidal: { order: string; degraded: boolean };
+  /** The ranking that Tidal used, which is "personal" once the feed is personalized, and the names of the rules that apply. */
+  tidal: { order: string; degraded: boolean; rules: string[] };
 }
 
 /** The values of a facet that match the typed words, most frequent first. */

@@ -85,7 +85,8 @@ export function byFrequency(counts: Counts): [value: string, count: number][] {
   return Object.entries(counts).sort(([valueA, countA], [valueB, countB]) => countB - countA || (valueA < valueB ? -1 : 1));
 }
 
-function selectedValues(clauses: readonly Clause[], attribute: string): string[] {
+/** Returns the values of an attribute that the clauses select. */
+export function selectedValues(clauses: readonly Clause[], attribute: string): string[] {
   const conditions = clauses.flat().filter((condition) => condition.attribute === attribute && !condition.negated);
   return conditions.flatMap((condition) => condition.value ?? []);
 }

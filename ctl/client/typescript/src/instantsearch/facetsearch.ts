@@ -28,7 +28,7 @@ export function planFacetSearch({ indexName, params, ...others }: SearchRequest,
 
   const { facetName = "", facetQuery = "", maxFacetHits = defaultMaxFacetHits } = parameters;
   const clauses = clausesOf(parameters, [facetName, ...facetNamesOf(parameters)]);
-  const selection = selectionOf(parseIndexName(indexName).collection, parameters, clauses, settings.search);
+  const selection = selectionOf(parseIndexName(indexName), parameters, clauses, settings.search);
   const search: Selection = {
     ...selection,
     facets: [facetName],

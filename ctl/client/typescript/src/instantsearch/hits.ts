@@ -10,13 +10,13 @@ import type { SearchDefaults } from "./options.js";
 import type { WidgetParameters } from "./parameters.js";
 
 /** A result of a search or a feed. */
-type Result = Pick<SearchItem, "id" | "attrs" | "distance" | "highlights" | "snippets">;
+type Result = Pick<SearchItem, "id" | "attrs" | "distance" | "highlights" | "snippets"> & { explanation?: { pinned?: boolean } | null };
 
 // The length that InstantSearch's users expect if attributesToSnippet gives none.
 const defaultSnippetWords = 10;
 
 // Pages trust these fields to be the adapter's, and may insert the marked ones as HTML.
-const reservedFields = ["objectID", "_highlightResult", "_snippetResult", "_distance"];
+const reservedFields = ["objectID", "_highlightResult", "_snippetResult", "_distance", "_pinned"];
 
 /** Returns the `fields` parameter for attributesToRetrieve, or the default if that is not set. */
 export function fieldsOf({ attributesToRetrieve }: WidgetParameters, defaultFields: SearchParams["fields"]): SearchParams["fields"] {
@@ -53,6 +53,7 @@ export function hitOf(result: Result, style: Style, place: SearchParams["place"]
   const hit: Hit = { ...attrs, objectID: result.id, _highlightResult: highlightResult(attrs, result.highlights ?? {}, style) };
   if (result.snippets) hit._snippetResult = snippetResult(result.snippets, style);
   if (result.distance !== undefined) hit._distance = result.distance;
+  if (result.explanation?.pinned) hit._pinned = true;
 
   const point = place ? pointOf(attrs, place) : undefined;
   if (point) hit._geoloc = point;

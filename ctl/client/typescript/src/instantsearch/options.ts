@@ -4,14 +4,15 @@ import type { ConnectionOptions } from "../connection.js";
 import { InvalidError } from "../errors.js";
 import { checkOptions, connectionOptions, plain } from "../options.js";
 import type { FeedParams, SearchParams } from "../types.js";
+import { check, oneOf } from "./parameters.js";
 
-// The widgets decide these parameters, or cannot page through results that use them.
+// The widgets decide these parameters, or cannot page through results that use them. A token cannot use preview.
 const reservedParameters = [
-  "bounds", "collection", "diversity", "explain", "facet_count", "facet_limit", "facet_query", "facets", "limit", "next", "offset", "q", "region",
-  "selectable",
+  "bounds", "collection", "diversity", "explain", "facet_count", "facet_limit", "facet_query", "facets", "limit", "next", "offset", "preview", "q",
+  "region", "selectable",
 ] as const;
 
-const feedParameters = ["boost", "distinct", "diversity", "exclude", "fields", "filter", "seen"] as const;
+const feedParameters = ["boost", "distinct", "diversity", "exclude", "fields", "filter", "rules", "seen"] as const;
 
 /** The Tidal parameters that can apply to every search of the widgets. */
 export type SearchDefaults = Omit<SearchParams, (typeof reservedParameters)[number]>;
@@ -44,10 +45,12 @@ export interface AdapterOptions extends ConnectionOptions {
    * in which matches are marked, and defaults to all searched ones. `place` locates the coordinates for geo search.
    */
   search?: SearchDefaults | undefined;
-  /** Tidal parameters for the recommendation widgets. `boost`, `distinct`, `exclude`, `fields` and `filter` default to those in `search`. */
+  /** Tidal parameters for the recommendation widgets. `boost`, `distinct`, `exclude`, `fields`, `filter` and `rules` default to those in `search`. */
   feed?: FeedDefaults | undefined;
   /** Attributes that only range widgets use. Their values are not counted, which is faster and works with any number of distinct values. */
   ranges?: readonly string[] | undefined;
+  /** Whether the hits that a merchandising rule has pinned get `_pinned: true`. Tidal then has to explain each hit's score. */
+  markPinned?: boolean | undefined;
   /** The signal types that events become. */
   signals?: SignalTypes | undefined;
   /** Called when an event cannot be sent as signals. Defaults to console.error. */
@@ -59,13 +62,14 @@ export interface Settings {
   search: SearchDefaults;
   feed: FeedDefaults;
   ranges: readonly string[];
+  markPinned: boolean;
   signals: Record<keyof SignalTypes, string | null>;
   onError: (error: unknown) => void;
 }
 
 /** Applies the defaults to options. Throws an InvalidError for an unknown or contradictory option. */
 export function settingsOf(options: AdapterOptions): Settings {
-  checkOptions(options, [...connectionOptions, "token", "search", "feed", "ranges", "signals", "onError"]);
+  checkOptions(options, [...connectionOptions, "token", "search", "feed", "ranges", "markPinned", "signals", "onError"]);
 
   const search = plain(options.search ?? {}, "search");
   const reserved = reservedParameters.find((name) => name in search);
@@ -78,8 +82,11 @@ export function settingsOf(options: AdapterOptions): Settings {
   const isList: boolean = Array.isArray(ranges);
   if (!isList) throw new InvalidError("ranges: expected an array of attributes");
 
+  const markPinned = options.markPinned ?? false;
+  check("markPinned", markPinned, oneOf(true, false));
+
   const onError = options.onError ?? ((error: unknown): void => console.error(error));
-  return { search, feed, ranges, signals: signalTypesOf(options.signals ?? {}), onError };
+  return { search, feed, ranges, markPinned, signals: signalTypesOf(options.signals ?? {}), onError };
 }
 
 function signalTypesOf(given: SignalTypes): Settings["signals"] {

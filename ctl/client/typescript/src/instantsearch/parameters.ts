@@ -15,6 +15,7 @@ export interface WidgetParameters {
   attributesToSnippet?: readonly string[];
   distinct?: boolean | 0 | 1;
   enablePersonalization?: boolean;
+  enableRules?: boolean;
   facetFilters?: FilterList;
   facetingAfterDistinct?: boolean;
   facetName?: string;
@@ -88,6 +89,7 @@ const rules: Record<ParameterName, Rule> = {
   attributesToSnippet: attributes,
   distinct: oneOf(true, false, 0, 1),
   enablePersonalization: boolean,
+  enableRules: boolean,
   facetFilters: filterList,
   facetingAfterDistinct: boolean,
   facetName: text,
@@ -125,7 +127,6 @@ const harmlessValues = new Map<string, Rule>([
   ["advancedSyntax", oneOf(true)],
   ["aroundLatLngViaIP", oneOf(false)],
   ["enableABTest", oneOf(false)],
-  ["enableRules", oneOf(false)],
   ["getRankingInfo", oneOf(false)],
   ["optionalFilters", oneOf([])],
   ["ruleContexts", oneOf([])],
@@ -135,7 +136,7 @@ const harmlessValues = new Map<string, Rule>([
 
 const alternatives = new Map([
   ["aroundLatLngViaIP", "pass the visitor's position in aroundLatLng"],
-  ["getRankingInfo", "with aroundLatLng, each hit has its distance in _distance"],
+  ["getRankingInfo", "with aroundLatLng, each hit has its distance in _distance, and the adapter's option markPinned marks pinned hits"],
   ["insidePolygon", "use insideBoundingBox or aroundRadius"],
   ["length", "use page and hitsPerPage"],
   ["offset", "use page and hitsPerPage"],

@@ -13,7 +13,7 @@ import type { Settings } from "./options.js";
 import { type ParameterName, type WidgetParameters, check, checkedParameters, integer, oneOf, refuseAll, unsupported } from "./parameters.js";
 import type { Plan } from "./plan.js";
 import { clausesOf } from "./refinements.js";
-import { distinctOf } from "./selection.js";
+import { distinctOf, rulesOf } from "./selection.js";
 
 /** The fields that the recommendation widgets send. */
 interface WidgetRequest extends RecommendRequest {
@@ -25,13 +25,13 @@ interface WidgetRequest extends RecommendRequest {
   queryParameters?: object;
 }
 
-type Recommended = Pick<FeedAnswer, "results" | "order" | "degraded" | "ignored">;
+type Recommended = Pick<FeedAnswer, "results" | "order" | "degraded" | "ignored" | "rules">;
 
 const defaultMaxRecommendations = 30;
 
 const queryParameterNames: readonly ParameterName[] = [
-  "aroundLatLng", "aroundRadius", "attributesToRetrieve", "distinct", "enablePersonalization", "facetFilters", "filters", "highlightPostTag",
-  "highlightPreTag", "insideBoundingBox", "numericFilters",
+  "aroundLatLng", "aroundRadius", "attributesToRetrieve", "distinct", "enablePersonalization", "enableRules", "facetFilters", "filters",
+  "highlightPostTag", "highlightPreTag", "insideBoundingBox", "numericFilters",
 ];
 
 /** Plans the feed for a recommendation widget. Throws an InvalidError for a model or a parameter that has no translation. */
@@ -48,8 +48,8 @@ export function planRecommendations(request: WidgetRequest, settings: Settings):
   const clauses = [...facetClauses(facetName, facetValue), ...clausesOf(parameters, [])];
   const box = boxFilter(parameters.insideBoundingBox, settings.search.place);
 
-  const { boost, consistency, distinct, exclude, fields, filter, max_lag, min_index, place, require, user } = settings.search;
-  const defaults = { boost, consistency, distinct, exclude, fields, filter, max_lag, min_index, require, user, ...settings.feed };
+  const { boost, consistency, distinct, exclude, fields, filter, max_lag, min_index, place, require, rules, user } = settings.search;
+  const defaults = { boost, consistency, distinct, exclude, fields, filter, max_lag, min_index, require, rules, user, ...settings.feed };
   const params: FeedRead["params"] = {
     ...rankingOf(model, objectID, parameters),
     ...defaults,
@@ -59,16 +59,18 @@ export function planRecommendations(request: WidgetRequest, settings: Settings):
     filter: toFilter(clauses, [box, defaults.filter]),
     distinct: distinctOf(parameters, defaults.distinct),
     fields: fieldsOf(parameters, defaults.fields),
+    rules: rulesOf(parameters, defaults.rules),
+    explain: settings.markPinned || undefined,
     limit,
   };
 
   function resultOf(answers: Recommended[], elapsedMs: number): RecommendResult {
-    const { results, order, degraded, ignored = [] } = answers[0]!;
+    const { results, order, degraded, ignored = [], rules = [] } = answers[0]!;
     if (box) checkBoxAttributes(ignored, place);
 
     const style = styleOf(parameters);
     const hits = results.map((result) => hitOf(result, style, place));
-    return { hits, index: indexName, processingTimeMS: elapsedMs, tidal: { order, degraded } };
+    return { hits, index: indexName, processingTimeMS: elapsedMs, tidal: { order, degraded, rules } };
   }
 
   // A product page can outlive its product, which must not take the page's other recommendations with it.

@@ -3,15 +3,18 @@
 import { InvalidError } from "../errors.js";
 import type { SearchRead } from "../multi.js";
 import type { SearchAnswer } from "../types.js";
+import type { Clause } from "./conditions.js";
 import type { ResultDetails, SearchRequest, SearchResult } from "./contract.js";
 import { facetBounds, facetCounts, facetNamesOf, facetRequests } from "./facets.js";
 import { checkBoxAttributes } from "./geo.js";
 import { contentOf, hitOf, styleOf } from "./hits.js";
-import { type Index, type Ordering, parseIndexName } from "./indexes.js";
-import type { SearchDefaults, Settings } from "./options.js";
+import { parseIndexName } from "./indexes.js";
+import type { Settings } from "./options.js";
+import { orderingOf } from "./ordering.js";
 import { type WidgetParameters, checkedParameters, refuseAll, searchParameters } from "./parameters.js";
 import type { Plan } from "./plan.js";
 import { clausesOf } from "./refinements.js";
+import type { ParsedSearch } from "./selectedcounts.js";
 import { selectionOf } from "./selection.js";
 
 const defaultHitsPerPage = 20;
@@ -19,30 +22,35 @@ const defaultHitsPerPage = 20;
 // The maximum `offset` of a search.
 const maxOffset = 10_000;
 
+/** The plan for one of the widgets' searches. */
+export type SearchPlan = Plan<SearchAnswer, SearchResult> & ParsedSearch;
+
 /** Plans the searches of one call. Throws an InvalidError for a parameter that has no translation. */
-export function planSearches(requests: readonly SearchRequest[], settings: Settings): Plan<SearchAnswer, SearchResult>[] {
+export function planSearches(requests: readonly SearchRequest[], settings: Settings): SearchPlan[] {
   const searches = requests.map(({ indexName, params, ...others }) => {
     refuseAll(others);
-    return { indexName, parameters: checkedParameters(params, searchParameters) };
+    return { request: { indexName, params }, parameters: checkedParameters(params, searchParameters) };
   });
 
   // The search that counts one list's values filters on the other lists, but does not name their facets.
   const facetNames = searches.flatMap(({ parameters }) => facetNamesOf(parameters));
-  return searches.map(({ indexName, parameters }) => planSearch(indexName, parameters, facetNames, settings));
+  return searches.map(({ request, parameters }) => {
+    const clauses = clausesOf(parameters, facetNames);
+    return { request, clauses, ...planSearch(request.indexName, parameters, clauses, settings) };
+  });
 }
 
-function planSearch(indexName: string, parameters: WidgetParameters, facetNames: readonly string[], settings: Settings): Plan<SearchAnswer, SearchResult> {
+function planSearch(indexName: string, parameters: WidgetParameters, clauses: readonly Clause[], settings: Settings): Plan<SearchAnswer, SearchResult> {
   const defaults = settings.search;
   const index = parseIndexName(indexName);
-  const clauses = clausesOf(parameters, facetNames);
-  const selection = selectionOf(index.collection, parameters, clauses, defaults);
+  const selection = selectionOf(index, parameters, clauses, defaults);
 
   const { page = 0, hitsPerPage = defaultHitsPerPage } = parameters;
   const offset = page * hitsPerPage;
   if (offset > maxOffset) throw new InvalidError(`page: ${page} would skip ${offset} hits, limit ${maxOffset}`);
 
   const ordering = orderingOf(index, parameters, defaults);
-  const listing = { ...ordering, ...contentOf(parameters, defaults), limit: hitsPerPage, offset };
+  const listing = { ...ordering, ...contentOf(parameters, defaults), explain: settings.markPinned || undefined, limit: hitsPerPage, offset };
   const reads = facetRequests(selection, parameters, clauses, settings.ranges).map((facets, position): SearchRead => {
     const returnsHits = position === 0 && hitsPerPage > 0;
     return { route: "search", params: { ...selection, ...facets, ...(returnsHits ? listing : {}) } };
@@ -66,6 +74,7 @@ function planSearch(indexName: string, parameters: WidgetParameters, facetNames:
       facets_stats: facetBounds(answers),
       exhaustiveNbHits: isExact,
       exhaustiveFacetsCount: isExact,
+      appliedRules: (answer.rules ?? []).map((name) => ({ objectID: name })),
       index: indexName,
       query: style.query,
       params: "",
@@ -74,16 +83,6 @@ function planSearch(indexName: string, parameters: WidgetParameters, facetNames:
     };
   }
   return { reads, resultOf };
-}
-
-/** Chooses the order. The index name comes first, then aroundLatLng, enablePersonalization and the `search` option. */
-function orderingOf(index: Index, parameters: WidgetParameters, defaults: SearchDefaults): Ordering {
-  if (index.ordering) return index.ordering;
-  if (parameters.aroundLatLng) return { order: "near", sort: defaults.sort };
-  if (parameters.enablePersonalization) return { order: "personal" };
-
-  const optsOut = parameters.enablePersonalization === false && defaults.order === "personal";
-  return optsOut ? {} : { order: defaults.order, sort: defaults.sort };
 }
 
 /** Returns the number of groups or matches. If Tidal could not count them, it returns a lower bound that keeps the next page reachable. */
@@ -99,8 +98,8 @@ function pageCount(nbHits: number, hitsPerPage: number): number {
   return Math.min(Math.ceil(nbHits / hitsPerPage), reachablePages);
 }
 
-function detailsOf({ corrections = {}, degraded, dropped_words = [], ignored = [], truncated = [] }: SearchAnswer): ResultDetails {
-  // The adapter always asks for highlights, and for the bounds of every facet, so it is no mistake if they have no effect.
-  const isMistake = (name: string): boolean => name !== "highlight" && !name.startsWith("bounds.");
-  return { corrections, degraded, dropped_words, ignored: ignored.filter(isMistake), truncated };
+function detailsOf({ corrections = {}, degraded, dropped_words = [], ignored = [], rules = [], truncated = [] }: SearchAnswer): ResultDetails {
+  // The adapter itself asks for highlights, explanations and the bounds of every facet, so it is no mistake if they have no effect.
+  const isMistake = (name: string): boolean => !["highlight", "explain"].includes(name) && !name.startsWith("bounds.");
+  return { corrections, degraded, dropped_words, ignored: ignored.filter(isMistake), rules, truncated };
 }

@@ -7,6 +7,7 @@ import type { Settings } from "./options.js";
 import type { Plan } from "./plan.js";
 import { planRecommendations } from "./recommendations.js";
 import { planSearches } from "./search.js";
+import { withSelectedCounts } from "./selectedcounts.js";
 
 /** Runs reads, and returns their results in the same order. */
 export type Reader = (reads: Read[]) => Promise<ReadResult<unknown>[]>;
@@ -16,9 +17,10 @@ export function createSearchClient(settings: Settings, read: Reader): SearchClie
   let firstSearch: Promise<unknown> | undefined;
 
   async function search<T>(requests: readonly SearchRequest[]): Promise<{ results: SearchResult<T>[] }> {
-    const running = run(planSearches(requests, settings), read);
+    const plans = planSearches(requests, settings);
+    const running = run(plans, read);
     firstSearch ??= running;
-    return { results: (await running) as SearchResult<T>[] };
+    return { results: withSelectedCounts(plans, await running) as SearchResult<T>[] };
   }
 
   // The widgets pass an array, although the libraries' types declare the other form.

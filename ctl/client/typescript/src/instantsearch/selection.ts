@@ -5,7 +5,9 @@ import type { SearchRead } from "../multi.js";
 import type { SearchParams } from "../types.js";
 import { type Clause, toFilter } from "./conditions.js";
 import { boxFilter, originOf } from "./geo.js";
+import type { Index } from "./indexes.js";
 import type { SearchDefaults } from "./options.js";
+import { countingOrderOf } from "./ordering.js";
 import type { WidgetParameters } from "./parameters.js";
 
 /** The parameters of a search in POST /multi. */
@@ -15,18 +17,20 @@ export type Selection = NonNullable<SearchRead["params"]>;
 const omitted = { fields: undefined, highlight: undefined, snippet: undefined, order: undefined, sort: undefined, place: undefined, within: undefined };
 
 /** Returns a search that matches the requested items, and returns none of them. */
-export function selectionOf(collection: string, parameters: WidgetParameters, clauses: readonly Clause[], defaults: SearchDefaults): Selection {
+export function selectionOf(index: Index, parameters: WidgetParameters, clauses: readonly Clause[], defaults: SearchDefaults): Selection {
   const box = boxFilter(parameters.insideBoundingBox, defaults.place);
   return {
     ...defaults,
     ...omitted,
     ...originOf(parameters, defaults),
-    collection,
+    ...countingOrderOf(index, parameters, defaults),
+    collection: index.collection,
     q: parameters.query || undefined,
     filter: toFilter(clauses, [box, defaults.filter]),
     distinct: distinctOf(parameters, defaults.distinct),
     match: matchOf(parameters, defaults),
     typos: parameters.typoTolerance ?? defaults.typos,
+    rules: rulesOf(parameters, defaults.rules),
     limit: 0,
   };
 }
@@ -38,6 +42,12 @@ export function distinctOf({ distinct }: WidgetParameters, attribute: SearchPara
 
   if (!attribute) throw new InvalidError("distinct: needs an attribute to group by; name it in the adapter's option search.distinct");
   return attribute;
+}
+
+/** Returns the `rules` parameter for enableRules, or the default if that is not set. */
+export function rulesOf({ enableRules }: WidgetParameters, defaultRules: SearchParams["rules"]): SearchParams["rules"] {
+  if (enableRules === undefined) return defaultRules;
+  return enableRules ? "on" : "off";
 }
 
 /** Never asks for partial matches, which would contradict nbHits and the facets. */
