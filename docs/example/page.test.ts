@@ -72,6 +72,28 @@ test("a search tolerates typos, highlights its matches and lists each product on
   assert.ok(await visitor.page.getByText("We found nothing for “xylophone”").isVisible());
 });
 
+test("a campaign shows in the shop until it is deleted", async (t) => {
+  const visitor = await newVisitor(t);
+  const { page } = visitor;
+  const tent = catalogue.find((item) => item.title.includes("Tent"))!;
+
+  async function searchBoots(): Promise<string[]> {
+    await visitor.open();
+    await visitor.search("boots");
+    return visitor.ids("#hits");
+  }
+  const plain = await searchBoots();
+
+  await shop.setRule("camping-week", { query: "boots", pin: [{ id: tent.id, position: 2 }] });
+  t.after(() => shop.deleteRule("camping-week"));
+  assert.deepEqual(await searchBoots(), plain.toSpliced(1, 0, tent.id).slice(0, plain.length));
+  assert.deepEqual(await page.locator("#hits .card", { hasText: "Featured" }).locator("h3").allTextContents(), [tent.title]);
+
+  await shop.deleteRule("camping-week");
+  assert.deepEqual(await searchBoots(), plain);
+  assert.equal(await page.getByText("Featured").count(), 0);
+});
+
 test("a keystroke is one HTTP request", async (t) => {
   const visitor = await newVisitor(t);
 

@@ -12,10 +12,15 @@ function badge(html: Html, hit: ProductHit): Markup | null {
   return null;
 }
 
+/** Tells shoppers that the shop, and not the ranking, has put a product in its place. */
+function featured(html: Html, hit: ProductHit): Markup | null {
+  return hit._pinned ? html`<span class="badge featured">Featured</span>` : null;
+}
+
 function card(html: Html, hit: ProductHit, text: Markup): Markup {
   return html`
     <a class="card" href=${productLink(hit.objectID)} data-id=${hit.objectID}>
-      <div class="frame">${picture(html, hit)} ${badge(html, hit)}</div>
+      <div class="frame">${picture(html, hit)} ${badge(html, hit)} ${featured(html, hit)}</div>
       ${text}
       <div class="facts">${price(html, hit)} ${rating(html, hit)}</div>
       <div class="swatches" role="img" aria-label=${hit.colours.join(", ")}>

@@ -6,7 +6,7 @@ import { money } from "./format.ts";
 
 export type Html = TemplateParams["html"];
 export type Markup = ReturnType<Html>;
-export type ProductHit = Hit<Variant>;
+export type ProductHit = Hit<Variant & { _pinned?: true }>;
 
 export function price(html: Html, variant: Variant): Markup {
   if (variant.list_price === undefined) return html`<span class="price">${money(variant.price)}</span>`;

@@ -13,6 +13,7 @@ export function connect(session: Session): Adapter {
       highlight: ["title", "brand"],
     },
     ranges: ["price"],
+    markPinned: true,
     signals: { click: "view", conversion: "cart", impression: "shown" },
   });
 
