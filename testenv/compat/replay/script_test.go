@@ -128,6 +128,7 @@ func writeScript(t *testing.T) []Step {
 	s.withdrawals()
 	s.restoredCollections()
 	s.formerFields()
+	s.merchandisingRules()
 
 	return s.steps
 }
