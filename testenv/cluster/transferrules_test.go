@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// The rules are close to their size limit, so the settings are several times as large as any other line of a stream.
+func TestTransfers_CarryRules(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	rules := largeRules()
+	p.patchRules(rules)
+
+	p.exits(exitcode.OK, "-c old backup save DIR/store", "")
+	p.withTidald("--endpoint " + p.new.Members[0].HTTP + " backup restore store --collection parts --as restored --yes")
+	p.wantRules(p.new, "restored", rules)
+
+	imported := Start(t, Binary(t), Options{Nodes: 1})
+	p.exits(exitcode.OK, "-c old export DIR/all.ndjson", "exported")
+	p.tidalctlOn(imported, exitcode.OK, "import export DIR/all.ndjson --yes", "")
+	p.wantRules(imported, "parts", rules)
+
+	p.exits(exitcode.OK, "-c old copy --to new --collection parts", "")
+	p.wantRules(p.new, "parts", rules)
+
+	fed := Start(t, Binary(t), Options{Nodes: 1})
+	p.must(fed, http.MethodPut, "/collections/parts", `{"sharded":true}`)
+	position := p.pipeFeed(fed, api.AfterSnapshot)
+	p.wantRules(fed, "parts", rules)
+
+	passOn := func(want map[string]api.Rule) {
+		t.Helper()
+		p.exits(exitcode.OK, "-c old copy --to new --collection parts", "")
+		p.wantRules(p.new, "parts", want)
+
+		position = p.pipeFeed(fed, position)
+		p.wantRules(fed, "parts", want)
+	}
+
+	p.patchRules(map[string]any{"rule-0": nil})
+	delete(rules, "rule-0")
+	passOn(rules)
+
+	p.patchRules(nil)
+	passOn(nil)
+}
+
+// largeRules returns about 500 KiB of rules.
+func largeRules() map[string]api.Rule {
+	rules := map[string]api.Rule{}
+	for i := range 63 {
+		rule := api.Rule{Query: new(fmt.Sprint("sale ", i)), Pin: []api.Pin{{ID: "f0007", Position: 1}}}
+		for j := range api.MaxRuleHidden {
+			rule.Hide = append(rule.Hide, fmt.Sprintf("f%04d", 100+j))
+		}
+		rules[fmt.Sprint("rule-", i)] = rule
+	}
+	return rules
+}
+
+// patchRules applies a merge patch to the rules of the source's collection "parts".
+func (p *twoClusters) patchRules(patch any) {
+	p.t.Helper()
+	encoded, err := json.Marshal(patch)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.must(p.old, http.MethodPatch, "/collections/parts", fmt.Sprintf(`{"search":{"rules":%s}}`, encoded))
+}
+
+func (p *twoClusters) wantRules(c *Cluster, collection string, want map[string]api.Rule) {
+	p.t.Helper()
+	var settings api.CollectionAnswer
+	if err := c.Get(c.Members[0], "/collections/"+collection+"?consistency=linearizable", &settings); err != nil {
+		p.t.Fatal(err)
+	}
+	if got := settings.Search.Rules; !reflect.DeepEqual(got, want) {
+		p.t.Fatalf("the %d rules of %s differ from the source's %d", len(got), collection, len(want))
+	}
+}
+
+// pipeFeed sends the source's changes to the settings of "parts" to target's /ingest. It reads from the given position to the end of
+// the first batch that has any, and returns the position after that batch.
+func (p *twoClusters) pipeFeed(target *Cluster, after string) (position string) {
+	p.t.Helper()
+	var lines bytes.Buffer
+	arrived := errors.New("the settings have arrived")
+	query := client.FeedQuery{Feed: api.DefaultFeed, After: after, Only: map[string][]string{"collection": {"parts"}, "kind": {api.KindSchema}}}
+
+	isInSnapshot := after == api.AfterSnapshot
+	err := p.client.Follow(p.t.Context(), query, func(b client.Batch) error {
+		position = b.Position
+		for _, change := range b.Changes {
+			isInSnapshot = isInSnapshot && change.Phase != "end"
+			if err := json.NewEncoder(&lines).Encode(change); err != nil {
+				return err
+			}
+		}
+		if lines.Len() > 0 && !isInSnapshot {
+			return arrived
+		}
+		return nil
+	})
+	if !errors.Is(err, arrived) {
+		p.t.Fatal(err)
+	}
+
+	response, err := target.http.Post(target.Members[0].HTTP+"/ingest?lines=feed", "application/x-ndjson", &lines)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer response.Body.Close()
+
+	acks, err := io.ReadAll(response.Body)
+	if err != nil || !bytes.Contains(acks, []byte(`"refused":0}`)) {
+		p.t.Fatalf("POST /ingest: %s: %s, %v", response.Status, acks, err)
+	}
+	return position
+}
