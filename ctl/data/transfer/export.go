@@ -27,7 +27,7 @@ const (
 // exportVersion is the newest format that this program reads, and the one that it writes.
 const exportVersion = 1
 
-// maxLineBytes bounds a line of an export. Settings are the longest: 64 KiB, of which each byte may be escaped.
+// maxLineBytes bounds a line of an export. Settings with their rules are the longest.
 const maxLineBytes = api.MaxChangeBytes
 
 type header struct {

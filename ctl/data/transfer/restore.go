@@ -220,7 +220,7 @@ func (r *Restore) receipts(ctx context.Context, fn func(api.Change) error) error
 // lines returns the rows that the destination lacks, rewritten to use its collection name.
 func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
-		var text bytes.Buffer
+		var text []byte
 		wanted := true // Tracked separately, because a cancelled ctx masks errAbandoned.
 		err := r.missing(ctx, func(row api.Change) error {
 			w.tick(ctx)
@@ -230,11 +230,12 @@ func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, erro
 				row.Created = 0
 			}
 
-			text.Reset()
-			if err := verbatim.Encode(&text, row); err != nil {
+			var err error
+			text, err = verbatim.AppendChange(text[:0], &row)
+			if err != nil {
 				return fmt.Errorf("encode the row at %s: %w", mark, err)
 			}
-			wanted = yield(load.Line{Text: bytes.TrimSuffix(text.Bytes(), []byte("\n")), Cursor: mark}, nil)
+			wanted = yield(load.Line{Text: bytes.TrimSuffix(text, []byte("\n")), Cursor: mark}, nil)
 			if !wanted {
 				return errAbandoned
 			}

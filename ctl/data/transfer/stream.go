@@ -44,7 +44,7 @@ type stream struct {
 
 	page      client.Batch // buffered changes that follow at.log
 	pageLimit int
-	text      bytes.Buffer
+	text      []byte
 }
 
 func (s *stream) run(ctx context.Context, after string) error {
@@ -432,11 +432,12 @@ func (s *stream) send(c api.Change) error {
 	line.keyHash = c.KeyHash
 	c.KeyHash = ""
 
-	s.text.Reset()
-	if err := verbatim.Encode(&s.text, c); err != nil {
+	var err error
+	s.text, err = verbatim.AppendChange(s.text[:0], &c)
+	if err != nil {
 		return fmt.Errorf("encode the change at %s: %w", c.ID, err)
 	}
-	line.Text = bytes.TrimSuffix(s.text.Bytes(), []byte("\n"))
+	line.Text = bytes.TrimSuffix(s.text, []byte("\n"))
 	if !s.yield(line) {
 		return errAbandoned
 	}

@@ -15,6 +15,8 @@ import (
 // comparable.
 type History string
 
+const historyDigits = 8
+
 // Position is an offset in a change feed. It points after a record within a log entry, after a whole entry,
 // or into a snapshot. A snapshot sorts between the entry at which it began and the next entry.
 type Position struct {
@@ -57,44 +59,36 @@ func (p Position) Next() uint64 {
 
 // String returns "history-index-record", "history-index" after a whole entry, or "history-index@row" within a snapshot.
 func (p Position) String() string {
-	s := string(p.History) + "-" + strconv.FormatUint(p.Index, 10)
+	b := append(make([]byte, 0, 128), p.History...)
+	b = strconv.AppendUint(append(b, '-'), p.Index, 10)
 	if p.Record != Whole {
-		s += "-" + strconv.FormatUint(p.Record, 10)
+		b = strconv.AppendUint(append(b, '-'), p.Record, 10)
 	}
 	if p.Row != "" {
-		s += "@" + hex.EncodeToString([]byte(p.Row))
+		b = hex.AppendEncode(append(b, '@'), []byte(p.Row))
 	}
-	return s
+	return string(b)
 }
 
 // Parse parses a position in the format produced by Position.String.
 func Parse(s string) (Position, error) {
-	bad := fmt.Errorf("%q is not a position: expected the id of a change feed line, like 7f3a91c2-2391-0", s)
 	place, row, _ := strings.Cut(s, "@")
-	parts := strings.Split(place, "-")
-	if len(parts) < 2 || len(parts) > 3 {
-		return Position{}, bad
+	history, numbers, _ := strings.Cut(place, "-")
+	index, record, hasRecord := strings.Cut(numbers, "-")
+
+	// A part that does not parse is formatted differently, so the comparison below rejects it, as it does "007".
+	p := Position{History: History(history), Record: Whole}
+	p.Index, _ = strconv.ParseUint(index, 10, 64)
+	if hasRecord {
+		p.Record, _ = strconv.ParseUint(record, 10, 64)
+	} else {
+		key, _ := hex.DecodeString(row)
+		p.Row = string(key)
 	}
-	history, err := strconv.ParseUint(parts[0], 16, 32)
-	if err != nil {
-		return Position{}, bad
-	}
-	p := Position{History: History(fmt.Sprintf("%08x", history)), Record: Whole}
-	p.Index, err = strconv.ParseUint(parts[1], 10, 64)
-	if err != nil || p.Index == math.MaxUint64 {
-		return Position{}, bad
-	}
-	if len(parts) == 3 {
-		p.Record, err = strconv.ParseUint(parts[2], 10, 64)
-		if err != nil {
-			return Position{}, bad
-		}
-	}
-	if b, err := hex.DecodeString(row); err == nil && p.Record == Whole {
-		p.Row = string(b)
-	}
-	if p.String() != s { // Reject non-canonical encodings.
-		return Position{}, bad
+
+	isHistory := len(history) == historyDigits && strings.Trim(history, "0123456789abcdef") == ""
+	if !isHistory || p.Index == math.MaxUint64 || p.String() != s {
+		return Position{}, fmt.Errorf("%q is not a position: expected the id of a change feed line, like 7f3a91c2-2391-0", s)
 	}
 	return p, nil
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"reflect"
 	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 func TestEncode_AddsNoEscapesToDocuments(t *testing.T) {
@@ -40,4 +42,16 @@ func FuzzEncode_KeepsTheValue(f *testing.F) {
 			t.Errorf("Encode(%q) = %q, which decodes to %v, %v", input, &b, got, err)
 		}
 	})
+}
+
+// A member of an earlier release escapes the separators in some lines, which would count towards the item's size.
+func TestAppendChange_RemovesEscapesFromAttributes(t *testing.T) {
+	c := api.Change{ID: "0000000a-7", Kind: api.KindItem, Item: "a", Attrs: json.RawMessage(`{"title":"\u2028"}`)}
+
+	got, err := AppendChange([]byte("data: "), &c)
+
+	want := `data: {"id":"0000000a-7","kind":"item","item":"a","attrs":{"title":"` + "\u2028" + `"}}` + "\n"
+	if err != nil || string(got) != want {
+		t.Errorf("AppendChange = %q, %v, want %q", got, err, want)
+	}
 }

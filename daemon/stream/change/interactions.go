@@ -103,14 +103,14 @@ func (d Detail) describe(c *api.Change) {
 
 // itemsIn returns the ids of the items in a user's history record, skipping deleted items. The repeats come
 // first and then the interactions, each oldest first. A receiver that stores them all ends up with the same counts.
-func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []string, details []Detail, err error) {
+func itemsIn(get func(key []byte) ([]byte, bool, error), c entity.CollectionID, record []byte) (ids []string, details []Detail, err error) {
 	interactions, repeats, err := entity.ReadWithRepeats(record)
 	if err != nil {
 		return nil, nil, err
 	}
 
 	for _, x := range slices.AppendSeq(slices.Collect(interactions.All()), repeats.All()) {
-		id, ok, err := entity.HistoryItemID(view.Get, c, x.Item)
+		id, ok, err := entity.HistoryItemID(get, c, x.Item)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -125,4 +125,24 @@ func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []stri
 	slices.Reverse(ids)
 	slices.Reverse(details)
 	return ids, details, nil
+}
+
+// itemIDs reads the ids of items through one iterator, which is several times faster than View.Get.
+type itemIDs struct {
+	view *state.View
+	it   *state.Iter // nil until the first read, because most pages have no histories
+}
+
+func (i *itemIDs) get(key []byte) (value []byte, ok bool, err error) {
+	if i.it == nil {
+		i.it = i.view.Iter(nil, nil)
+	}
+	return i.it.Get(key)
+}
+
+func (i *itemIDs) close() error {
+	if i.it == nil {
+		return nil
+	}
+	return i.it.Close()
 }

@@ -57,14 +57,18 @@ func (r Range) After(row string) (Range, bool) {
 	return r, bytes.Compare(r.Lower, r.Upper) < 0
 }
 
-// ReadPage returns the first pairs in keys. It stops after limit pairs or room bytes, but returns at least
-// one pair if the range is not empty.
+// ReadPage returns the first pairs in keys. It stops after limit rows or room bytes, but returns at least
+// one pair if the range is not empty. A user's history has a row for each interaction, and any other pair has one.
 func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err error) {
 	asOf := view.Position().Applied.Index
 	it := view.Iter(keys.Lower, keys.Upper)
 	defer func() { err = errors.Join(err, it.Close()) }()
+
+	ids := itemIDs{view: view}
+	defer func() { err = errors.Join(err, ids.close()) }()
+
 	for ok := it.First(); ok; ok = it.Next() {
-		if n := len(page.Pairs); n > 0 && (n >= limit || room <= 0) {
+		if len(page.Pairs) > 0 && (limit <= 0 || room <= 0) {
 			page.More = true
 			break
 		}
@@ -72,12 +76,15 @@ func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err err
 		if c, _, ok := entity.ParseInteractionsKey(p.Key); !ok {
 			p.Value = bytes.Clone(it.Value())
 		} else {
-			p.Items, p.Details, err = itemsIn(view, c, it.Value())
+			p.Items, p.Details, err = itemsIn(ids.get, c, it.Value())
 			if err != nil {
 				return Page{}, fmt.Errorf("read the interactions at key %x: %w", p.Key, err)
 			}
 		}
-		page.Pairs, room = append(page.Pairs, p), room-p.Bytes()
+
+		page.Pairs = append(page.Pairs, p)
+		limit -= max(1, len(p.Items))
+		room -= p.Bytes()
 	}
 	return page, it.Error()
 }
