@@ -52,6 +52,9 @@ func asksForChange(req *http.Request) bool {
 	if req.Method == http.MethodGet || strings.HasSuffix(req.URL.Path, "/cluster/backups") || req.URL.Query().Has("dry_run") {
 		return false
 	}
+	if req.Method == http.MethodPost && req.URL.Path == "/search" {
+		return false
+	}
 	if req.GetBody == nil {
 		return true
 	}

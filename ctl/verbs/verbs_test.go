@@ -247,7 +247,7 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"no such member", fixture("ok"), "members show us-eest", 5, "did you mean: us-east, us-west"},
 		{"typo", dead, "statsu", 64, "tidalctl status"},
 		{"typo in a group", dead, "members lst", 64, "tidalctl members list"},
-		{"a command of a group", dead, "remove us-west", 64, "did you mean: members remove, bundle remove, collections delete, context remove, feeds remove, items delete, users delete"},
+		{"a command of a group", dead, "remove us-west", 64, "did you mean: members remove, bundle remove, collections delete, context remove, feeds remove, items delete, rules remove, users delete"},
 		{"another word", dead, "health", 64, "try    tidalctl status\n"},
 		{"another word for a change", dead, "elect us-west", 64, "try    tidalctl promote us-west\n"},
 		{"a member as an argument", dead, "status us-west", 64, `tidalctl status takes no arguments; got "us-west"`},
