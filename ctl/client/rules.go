@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"net/http"
 	"time"
 
@@ -20,7 +21,7 @@ func (c *Collection[T]) Rules(ctx context.Context) (map[string]api.Rule, error) 
 
 // SetRule creates the merchandising rule called name, or replaces all of its fields. It does not change the other rules.
 func (c *Collection[T]) SetRule(ctx context.Context, name string, rule api.Rule) (Written, error) {
-	return c.patchRule(ctx, name, replacementOf(rule))
+	return c.patchRule(ctx, name, &rule)
 }
 
 // DeleteRule deletes the merchandising rule called name. It succeeds even if the rule does not exist.
@@ -28,13 +29,26 @@ func (c *Collection[T]) DeleteRule(ctx context.Context, name string) (Written, e
 	return c.patchRule(ctx, name, nil)
 }
 
-func (c *Collection[T]) patchRule(ctx context.Context, name string, patch *ruleReplacement) (Written, error) {
+// ReplaceRuleIf sets the merchandising rule called name, or deletes it if rule is nil, provided that the collection's
+// settings are still those in seen. Otherwise, nothing is written and the error has the code api.CodePreconditionFailed.
+func (c *Client) ReplaceRuleIf(ctx context.Context, seen api.CollectionAnswer, name string, rule *api.Rule) error {
+	patch, err := rulePatch(name, rule)
+	if err != nil {
+		return err
+	}
+
+	path := "/collections/" + segment(seen.Name)
+	condition := http.Header{"If-Match": {seen.ETag()}}
+	_, _, err = changeUntil[api.CollectionAnswer](ctx, c, http.MethodPatch, path, patch, condition, "", (*ProblemError).isFinal)
+	return err
+}
+
+func (c *Collection[T]) patchRule(ctx context.Context, name string, rule *api.Rule) (Written, error) {
 	if err := cmp.Or(api.CheckID("collection", c.name), api.CheckID("name", name)); err != nil {
 		return Written{}, err
 	}
 
-	rules := map[string]*ruleReplacement{name: patch}
-	body, err := encode(map[string]any{"search": map[string]any{"rules": rules}})
+	body, err := rulePatch(name, rule)
 	if err != nil {
 		return Written{}, err
 	}
@@ -49,6 +63,15 @@ func (c *Collection[T]) patchRule(ctx context.Context, name string, patch *ruleR
 		return Written{}, err
 	}
 	return Written{Index: w.response.index()}, nil
+}
+
+// rulePatch returns the JSON Merge Patch that makes the named rule equal to rule, or removes it if rule is nil.
+func rulePatch(name string, rule *api.Rule) (json.RawMessage, error) {
+	rules := map[string]*ruleReplacement{name: nil}
+	if rule != nil {
+		rules[name] = replacementOf(*rule)
+	}
+	return encode(map[string]any{"search": map[string]any{"rules": rules}})
 }
 
 // ruleReplacement is an api.Rule whose unset fields are encoded as null, because a JSON Merge Patch keeps those that it omits.

@@ -127,8 +127,9 @@ func TestRules_ChangeOnlyTheRuleThatWasPreviewed(t *testing.T) {
 	t.Parallel()
 	const (
 		extend   = "set sale --until 2002-01-01 --unset hide --yes"
-		extended = `{"search":{"rules":{"sale":{"boost":null,"filter":null,"from":"2001-01-01T00:00:00Z","hide":null,"match":null,` +
-			`"pin":[{"id":"sock","position":2}],"query":"boots","until":"2002-01-01T00:00:00Z"}}}}`
+		extended = `{"search":{"rules":{"sale":{"query":"boots","match":null,"filter":null,"from":"2001-01-01T00:00:00Z",` +
+			`"until":"2002-01-01T00:00:00Z","pin":[{"id":"sock","position":2}],"hide":null,"boost":null}}}}`
+		savedSale  = `"sale":{"query":"boots","from":"2001-01-01T00:00:00Z","until":"2002-01-01T00:00:00Z","pin":[{"id":"sock","position":2}]}`
 		otherRule  = `"other":{"query":"tents","hide":["b"]}`
 		editedSale = `"sale":{"query":"boots","hide":["b"]}`
 	)
@@ -144,6 +145,8 @@ func TestRules_ChangeOnlyTheRuleThatWasPreviewed(t *testing.T) {
 		{"the rule edited", extend, shopSettings(t, 1, 8, editedSale), 6, "", "the rule sale was changed after the preview"},
 		{"the rule removed", extend, shopSettings(t, 1, 8, ""), 6, "", "the rule sale was changed after the preview"},
 		{"the rule edited before its removal", "remove sale --yes", shopSettings(t, 1, 8, editedSale), 6, "", "was changed"},
+		{"saved, but the response was lost", extend, shopSettings(t, 1, 8, savedSale), 0, "", "saved the rule sale"},
+		{"removed, but the response was lost", "remove sale --yes", shopSettings(t, 1, 8, ""), 0, "", "removed the rule sale"},
 		{"the collection recreated", extend, shopSettings(t, 2, 9, saleRule), 6, "", "was recreated"},
 		{"unconfirmed", "set sale --until 2002-01-01", nil, 64, "", "pass --yes"},
 		{"pins replaced", "set sale --pin b:1 --dry-run", nil, 0, "", "no longer pinned, because --pin replaces the list: sock"},
