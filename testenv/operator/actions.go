@@ -43,6 +43,8 @@ func actions() []action {
 		{name: "collections create", weight: 2, prepare: (*crossing).createCollection},
 		{name: "collections delete", weight: 3, prepare: (*crossing).deleteCollection},
 		{name: "collections set", weight: 2, prepare: (*crossing).changeCollection},
+		{name: "rules set", weight: 3, prepare: (*crossing).setRule},
+		{name: "rules remove", weight: 2, prepare: (*crossing).removeRule},
 		{name: "items set", weight: 1, prepare: (*crossing).setItem},
 		{name: "items delete", weight: 2, prepare: (*crossing).deleteItems},
 		{name: "users delete", weight: 6, prepare: (*crossing).deleteUser},

@@ -61,6 +61,7 @@ func (x *crossing) checkpoint() {
 
 	x.createMissingCollections()
 	x.checkGroups(rows, tags)
+	x.checkRules(rows, tags)
 	x.checkRepeats(tags)
 }
 

@@ -30,6 +30,7 @@ type crossing struct {
 	workload workload
 	erasures []*erasure
 	bare     map[string]bool // the items that commands have written, which lack the workload's attributes
+	rules    []expect.Row    // the merchandising rules that operators have tried to set
 
 	consumer  consumer
 	forwarder forwarder
@@ -127,6 +128,7 @@ func (x *crossing) begin() {
 
 	pass(10 * time.Second)
 	x.checkpoint()
+	x.beginCampaigns()
 }
 
 func (x *crossing) playSteps(steps []Step) {

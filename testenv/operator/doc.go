@@ -64,7 +64,7 @@
 // while, these are running:
 //
 //   - clients that write with quorum and with ack=local, to replicated and sharded collections, one with a limited key;
-//   - a browser that searches with a scoped token;
+//   - a browser that searches with a scoped token, also through POST /multi;
 //   - a consumer that builds a replica from a change feed, a forwarder, a continuous backup, and a copy to a second cluster.
 //
 // After each command, the test compares its exit code and effect with the state of the cluster, and its forecast with
@@ -72,6 +72,7 @@
 // what clients and operators were told (see package expect). It then compares the consumer, the forwarder and the copy
 // with the cluster, and looks for deleted users in all of them. violation.go lists the invariants. A deleted user may
 // come back in one case only: after a recovery, if the deletion had reached no surviving member and no store.
+// Merchandising rules are rows of that ledger, and each member must also apply them to searches.
 //
 // With every third seed, the cluster is backed up by policy instead of by "backup follow". Each member's machine runs a
 // backup agent, and all of them share one or two directories, which may be encrypted. Further steps kill, pause and

@@ -109,7 +109,7 @@ func (x *crossing) giveUpAnnouncedLosses(stored uint64) {
 		x.record.Succeeded["shards reset"]++
 		x.recent = append(x.recent, tagShardReset)
 		x.backups.past = append(x.backups.past, tagShardReset)
-		x.rows.GiveUp(func(w expect.Write) bool { return w.Row.Collection == sharded })
+		x.rows.GiveUp(func(w expect.Write) bool { return w.Row.Collection == sharded && w.Row.Kind != expect.KindRule })
 		x.ledger.shardsReset = false
 	}
 	x.giveUpLostOutboxes()

@@ -16,15 +16,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Row identifies an item, an item's embedding or signals, or a user's request to hide an item.
+// KindRule is the kind of a Row that stands for one version of a merchandising rule.
+const KindRule = "rule"
+
+// Row identifies an item, an item's embedding or signals, a user's request to hide an item, or a merchandising rule.
 type Row struct {
 	Collection string
-	Kind       string // api.KindItem, api.KindEmbedding, api.KindSignal or api.KindHardNeg
-	Item       string
+	Kind       string // api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg or KindRule
+	Item       string // for KindRule, the rule's name
 	User       string // only for api.KindHardNeg
+
+	Pinned, Hidden string // only for KindRule: the ids of its items, separated by commas
 }
 
 func (r Row) String() string {
+	if r.Kind == KindRule {
+		return fmt.Sprintf("rule %s/%s that pins %s and hides %s", r.Collection, r.Item, r.Pinned, r.Hidden)
+	}
 	return strings.TrimSpace(fmt.Sprintf("%s %s/%s %s", r.Kind, r.Collection, r.Item, r.User))
 }
 
@@ -93,12 +101,31 @@ func (r *Replica) Apply(c api.Change) {
 		if c.Op == "unhide" {
 			delete(r.rows, row)
 		}
+	case api.KindSchema:
+		r.replaceRules(c.Collection, c.Schema)
 	case api.KindDelete:
 		r.remove(OfItem(c.Collection, c.Item))
 	case api.KindDeleteUser:
 		r.remove(OfUser(c.User, c.Collection))
 	case api.KindDeleteCollection:
 		r.remove(OfCollection(c.Collection))
+	}
+}
+
+func (r *Replica) replaceRules(collection string, schema *api.Schema) {
+	r.remove(func(row Row) bool { return row.Collection == collection && row.Kind == KindRule })
+	if schema == nil || schema.Search == nil {
+		return
+	}
+
+	for name, rule := range schema.Search.Rules {
+		var pinned []string
+		for _, pin := range rule.Pin {
+			pinned = append(pinned, pin.ID)
+		}
+
+		row := Row{Collection: collection, Kind: KindRule, Item: name, Pinned: strings.Join(pinned, ","), Hidden: strings.Join(rule.Hide, ",")}
+		r.rows[row] = 1
 	}
 }
 
@@ -127,6 +154,11 @@ func OfCollection(collection string) func(Row) bool {
 // OfItem matches the rows that deleting an item removes.
 func OfItem(collection, item string) func(Row) bool {
 	return func(r Row) bool { return r.Collection == collection && r.Item == item && r.Kind != api.KindHardNeg }
+}
+
+// OfRule matches every version of the named rule.
+func OfRule(collection, name string) func(Row) bool {
+	return func(r Row) bool { return r.Collection == collection && r.Item == name && r.Kind == KindRule }
 }
 
 // OfUser matches the rows that deleting a user from the given collections removes.
