@@ -73,6 +73,11 @@ func features() []feature {
 		visits: []visit{{1, (*visitor).readSteered}},
 		checks: []task{weekly(2, (*site).checkBoost), weekly(2, (*site).checkCircle)},
 	}, {
+		name:   "merchandising",
+		visits: []visit{{1, (*visitor).readCampaignPage}},
+		chores: []task{daily((*site).changeCampaign)},
+		checks: []task{daily((*site).checkCampaign)},
+	}, {
 		name:   "deleted users",
 		chores: []task{daily((*site).deleteUsers)},
 		checks: []task{daily((*site).checkUsersDeleted), daily((*site).checkUsersErased)},
