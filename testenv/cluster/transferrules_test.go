@@ -121,7 +121,7 @@ func (p *twoClusters) pipeFeed(target *Cluster, after string) (position string) 
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 
 	acks, err := io.ReadAll(response.Body)
 	if err != nil || !bytes.Contains(acks, []byte(`"refused":0}`)) {
