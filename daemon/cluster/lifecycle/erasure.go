@@ -8,7 +8,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
@@ -48,7 +47,7 @@ func (s *supplier) LogHolds(o *Opening, index uint64) (holds []api.ErasureHold, 
 		holds = append(holds, api.ErasureHold{Cause: api.HeldBySnapshot})
 	}
 
-	feeds, err := changefeed.Needing(o.Replica, s.opts.ClusterID, index)
+	feeds, err := s.feeds.Needing(o.Replica, s.opts.ClusterID, index)
 	for _, name := range feeds[:min(len(feeds), maxNamedFeeds)] {
 		holds = append(holds, api.ErasureHold{Cause: api.HeldByFeed, Name: name})
 	}

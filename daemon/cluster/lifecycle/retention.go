@@ -16,7 +16,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/replication/consensus"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
-	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 )
 
 const (
@@ -111,7 +110,7 @@ func (s *supplier) feedsNeed(o *Opening) uint64 {
 	if s.opts.Space.Now().ShortBytes() > 0 {
 		return 0
 	}
-	index, needed, err := changefeed.NeedFrom(o.Replica, s.opts.ClusterID)
+	index, needed, err := s.feeds.NeedFrom(o.Replica, s.opts.ClusterID)
 	if err != nil {
 		s.opts.Logger.Error("the checkpoints of change feeds were not read", slog.Any("err", err))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/replication/snapshot"
+	"github.com/tidaldb/tidal/daemon/stream/changefeed"
 	"github.com/tidaldb/tidal/daemon/transport/peer"
 )
 
@@ -21,6 +22,7 @@ type supplier struct {
 	waits    waits
 	permits  permits
 	released snapshot.Released
+	feeds    changefeed.Cache
 
 	forShards atomic.Uint64 // the first entry that keepLog has kept for shards; 0: there are none
 }

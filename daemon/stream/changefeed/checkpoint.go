@@ -1,6 +1,7 @@
 package changefeed
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -40,19 +41,25 @@ type progress struct {
 
 // progressOf returns the effective checkpoint of the named feed, which must exist.
 func progressOf(view *state.View, name string) (progress, error) {
-	var p progress
-	if _, err := read(view, checkpoints, name, &p); err != nil {
-		return p, err
+	var saved, began progress
+	if _, err := read(view, checkpoints, name, &saved); err != nil {
+		return progress{}, err
 	}
-	began := progress{Checkpoint: api.Checkpoint{Epoch: firstEpoch}}
 	if _, err := read(view, epochs, name, &began); err != nil {
-		return p, err
+		return progress{}, err
 	}
-	if p.Epoch != 0 && p.Epoch != began.Epoch && began.After != "" { // leaders on older releases store no epoch
-		return began, nil
+	return effective(saved, began), nil
+}
+
+// effective returns a feed's checkpoint, given the one that was saved last and the start of its current epoch.
+// Either is zero if it is not stored.
+func effective(saved, began progress) progress {
+	began.Epoch = cmp.Or(began.Epoch, firstEpoch)
+	if saved.Epoch != 0 && saved.Epoch != began.Epoch && began.After != "" { // leaders on older releases store no epoch
+		return began
 	}
-	p.Epoch = began.Epoch
-	return p, nil
+	saved.Epoch = began.Epoch
+	return saved
 }
 
 // nextEpoch returns an epoch greater than any that name has had. known reports whether an earlier epoch is
@@ -81,8 +88,8 @@ func beginEpoch(b *command.Builder, l log, name, after, claimedBy string, exists
 }
 
 // endEpoch adds a tombstone for the named feed to b, and deletes expired tombstones.
-func endEpoch(b *command.Builder, l log, name string) error {
-	if err := forgetRemoved(b, l.view); err != nil {
+func (c *Cache) endEpoch(b *command.Builder, l log, name string) error {
+	if err := c.forgetRemoved(b, l.view); err != nil {
 		return err
 	}
 	epoch, _, err := nextEpoch(l, name)
@@ -90,23 +97,19 @@ func endEpoch(b *command.Builder, l log, name string) error {
 	return err
 }
 
-func forgetRemoved(b *command.Builder, view *state.View) (err error) {
+func (c *Cache) forgetRemoved(b *command.Builder, view *state.View) error {
 	const atOnce = 16 // Each removal adds only one tombstone.
-	c, ok, err := collection(view, epochs)
-	if err != nil || !ok {
+	all, err := readDocuments(view, epochs, c.lastRegistry().epochs)
+	if err != nil {
 		return err
 	}
-	prefix := entity.AppendItemKey(nil, c, "")
-	it := view.Iter(prefix, entity.AppendItemKey(nil, c+1, ""))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok, left := it.First(), atOnce; ok && left > 0; ok = it.Next() {
-		var p progress
-		name := string(it.Key()[len(prefix):])
-		if _, err := read(view, epochs, name, &p); err != nil {
-			return err
-		}
-		if p.Removed && p.At != nil && time.Since(*p.At) > removedFor {
-			b.Add(command.Delete{Collection: epochs, ID: name})
+
+	left := atOnce
+	for _, d := range all {
+		p := &d.value
+		isExpired := p.Removed && p.At != nil && time.Since(*p.At) > removedFor
+		if isExpired && left > 0 {
+			b.Add(command.Delete{Collection: epochs, ID: d.name})
 			left--
 		}
 	}

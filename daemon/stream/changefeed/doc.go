@@ -7,5 +7,5 @@
 // void records, and then reads the log up to that index. Void records are deleted only after their entries. So if the
 // log still has an entry, the view taken before has its void records.
 //
-// Callers: httpd, and lifecycle (NeedFrom).
+// Callers: httpd, and lifecycle (Cache.NeedFrom).
 package changefeed

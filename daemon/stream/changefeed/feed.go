@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/stream/change"
@@ -69,7 +70,7 @@ type Source struct {
 	backlogs   backlogs
 	subscribed atomic.Int64 // subscriptions of all gateways
 
-	catalog atomic.Pointer[catalog] // the last result of catalogOf
+	Cache
 }
 
 // Query selects what a Reader returns.
@@ -234,7 +235,8 @@ type log struct {
 	behind      bool   // it is read to catch up
 	feed        string // whose quiet stretch counts as covered; empty: only that of the whole log does
 
-	catalogOf func(*state.View) (*catalog, error) // the source's cache, if there is a source
+	cache     *Cache
+	placement *shard.Placement // nil until resetsAfter has read it from view
 }
 
 // look is Source.look for the feed of r.
@@ -252,15 +254,12 @@ func (s *Source) look() (log, error) {
 	if err != nil {
 		return log{}, err
 	}
-
-	l, err := logOf(replica, s.Cluster())
-	l.catalogOf = s.catalogOf
-	return l, err
+	return s.logOf(replica, s.Cluster())
 }
 
 // logOf returns what there is to read in a replica of cluster. The caller closes the view.
-func logOf(replica Replica, cluster ident.ClusterID) (log, error) {
-	l := log{replica: replica, view: replica.View(), catalogOf: readCatalog}
+func (c *Cache) logOf(replica Replica, cluster ident.ClusterID) (log, error) {
+	l := log{replica: replica, view: replica.View(), cache: c}
 	if err := l.measure(cluster); err != nil {
 		l.view.Close()
 		return log{}, err

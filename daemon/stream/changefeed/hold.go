@@ -32,10 +32,18 @@ func (s *Source) schemaToConfirm(l log, f api.Feed) (string, error) {
 		return "", err
 	}
 	at := checkpointIn(f, l.end.History)
+	if all.lastChange < at.Next() {
+		return "", nil
+	}
+
+	candidates := all.byID
+	if len(f.Collections) > 0 {
+		candidates = all.only(f.Collections)
+	}
+
 	var later []entity.Collection
-	for _, c := range all.byID {
-		in := len(f.Collections) == 0 || slices.Contains(f.Collections, c.Name)
-		if in && !strings.HasPrefix(c.Name, api.ReservedPrefix) && c.Version >= at.Next() {
+	for _, c := range candidates {
+		if !strings.HasPrefix(c.Name, api.ReservedPrefix) && c.Version >= at.Next() {
 			later = append(later, c)
 		}
 	}

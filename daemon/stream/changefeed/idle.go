@@ -31,25 +31,34 @@ func (s *Source) AdvanceIdle(before time.Time) (write []byte, err error) {
 	}
 	defer func() { _ = log.view.Close() }()
 	log.behind = true
-	all, err := stored(log.view)
+	all, err := s.stored(log.view)
 	if err != nil {
 		return nil, err
 	}
 
 	var b command.Builder
 	readsLeft := maxIdleReads
+	farBefore := s.keepFrom(idlePercent)
 	for _, f := range all {
 		from, invalid := change.ParsePosition(f.Checkpoint.After)
-		if invalid != nil || from.InSnapshot() || !s.isDue(f, from, before) || b.Count() == maxAdvanced {
+		if invalid != nil || from.InSnapshot() || !s.isDue(f, from, before, farBefore) || b.Count() == maxAdvanced {
 			continue
 		}
 		if log.continues(from, filterOf(f.FeedSettings)) != nil {
 			continue
 		}
 
-		to, reads := log.quietAfter(f, from, readsLeft)
+		// An abandoned feed stays due until it expires, so its first change must not be read on every call.
+		backlog := s.backlogs.get(f, log.skipCut(from))
+		if backlog.pinned {
+			continue
+		}
+
+		to, reads, found := log.quietAfter(f, from, readsLeft)
 		readsLeft -= reads
 		if to == from {
+			backlog.pinned = found
+			s.backlogs.set(f.Name, backlog)
 			continue
 		}
 
@@ -69,15 +78,16 @@ func (s *Source) AdvanceIdle(before time.Time) (write []byte, err error) {
 	return b.Bytes(), nil
 }
 
-func (s *Source) isDue(f api.Feed, checkpoint change.Position, before time.Time) bool {
+func (s *Source) isDue(f api.Feed, checkpoint change.Position, before time.Time, farBefore uint64) bool {
 	old := f.Checkpoint.At == nil || !f.Checkpoint.At.After(before)
-	far := s.KeepFrom != nil && checkpoint.Next() < s.KeepFrom(idlePercent)
+	far := checkpoint.Next() < farBefore
 	return old || far || s.Rounds.Published().Partial(f)
 }
 
 // quietAfter scans forward from the position from, using at most maxReads log reads. It returns the position
-// up to which f has no changes, and the number of reads that found none. REQUIRES: l covers from.
-func (l *log) quietAfter(f api.Feed, from change.Position, maxReads int) (to change.Position, reads int) {
+// up to which f has no changes, the number of reads that found none, and whether it stopped at a change.
+// REQUIRES: l covers from.
+func (l *log) quietAfter(f api.Feed, from change.Position, maxReads int) (to change.Position, reads int, found bool) {
 	to = l.skipCut(from)
 	for ; reads < maxReads && to.Next() <= l.end.Index; reads++ {
 		run, err := l.read(to.Next(), filterOf(f.FeedSettings))
@@ -86,11 +96,11 @@ func (l *log) quietAfter(f api.Feed, from change.Position, maxReads int) (to cha
 		}
 		for _, e := range run {
 			if n := len(e.lines); n > 0 && e.lines[n-1].Position.Compare(from) > 0 {
-				return to, reads
+				return to, reads, true
 			}
 			to.Index = e.index
 			to.Record = change.Whole
 		}
 	}
-	return to, reads
+	return to, reads, false
 }

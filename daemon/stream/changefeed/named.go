@@ -2,6 +2,7 @@ package changefeed
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -59,10 +60,7 @@ func read(view *state.View, in, id string, document any) (bool, error) {
 	if err != nil || !ok {
 		return false, err
 	}
-	item, err := entity.DecodeItem(record)
-	if err == nil {
-		err = json.Unmarshal(item.Attrs, document)
-	}
+	err = decode(record, document)
 	return err == nil, err
 }
 
@@ -89,33 +87,24 @@ func find(view *state.View, name string) (api.Feed, error) {
 	return f, nil
 }
 
-// stored returns the named feeds in view, by name.
-func stored(view *state.View) (all []api.Feed, err error) {
-	c, ok, err := collection(view, feeds)
-	if err != nil || !ok {
-		return nil, err
-	}
-	prefix := entity.AppendItemKey(nil, c, "")
-	err = view.Scan(prefix, entity.AppendItemKey(nil, c+1, ""), func(key, _ []byte) error {
-		f, err := find(view, string(key[len(prefix):]))
-		all = append(all, f)
-		return err
-	})
+// stored returns the named feeds in view, sorted by name. The caller must not modify them.
+func (c *Cache) stored(view *state.View) ([]api.Feed, error) {
+	r, err := c.registryOf(view)
 	if err != nil {
 		return nil, err
 	}
-	return all, nil
+	return r.feeds, nil
 }
 
 // NeedFrom returns the first log entry that the consumers of feeds still need on a replica of cluster; false if they need
 // none. A checkpoint that has expired needs nothing: its consumer has to begin again.
-func NeedFrom(replica Replica, cluster ident.ClusterID) (index uint64, needed bool, err error) {
-	log, err := logOf(replica, cluster)
+func (c *Cache) NeedFrom(replica Replica, cluster ident.ClusterID) (index uint64, needed bool, err error) {
+	log, err := c.logOf(replica, cluster)
 	if err != nil {
 		return 0, false, err
 	}
 	defer log.view.Close()
-	all, err := stored(log.view)
+	all, err := c.stored(log.view)
 	for _, f := range all {
 		p, err := change.ParsePosition(f.Checkpoint.After)
 		if err == nil && log.expired(f, p) == nil && (!needed || p.Next() < index) {
@@ -136,22 +125,23 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 	if err := checkFeed(name, settings); err != nil {
 		return nil, err
 	}
-	all, err := stored(log.view)
+	was, err := find(log.view, name)
+	_, isNew := errors.AsType[*NotFoundError](err)
+	if isNew {
+		err = checkRoom(log.view)
+	}
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(all, func(f api.Feed) bool { return f.Name == name })
-	exists := at >= 0
+
+	exists := !isNew
 	var claimedBy string
 	if exists && settings.Consumers == nil {
-		settings.Consumers = all[at].Consumers
-		claimedBy = all[at].ClaimedBy
+		settings.Consumers = was.Consumers
+		claimedBy = was.ClaimedBy
 	}
 	if len(settings.Consumers) == 0 {
 		settings.Consumers = nil
-	}
-	if !exists && len(all) >= maxFeeds {
-		return nil, api.NewProblem(api.CodeTooManyFeeds, fmt.Sprintf("there are %d change feeds, which is the limit", len(all)))
 	}
 	var b command.Builder
 	for _, c := range []string{feeds, checkpoints} {
@@ -173,10 +163,23 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 	switch {
 	case after != "":
 		err = beginEpoch(&b, log, name, after, claimedBy, exists)
-	case claimedBy != all[at].ClaimedBy:
+	case claimedBy != was.ClaimedBy:
 		err = releaseClaim(&b, log.view, name)
 	}
 	return b.Bytes(), err
+}
+
+// checkRoom returns a too_many_feeds problem if no other feed may be created.
+func checkRoom(view *state.View) error {
+	count := 0
+	err := scanItems(view, feeds, func(_, _ []byte) error {
+		count++
+		return nil
+	})
+	if err == nil && count >= maxFeeds {
+		return api.NewProblem(api.CodeTooManyFeeds, fmt.Sprintf("there are %d change feeds, which is the limit", count))
+	}
+	return err
 }
 
 // accepts returns nil if a feed with these settings can continue after a position.
@@ -228,7 +231,7 @@ func (s *Source) Remove(name string) (write []byte, err error) {
 	}
 	defer func() { _ = log.view.Close() }()
 	var b command.Builder
-	if err := endEpoch(&b, log, name); err != nil {
+	if err := s.endEpoch(&b, log, name); err != nil {
 		return nil, err
 	}
 	b.Add(command.Delete{Collection: feeds, ID: name})

@@ -40,7 +40,7 @@ func (r *replica) feed(t *testing.T, name string) api.Feed {
 // neededFrom returns the first entry that feeds need; 0: none.
 func (r *replica) neededFrom(t *testing.T) uint64 {
 	t.Helper()
-	index, _, err := changefeed.NeedFrom(r, r.feeds.Cluster())
+	index, _, err := r.feeds.NeedFrom(r, r.feeds.Cluster())
 	if err != nil {
 		t.Fatal(err)
 	}

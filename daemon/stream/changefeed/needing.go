@@ -8,14 +8,14 @@ import (
 
 // Needing returns the names of the feeds whose checkpoints prevent the log entry at index from being
 // compacted.
-func Needing(replica Replica, cluster ident.ClusterID, index uint64) (names []string, err error) {
-	log, err := logOf(replica, cluster)
+func (c *Cache) Needing(replica Replica, cluster ident.ClusterID, index uint64) (names []string, err error) {
+	log, err := c.logOf(replica, cluster)
 	if err != nil {
 		return nil, err
 	}
 	defer closing.Into(&err, log.view)
 
-	all, err := stored(log.view)
+	all, err := c.stored(log.view)
 	for _, f := range all {
 		p, err := change.ParsePosition(f.Checkpoint.After)
 		if err == nil && log.expired(f, p) == nil && p.Next() <= index {

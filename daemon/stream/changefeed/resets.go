@@ -33,11 +33,18 @@ func (r reset) affects(filters ...change.Filter) bool {
 
 // resetsAfter returns the resets that follow the log entry at index, newest first.
 func (l *log) resetsAfter(index uint64) ([]reset, error) {
-	placement, err := apply.Placement(l.view)
-	if err != nil || placement.LastLoss(0) <= index {
-		return nil, err
+	if l.placement == nil {
+		placement, err := apply.Placement(l.view)
+		if err != nil {
+			return nil, err
+		}
+		l.placement = &placement
 	}
-	collections, err := l.catalogOf(l.view)
+	if l.placement.LastLoss(0) <= index {
+		return nil, nil
+	}
+
+	collections, err := l.cache.catalogOf(l.view)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +52,7 @@ func (l *log) resetsAfter(index uint64) ([]reset, error) {
 	var resets []reset
 	for name, c := range collections.byName {
 		at := l.end
-		at.Index = placement.LastLoss(c.Created)
+		at.Index = l.placement.LastLoss(c.Created)
 		if c.Sharded && at.Index > index {
 			resets = append(resets, reset{collection: name, at: at})
 		}

@@ -32,24 +32,24 @@ func (c *catalog) only(names []string) map[entity.CollectionID]entity.Collection
 
 // catalogOf returns the collections in view. It decodes them only if they have changed since the last call, because an
 // export has more pages the more collections there are, and decoding them for each page would take quadratic time.
-func (s *Source) catalogOf(view *state.View) (*catalog, error) {
+func (c *Cache) catalogOf(view *state.View) (*catalog, error) {
 	digest := view.Position().Digest
 	if digest.Version != entity.DigestVersion { // The state has no digest yet that would show a change.
 		return readCatalog(view)
 	}
 
 	sum := digest.Sums[entity.SumCollections]
-	if last := s.catalog.Load(); last != nil && last.digest == sum {
+	if last := c.catalog.Load(); last != nil && last.digest == sum {
 		return last, nil
 	}
 
-	c, err := readCatalog(view)
+	next, err := readCatalog(view)
 	if err != nil {
 		return nil, err
 	}
-	c.digest = sum
-	s.catalog.Store(c)
-	return c, nil
+	next.digest = sum
+	c.catalog.Store(next)
+	return next, nil
 }
 
 func readCatalog(view *state.View) (*catalog, error) {

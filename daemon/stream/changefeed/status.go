@@ -17,11 +17,14 @@ import (
 const expiringPercent = 80
 
 // atRisk returns the log index below which a checkpoint is about to expire.
-func (s *Source) atRisk() uint64 {
+func (s *Source) atRisk() uint64 { return s.keepFrom(expiringPercent) }
+
+// keepFrom is like KeepFrom, but returns 0 if that is nil.
+func (s *Source) keepFrom(percent int64) uint64 {
 	if s.KeepFrom == nil {
 		return 0
 	}
-	return s.KeepFrom(expiringPercent)
+	return s.KeepFrom(percent)
 }
 
 // List returns the state of every feed, the default feed first.
@@ -31,11 +34,12 @@ func (s *Source) List() ([]api.Feed, error) {
 		return nil, err
 	}
 	defer func() { _ = log.view.Close() }()
-	all, err := stored(log.view)
+	all, err := s.stored(log.view)
+	s.scanBacklogs(&log, all)
 	all = append([]api.Feed{{Name: api.DefaultFeed}}, all...)
 	risk, cluster := s.atRisk(), s.Rounds.Published()
 	for i := range all {
-		if s.describe(log, &all[i], risk); cluster != nil {
+		if s.describe(&log, &all[i], risk); cluster != nil {
 			cluster.Apply(&all[i])
 		}
 	}
@@ -53,7 +57,7 @@ func (s *Source) Show(name string) (api.Feed, error) {
 	if err != nil {
 		return f, err
 	}
-	s.describe(log, &f, s.atRisk())
+	s.describe(&log, &f, s.atRisk())
 	if cluster := s.Rounds.Published(); cluster != nil {
 		cluster.Apply(&f)
 	}
@@ -62,7 +66,7 @@ func (s *Source) Show(name string) (api.Feed, error) {
 
 // describe fills in the fields of f that depend on this member's log and streams. risk is the result of
 // atRisk.
-func (s *Source) describe(l log, f *api.Feed, risk uint64) {
+func (s *Source) describe(l *log, f *api.Feed, risk uint64) {
 	var read bool
 	f.State, f.HeldBy, read = s.streams.state(f.Name)
 	floor, unreadable := l.oldestFor(filterOf(f.FeedSettings))
@@ -94,7 +98,7 @@ func (s *Source) describe(l log, f *api.Feed, risk uint64) {
 	} else if !oldest.IsZero() {
 		f.LagMS = new(ageMS(oldest))
 	}
-	pending, bad := s.schemaToConfirm(l, *f)
+	pending, bad := s.schemaToConfirm(*l, *f)
 	err = errors.Join(err, bad, unreadable)
 	switch stored := f.Checkpoint.At; {
 	case f.Paused:

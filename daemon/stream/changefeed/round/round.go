@@ -98,6 +98,7 @@ func Merge(previous Round, members []string, reports []Report, now time.Time) Ro
 		}
 	}
 	next.Cluster, next.Index = newest.Cluster, newest.Applied
+	next.Feeds = slices.Grow(next.Feeds, len(newest.Feeds))
 	for _, f := range newest.Feeds {
 		f = mergeFeed(f, current)
 		if !complete {
