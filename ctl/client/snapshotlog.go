@@ -20,9 +20,6 @@ import (
 // refuses a little earlier.
 const logSilence = 4 * time.Second
 
-// logRosterEvery is how often a LogReader looks for new members. It is shorter than a replacement of all of them takes.
-const logRosterEvery = 5 * time.Second
-
 var (
 	// ErrLogGone reports that a member does not have the log after an index, and no other member has sent it.
 	ErrLogGone = errors.New("the members do not have that part of the log")
@@ -37,13 +34,12 @@ type LogReader struct {
 	silence time.Duration
 
 	configured []*url.URL
-	listed     time.Time              // when the members were last looked up
 	current    atomic.Pointer[Client] // a copy of c for other goroutines
 }
 
 // LogReader returns a reader of the cluster's log.
 func (c *Client) LogReader() *LogReader {
-	l := &LogReader{c: c, silence: logSilence, configured: c.endpoints, listed: time.Now()}
+	l := &LogReader{c: c, silence: logSilence, configured: c.endpoints}
 	l.current.Store(c)
 	return l
 }
@@ -52,13 +48,9 @@ func (c *Client) LogReader() *LogReader {
 // have left the cluster. Unlike the other methods, it is safe for concurrent use.
 func (l *LogReader) Client() *Client { return l.current.Load() }
 
-// followMembership asks the member that has just responded for the current members, if that is due.
+// followMembership asks the member that has just responded for the current members. It follows every read, because a
+// member can join and the last known one can leave within seconds.
 func (l *LogReader) followMembership(ctx context.Context) {
-	if time.Since(l.listed) < logRosterEvery {
-		return
-	}
-
-	l.listed = time.Now()
 	if current, err := l.c.rediscover(ctx, l.from.at, l.configured); err == nil {
 		l.c = current
 		l.current.Store(current)
