@@ -32,7 +32,8 @@ type Declared struct {
 	// The defaults of these two settings store and reveal more than any other value, so omitting them does not reset them.
 	keepsPersonalFeeds bool
 	keepsSearchFields  bool
-	// Rules are usually maintained by other people than the program that declares the collection.
+	// Rules are usually maintained by other people than the program that declares the collection, which may drop
+	// them even from a response that it sends back.
 	keepsRules bool
 }
 
@@ -50,12 +51,12 @@ func Declaration(body []byte) (Declared, error) {
 		fields = slices.DeleteFunc(fields, func(f field) bool { return slices.Contains(reportedFields, f.name) })
 	}
 
-	// A response says that all attributes are searched, or that there are no rules, by having search settings without them.
+	// A response says that all attributes are searched by having search settings without fields.
 	hasAllSearchSettings := isResponse && has(fields, "search")
 	d := Declared{
 		keepsPersonalFeeds: !has(fields, "personal_feeds"),
 		keepsSearchFields:  !hasAllSearchSettings && !hasSearchSetting(fields, "fields"),
-		keepsRules:         !hasAllSearchSettings && !hasSearchSetting(fields, "rules"),
+		keepsRules:         !hasSearchSetting(fields, "rules"),
 	}
 	d.Schema, d.Sharded, err = schemaOf(fields)
 	return d, err

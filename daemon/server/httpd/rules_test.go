@@ -51,9 +51,9 @@ func TestRules_AreChangedOnlyByRequestsThatNameThem(t *testing.T) {
 	n.wantRules(t, "PATCH", withRules(`"boots":null`), "size")
 	n.wantRules(t, "PUT", withRules())
 
-	// What GET has returned, PUT restores.
+	// PUT restores the rules in a response. One without rules may come from a program that has dropped them.
 	n.wantRules(t, "PUT", with, "boots", "size")
-	n.wantRules(t, "PUT", without)
+	n.wantRules(t, "PUT", without, "boots", "size")
 }
 
 func TestRules_ApplyToSearchesAndFeedsUnlessTurnedOff(t *testing.T) {
