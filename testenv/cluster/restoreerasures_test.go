@@ -81,12 +81,17 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 // withTidald runs a command that starts a temporary member, and so must find tidald. Paths are relative to p.dir.
 func (p *twoClusters) withTidald(line string) {
 	p.t.Helper()
+	if said, err := p.tryWithTidald(line); err != nil {
+		p.t.Fatalf("tidalctl %s: %v\n%s", line, err, said)
+	}
+}
+
+// tryWithTidald is like withTidald, but returns the command's output and its failure.
+func (p *twoClusters) tryWithTidald(line string) ([]byte, error) {
 	cmd := exec.CommandContext(p.t.Context(), Ctl(p.t), strings.Fields(line)...)
 	cmd.Dir = p.dir
 	cmd.Env = []string{"PATH=" + filepath.Dir(Binary(p.t)), "HOME=" + p.dir, "TMPDIR=" + p.dir}
-	if said, err := cmd.CombinedOutput(); err != nil {
-		p.t.Fatalf("tidalctl %s: %v\n%s", line, err, said)
-	}
+	return cmd.CombinedOutput()
 }
 
 func flipLastByte(t *testing.T, file string) {

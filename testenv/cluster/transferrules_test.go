@@ -57,6 +57,26 @@ func TestTransfers_CarryRules(t *testing.T) {
 	passOn(nil)
 }
 
+// A transfer replaces the settings, even those of a collection without items.
+func TestTransfers_KeepTheTargetsOwnRules(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	p.must(p.new, http.MethodPut, "/collections/parts", `{"sharded":true,"search":{"rules":{"own":{"query":"sale","hide":["a"]}}}}`)
+	p.exits(exitcode.OK, "-c old export DIR/parts.ndjson --collection parts", "exported")
+	p.exits(exitcode.OK, "-c old backup save DIR/store", "")
+
+	p.exits(exitcode.Refused, "-c old copy --to new --collection parts", "replaces the settings and rules")
+	p.exits(exitcode.Refused, "-c new import export DIR/parts.ndjson --yes", "replaces the settings and rules")
+	said, err := p.tryWithTidald("--endpoint " + p.new.Members[0].HTTP + " backup restore store --collection parts --yes")
+	if err == nil || !bytes.Contains(said, []byte("rules that the backup lacks")) {
+		t.Errorf("the restore was not refused because of the rules: %v\n%s", err, said)
+	}
+	p.wantRules(p.new, "parts", map[string]api.Rule{"own": {Query: new("sale"), Hide: []string{"a"}}})
+
+	p.exits(exitcode.OK, "-c old copy --to new --collection parts --merge --yes", "")
+	p.wantRules(p.new, "parts", nil)
+}
+
 // largeRules returns about 500 KiB of rules.
 func largeRules() map[string]api.Rule {
 	rules := map[string]api.Rule{}

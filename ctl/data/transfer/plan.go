@@ -96,7 +96,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		}
 		if filled, err := target.hasData(ctx, name, least); err != nil {
 			return nil, err
-		} else if filled {
+		} else if filled || hasOwnRules(rulesOf(schema), in.rules[name]) {
 			p.Filled = append(p.Filled, name)
 			if _, deleted := in.deletes[name]; deleted {
 				endangered = name
@@ -140,7 +140,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	case endangered != "":
 		return nil, p.ownDataConflict(endangered)
 	case len(p.Filled) > 0 && !o.Merge:
-		return nil, &ConflictError{ConflictData, fmt.Sprintf("the target has data in %s; delete it there, or pass --merge, which replaces the settings, "+
+		return nil, &ConflictError{ConflictData, fmt.Sprintf("the target has data in %s; delete it there, or pass --merge, which replaces the settings and rules, "+
 			"and the attributes, totals and embeddings of items with the same ids, and keeps the target's own items", quoted(p.Filled))}
 	case sendsHistories && salt.fingerprint == api.NoAdoptableSalt:
 		return nil, errSaltBlocked

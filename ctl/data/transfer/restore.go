@@ -132,6 +132,9 @@ func (r *Restore) check(ctx context.Context, salt string) error {
 		return &ConflictError{ConflictSharding, fmt.Sprintf("the collection is %s in the backup, but %q is %s, %s", kinds[r.Schema.Sharded], r.to.Name, kinds[s.Sharded], remedy)}
 	case s.Dimension != nil && *s.Dimension != r.Schema.Dimension:
 		return &ConflictError{ConflictData, fmt.Sprintf("embeddings have the dimension %d in the backup, but %d in %q, %s", r.Schema.Dimension, *s.Dimension, r.to.Name, remedy)}
+	case !r.Resumes && hasOwnRules(s.Search.Rules, rulesOf(r.Schema)):
+		return &ConflictError{ConflictData, fmt.Sprintf("%q has merchandising rules that the backup lacks, and the restore would remove them; "+
+			"restore under another name with --as, or delete the collection first", r.to.Name)}
 	}
 	if salt == "" {
 		return nil
