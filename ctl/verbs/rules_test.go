@@ -83,6 +83,8 @@ func (s *ruledShop) search(r *http.Request) string {
 	const a, b, c = `{"id":"a","attrs":{"title":"Alder"}}`, `{"id":"b","attrs":{"title":"Birch"}}`, `{"id":"c","attrs":{"title":"Cedar"}}`
 	const sock = `{"id":"sock","attrs":{"title":"Sock"},"explanation":{"pinned":true,"rule":"sale"}}`
 	switch {
+	case len(req.Boost) > 0:
+		return `{"results":[` + a + `],"ignored":["boost.prise"]}`
 	case req.Preview == nil:
 		return `{"results":[` + a + `,` + sock + `]}`
 	case req.Preview.Rules["sale"] == nil:
@@ -151,6 +153,7 @@ func TestRules_ChangeOnlyTheRuleThatWasPreviewed(t *testing.T) {
 		{"unconfirmed", "set sale --until 2002-01-01", nil, 64, "", "pass --yes"},
 		{"pins replaced", "set sale --pin b:1 --dry-run", nil, 0, "", "no longer pinned, because --pin replaces the list: sock"},
 		{"expired", "set sale --unset from --until now --dry-run", nil, 0, "", "the rule expired at 2000-01-01 00:00 UTC"},
+		{"misspelt boost", "set sale --boost prise:4..^2 --dry-run", nil, 0, "", `no item has a suitable value in "prise"`},
 		{"misspelt", "remove sael --yes", nil, 5, "", "did you mean: sale"},
 	} {
 		shop := newRuledShop(t, saleRule)
@@ -160,6 +163,17 @@ func TestRules_ChangeOnlyTheRuleThatWasPreviewed(t *testing.T) {
 		if patch := strings.Join(shop.patches, "\n"); exit != tc.exit || patch != tc.patch || !strings.Contains(out+errs, tc.want) {
 			t.Errorf("%s: exit %d after %s; want %d after %s, and %q in\n%s%s", tc.name, exit, patch, tc.exit, tc.patch, tc.want, out, errs)
 		}
+	}
+}
+
+func TestRulesSet_WarnsThatSchedulingSuspendsALiveRule(t *testing.T) {
+	t.Parallel()
+	shop := newRuledShop(t, `"sale":{"query":"boots","hide":["a"]}`)
+	exit, out, errs, _ := runInFakeTime(t, shop, strings.Fields("rules set sale --from 2001-01-01 --dry-run")...)
+
+	const want = "the rule is in force now, and stops applying until 2001-01-01 00:00 UTC"
+	if exit != 0 || !strings.Contains(out, want) {
+		t.Errorf("exit %d, with\n%s%s\nwant %q", exit, out, errs, want)
 	}
 }
 

@@ -173,6 +173,7 @@ func (s itemScope) previewChange(ctx context.Context, name string, after *api.Ru
 	change.Checks = append(change.Checks, warnings...)
 	if before != nil {
 		change.Checks = append(change.Checks, lossWarnings(*before, *after)...)
+		change.Checks = append(change.Checks, suspensionWarnings(*before, *after, now)...)
 	}
 	return change, err
 }

@@ -33,7 +33,22 @@ func (s itemScope) reviewRule(ctx context.Context, name string, rule api.Rule, p
 	if missing := hidden.missing(rule.Hide); len(missing) > 0 {
 		warnings = append(warnings, warning("hide_missing", "hidden, but no such item exists: %s", someOf(missing)))
 	}
-	return append(warnings, searchWarnings(p.After.answer)...), nil
+	warnings = append(warnings, searchWarnings(p.After.answer)...)
+	if len(rule.Boost) == 0 {
+		return warnings, nil
+	}
+
+	// The server reports a misspelt attribute only in a request's own boosts.
+	boosted, err := s.Search(ctx, api.SearchRequest{Boost: rule.Boost, Rules: api.RulesOff, Limit: new(uint64(1))})
+	return append(warnings, searchWarnings(boosted.SearchAnswer)...), err
+}
+
+// suspensionWarnings says if a change takes a rule out of force until later, which a preview as of that later time cannot show.
+func suspensionWarnings(before, after api.Rule, now time.Time) []api.Check {
+	if stateOf(before, now) != ruleActive || stateOf(after, now) != ruleScheduled {
+		return nil
+	}
+	return []api.Check{warning("suspended", "the rule is in force now, and stops applying until %s", timeText(after.From))}
 }
 
 // periodWarnings says whether rule has expired, or for another reason does not apply to the previewed page.
