@@ -214,7 +214,11 @@ func (p *report) description(found *query.SearchResult) {
 		p.line("corrected %s: %q", c.Word, c.Terms)
 	}
 	for _, f := range found.Facets {
-		p.line("facet %s: %v", f.Attribute, f.Values)
+		var values []string
+		for _, v := range f.Values {
+			values = append(values, fmt.Sprintf("{%s %d}", v.Value, v.Count))
+		}
+		p.line("facet %s: %v", f.Attribute, values)
 	}
 	for _, attribute := range slices.Sorted(maps.Keys(found.Bounds)) {
 		p.line("bounds %s: %v", attribute, found.Bounds[attribute])
