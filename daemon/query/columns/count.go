@@ -84,6 +84,9 @@ func (a *Attribute) Count(items text.Set, o CountOptions) Counts {
 			byOrdinal.add(b, offsets)
 		} else if *offsets != (column.Bits{}) {
 			for values, some := range a.Blocks(block, offsets) {
+				if c.err != nil { // o.Grouping may be incomplete.
+					return Counts{}
+				}
 				byText.add(a, values, block, some)
 				if byText.isFull && o.Keeps == nil {
 					return Counts{TooMany: true}

@@ -46,7 +46,8 @@ func (a *Attribute) soleOfSeveral(b []byte, n uint32, block *column.Block, codes
 const NoGroup = 0
 
 // SoleValues calls visit with each of items and the number of its group. number assigns that number, which must not be NoGroup,
-// to a value. It gets each value at least once, and must not retain it. items must come from NewSet.
+// to a value. It gets each value at least once, and must not retain it. items must come from NewSet. SoleValues stops if a
+// read fails.
 func (a *Attribute) SoleValues(items text.Set, number func(value []byte) uint32, visit func(n, group uint32)) {
 	var value []byte
 	var byCode []uint32
@@ -57,6 +58,10 @@ func (a *Attribute) SoleValues(items text.Set, number func(value []byte) uint32,
 		}
 
 		for values, some := range a.Blocks(block, offsets) {
+			if a.c.err != nil { // The remaining blocks would be empty, but each item would still be visited.
+				return
+			}
+
 			byCode = append(byCode[:0], make([]uint32, values.Len())...)
 			for offset := range some.All {
 				n, codes := block*column.BlockItems+offset, values.Codes(offset)

@@ -110,10 +110,10 @@ func (sc *Scores) Top() []*Place {
 	return sc.top.places
 }
 
-// Ranking iterates over all items in the order of Top. A Place is valid until the next one.
+// Ranking iterates over all items in the order of Top. A Place is valid until the next one. It stops if a read fails.
 func (sc *Scores) Ranking(yield func(*Place) bool) {
 	for _, p := range sc.Top() {
-		if !yield(p) {
+		if sc.columns.err != nil || !yield(p) {
 			return
 		}
 	}

@@ -149,9 +149,15 @@ func (c Collapser) upperBound() int {
 // group's first unseen entry is included too, because a reserved position may need it. met is the number of groups that
 // collapse has met, and complete the number of those that have an unseen entry.
 func (c Collapser) collapse(entries []rank.Entry, limit int) (best []rank.Entry, met, complete int, err error) {
+	const stepEntries = 64 // An entry may cause no read, which would count as a step of the turn.
+
 	hasUnseen := make(map[string]bool, limit)
 	var group []byte
 	for i := 0; i < len(entries) && len(best) < limit; i++ {
+		if i%stepEntries == 0 && c.Corpus.Columns.Err() != nil {
+			break
+		}
+
 		x := &entries[i]
 		group, err = c.appendGroup(group[:0], x)
 		if err != nil {

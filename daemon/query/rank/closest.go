@@ -98,18 +98,18 @@ func closestPlaces(c *corpus.Corpus, items text.Set, origin *filter.Origin, limi
 			return reach
 		}
 
-		places = closestOnce(places, limit)
+		places = closestOnce(c, places, limit)
 		if len(places) == limit {
 			reach = places[limit-1].distance
 		}
 		return reach
 	})
-	return closestOnce(places, limit)
+	return closestOnce(c, places, limit)
 }
 
 // closestOnce returns up to limit of the nearest places, keeping only one per item.
-func closestOnce(places []*placed, limit int) []*placed {
-	slices.SortFunc(places, (*placed).compare)
+func closestOnce(c *corpus.Corpus, places []*placed, limit int) []*placed {
+	sortInTurn(c.Columns, places, (*placed).compare)
 	known := make(map[uint32]bool, len(places))
 	places = slices.DeleteFunc(places, func(x *placed) bool {
 		isKnown := known[x.number]

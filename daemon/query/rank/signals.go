@@ -117,7 +117,7 @@ func first(table *columns.Columns, selected *selection.Selection, limit int, o o
 	if errors.Is(err, errImpatient) {
 		l, err = firstDecided(table, selected.Decided(), limit, o)
 	}
-	slices.SortFunc(l.top, rated.compare)
+	sortInTurn(table, l.top, rated.compare)
 	return l.top, err
 }
 

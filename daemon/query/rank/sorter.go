@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"math"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/index/column"
 	"github.com/tidaldb/tidal/daemon/model/filter/value"
@@ -65,8 +64,8 @@ func (x *sorter) first(items text.Set) ([]*sortable, error) {
 		}
 		x.visit(block, columns.BitsOf(items, block))
 	}
-	slices.SortFunc(x.top, x.keys.compare)
-	return x.top[:min(len(x.top), x.limit)], nil
+	sortInTurn(x.table, x.top, x.keys.compare)
+	return x.top[:min(len(x.top), x.limit)], x.table.Err()
 }
 
 // sortablesAtOnce is a sorter's allocation batch size.
@@ -192,7 +191,7 @@ func (x *sorter) offer(first *column.Block, n uint32) {
 // trim keeps the top limit items, if there are that many, and makes the last one the bar.
 func (x *sorter) trim() {
 	if len(x.top) >= x.limit {
-		slices.SortFunc(x.top, x.keys.compare)
+		sortInTurn(x.table, x.top, x.keys.compare)
 		x.unused = append(x.unused, x.top[x.limit:]...)
 		x.top = x.top[:x.limit]
 		x.bar = x.top[x.limit-1]

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
@@ -235,6 +234,6 @@ func (s *Steering) first(table *columns.Columns, selected *selection.Selection, 
 		}
 	}
 	err := l.collect(o, selected)
-	slices.SortFunc(l.top, (*steeredItem).compare)
+	sortInTurn(table, l.top, (*steeredItem).compare)
 	return l.top, err
 }

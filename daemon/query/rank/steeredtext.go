@@ -3,7 +3,6 @@ package rank
 import (
 	"cmp"
 	"math"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
@@ -63,7 +62,7 @@ func (s *Steering) ByRelevance(index *corpus.Index, q *interpret.Query, found *s
 		return ranking, err
 	}
 
-	slices.SortFunc(r.top, steeredCandidate.compare)
+	sortInTurn(index.Columns, r.top, steeredCandidate.compare)
 	window := make([]candidate, len(r.top))
 	ranking.Entries = make([]Entry, len(r.top))
 	for i, c := range r.top {
@@ -184,7 +183,7 @@ func (r *steeredRelevance) offerContenders(contenders []candidate, reads int) (d
 	for i, c := range contenders {
 		steered[i] = steer(c, r.factorsOf(c.number))
 	}
-	slices.SortFunc(steered, steeredCandidate.compare)
+	sortInTurn(r.index.Columns, steered, steeredCandidate.compare)
 
 	for _, c := range steered {
 		found := p.every.perfect()

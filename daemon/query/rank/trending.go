@@ -3,7 +3,6 @@ package rank
 import (
 	"cmp"
 	"math"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/text"
@@ -115,7 +114,7 @@ func (o *trendOrder) rising(items text.Set, limit int) (top []*trending) {
 			least = math.Log2(top[0].score / highest)
 		}
 	}
-	slices.SortFunc(top, (*trending).compare)
+	sortInTurn(table, top, (*trending).compare)
 	return top
 }
 
