@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 )
 
 // This file merges results from shards, mirroring what the stages do within one store.
@@ -12,8 +13,9 @@ import (
 func Precedence(x, y Ranked) int { return rank.Precedence(x, y) }
 
 // Select builds a popularity feed page from ranked, a prefix of the full order. ended means that there are no
-// more items. If the prefix is too short, need is the total length required; otherwise it is 0.
-func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, need int) {
+// more items. If the prefix is too short, need is the total length required; otherwise it is 0. If turn
+// ends, the page is empty, and the caller must report the turn's error.
+func Select(turn *budget.Turn, ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, need int) {
 	out.Order = ByScore
 	if d == (Diversity{}) {
 		if len(ranked) < limit && !ended {
@@ -25,6 +27,9 @@ func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, n
 	shares := d.Shares()
 	scan := d.Scan(limit)
 	for _, r := range ranked[:min(len(ranked), scan)] {
+		if turn.Step() != nil {
+			return Ranking{}, 0
+		}
 		if !shares.Take(r.Attrs) {
 			out.Passed = true
 			continue

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/present"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 )
 
 // compiledRulesRatio is about how many bytes a rules.Set takes for each byte of its stored form.
@@ -37,13 +38,13 @@ func (r SearchRequest) WithAllFacetValues() SearchRequest {
 
 // Include counts pinned items as matches of r, although they are none. out must be the result of r.WithAllFacetValues, because a
 // pinned item can lift any value above the limit. If the facets count groups, variants must hold the matches in those items' groups.
-func (out *SearchResult) Include(r *SearchRequest, pinned, variants []Hit) error {
+func (out *SearchResult) Include(turn *budget.Turn, r *SearchRequest, pinned, variants []Hit) error {
 	uncut := r.WithAllFacetValues()
 	var before, after SearchResult
-	if err := before.DescribeHits(nil, &uncut, variants); err != nil {
+	if err := before.DescribeHits(turn, &uncut, variants); err != nil {
 		return err
 	}
-	if err := after.DescribeHits(nil, &uncut, slices.Concat(variants, pinned)); err != nil {
+	if err := after.DescribeHits(turn, &uncut, slices.Concat(variants, pinned)); err != nil {
 		return err
 	}
 
@@ -58,6 +59,10 @@ func (out *SearchResult) Include(r *SearchRequest, pinned, variants []Hit) error
 
 	// out has already counted the variants, so each value gains the difference.
 	for i := range out.Facets {
+		if err := turn.Step(); err != nil {
+			return err
+		}
+
 		f := &out.Facets[i]
 		f.Values = append(f.Values, after.Facets[i].Values...)
 		for _, v := range before.Facets[i].Values {

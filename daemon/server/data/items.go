@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
@@ -105,7 +106,7 @@ type ListRequest struct {
 func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
 	how := plan{collection: req.Collection, Read: req.Read, queued: len(req.IDs) == 0}
 	ref, _, err = d.readParts(ctx, how, func(p partSet) (err error) {
-		out, err = listItems(p.c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
+		out, err = listItems(p.turn, p.c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
 			return p.pages(req.Selection, keys, limit)
 		})
 		return err
@@ -116,7 +117,7 @@ func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, re
 
 // listItems fills a page for req. read must return the first key-value pairs in keys from each store, about
 // limit in total.
-func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Range, limit int) ([]change.Page, error)) (api.ItemList, error) {
+func listItems(turn *budget.Turn, c entity.CollectionID, req ListRequest, read func(keys change.Range, limit int) ([]change.Page, error)) (api.ItemList, error) {
 	out := api.ItemList{Items: []api.ListedItem{}}
 	_, after, err := decodeIDCursor(req.Page.Next, req.Page.List)
 	if err != nil {
@@ -140,6 +141,10 @@ func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Ran
 		}
 		pairs, more := mergePages(pages)
 		for _, p := range pairs {
+			if err := turn.Step(); err != nil {
+				return out, err
+			}
+
 			item, selected, err := matches(p.Key, p.Value)
 			if err != nil {
 				return out, err

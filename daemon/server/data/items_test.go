@@ -35,7 +35,7 @@ func TestListItems_SelectsAmongUnselectedShards(t *testing.T) {
 		var got []string
 		for req := (ListRequest{Selection: selection, Limit: 3}); ; {
 			rounds := 0
-			page, err := listItems(1, req, func(keys change.Range, limit int) (pages []change.Page, _ error) {
+			page, err := listItems(nil, 1, req, func(keys change.Range, limit int) (pages []change.Page, _ error) {
 				rounds++
 				for _, pairs := range shards {
 					rest := slices.DeleteFunc(slices.Clone(pairs), func(p change.Pair) bool { return string(p.Key) < string(keys.Lower) })

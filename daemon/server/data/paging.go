@@ -202,15 +202,28 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked,
 		}
 		next = w.after(ids, parts, w.pinnedAfter(pinned))
 	}
+	return page, next, short
+}
 
-	if w.Fields != nil {
-		fields := query.NewProjection(w.Fields)
-		for i := range page {
-			r := ranked(&page[i])
-			r.Attrs = fields.Of(r.Attrs)
+// finishPage sets the distances of page's items, and then removes the attributes that are not in fields, unless that is nil.
+func finishPage[T any](p *partSet, page []T, fields []string, ranked func(*T) *query.Ranked) error {
+	if p.origin == nil && fields == nil {
+		return nil
+	}
+
+	projection := query.NewProjection(fields)
+	for i := range page {
+		if err := p.turn.Step(); err != nil {
+			return err
+		}
+
+		item := ranked(&page[i])
+		p.measure(item)
+		if fields != nil {
+			item.Attrs = projection.Of(item.Attrs)
 		}
 	}
-	return page, next, short
+	return nil
 }
 
 // after returns the next page's cursor, or "" if the list cannot continue. ids lists the dropped items
@@ -263,7 +276,11 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher, 
 			depth *= 2
 		}
 	}
-	shape := listShape{depth: depth, diversity: r.Diversity, distinct: r.Distinct, pins: admitted(pins, r.Filter, r.Distinct)}
+	pins, err := p.admitted(pins, r.Filter, r.Distinct)
+	if err != nil {
+		return query.SearchResult{}, "", err
+	}
+	shape := listShape{depth: depth, diversity: r.Diversity, distinct: r.Distinct, pins: pins}
 	w, err := p.openPage(page, r.Limit, shape)
 	if err != nil {
 		return query.SearchResult{}, "", err
@@ -285,16 +302,10 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher, 
 		return found, "", err
 	}
 	p.ignored = append(ignored(r.Sort, r.Diversity, r.Distinct, itemsOf(found.Hits[min(w.drop, len(found.Hits)):])), unmet...)
-	for i := range found.Hits {
-		p.measure(&found.Hits[i].Ranked)
-	}
-	for _, x := range w.pins {
-		p.measure(&x.Ranked)
-	}
 	rankedOf := func(h *query.Hit) *query.Ranked { return &h.Ranked }
 	hits, next, short := cut(w, found.Hits, found.Passed, rankedOf, func(h query.Hit) query.Hit { return h })
 	found.Hits, found.Exhausted = hits, short || found.Exhausted && len(hits) < w.limit
-	return found, next, nil
+	return found, next, finishPage(p, hits, w.Fields, rankedOf)
 }
 
 // feedPage returns one page of a feed and the next page's cursor.
@@ -310,8 +321,11 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 		req.Filter = slices.Concat(req.Filter, req.Distinct.OtherThan(seeds))
 	}
 
-	shape := listShape{like: len(req.Like) > 0, mayMix: req.mayMix(), diversity: req.Diversity, distinct: req.Distinct}
-	shape.pins = admitted(req.pins, req.Filter, req.Distinct)
+	pins, err := p.admitted(req.pins, req.Filter, req.Distinct)
+	if err != nil {
+		return query.Ranking{}, "", err
+	}
+	shape := listShape{like: len(req.Like) > 0, mayMix: req.mayMix(), diversity: req.Diversity, distinct: req.Distinct, pins: pins}
 	w, err := p.openPage(req.Page, req.Limit, shape)
 	if err != nil {
 		return query.Ranking{}, "", err
@@ -329,16 +343,10 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 		return ranking, "", err
 	}
 	p.ignored = append(ignored(nil, req.Diversity, req.Distinct, ranking.Items[min(w.drop, len(ranking.Items)):]), unmet...)
-	for i := range ranking.Items {
-		p.measure(&ranking.Items[i])
-	}
-	for _, x := range w.pins {
-		p.measure(&x.Ranked)
-	}
 	rankedOf := func(r *query.Ranked) *query.Ranked { return r }
 	page, next, short := cut(w, ranking.Items, ranking.Passed, rankedOf, func(h query.Hit) query.Ranked { return h.Ranked })
 	ranking.Items, ranking.Exhausted = page, short || ranking.Exhausted && len(page) < w.limit
-	return ranking, next, nil
+	return ranking, next, finishPage(p, page, w.Fields, rankedOf)
 }
 
 // ignored returns the sort keys and the diversity and distinct parameters whose attribute none of items has, which usually

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/stream/change"
 )
 
@@ -54,6 +55,9 @@ type partSet struct {
 
 	// origin is the point that distances are measured from, or nil if the request has none.
 	origin *filter.Origin
+
+	// turn ends with the request. Loops that do not read the store must step it.
+	turn *budget.Turn
 
 	view    *state.View // nil if the collection is sharded
 	pending query.Pending
@@ -95,6 +99,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 			return err
 		}
 		p.view = view
+		p.turn = view.Turn()
 		p.pending, err = how.waiting.Beyond(view)
 		if err != nil {
 			return err
@@ -104,7 +109,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	if how.queued {
 		ref, err = d.readInTurn(ctx, how.Read, open)
 	} else {
-		ref, err = d.read(ctx, how.Read, open)
+		ref, err = d.readUntil(ctx, how.Read, open)
 	}
 	if err != nil || !p.c.Sharded {
 		return ref, []api.UnavailableShard{}, err
@@ -116,6 +121,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		common.Least = max(common.Least, common.Hope)
 	}
 	p.shards = d.Shards.over(ctx, placement, common)
+	p.turn = p.shards.until
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
 	p.shards.common.Shows = p.scope.Attributes
 	p.shards.placedAs = p.c.PlacedAs

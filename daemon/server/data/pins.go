@@ -52,19 +52,22 @@ func (p *partSet) findPins(wanted []rules.Pin, r *query.SearchRequest) (pins []*
 }
 
 // admitted returns the pins that satisfy f. Of several in one group, it keeps the first.
-func admitted(pins []*pin, f filter.Filter, distinct query.Distinct) (kept []*pin) {
+func (p *partSet) admitted(pins []*pin, f filter.Filter, distinct query.Distinct) (kept []*pin, _ error) {
 	if len(pins) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	satisfies, hasGroup := f.Matcher(), map[string]bool{}
 	for _, x := range pins {
+		if err := p.turn.Step(); err != nil {
+			return nil, err
+		}
 		if group := distinct.GroupOf(&x.Ranked); satisfies(x.ID, x.Attrs) && !hasGroup[group] {
 			hasGroup[group] = true
 			kept = append(kept, x)
 		}
 	}
-	return kept
+	return kept, nil
 }
 
 // placed gives each of pins, which are in order of precedence, a position of its own. It returns them sorted by position.
@@ -83,7 +86,10 @@ func placed(pins []*pin) []*pin {
 // distinct is the whole request's, which a search for a disjunctive facet lacks. If r returns hits, the pins get their scores,
 // highlights and explanations from it.
 func (p *partSet) searchCounting(pins []*pin, distinct query.Distinct, r query.SearchRequest) (query.SearchResult, error) {
-	pins = admitted(pins, r.Filter, distinct)
+	pins, err := p.admitted(pins, r.Filter, distinct)
+	if err != nil {
+		return query.SearchResult{}, err
+	}
 	if len(pins) == 0 || !r.HasWords() && len(r.Vector) == 0 {
 		return p.search(r)
 	}
@@ -113,7 +119,7 @@ func (p *partSet) searchCounting(pins []*pin, distinct query.Distinct, r query.S
 		out.Truncated.Add(api.TruncatedGroups)
 	}
 
-	err = out.Include(&r, unmatched, variants.Hits)
+	err = out.Include(p.turn, &r, unmatched, variants.Hits)
 	return out, err
 }
 

@@ -53,6 +53,15 @@ func (d *Data) inTurn(ctx context.Context, keep bool, read func(admit func(*stat
 	return overdue(ctx, err)
 }
 
+// readUntil is like read, but the view stops working when ctx ends. It is for reads that are too cheap to wait for a core.
+func (d *Data) readUntil(ctx context.Context, how Read, from func(view *state.View, now int64) error) (Reflected, error) {
+	ref, err := d.read(ctx, how, func(view *state.View, now int64) error {
+		view.Until(ctx)
+		return from(view, now)
+	})
+	return ref, overdue(ctx, err)
+}
+
 // overdue replaces err with ctx's cause if that is why the read failed, since the key it happened to be
 // reading is irrelevant.
 func overdue(ctx context.Context, err error) error {

@@ -24,6 +24,7 @@ type scatter struct {
 	read      func(ShardQuery) map[int]ShardPart // of the shards in ShardQuery.Tops; those that do not respond are missing
 	began     time.Time                          // all rounds end within Shards.deadline from then
 	turn      *budget.Turn                       // for long work between the rounds
+	until     *budget.Turn                       // for merges, which need no core; they may give up silently, because end reports the error
 	partial   bool                               // the result may lack shards, and items that are not indexed yet
 
 	applied  uint64           // the lowest index that a shard reflected; 0: none has responded
@@ -45,6 +46,7 @@ type scatter struct {
 func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery) *scatter {
 	x := &scatter{owner: s, placement: p, shards: len(p.Shards), common: common, began: time.Now(), missing: map[int]bool{}, behind: map[int]uint64{}}
 	x.turn = budget.Of(ctx).Turn(ctx)
+	x.until = budget.Until(ctx)
 	servedBy := map[int]ident.MemberID{} // by shard; later rounds do not search for a current copy again
 	until := x.began.Add(s.deadline(p))
 	x.read = func(q ShardQuery) map[int]ShardPart {
@@ -257,8 +259,8 @@ func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items f
 // end returns the shards that did not respond, which is an error unless the result may be partial. It sets the index and the lag of
 // ref to those of the shards. Errors: *ShardUnavailableError, *query.IndexBehindError, *api.Problem, those of the budget.
 func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
-	if s.failed != nil {
-		return nil, s.failed
+	if err := cmp.Or(s.failed, s.until.Step()); err != nil {
+		return nil, err
 	}
 	if s.refused != nil {
 		return nil, s.refused
@@ -379,7 +381,7 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	if x.failed == nil {
 		x.failed = out.DescribeHits(x.turn, &r, out.Hits)
 	}
-	picked, _ := pick(query.DistinctHits(r.Distinct, r.Shown, out.Hits), true, r.Limit, r.Diversity)
+	picked, _ := pick(x.until, query.DistinctHits(r.Distinct, r.Shown, out.Hits), true, r.Limit, r.Diversity)
 	out.Hits, out.Exhausted, out.Passed = picked.Hits, picked.Exhausted, picked.Passed
 	out.Exhausted = out.Exhausted || !hybrid && len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 	return out
@@ -396,10 +398,10 @@ func searchList(x *scatter, r query.SearchRequest, order func(a, b hit) int) que
 		return part.Found.Hits
 	}, func(items []query.Hit, ended bool) (need int) {
 		best := query.DistinctHits(r.Distinct, query.Shown{}, items) // The shards have left out what was shown.
-		picked, need = pick(best, ended, r.Limit, diversity)
+		picked, need = pick(x.until, best, ended, r.Limit, diversity)
 		return withDuplicates(need, len(items), len(best))
 	})
-	out := total(found)
+	out := total(x.until, found)
 	out.CutFacets(&r)
 	out.Hits, out.Passed = picked.Hits, picked.Passed
 	out.Exhausted = picked.Exhausted || out.Exhausted && len(out.Hits) < r.Limit
@@ -416,11 +418,11 @@ func withDuplicates(need, merged, groups int) int {
 }
 
 // pick is query.Select for hits.
-func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked query.SearchResult, need int) {
+func pick(turn *budget.Turn, hits []query.Hit, ended bool, limit int, d query.Diversity) (picked query.SearchResult, need int) {
 	if limit == 0 {
 		return picked, 0
 	}
-	ranking, need := query.Select(itemsOf(hits), ended, limit, d)
+	ranking, need := query.Select(turn, itemsOf(hits), ended, limit, d)
 	for _, r := range ranking.Items {
 		for hits[0].ID != r.ID {
 			hits = hits[1:]
@@ -432,8 +434,8 @@ func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked qu
 }
 
 // total returns what shards have counted for the same search together: the matches, facets, bounds and corrections. Exhausted
-// says that one of them is. It has no hits.
-func total(shards []query.SearchResult) (all query.SearchResult) {
+// says that one of them is. It has no hits, and is empty if turn ends.
+func total(turn *budget.Turn, shards []query.SearchResult) (all query.SearchResult) {
 	for _, s := range shards {
 		all.Full, all.Exhausted = all.Full || s.Full, all.Exhausted || s.Exhausted
 		all.Building = all.Building || s.Building
@@ -478,6 +480,9 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 		all.Corrections[i].Distinct()
 	}
 	for i := range all.Facets {
+		if turn.Step() != nil {
+			return query.SearchResult{}
+		}
 		all.Facets[i].Sum()
 	}
 	return all

@@ -193,7 +193,7 @@ func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b 
 		if mayFillPage := ended || len(best) >= req.Limit; mixing != nil && mayFillPage {
 			best = mixing.mix(best, merged, ended)
 		}
-		out, need = query.Select(best, ended, req.Limit, req.Diversity)
+		out, need = query.Select(x.until, best, ended, req.Limit, req.Diversity)
 		return withDuplicates(need, len(items), len(best))
 	})
 	out.Truncated = truncated
@@ -277,7 +277,7 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	examined := query.Examined(req.Limit, req.Diversity, req.Distinct, req.shown)
 	fused := query.FuseLike(req.Boosts, examined, lists(len(req.Boosts) > 0), func() query.Lists[query.Ranked] { return lists(false) })
 	fused = query.DistinctItems(req.Distinct, req.shown, fused)
-	out, _ = query.Select(fused, true, req.Limit, req.Diversity)
+	out, _ = query.Select(x.until, fused, true, req.Limit, req.Diversity)
 	out.Order, out.Building = query.ByLikeness, building
 	if !req.Explain {
 		for i := range out.Items {

@@ -23,7 +23,7 @@ func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected
 func (d *Data) SizesOf(ctx context.Context, read Read, include func(name string) bool) (api.Collections, Reflected, error) {
 	out := api.Collections{Collections: []api.CollectionSize{}}
 	sharded := map[int]entity.Collection{} // by position in out
-	ref, err := d.read(ctx, read, func(view *state.View, _ int64) error {
+	ref, err := d.readUntil(ctx, read, func(view *state.View, _ int64) error {
 		all, err := apply.LoadSchemas(view)
 		if err != nil {
 			return err

@@ -43,7 +43,7 @@ func (d *Data) Source(ctx context.Context, collection, name string, read Read) (
 // *query.NoCollectionError if the collection does not exist.
 func (d *Data) Sources(ctx context.Context, collection, after string, limit int, read Read) (api.Sources, Reflected, error) {
 	out := api.Sources{Sources: []api.Source{}}
-	ref, err := d.read(ctx, read, func(view *state.View, _ int64) (err error) {
+	ref, err := d.readUntil(ctx, read, func(view *state.View, _ int64) (err error) {
 		c, err := query.Collection(view, collection)
 		if err != nil {
 			return err
