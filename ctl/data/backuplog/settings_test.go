@@ -39,6 +39,9 @@ func drawSchema(t *rapid.T) entity.Schema {
 	if yes("analysis") {
 		s.NameAnalysis(rapid.SampledFrom([]text.Version{text.Version2, text.Latest}).Draw(t, "version"))
 	}
+	if yes("rules") {
+		s.Rules = `{"sale":{"query":"boots","hide":["a"]}}`
+	}
 	s.Links = yes("links")
 	s.Plain = yes("plain")
 	s.Retention = rapid.SampledFrom([]time.Duration{0, time.Hour, 24 * time.Hour}).Draw(t, "retention")
@@ -48,7 +51,7 @@ func drawSchema(t *rapid.T) entity.Schema {
 
 func TestDifferences_NamesEverySetting(t *testing.T) {
 	// PlacedAs has no name, because it never changes.
-	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 17 {
+	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 18 {
 		t.Errorf("a schema has %d fields: name the new setting in settings.go, and add it to drawSchema", n)
 	}
 }
