@@ -122,3 +122,15 @@ func Collection(view *state.View, name string) (entity.Collection, error) {
 	}
 	return c, nil
 }
+
+// LostIndexes is apply.LostIndexes through the record cache, because every read needs them.
+func LostIndexes(view *state.View) (lost entity.LostIndexes, err error) {
+	record, ok, err := columns.Get(view, entity.LostIndexesKey())
+	if err == nil && ok {
+		lost, err = entity.DecodeLostIndexes(record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the lost indexes: %w", err)
+	}
+	return lost, nil
+}

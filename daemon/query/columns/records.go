@@ -22,9 +22,10 @@ const (
 var recordTables = []byte{
 	byte(entity.DataItem), byte(entity.DataCollection), byte(entity.DataEmbedding),
 	entity.IndexKey(0)[0], entity.AppendNumberKey(nil, 0, 0)[0], entity.ColumnStatusKey()[0], entity.FeaturesKey()[0],
+	entity.LostIndexesKey()[0],
 }
 
-// Get is a caching view.Get for item, number, embedding, collection, features and entity.Index keys. It also
+// Get is a caching view.Get for the keys in recordTables, such as those of items and collections. It also
 // caches missing keys. The value remains valid indefinitely, and the caller must not modify it.
 func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	return GetThrough(view, view.Get, key)

@@ -88,6 +88,32 @@ func TestGetThrough_ReadsAnEmbeddingAgainOnlyAfterItHasChanged(t *testing.T) {
 	}
 }
 
+// Every read looks up the lost indexes, which most clusters do not have.
+func TestGetThrough_ReadsTheLostIndexesAgainOnlyAfterTheyHaveChanged(t *testing.T) {
+	t.Parallel()
+	g, key := loaded(t, 0, 1), entity.LostIndexesKey()
+	reads := 0
+	isFound := func() bool {
+		view := g.view()
+		_, found, err := GetThrough(view, func(key []byte) ([]byte, bool, error) {
+			reads++
+			return view.Get(key)
+		}, key)
+		check(t, err)
+		return found
+	}
+
+	first, second := isFound(), isFound()
+	if first || second || reads != 1 {
+		t.Errorf("two lookups of the absent key returned %t and %t after %d reads, want one read", first, second, reads)
+	}
+
+	g.commit(func(b *state.Batch) { b.Set(key, entity.LostIndexes{{After: 1, Before: 9}}.Encode()) })
+	if !isFound() {
+		t.Error("the cache hides the new record")
+	}
+}
+
 func TestGet_KeepsRecordsInUpToHalfOfTheBudget(t *testing.T) {
 	t.Parallel()
 	const budget, items = 16 << 10, 60

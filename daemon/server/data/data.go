@@ -395,7 +395,7 @@ func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, n
 	}
 	view := r.View()
 	defer view.Close()
-	lost, err := apply.LostIndexes(view)
+	lost, err := query.LostIndexes(view)
 	if err != nil {
 		return Reflected{}, err
 	}
