@@ -4,6 +4,8 @@ package cluster
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -65,4 +67,37 @@ func usage(b *testing.B, pid int) (processor time.Duration, memory int64) {
 		b.Fatal(err)
 	}
 	return processor, memory
+}
+
+// BenchmarkCostOfIdleFeeds reports what a member spends on creating change feeds, and on keeping them while nothing is written:
+//
+//	go test -tags soak -run none -bench CostOfIdleFeeds -benchtime 1x -count 3 ./testenv/cluster
+func BenchmarkCostOfIdleFeeds(b *testing.B) {
+	const feeds, idle = 900, 10 * time.Second
+
+	binary := Binary(b)
+	for b.Loop() {
+		c := Start(b, binary, Options{Nodes: 1, Args: []string{"--set", "election.tick=100ms", "--set", "election.election_ticks=10"}})
+		measure := func(work func()) float64 {
+			before, _ := usage(b, c.pid(c.Members[0].Name))
+			work()
+			after, _ := usage(b, c.pid(c.Members[0].Name))
+			return (after - before).Seconds()
+		}
+
+		created := 0
+		createHalf := func() {
+			for range feeds / 2 {
+				c.insist(http.MethodPut, fmt.Sprint("/feeds/f", created), "{}")
+				created++
+			}
+		}
+		first := measure(createHalf)
+		second := measure(createHalf)
+		b.ReportMetric(second/first, "second/first-half")
+
+		used := measure(func() { <-time.After(idle) })
+		b.ReportMetric(100*used/idle.Seconds(), "%core-idle")
+		c.Stop()
+	}
 }
