@@ -237,7 +237,8 @@ func TestRules_PagesAreTheRankingWithThePinsInsertedAndTheHiddenItemsRemoved(t *
 		if _, firstCounts := m.pages(r, 1); firstCounts != lastCounts {
 			t.Fatalf("%+v with %+v counts %s on its first page, and %s on its last", r, c.rule, firstCounts, lastCounts)
 		}
-		if want = want[:min(len(want), pages*r.Limit)]; !slices.Equal(resultIDs(got), want) {
+		want = want[:min(len(want), pages*r.Limit)]
+		if !slices.Equal(resultIDs(got), want) {
 			t.Fatalf("%+v with %+v lists\n%v, want\n%v", r, c.rule, resultIDs(got), want)
 		}
 

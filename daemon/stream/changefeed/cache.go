@@ -47,13 +47,16 @@ func (c *Cache) registryOf(view *state.View) (*registry, error) {
 	}
 
 	var err error
-	if next.settings, err = readDocuments(view, feeds, last.settings); err != nil {
+	next.settings, err = readDocuments(view, feeds, last.settings)
+	if err != nil {
 		return nil, err
 	}
-	if next.checkpoints, err = readDocuments(view, checkpoints, last.checkpoints); err != nil {
+	next.checkpoints, err = readDocuments(view, checkpoints, last.checkpoints)
+	if err != nil {
 		return nil, err
 	}
-	if next.epochs, err = readDocuments(view, epochs, last.epochs); err != nil {
+	next.epochs, err = readDocuments(view, epochs, last.epochs)
+	if err != nil {
 		return nil, err
 	}
 
