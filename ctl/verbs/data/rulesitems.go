@@ -22,7 +22,7 @@ type foundItems struct {
 	gaps []string
 }
 
-// missing returns those of ids that have no item. It returns none if the lookup was incomplete.
+// missing returns the ids for which no item exists. An incomplete lookup cannot prove that, so the result is then empty.
 func (f foundItems) missing(ids []string) []string {
 	absent := []string{}
 	if len(f.gaps) > 0 {

@@ -105,7 +105,8 @@ func (c cursor) header(version byte) []byte {
 	// Each optional part is a version that wraps the next one.
 	var versions []byte
 	if hashes := c.pinned.Hashes; len(hashes) > 0 {
-		hashes = hashes[:min(len(hashes), api.MaxRemembered)] // Only rules that keep changing could pin so many.
+		// A list reaches this limit only if its rules keep changing while a client pages through it.
+		hashes = hashes[:min(len(hashes), api.MaxRemembered)]
 		versions = binary.AppendUvarint(append(versions, pinnedCursorVersion), uint64(len(hashes)))
 		versions = appendHashes(versions, hashes)
 	}

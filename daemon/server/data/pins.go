@@ -123,7 +123,7 @@ func (p *partSet) searchCounting(pins []*pin, distinct query.Distinct, r query.S
 	return out, err
 }
 
-// unmatchedPins returns those of pins that are no matches of r, and how many of these are partial matches.
+// unmatchedPins returns the pinned items that do not fully match r, and how many of them match it partially.
 func (p *partSet) unmatchedPins(pins []*pin, r query.SearchRequest) (unmatched []query.Hit, partial int, _ error) {
 	byID := filter.Condition{Attribute: filter.ID}
 	for _, x := range pins {

@@ -425,7 +425,9 @@ func (s *Server) endpoint(rt route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		rec := &recorder{ResponseWriter: w, head: r.Method == http.MethodHead}
 		req := &rec.request
-		req.Request, req.seen.Route, req.seen.ID = r, counted.name, requestID(r.Header)
+		req.Request = r
+		req.seen.Route = counted.name
+		req.seen.ID = requestID(r.Header)
 		w.Header().Set(api.HeaderRequestID, req.seen.ID)
 		defer s.finish(counted, rec, time.Now())
 
