@@ -1,6 +1,6 @@
 // Package recommend scores items by what the newest users of some given items have been interested in. The method is of the
-// family of VMIS-kNN (B. Kersbergen et al., 2022), with weights for time. docs/reference/ranking.md has its formulas,
-// and DESIGN.md the invariants and the costs.
+// family of VMIS-kNN (B. Kersbergen et al., 2022), with weights for time. DESIGN.md has its formulas,
+// invariants and costs.
 //
 // A Panel holds the users, and finds them by item. A request takes three steps, each of which asks all panels of a collection
 // (neighbours.go), and ends with a Ranking of the items of each panel. It reads at most MaxGiven × perItem + maxNeighbours ×
