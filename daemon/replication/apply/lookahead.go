@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidaldb/tidal/daemon/base/beat"
+	"github.com/tidaldb/tidal/daemon/base/closing"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/text"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -22,6 +23,9 @@ const (
 	usualTermsBytes = 1024
 	// analysedBytes is an analysed item's memory overhead, excluding its terms.
 	analysedBytes = 64
+	// itemsPerIterator keeps iterators short-lived. One that is opened during a flush pins the flushed batch,
+	// which Pebble charges to the block cache. Lookups then reread whole Bloom filters until it is closed.
+	itemsPerIterator = 512
 )
 
 // lookahead tokenizes pending items on another core, before the index records reach them.
@@ -155,28 +159,47 @@ func (lot *lot) analyse(view *state.View, c *entity.Collection, memory int) {
 	}
 	slices.SortFunc(pending, func(a, b namedItem) int { return strings.Compare(a.id, b.id) })
 
-	records, analysis := view.Iter(entity.DataItem.Bounds(c.ID)), newDocuments()
+	analysis := newDocuments()
 	items := make([]analysed, 0, len(pending))
-	var key []byte
-	for i := 0; i < len(pending) && memory > 0 && err == nil && !lot.abandoned.Load(); i++ {
-		key = entity.AppendItemKey(key[:0], c.ID, pending[i].id)
-		var record []byte
-		var item entity.Item
-		record, _, err = records.Get(key)
-		if err == nil {
-			item, err = entity.DecodeItem(record)
+	for some := range slices.Chunk(pending, itemsPerIterator) {
+		if memory <= 0 || lot.abandoned.Load() {
+			break
 		}
-		if err == nil {
+
+		err := readItems(view, c.ID, some, func(number uint32, item entity.Item) (more bool) {
 			terms := analysis.of(c, item.Attrs)
-			items = append(items, analysed{pending[i].number, uint32(len(item.Attrs)), terms})
+			items = append(items, analysed{number, uint32(len(item.Attrs)), terms})
 			memory -= analysedBytes + cap(terms)
+			return memory > 0 && !lot.abandoned.Load()
+		})
+		if err != nil {
+			return
 		}
 	}
 
-	if errors.Join(err, records.Close()) == nil {
-		slices.SortFunc(items, func(a, b analysed) int { return cmp.Compare(a.number, b.number) })
-		lot.items.Store(&items)
+	slices.SortFunc(items, func(a, b analysed) int { return cmp.Compare(a.number, b.number) })
+	lot.items.Store(&items)
+}
+
+// readItems reads the items with one iterator, and passes each to visit until it returns false.
+func readItems(view *state.View, c entity.CollectionID, items []namedItem, visit func(uint32, entity.Item) bool) (err error) {
+	records := view.Iter(entity.DataItem.Bounds(c))
+	defer closing.Into(&err, records)
+
+	var key []byte
+	for _, named := range items {
+		key = entity.AppendItemKey(key[:0], c, named.id)
+		record, _, err := records.Get(key)
+		if err != nil {
+			return err
+		}
+
+		item, err := entity.DecodeItem(record)
+		if err != nil || !visit(named.number, item) {
+			return err
+		}
 	}
+	return nil
 }
 
 type namedItem struct {
