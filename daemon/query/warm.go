@@ -22,12 +22,12 @@ type WarmOptions struct {
 	Shards int
 	// Growing means that a bulk load is in progress. Warm then skips the top of the popularity ranking, which
 	// the next few thousand signals would invalidate. Reading it would also force the store to sort all its
-	// in-memory rank keys.
+	// in-memory rank keys. It also skips the full embeddings, which it would read again at each step of growth.
 	Growing bool
 }
 
 // Warm preloads the caches that reads of a large collection cannot fill incrementally: item signals,
-// embedding codes and the user panel. It also starts loading the term dictionary, without waiting for it.
+// embeddings and the user panel. It also starts loading the term dictionary, without waiting for it.
 // Call it repeatedly, with a new view each time, until it reports done. It is not done until any columns from
 // an earlier release have been converted.
 func Warm(view *state.View, c entity.Collection, o WarmOptions) (done bool, err error) {
@@ -48,6 +48,9 @@ func Warm(view *state.View, c entity.Collection, o WarmOptions) (done bool, err 
 	table.Exists()
 	if !o.Growing {
 		table.Scores.Top()
+		if err := warmEmbeddings(view, &c, table.Items()); err != nil {
+			return false, err
+		}
 	}
 
 	dictionary, err := postings.NewCached(view, c.ID)
@@ -55,6 +58,17 @@ func Warm(view *state.View, c entity.Collection, o WarmOptions) (done bool, err 
 		return false, err
 	}
 	return true, dictionary.Warm()
+}
+
+// warmEmbeddings caches the full embeddings of a collection with the given number of items, if they fit. A vector
+// search rescores dozens of candidates, and reading their embeddings one by one would double its cost.
+func warmEmbeddings(view *state.View, c *entity.Collection, items int) error {
+	if c.Dimension == 0 {
+		return nil
+	}
+
+	lower, upper := entity.DataEmbedding.Bounds(c.ID)
+	return columns.Preload(view, lower, upper, items, c.Dimension*entity.FloatBytes)
 }
 
 // warmPanel is the part of Warm for the panel.

@@ -70,6 +70,25 @@ func GetThrough(view *state.View, read func(key []byte) ([]byte, bool, error), k
 	return slices.Clip(value), ok, nil
 }
 
+// Preload caches all records in [lower, upper) if they fit in the cache's free memory. Reading them in key order
+// costs a fraction of reading each on demand. The caller estimates their number and the size of each.
+func Preload(view *state.View, lower, upper []byte, count, valueBytes int) error {
+	c, err := state.CacheOf(view, memory.Records, newRecords)
+	if err != nil {
+		return err
+	}
+
+	// Allocations are up to a sixth larger than their values.
+	needed := int64(count) * int64(recordBytes+valueBytes+valueBytes/6)
+	if needed > c.account.Free() {
+		return nil
+	}
+	return view.Scan(lower, upper, func(key, value []byte) error {
+		c.add(key, bytes.Clone(value), view.Revision())
+		return nil
+	})
+}
+
 // Derived returns the value that derive computes from the record at key, which must be in view. It caches the value for as long as
 // Get caches the record, so a key can have only one kind of derived value, which must be immutable. derive also returns the
 // value's size in bytes.

@@ -88,6 +88,40 @@ func TestGetThrough_ReadsAnEmbeddingAgainOnlyAfterItHasChanged(t *testing.T) {
 	}
 }
 
+func TestPreload_CachesRecordsOnlyIfTheyAllFit(t *testing.T) {
+	t.Parallel()
+	const items, vectorBytes = 60, 8 * entity.FloatBytes
+	id := entity.DefaultCollection().ID
+	lower, upper := entity.DataEmbedding.Bounds(id)
+
+	for budget, wantReads := range map[int64]int{1 << 20: 0, 16 << 10: items} {
+		g := loaded(t, budget, items)
+		for i := range items {
+			g.write(command.Embedding{Item: fmt.Sprint("i", i), Vector: vectortest.Bytes(vectortest.Unclustered(8, i))})
+		}
+		view := g.view()
+		check(t, Preload(view, lower, upper, items, vectorBytes))
+
+		reads := 0
+		read := func(key []byte) ([]byte, bool, error) {
+			reads++
+			return view.Get(key)
+		}
+		for i := range items {
+			_, _, err := GetThrough(view, read, entity.AppendEmbeddingKey(nil, id, fmt.Sprint("i", i)))
+			check(t, err)
+		}
+		if reads != wantReads {
+			t.Errorf("with a budget of %d bytes, %d embeddings were read from the store, want %d", budget, reads, wantReads)
+		}
+
+		// Preloading from an old view must not hide a later write.
+		g.write(command.Embedding{Item: "i0", Vector: vectortest.Bytes(vectortest.Unclustered(8, items))})
+		check(t, Preload(view, lower, upper, items, vectorBytes))
+		check(t, compareRecords(g.view(), id, items))
+	}
+}
+
 // Every read looks up the lost indexes, which most clusters do not have.
 func TestGetThrough_ReadsTheLostIndexesAgainOnlyAfterTheyHaveChanged(t *testing.T) {
 	t.Parallel()

@@ -61,6 +61,14 @@ func (a *Account) Largest() int64 { return a.pool.largest }
 // but a hint for sizing the cache's own bookkeeping. REQUIRES: a is open.
 func (a *Account) Share() int64 { return a.budget.limit / a.budget.accounts[a.kind].Load() }
 
+// Free returns how many bytes this cache can add without evicting anything.
+func (a *Account) Free() int64 {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return min(a.pool.limit-a.pool.bytes, b.limit-b.large.bytes-b.small.bytes)
+}
+
 // CountBuild records that the cache reads a whole collection.
 func (a *Account) CountBuild() {
 	a.budget.mu.Lock()
