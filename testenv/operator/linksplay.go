@@ -187,7 +187,7 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		goal = flappingGoal
 	}
 
-	// As docs/reference/limits.md says, packet loss between regions has no time limit, because it looks like distance.
+	// As docs/reference/links.md says, packet loss between regions has no time limit, because it looks like distance.
 	if p.in.has(Lossy) && p.World.farthest() > 0 {
 		pass(watchTime)
 		p.checkNotExonerated(sick)
@@ -254,7 +254,7 @@ func (p *linkPlay) names(s kit.Judged, m *machine) bool {
 	return s.Next.Kind != verdict.Wait || p.in.has(Cut, Narrow)
 }
 
-// namesAfterReconnection reports whether a member with narrow links is named again a few seconds later. As docs/reference/limits.md
+// namesAfterReconnection reports whether a member with narrow links is named again a few seconds later. As docs/reference/links.md
 // says, such a link can look healthy just after it has reconnected.
 func (p *linkPlay) namesAfterReconnection(m *machine) bool {
 	return p.in.has(Narrow) && within(5*time.Second, time.Second, func() bool { return p.names(p.status(), m) })
