@@ -53,15 +53,21 @@ type runner struct {
 	commandCPU time.Duration // the total of all commands so far
 }
 
-// runAll starts a member, and returns the cost of each job for the given number of items.
-func runAll(b *testing.B, in input, items int) (costs []cost) {
+// startRunner starts a member with the input's empty collections. It runs until stop is called or the benchmark ends.
+func startRunner(b *testing.B, in input, items int) (r *runner, stop func()) {
 	// These are the defaults of tidald serve. With dev's faster ticks, an idle member uses more CPU time.
 	defaults := []string{"--set", "election.tick=100ms", "--set", "election.election_ticks=10"}
 	c := cluster.Start(b, cluster.Binary(b), cluster.Options{Nodes: 1, Args: defaults})
-	defer c.Stop()
 
-	r := &runner{b: b, in: in, items: items, dir: b.TempDir(), member: c.Members[0], random: rand.New(rand.NewPCG(3, 4))}
+	r = &runner{b: b, in: in, items: items, dir: b.TempDir(), member: c.Members[0], random: rand.New(rand.NewPCG(3, 4))}
 	r.createCollections()
+	return r, c.Stop
+}
+
+// runAll starts a member, and returns the cost of each job for the given number of items.
+func runAll(b *testing.B, in input, items int) (costs []cost) {
+	r, stop := startRunner(b, in, items)
+	defer stop()
 
 	bulkFloor := r.writeFiles()
 	requestFloor := r.measure(job{name: "GET /healthz"}).cpu
