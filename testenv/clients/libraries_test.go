@@ -66,7 +66,7 @@ func (b bed) pythonLinters(t *testing.T) {
 	run(t, dir, nil, "ruff", "format", "--config", "pyproject.toml", "--diff", ".", here)
 
 	mypy := []string{"mypy", "src"}
-	for _, name := range []string{"asgi.py", "wsgi.py", "burst.py", "driver.py", "films.py", "shop.py"} {
+	for _, name := range []string{"asgi.py", "wsgi.py", "burst.py", "driver.py", "films.py", "search.py", "shop.py"} {
 		mypy = append(mypy, filepath.Join(b.project, name))
 	}
 	run(t, dir, nil, mypy...)
