@@ -102,7 +102,7 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	}
 
 	// A visitor's first request loads postings and embeddings, which would penalize whichever side sent it.
-	if r.needsVisitors {
+	if r.needsVisitors && !r.cold {
 		warm = visitorRequests
 		for i := range sides {
 			sides[i].requests = sides[i].requests[:warm]

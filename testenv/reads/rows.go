@@ -41,7 +41,7 @@ type row struct {
 
 	needsVisitors bool // the row needs embeddings, first-time visitors and shoppers
 	groups        bool // the row needs Meilisearch's index byBrand
-	cold          bool // the row does not warm the embedding cache
+	cold          bool // the row does not warm the caches
 	moves         int  // the number of vehicles that move before each request
 }
 
@@ -150,9 +150,8 @@ var rows = []row{
 		feed := page("/feed", "user", fmt.Sprint("shopper", r.IntN(c.visitors())), "filter", fmt.Sprint("category:c", r.IntN(categories)))
 		return feed, feed
 	}},
-	{name: "visitor", peer: peerEstablished, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
-		return visitorFeed(r, c), page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
-	}},
+	{name: "cold-visitor", peer: peerEstablished, needsVisitors: true, cold: true, ask: visitorAndUser},
+	{name: "visitor", peer: peerEstablished, needsVisitors: true, ask: visitorAndUser},
 	{name: "boosted-visitor", peer: peerUnsteered, needsVisitors: true, ask: func(r *rand.Rand, c *catalogue) (request, request) {
 		return steered(visitorFeed(r, c), eightBoosts(r))
 	}},
@@ -160,6 +159,11 @@ var rows = []row{
 	{name: "moved-20", peer: peerUnmoved, moves: 20, ask: nearestVehicles},
 	{name: "idle-rules", peer: peerUnruled, ask: ruled("")},
 	{name: "pins", peer: peerUnruled, ask: ruled(campaignFilter)},
+}
+
+// visitorAndUser returns the feeds of a first-time visitor and of an established user.
+func visitorAndUser(r *rand.Rand, c *catalogue) (visitor, user request) {
+	return visitorFeed(r, c), page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
 }
 
 // keystroke returns the seven searches of a page with several refinement lists, as one call and as separate requests.
