@@ -8,27 +8,57 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// frontCommands lists the commands that tidalctl shows when it is run without arguments. The page must fit a
-// 24-line terminal.
-var frontCommands = []struct {
-	title string
-	paths []string
+// frontCommand is one row of the front page. Its purpose is shorter than the command's own summary, so that the row
+// fits 80 columns.
+type frontCommand struct{ path, purpose string }
+
+// onCallTasks lists the commands that tidalctl shows when it is run without arguments. The page must fit a 24-line
+// terminal, and a test compares it with docs/operate/operating.md.
+var onCallTasks = []struct {
+	name     string
+	commands []frontCommand
 }{
-	{"Watch and operate:", []string{"top", "status", "join", "promote", "members remove", "reseed", "reconcile", "partition", "heal", "drill run"}},
-	{"Other common commands:", []string{"doctor", "events", "init", "backup", "import"}},
+	{"Check", []frontCommand{
+		{"status", "Show cluster health and what to do next"},
+		{"top", "Watch the cluster in a full-screen dashboard"},
+		{"doctor", "List failing checks and suggested fixes"},
+	}},
+	{"Diagnose", []frontCommand{
+		{"why", "Explain what is wrong with a member"},
+		{"events", "Show a timeline of outages and changes"},
+		{"logs", "Show or follow the members' logs"},
+		{"requests", "Show failed and slow requests"},
+		{"explain", "Explain an error or check code"},
+		{"report", "Save a diagnostic report for a support ticket"},
+	}},
+	{"Maintain", []frontCommand{
+		{"members drain", "Prepare a member for shutdown or maintenance"},
+		{"members restart", "Restart one member, or start it if it is stopped"},
+		{"rolling restart", "Restart all members, one at a time"},
+		{"promote", "Transfer leadership to a member"},
+	}},
+	{"Repair", []frontCommand{
+		{"reseed", "Replace a member's data with a fresh copy"},
+		{"members replace", "Replace a member that has lost its data"},
+		{"members remove", "Remove a member permanently"},
+		{"recover plan", "Plan the recovery from a permanent loss of quorum"},
+	}},
+	{"Restore", []frontCommand{
+		{"backup list", "List the backups in a store"},
+		{"backup restore", "Restore a collection, or prepare a cluster restore"},
+	}},
 }
 
 // frontPage returns what tidalctl prints without arguments.
 func frontPage(root *cobra.Command) string {
 	var b strings.Builder
-	b.WriteString(root.Short + `. To try it, start one with "tidald dev".` + "\n")
+	b.WriteString(root.Short + `. To try it, start one with "tidald dev".` + "\n\n")
 
-	for _, section := range frontCommands {
-		b.WriteString("\n" + section.title + "\n")
-		for _, path := range section.paths {
-			if cmd, rest, err := root.Find(strings.Fields(path)); err == nil && len(rest) == 0 {
-				fmt.Fprintf(&b, "  %-14s  %s\n", path, cmd.Short)
-			}
+	for _, task := range onCallTasks {
+		label := task.name
+		for _, c := range task.commands {
+			fmt.Fprintf(&b, "%-8s  %-15s  %s\n", label, c.path, c.purpose)
+			label = ""
 		}
 	}
 

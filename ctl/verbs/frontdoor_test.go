@@ -1,6 +1,7 @@
 package verbs_test
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 	"os"
@@ -26,14 +27,52 @@ func TestFrontPage_FitsATerminal(t *testing.T) {
 	if exit != 0 || errs != "" || len(lines) > 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > 80 }) {
 		t.Errorf("exit %d, with %d lines:\n%s%s", exit, len(lines), out, errs)
 	}
+	if !strings.Contains(out, `"tidalctl --help"`) {
+		t.Errorf("the page does not point to the full list of commands:\n%s", out)
+	}
+}
 
+func TestFrontPage_ListsTheCommandsOfTheOnCallGuide(t *testing.T) {
+	t.Parallel()
+	_, out, _ := run(t, nil)
+
+	// A task's name is only on its first row.
 	var listed []string
-	for _, entry := range regexp.MustCompile(`(?m)^  (\S+(?: \S+)?)  `).FindAllStringSubmatch(out, -1) {
-		listed = append(listed, entry[1])
+	task := ""
+	for _, row := range regexp.MustCompile(`(?m)^(\w*)  +(\S+(?: \S+)?)  `).FindAllStringSubmatch(out, -1) {
+		task = cmp.Or(row[1], task)
+		listed = append(listed, task+": tidalctl "+row[2])
 	}
-	if got, want := strings.Join(listed, ", "), "top, status, join, promote, members remove, reseed, reconcile, partition, heal, drill run, doctor, events, init, backup, import"; got != want {
-		t.Errorf("the commands are %s, want %s", got, want)
+
+	documented := commandsByTask(t, "../../docs/operate/operating.md")
+	if len(listed) == 0 || !slices.Equal(listed, documented) {
+		t.Errorf("tidalctl lists\n  %s\nbut the guide has\n  %s", strings.Join(listed, "\n  "), strings.Join(documented, "\n  "))
 	}
+}
+
+// commandsByTask returns the commands in the code blocks of page, each after the first word of its section's heading.
+func commandsByTask(t *testing.T, page string) (commands []string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	root := newTree(t)
+	task := ""
+	for line := range strings.Lines(string(text)) {
+		switch words := strings.Fields(line); {
+		case strings.HasPrefix(line, "## "):
+			task = words[1]
+		case strings.HasPrefix(line, "tidalctl "):
+			cmd, _, err := root.Find(words[1:])
+			if err != nil {
+				t.Fatalf("%s: %v", line, err)
+			}
+			commands = append(commands, task+": "+cmd.CommandPath())
+		}
+	}
+	return commands
 }
 
 func TestHelp_HasOneEntryForEachJob(t *testing.T) {
