@@ -136,7 +136,7 @@ func acceptFlagSynonyms(flags *pflag.FlagSet) {
 		if len(s.name) == 1 {
 			short = s.name
 		}
-		if target == nil || target.Hidden || flags.Lookup(s.name) != nil || flags.ShorthandLookup(short) != nil {
+		if target == nil || flags.Lookup(s.name) != nil || flags.ShorthandLookup(short) != nil {
 			continue
 		}
 		flags.AddFlag(&pflag.Flag{Name: s.name, Shorthand: short, Hidden: true, NoOptDefVal: target.NoOptDefVal, Value: flagSynonym{target.Value, flags, s.flag}})

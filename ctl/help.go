@@ -279,9 +279,12 @@ Without a terminal, a command that needs confirmation exits with code 64 and cha
 nothing unless you pass its flag. The member that makes a change first checks
 that it is safe, and refuses it otherwise (exit code 6).
 
-Every command that changes something accepts --yes, which never replaces --confirm=NAME, and
---dry-run. A dry run shows the checks and the effect without changing anything. If the change would
-be refused, the dry run exits with the same code. With -o json, its output includes a "checks" list.
+Every command that changes something accepts --yes, but its help lists the flag only if it has
+an effect there. It never replaces --confirm=NAME.
+
+These commands also accept --dry-run, which shows the checks and the effect without changing
+anything. If the change would be refused, the dry run exits with the same code. With -o json,
+its output includes a "checks" list.
 
 Every error states whether anything changed: "nothing changed", "changed, but", or
 "unknown". If the response to a change is lost, tidalctl looks up the operation by its

@@ -75,6 +75,31 @@ func commandsByTask(t *testing.T, page string) (commands []string) {
 	return commands
 }
 
+func TestHelp_OmitsYesWhereItHasNoEffect(t *testing.T) {
+	t.Parallel()
+	for command, wantListed := range map[string]bool{"promote": true, "heal": false, "members remove": false} {
+		_, out, _ := run(t, nil, append(strings.Fields(command), "--help")...)
+		if listed := strings.Contains(out, "  --yes "); listed != wantListed {
+			t.Errorf("the help of %s lists --yes: %t, want %t", command, listed, wantListed)
+		}
+	}
+}
+
+func TestYes_IsAcceptedByEveryCommandWithADryRun(t *testing.T) {
+	t.Parallel()
+	walk(newTree(t), func(_ []string, cmd *cobra.Command) {
+		if cmd.Flags().Lookup("dry-run") == nil {
+			return
+		}
+
+		for _, flag := range []string{"--yes", "-y"} {
+			if err := cmd.ParseFlags([]string{flag}); err != nil {
+				t.Errorf("%s %s: %v", cmd.CommandPath(), flag, err)
+			}
+		}
+	})
+}
+
 func TestHelp_HasOneEntryForEachJob(t *testing.T) {
 	t.Parallel()
 	_, out, _ := run(t, nil, "--help")

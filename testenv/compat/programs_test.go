@@ -148,6 +148,12 @@ func (s surface) addCommand(t *testing.T, program string, words []string, text s
 		s.add("flag %s %s", name, m[2])
 		s.add("flag %s %s %s", name, m[2], m[1])
 	}
+
+	// The help omits --yes where it has no effect, but scripts still pass it.
+	if help(t, program, append(slices.Clone(words), "--yes")) != "" {
+		s.add("flag %s --yes", name)
+	}
+
 	tried := map[string]bool{filepath.Base(program): true, "help": true}
 	for _, m := range commandLine.FindAllStringSubmatch(text, -1) {
 		if tried[m[1]] {

@@ -46,8 +46,8 @@ func (f *Factory) WithForecast(cmd *cobra.Command, p func(context.Context, []str
 }
 
 // ApplyDryRunContract adds common behaviour to every command under cmd, including cmd itself, that has a
-// --dry-run flag. They all accept --yes, so scripts can pass it unconditionally. If a dry run fails with an
-// error, JSON and YAML output also report the reason as a failed check.
+// --dry-run flag. They all accept --yes, so scripts can pass it unconditionally, but the help omits it where it
+// has no effect. If a dry run fails with an error, JSON and YAML output also report the reason as a failed check.
 func (f *Factory) ApplyDryRunContract(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		f.ApplyDryRunContract(sub)
@@ -56,13 +56,12 @@ func (f *Factory) ApplyDryRunContract(cmd *cobra.Command) {
 	if flags.Lookup("dry-run") == nil {
 		return
 	}
-	switch {
-	case flags.Lookup("yes") != nil:
-	case flags.Lookup("confirm") != nil:
-		flags.Bool("yes", false, "has no effect; use --confirm to skip the prompt")
-	default:
-		flags.Bool("yes", false, "has no effect; this command never prompts")
+
+	if flags.Lookup("yes") == nil {
+		flags.Bool("yes", false, "has no effect")
+		flags.Lookup("yes").Hidden = true
 	}
+
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := run(cmd, args)
