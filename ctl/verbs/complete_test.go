@@ -6,10 +6,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/iostreams"
@@ -210,5 +213,22 @@ func TestComplete_Flags(t *testing.T) {
 				t.Errorf("%s offers %q, want %q", line, got, want)
 			}
 		}
+	})
+}
+
+func TestComplete_EverySinceAndUntil(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		walk(newTree(t), func(path []string, cmd *cobra.Command) {
+			for _, flag := range []string{"since", "until"} {
+				if cmd.Flags().Lookup(flag) == nil {
+					continue
+				}
+
+				if tab(t, t.TempDir(), nil, "", slices.Concat(path, []string{"--" + flag, ""})...) == "" {
+					t.Errorf("%s --%s has no completions", cmd.CommandPath(), flag)
+				}
+			}
+		})
 	})
 }

@@ -69,6 +69,7 @@ Exit 0: the log was read. 12: part of it is missing or unreadable; the rest is l
 	flags.Uint64Var(&selection.MinDeleted, "min-deleted", 100, "list deletions of at least this `number` of items or users")
 	flags.DurationVar(&selection.Pause, "pause", time.Minute, "start a new row after this `period` without deletions")
 	flags.IntVar(&selection.Limit, "limit", 1000, "list at most this `number` of the most recent changes")
+	kit.FlagWords(cmd, "since", "1h", "6h", "1d", "7d")
 	f.OfferCollections().Complete(cmd, "collection")
 	return o.Keys.AddIdentity(cmd)
 }

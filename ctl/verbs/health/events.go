@@ -94,6 +94,9 @@ each line is one event.`,
 	flags.IntVar(&o.Limit, "limit", api.DefaultEventsLimit, "show at most the newest `N` events; 0 is allowed with --follow")
 	flags.StringVar(&since, "since", "", "show only events from this `time` on, such as 15m, 1d, 03:00 or 2026-12-27T03:00:00Z")
 	flags.StringVar(&until, "until", "", "show only events up to this `time`, in the same forms as --since")
+	for _, flag := range []string{"since", "until"} {
+		kit.FlagWords(cmd, flag, "15m", "1h", "12h", "7d", "today", "yesterday")
+	}
 	return kit.AcceptList(cmd)
 }
 

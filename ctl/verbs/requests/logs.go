@@ -69,6 +69,7 @@ document.`,
 	flags.IntVarP(&o.limit, "limit", "n", 100, "show at most the newest `N` lines; --follow continues after them")
 	flags.DurationVar(&o.since, "since", 0, "show only lines from the last `period`, such as 15m")
 	flags.StringVar(&o.level, "level", "debug", "show only lines at this `level` or above: debug, info, warn or error")
+	kit.FlagWords(cmd, "since", "1m", "15m", "1h", "1d")
 	kit.FlagWords(cmd, "level", levels...)
 	return cmd
 }

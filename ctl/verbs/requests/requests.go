@@ -86,6 +86,7 @@ restarts. The output lists any members that did not respond.`,
 	flags.StringVar(&o.only.Route, "route", "", "only routes that contain this `text`, like /feed")
 	flags.StringVar(&o.only.Collection, "collection", "", "only requests for this `collection`")
 	flags.StringVar(&o.only.Key, "key", "", "only requests that used the API key with this `name`; - selects requests without a valid key")
+	kit.FlagWords(cmd, "since", "30s", "1m", "5m")
 	f.OfferMembers().Complete(cmd, "member")
 	f.OfferCollections().Complete(cmd, "collection")
 	return kit.AcceptList(cmd)
