@@ -21,6 +21,8 @@ type Result struct {
 	Largest api.Quorum
 	// Shards is the total number of shards.
 	Shards int
+	// Drains describes the drains of other members, which the forecast counts as down. It is empty if there are none.
+	Drains string
 
 	harm string // the harm that bad links would cause, if any
 
@@ -47,6 +49,7 @@ func Of(p Picture, c Change) Result {
 	now := p.settle(p.Leader, false)
 	after, successor := p.after(c)
 
+	r.Drains = describeDrains(c.otherDrains(drains))
 	r.Successor = successor
 	r.Side = after.side()
 	r.Largest = after.Side(after.Pivot())

@@ -112,11 +112,12 @@ func shardsCheck(r forecast.Result, forbidden bool) []api.Check {
 	if len(without) > 0 {
 		c.Detail += fmt.Sprintf(", so it cannot read the shards %v until the faults end", without)
 	}
+	c.Detail += drainNote(r)
 	return []api.Check{c}
 }
 
-// quorumCheck reports whether a side of the cuts keeps a majority of the voters. A voter that is down, or that another fault cuts
-// off, is on no side.
+// quorumCheck reports whether a side of the cuts keeps a majority of the voters. A voter that is down, drained or cut off
+// by another fault is on no side.
 func quorumCheck(r forecast.Result, forbidden bool) api.Check {
 	q := r.Largest
 	c := api.Check{
@@ -127,7 +128,16 @@ func quorumCheck(r forecast.Result, forbidden bool) api.Check {
 	if q.Up < q.Needed {
 		c.Detail += ", so no write succeeds until the faults end"
 	}
+	c.Detail += drainNote(r)
 	return c
+}
+
+// drainNote returns a clause that names the drained members that r has counted as down, or "" if there are none.
+func drainNote(r forecast.Result) string {
+	if r.Drains == "" {
+		return ""
+	}
+	return "; drained members count as down: " + r.Drains
 }
 
 // Partition cuts members off from each other, with or without a leader. It returns the operation, whose

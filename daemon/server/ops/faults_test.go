@@ -143,3 +143,23 @@ func TestShardsCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestPartitionChecks_NameTheDrainsThatTheyCount(t *testing.T) {
+	names := []string{"a", "b", "c"}
+	s := api.Status{Leader: new("a"), Drains: []api.Drain{{Member: "b", By: "ann"}}}
+	s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "b", State: api.CopyReady}}}}
+	for _, name := range names {
+		s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, Reachable: true, Takes: &api.Takes{Part: true, Entries: true}})
+	}
+	cuts, err := planCuts(names, api.PartitionRequest{Members: []string{"c"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	r := forecast.Of(forecast.PictureOf(s), forecast.Change{Links: linksOf(cuts)})
+	for _, c := range append(shardsCheck(r, true), quorumCheck(r, true)) {
+		if c.OK || !strings.Contains(c.Detail, "b is drained by ann") {
+			t.Errorf("%s: ok is %t, with %q; want a failure that names the drain", c.Code, c.OK, c.Detail)
+		}
+	}
+}
