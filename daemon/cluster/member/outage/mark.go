@@ -74,8 +74,27 @@ func merge(own, other mark) mark {
 	if older.compare(newer) == 0 {
 		newer.Final = newer.Final || older.Final
 		newer.explain(older.Cause, older.Members)
+
+		if older.reachesMoreVoters(newer) {
+			newer.Cause = older.Cause
+			newer.Members = older.Members
+		}
 	}
 	return newer
+}
+
+// reachesMoreVoters reports whether m's cause was diagnosed on a larger side of a partition than other's. An isolated
+// member blames all the others, even if they are healthy, so the larger side has the better explanation.
+func (m mark) reachesMoreVoters(other mark) bool {
+	if other.Cause != api.OutageNoMajority {
+		return false
+	}
+
+	// Only a member that reaches a majority diagnoses hung storage. A missing leader proves nothing, because that is
+	// also the first symptom of a lost majority.
+	reachesMajority := m.Cause == api.OutageStorage
+	missesFewer := m.Cause == api.OutageNoMajority && len(m.Members) < len(other.Members)
+	return reachesMajority || missesFewer
 }
 
 // explain attaches a cause, unless m already has one that is at least as specific.

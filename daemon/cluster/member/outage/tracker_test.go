@@ -76,6 +76,35 @@ func TestTracker_AsksAQuorumAfterAPartition(t *testing.T) {
 	}
 }
 
+func TestTracker_PrefersTheCauseFromTheLargerSide(t *testing.T) {
+	for _, tc := range []struct {
+		cause   string
+		members []string
+		want    string
+	}{
+		{api.OutageNoMajority, []string{"a", "d", "e"}, "no quorum without a, d, e"},
+		{api.OutageStorage, []string{"d", "e"}, "storage hung on d, e"},
+	} {
+		for _, nextLeader := range []string{"isolated", "other"} {
+			isolated, other := newMember(), newMember()
+			lead(isolated, 1, 0, 10)
+			gossip(isolated, other, 10, 10)
+			isolated.Explain(api.OutageNoMajority, []string{"b", "c", "d", "e"})
+			other.Explain(tc.cause, tc.members)
+
+			from, to := isolated, other
+			if nextLeader == "isolated" {
+				from, to = other, isolated
+			}
+			gossip(from, to, 40, 40)
+
+			if got := to.Committed(at(40), 2, withPeer).Why(); got != tc.want {
+				t.Errorf("the %s member records %q, want %q", nextLeader, got, tc.want)
+			}
+		}
+	}
+}
+
 func TestTracker_IsNotFooledByADelayedReport(t *testing.T) {
 	leader, frozen := newMember(), newMember()
 	lead(leader, 1, 0, 10)
