@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/testenv"
@@ -129,6 +131,30 @@ func TestCheck(t *testing.T) {
 	e, ok := errors.AsType[*config.InvalidError](Check(c))
 	if !ok || len(e.Problems) != 5 {
 		t.Errorf("Check = %v, want 5 problems", e)
+	}
+}
+
+// limitedDisk is a file system that reports a given amount of free space.
+type limitedDisk struct {
+	vfs.FS
+	freeBytes uint64
+}
+
+func (d limitedDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: d.freeBytes}, nil
+}
+
+func TestRestartCheck_FailsWithoutFreeSpace(t *testing.T) {
+	t.Parallel()
+	c := load(t, t.TempDir(), "a")
+
+	// With 1 MiB, a member rejects all writes, but still starts.
+	for freeBytes, wantFailure := range map[uint64]bool{0: true, 1 << 20: false} {
+		d := &Daemon{opts: Options{Config: c, FS: limitedDisk{vfs.Default, freeBytes}}}
+		_, err := d.readFiles()
+		if failed := err != nil; failed != wantFailure || failed && !strings.Contains(err.Error(), "has 0 bytes free") {
+			t.Errorf("with %d bytes free: %v, want a failure: %t", freeBytes, err, wantFailure)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -81,9 +83,27 @@ func (d *Daemon) readFiles() (_ *Daemon, err error) {
 	if err := check(c, d.opts.FS, listeners(d.opts.Config)); err != nil {
 		return nil, err
 	}
+	if err := checkRoomToStart(d.opts.FS, c.DataDir); err != nil {
+		return nil, err
+	}
 
 	next := &Daemon{opts: Options{Config: c}, registry: prometheus.NewRegistry()}
 	return next, next.readSecrets()
+}
+
+// checkRoomToStart returns an error if the disk that holds dataDir is too full for a start. A running member survives a
+// completely full disk, but a starting one must first rewrite its identity and vote files.
+func checkRoomToStart(fs vfs.FS, dataDir string) error {
+	// The files are tiny, but each takes at least one block.
+	const needBytes = 64 << 10
+
+	usage, err := fs.GetDiskUsage(dataDir)
+	isKnown := err == nil && usage.TotalBytes > 0
+	if isKnown && usage.AvailBytes < needBytes {
+		return fmt.Errorf("the disk that holds %s has %d bytes free, and a start needs %d; free some space or enlarge the disk",
+			dataDir, usage.AvailBytes, needBytes)
+	}
+	return nil
 }
 
 // connectAgain sends a request to each peer over a new connection, and returns the error messages by member

@@ -144,7 +144,7 @@ var upkeepSymptoms = []Symptom{
 		Name: "restart_fails", Severity: Ticket,
 		measure: failingRestarts, from: setupOfMembers,
 		Title:   "A member would not survive a restart",
-		Means:   "Each member reads its topology file, keys, certificates and data directory identity as it would at startup, using its current flags and environment. The check fails if the member would not start, or if the other members would reject it.",
+		Means:   "Each member reads its topology file, keys, certificates and data directory identity as it would at startup, using its current flags and environment. The check fails if the member would not start with those files, if its disk has no free space at all, or if the other members would reject it.",
 		holds:   "every member would restart",
 		fails:   "{members} would not come back after a restart",
 		Action:  "Correct the files on {members} before restarting",
@@ -152,6 +152,7 @@ var upkeepSymptoms = []Symptom{
 		Command: "tidalctl explain restart_fails",
 		Steps: []string{
 			"do not restart the member; correct or restore the file that the check reports",
+			"if its disk is full: free some space or enlarge the disk",
 			"on its machine: tidald config check FILE --name NAME --data-dir DIRECTORY",
 			"to turn TLS on or off, restart all members together",
 			"tidalctl doctor",

@@ -328,7 +328,7 @@ func (d *drain) sharedWarning(recorded ...api.Drain) []api.Check {
 	return nil
 }
 
-// startWarning returns a warning if member would fail to start with its current files. This does not block
+// startWarning returns a warning if member would fail to start with its current files or disk. This does not block
 // the drain, because the member may be stopping so that they can be fixed, or for good.
 func startWarning(member string, in doctor.Input) []api.Check {
 	found := doctor.Named("restart_fails").Check(in)
