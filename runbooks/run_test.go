@@ -239,7 +239,7 @@ func TestReport_JUnit(t *testing.T) {
 
 // The drill cuts off as many followers as the cluster can lose, which the copies of shards may limit.
 func TestMinorityCut_KeepsACopyOfEachShard(t *testing.T) {
-	for copies, want := range map[int]string{0: "--isolate b,c,d ", 1: "a shard has 1 copy", 2: "--isolate b ", 3: "--isolate b,c ", 4: "--isolate b,c,d "} {
+	for copies, want := range map[int]string{0: "--isolate b,c,d ", 1: "a shard has 1 current copy", 2: "--isolate b ", 3: "--isolate b,c ", 4: "--isolate b,c,d "} {
 		s := sample()
 		for _, name := range []string{"d", "e", "f", "g"} {
 			s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter})
