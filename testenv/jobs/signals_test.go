@@ -63,11 +63,15 @@ func zipf(r *rand.Rand, n int) int {
 
 // awaitIdle waits until the member has used less than a twentieth of a core for a second.
 func (r *runner) awaitIdle() {
-	for {
-		before := r.cpuTime(r.member.PID)
-		time.Sleep(time.Second)
-		if r.cpuTime(r.member.PID)-before < time.Second/20 {
-			return
+	var last time.Duration
+	r.check(testenv.Poll(patience, time.Second, func() error {
+		total := r.cpuTime(r.member.PID)
+		used := total - last
+		last = total
+
+		if used >= time.Second/20 {
+			return fmt.Errorf("the member has used %s in the last second", used)
 		}
-	}
+		return nil
+	}))
 }
