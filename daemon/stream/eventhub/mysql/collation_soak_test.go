@@ -89,3 +89,29 @@ INSERT INTO cluster_events (kubernetes, name, kind, payload) VALUES ('prod', 'or
 		})
 	}
 }
+
+// MySQL refuses to compare columns with two different case-insensitive collations, such as the defaults of 5.7 and 8.0.
+func TestSoak_CollationsThatMySQLCannotMix(t *testing.T) {
+	p := newControlPlane(t)
+	p.exec(t, "ALTER TABLE clusters CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci")
+	p.exec(t, "ALTER TABLE cluster_events CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_unicode_ci")
+	p.fill(t, 200, 20)
+	p.exec(t, `INSERT INTO clusters (kubernetes, name) VALUES ('prod', 'orders');
+INSERT INTO cluster_events (kubernetes, name, kind, payload) VALUES ('prod', 'Orders', 'a', '{}')`)
+
+	db, err := open(p.opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = db.pool.Close() }()
+	if err := db.check(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	checkPageCost(t, db)
+
+	c := newCopier(t, p, time.Now)
+	c.rest(t)
+	if row := c.hub.Clusters["orders"]; !row.Exists() {
+		t.Error("the hub lacks the cluster orders")
+	}
+}

@@ -77,7 +77,6 @@ func (d *database) check(ctx context.Context) error {
 
 // joinCondition returns the condition under which the event e belongs to the cluster c.
 func (d *database) joinCondition(ctx context.Context) (string, error) {
-	type comparison struct{ charset, collation sql.NullString }
 	of := map[string]comparison{}
 	err := query(ctx, d.in, func(r *sql.Rows) error {
 		var table string
@@ -88,17 +87,25 @@ func (d *database) joinCondition(ctx context.Context) (string, error) {
 	}, `SELECT table_name, character_set_name, collation_name FROM information_schema.columns
 WHERE table_schema = DATABASE() AND table_name IN ('clusters', 'cluster_events') AND column_name = 'name'`)
 
-	condition := "e.name = c.name"
 	clusters, events := of["clusters"], of["cluster_events"]
 	if err != nil || clusters == events {
-		return condition, err
+		return "e.name = c.name", err
 	}
 
-	// MySQL only uses an index for a comparison in that index's collation. A binary column has none.
-	if events.collation.Valid {
-		condition += fmt.Sprintf(" AND e.name = CONVERT(c.name USING %s) COLLATE %s", quoteName(events.charset.String), quoteName(events.collation.String))
+	// MySQL rejects some pairs of collations as an illegal mix, and only uses an index for a comparison in that index's
+	// collation. The names are therefore compared once in each column's collation.
+	return "e.name = " + events.convert("c.name") + " AND c.name = " + clusters.convert("e.name"), nil
+}
+
+// comparison describes how MySQL compares a column's values. Both fields are null for a binary column.
+type comparison struct{ charset, collation sql.NullString }
+
+// convert returns an SQL expression that converts column to c's character set and collation.
+func (c comparison) convert(column string) string {
+	if !c.collation.Valid {
+		return column
 	}
-	return condition, nil
+	return fmt.Sprintf("CONVERT(%s USING %s) COLLATE %s", column, quoteName(c.charset.String), quoteName(c.collation.String))
 }
 
 // typeOf runs the query in text and returns its first column's database type.
