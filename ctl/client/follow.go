@@ -67,9 +67,9 @@ func (e *GapError) Error() string {
 	return fmt.Sprintf("the stream is incomplete: it contains %d changes after %s, %d arrived after %s", e.Sent, e.After, e.Got, e.Want)
 }
 
-// rosterEvery is how often Follow asks the member that it reads which members there are. After months, all those of the
-// configuration may be gone.
-const rosterEvery = time.Minute
+// rosterEvery is the minimum interval between Follow's lookups of the current members, which it makes after a batch. It is
+// short because a member can join, and the last known one can leave, within seconds.
+const rosterEvery = time.Second
 
 // afterRewind is how long Follow lets a member apply the rewind of a feed before it opens the stream again.
 const afterRewind = 100 * time.Millisecond

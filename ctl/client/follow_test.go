@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -119,6 +120,48 @@ func (l *lasting) Read(p []byte) (int, error) {
 }
 
 func (l *lasting) Close() error { return nil }
+
+// A member can join, and the last one that the consumer knows can leave, within a few seconds.
+func TestFollow_FindsAMemberThatHasJustJoined(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const joinsAt, leavesAt = 2500 * time.Millisecond, 4500 * time.Millisecond
+		start := time.Now()
+		leaving := func(r *http.Request) (*http.Response, error) {
+			switch elapsed := time.Since(start); {
+			case elapsed >= leavesAt:
+				return refused(r)
+			case r.URL.Path == "/feeds/default/events":
+				stream := &lasting{every: time.Second}
+				for n := range 5 {
+					stream.lines = append(stream.lines, resolved(fmt.Sprint(n), fmt.Sprint(n+1), 0))
+				}
+				resp := answer(200, http.Header{api.HeaderMember: {"a"}}, "")
+				resp.Body = stream
+				return resp, nil
+			case elapsed >= joinsAt:
+				return teller{name: "a", roster: []string{"a", "b"}}.answer(r)
+			}
+			return teller{name: "a", roster: []string{"a"}}.answer(r)
+		}
+
+		var asked []string
+		c := newClient(t, network{"a": leaving, "b": feeder("b", &asked, item("6")+resolved("5", "6", 1))}, "a")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		errArrived := errors.New("the change has arrived")
+		err := c.Follow(ctx, client.FeedQuery{Feed: "default", After: "h-0"}, func(b client.Batch) error {
+			if len(b.Changes) > 0 {
+				return errArrived
+			}
+			return nil
+		})
+		if !errors.Is(err, errArrived) {
+			t.Errorf("Follow did not continue on the new member: %v", err)
+		}
+	})
+}
 
 // While a consumer reads, all members of its configuration may be replaced. It continues on the others.
 func TestFollow_FindsNewMembers(t *testing.T) {
