@@ -43,6 +43,12 @@ type divider interface {
 	arrived() int
 }
 
+// throttled is a target that can ask the forwarder to wait longer than its usual backoff.
+type throttled interface {
+	// nextAttempt returns the earliest time at which send may be called again.
+	nextAttempt() time.Time
+}
+
 // keeper is a target that records what it has, and has work to do between batches.
 type keeper interface {
 	// open comes before every other call, and close after them.
@@ -206,7 +212,13 @@ func (f Forwarder) retry(ctx context.Context, b client.Batch, step func() error)
 			reported = err.Error()
 			f.Report("the target did not accept changes; retrying until it does", err)
 		}
-		if err := backOff(ctx, b, pause+rand.N(pause/4+1)); err != nil {
+
+		delay := pause + rand.N(pause/4+1)
+		if t, throttles := f.Target.(throttled); throttles {
+			// A long wait is split into minutes, so that the feed still shows that its forwarder is alive.
+			delay = max(delay, min(time.Until(t.nextAttempt()), time.Minute))
+		}
+		if err := backOff(ctx, b, delay); err != nil {
 			return err
 		}
 	}

@@ -165,6 +165,8 @@ func (w *webhook) send(ctx context.Context, changes []api.Change) error {
 
 func (w *webhook) arrived() int { return w.done }
 
+func (w *webhook) nextAttempt() time.Time { return w.pace.next }
+
 // advance sends a prefix of rest in one request. It returns nil if the request was delivered, or if the
 // caller should continue with a smaller one.
 func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {

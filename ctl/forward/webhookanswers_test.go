@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+
+	"github.com/tidaldb/tidal/ctl/client"
 )
 
 const plainSecret = "0123456789abcdef01234567"
@@ -180,6 +182,31 @@ func TestWebhook_RetryAfter(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWebhook_NoticesARewindDuringRetryAfter(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := &hookReceiver{answer: func(_ int, _ posted, h http.Header) int {
+			h.Set("Retry-After", "600")
+			return http.StatusServiceUnavailable
+		}}
+
+		start := time.Now()
+		rewound := errors.New("the feed was rewound")
+		b := client.Batch{Progress: func() error {
+			if time.Since(start) > 5*time.Second {
+				return rewound
+			}
+			return nil
+		}}
+
+		f := Forwarder{Target: r.hook(t, WebhookOptions{}), Pause: time.Second, Report: func(string, error) {}}
+		err := f.deliver(t.Context(), b, someChanges(1), &window{})
+		if took := time.Since(start); !errors.Is(err, rewound) || took > 10*time.Second {
+			t.Errorf("after %s, the delivery ends with %v", took, err)
+		}
+	})
 }
 
 // The pauses of retries grow and vary. After an overload, further requests are spaced too, and then reach full speed again.

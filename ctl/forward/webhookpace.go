@@ -48,15 +48,17 @@ func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Du
 	return asked
 }
 
-// wait blocks until the next request may be sent. If that is more than a minute away, it returns an error
-// after a minute, so that the forwarder can report that it is alive and notice a rewind.
+// wait blocks until the next request may be sent. If a Retry-After has put that far off, it returns an error instead, and
+// leaves the waiting to the forwarder, which can notice a rewind in the meantime.
 func (p *pace) wait(ctx context.Context) error {
+	const longestGap = maxGap + maxGap/10 // including jitter
+
 	d := time.Until(p.next)
-	if d > 0 {
-		_ = client.Sleep(ctx, min(d, time.Minute)) // its error is returned below
-	}
-	if ctx.Err() == nil && d > time.Minute {
+	if d > longestGap {
 		return fmt.Errorf("the webhook responded with HTTP %d and a Retry-After; the next attempt is at %s", p.status, p.next.UTC().Format(time.RFC3339))
+	}
+	if d > 0 {
+		return client.Sleep(ctx, d)
 	}
 	return context.Cause(ctx)
 }
