@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unique"
 
@@ -43,6 +44,8 @@ func (s shape) without(other shape) shape {
 type entry struct {
 	line  int
 	shape unique.Handle[shape]
+	// parent is the attribute that refers to the item's parent product, or 0 if the item is not a variant.
+	parent rune
 }
 
 // Catalog summarizes a whole file of items or embeddings. It stores each item's id and which attributes it
@@ -61,6 +64,8 @@ type Catalog struct {
 	items   map[string]entry
 	runes   map[string]rune // by attribute name
 	kinds   Stock
+
+	parentColumns map[string]bool // whether an attribute's name suggests that it refers to a parent product
 
 	// varying holds the variant columns: the ones that continuation rows fill, plus varied, which earlier
 	// variants use.
@@ -90,7 +95,7 @@ type head struct {
 func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
-		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{},
+		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{}, parentColumns: map[string]bool{},
 	}
 	var above head
 	e := newEncoder(f.Mapping, Types{})
@@ -109,7 +114,8 @@ func (f *File) Catalog() (*Catalog, error) {
 			return nil, err
 		}
 		if id := row.Field(f.idColumn()); id != nil {
-			now := head{id: string(id.Text), row: c.Rows, raw: string(row.Raw), entry: entry{row.Line, c.shapeOf(row)}, refused: refused}
+			item := entry{line: row.Line, shape: c.shapeOf(row), parent: c.parentOf(row, string(id.Text))}
+			now := head{id: string(id.Text), row: c.Rows, raw: string(row.Raw), entry: item, refused: refused}
 			if reason := c.add(&above, now, row); reason != "" {
 				c.strays[c.Rows], bad = reason, &table.RowError{Line: row.Line, Reason: reason}
 			}
@@ -135,9 +141,26 @@ func (c *Catalog) shapeOf(row table.Row) unique.Handle[shape] {
 	return unique.Make(shape(s.String()))
 }
 
+// parentOf returns the attribute in which row refers to a product other than id, or 0 if there is none.
+func (c *Catalog) parentOf(row table.Row, id string) rune {
+	for _, f := range row.Fields {
+		if !c.parentColumns[f.Name] {
+			continue
+		}
+
+		switch strings.TrimSpace(string(f.Text)) {
+		case "", "0", "false", "[]", "{}", id: // Exports use these for a product without a parent.
+		default:
+			return c.runes[f.Name]
+		}
+	}
+	return 0
+}
+
 func (c *Catalog) runeOf(attribute string) rune {
 	if c.runes[attribute] == 0 {
 		c.runes[attribute] = firstRune + rune(len(c.runes))
+		c.parentColumns[attribute] = slices.Contains([]string{"parent", "parentsku", "itemgroupid"}, bare(attribute))
 	}
 	return c.runes[attribute]
 }
@@ -163,7 +186,8 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 				c.varying[f.Name] = f.Name != c.mapping.idColumn()
 			}
 			all := earlier.shape.Value() + (given + shape(c.runeOf(variantsName))).without(earlier.shape.Value())
-			c.lastRow[above.row], c.items[now.id] = now.row, entry{earlier.line, unique.Make(all)}
+			earlier.shape = unique.Make(all)
+			c.lastRow[above.row], c.items[now.id] = now.row, earlier
 		}
 		return ""
 	case now.refused:
@@ -196,11 +220,10 @@ func (c *Catalog) checkOverwriting() {
 // Len returns the number of distinct ids to import.
 func (c *Catalog) Len() uint64 { return uint64(len(c.items)) }
 
-// count tallies the items that have attribute or, if has is false, that lack it. Value is the first such
-// item's id.
-func (c *Catalog) count(attribute string, has bool) (t Tally) {
+// count tallies the items for which matches returns true. Value is the first such item's id.
+func (c *Catalog) count(matches func(entry) bool) (t Tally) {
 	for id, e := range c.items {
-		if e.shape.Value().has(c.runes[attribute]) == has {
+		if matches(e) {
 			t.Count++
 			if t.Count == 1 || e.line < t.Line || e.line == t.Line && id < t.Value {
 				t.Line, t.Value = e.line, api.Shortened(id)
@@ -225,13 +248,16 @@ func (c *Catalog) Warnings() (warnings []string) {
 		warn(c.Repeated, "repeated id", "the later row replaces the values of the earlier one (--repeated-ids)")
 	}
 	for _, name := range c.kinds.names() {
-		switch bare(name) {
-		case "title", "name":
-			if other := c.runes["title"]; !c.mapping.choices.Merge && (other == 0 || other == c.runes[name]) {
-				warn(c.count(name, false), "item", "the column %q is empty; if these rows are variants, pass the column that identifies their product as --id-column", name)
+		attribute := c.runes[name]
+		switch {
+		case bare(name) == "title", bare(name) == "name":
+			if other := c.runes["title"]; !c.mapping.choices.Merge && (other == 0 || other == attribute) {
+				untitled := c.count(func(e entry) bool { return !e.shape.Value().has(attribute) })
+				warn(untitled, "item", "the column %q is empty; if these rows are variants, pass the column that identifies their product as --id-column", name)
 			}
-		case "parent", "parentsku", "itemgroupid":
-			warn(c.count(name, true), "variant", "the column %q refers to another product, but each such row becomes a separate item", name)
+		case c.parentColumns[name]:
+			variants := c.count(func(e entry) bool { return e.parent == attribute })
+			warn(variants, "variant", "the column %q refers to another product, but each such row becomes a separate item", name)
 		}
 	}
 	return warnings

@@ -16,6 +16,16 @@ func catalog(t *testing.T, text string, choices Choices) *Catalog {
 	return c
 }
 
+func TestCatalog_CountsOnlyItemsWithAParentAsVariants(t *testing.T) {
+	const items = `[{"id":"a","parent":""},{"id":"b","parent":0},{"id":"c","parent":"c"},{"id":"d","parent":null},
+{"id":"a-red","parent":"a"},{"id":"a-blue","parent":"a"}]`
+
+	warnings := strings.Join(catalog(t, items, Choices{}).Warnings(), "\n")
+	if want := `2 variants (the first is "a-blue" on line 2)`; !strings.HasPrefix(warnings, want) {
+		t.Errorf("the warnings are %q, want %q", warnings, want)
+	}
+}
+
 func TestCatalog_RowsWithTheSameID(t *testing.T) {
 	const header = "id,title,price,size\n"
 	for name, c := range map[string]struct {
