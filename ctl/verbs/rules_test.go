@@ -85,6 +85,8 @@ func (s *ruledShop) search(r *http.Request) string {
 	switch {
 	case len(req.Boost) > 0:
 		return `{"results":[` + a + `],"ignored":["boost.prise"]}`
+	case req.Filter == "brnad:acme":
+		return `{"results":[],"ignored":["filter.brnad"]}`
 	case req.Preview == nil:
 		return `{"results":[` + a + `,` + sock + `]}`
 	case req.Preview.Rules["sale"] == nil:
@@ -153,7 +155,9 @@ func TestRules_ChangeOnlyTheRuleThatWasPreviewed(t *testing.T) {
 		{"unconfirmed", "set sale --until 2002-01-01", nil, 64, "", "pass --yes"},
 		{"pins replaced", "set sale --pin b:1 --dry-run", nil, 0, "", "no longer pinned, because --pin replaces the list: sock"},
 		{"expired", "set sale --unset from --until now --dry-run", nil, 0, "", "the rule expired at 2000-01-01 00:00 UTC"},
-		{"misspelt boost", "set sale --boost prise:4..^2 --dry-run", nil, 0, "", `no item has a suitable value in "prise"`},
+		{"misspelt boost", "set sale --boost prise:4..^2 --dry-run", nil, 6, "", `no item has a suitable value in "prise"`},
+		{"misspelt boost, confirmed", "set sale --boost prise:4..^2 --yes", nil, 6, "", `no item has a suitable value in "prise"`},
+		{"misspelt filter", "set sale --filter brnad:acme --yes", nil, 6, "", `no item has a suitable value in "brnad"`},
 		{"misspelt", "remove sael --yes", nil, 5, "", "did you mean: sale"},
 	} {
 		shop := newRuledShop(t, saleRule)

@@ -117,6 +117,12 @@ func (c *ruleCommand) plan(ctx context.Context, name string, now time.Time) (s i
 		return s, change, err
 	}
 
+	if after != nil {
+		if err := s.checkAttributes(ctx, ruleIn(s.settings, name), *after); err != nil {
+			return s, change, err
+		}
+	}
+
 	change, err = s.previewChange(ctx, name, after, &c.page, now)
 	return s, change, err
 }

@@ -1,11 +1,14 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	conditions "github.com/tidaldb/tidal/daemon/model/filter"
@@ -41,6 +44,34 @@ func (s itemScope) reviewRule(ctx context.Context, name string, rule api.Rule, p
 	// The server reports a misspelt attribute only in a request's own boosts.
 	boosted, err := s.Search(ctx, api.SearchRequest{Boost: rule.Boost, Rules: api.RulesOff, Limit: new(uint64(1))})
 	return append(warnings, searchWarnings(boosted.SearchAnswer)...), err
+}
+
+// checkAttributes refuses a new filter or boost in after whose attribute no item has, because it would have no effect. The
+// parts that before, which may be nil, already had are not checked, so that such a rule can still be ended or extended.
+func (s itemScope) checkAttributes(ctx context.Context, before *api.Rule, after api.Rule) error {
+	saved := cmp.Or(before, &api.Rule{})
+	isSaved := func(boost string) bool { return slices.Contains(saved.Boost, boost) }
+
+	req := api.SearchRequest{Rules: api.RulesOff, Limit: new(uint64(1))}
+	req.Boost = slices.DeleteFunc(slices.Clone(after.Boost), isSaved)
+	if after.Filter != saved.Filter {
+		req.Filter = after.Filter
+	}
+	if len(req.Boost) == 0 && req.Filter == "" {
+		return nil
+	}
+
+	found, err := s.Search(ctx, req)
+	if err != nil {
+		return err
+	}
+
+	namesNoAttribute := func(entry string) bool { return !strings.Contains(entry, ".") }
+	notes := ignoredNotes(slices.DeleteFunc(found.Ignored, namesNoAttribute))
+	if len(notes) == 0 {
+		return nil
+	}
+	return &cmderr.RefusedError{Code: string(api.CodeBadRequest), Detail: strings.Join(notes, "; ")}
 }
 
 // suspensionWarnings says if a change takes a rule out of force until later, which a preview as of that later time cannot show.
