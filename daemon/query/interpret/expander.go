@@ -153,7 +153,10 @@ func (e *expander) spellings(i, longer int) ([]Term, error) {
 		return nil, err
 	}
 	corrected, err := e.similar(plain, w.term, text.Typos(utf8.RuneCountInString(plain)), e.isLast(i))
-	return append(all, corrected...), err
+	if err != nil {
+		return nil, err
+	}
+	return e.withCorrectedSynonyms(plain, append(all, corrected...))
 }
 
 // asTyped returns the terms that match word i without typo correction. plain is the folded word.

@@ -39,6 +39,39 @@ func (e *expander) withSynonyms(i int, all []Term) ([]Term, error) {
 	return all, nil
 }
 
+// withCorrectedSynonyms adds the synonyms of the words that are one typo away from the folded word plain. The index alone
+// cannot provide these corrections, because such a word may occur in no item.
+func (e *expander) withCorrectedSynonyms(plain string, all []Term) ([]Term, error) {
+	typed := []rune(plain)
+	if e.schema.Synonyms == "" || e.noTypos || text.Typos(len(typed)) == 0 {
+		return all, nil
+	}
+
+	speller, room := text.NewSpeller(plain, 1), maxSynonymTerms
+	for word, others := range e.schema.Synonyms.All() {
+		if c := word[0] | 0x20; c >= 'a' && c <= 'z' && c != plain[0] { // Most entries need no folding.
+			continue
+		}
+
+		letters := []rune(e.analyzer.Fold(word))
+		typos, isSimilar, _ := speller.Next(letters, 0)
+		if !isSimilar || typos == 0 || letters[0] != typed[0] {
+			continue
+		}
+
+		for _, term := range e.fitting(others, &room) {
+			h, err := e.head(term)
+			if err != nil {
+				return nil, err
+			}
+			if h.Items > 0 && !hasTerm(all, term) {
+				all = append(all, Term{Term: term, Typos: 1, Weight: synonymTypoWeight, Items: h.Items, head: h})
+			}
+		}
+	}
+	return all, nil
+}
+
 // findSynonyms returns the collection's synonyms for each query word, keyed by word position.
 func (e *expander) findSynonyms() map[int][]string {
 	typed := make([]string, len(e.words))

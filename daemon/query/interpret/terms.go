@@ -29,6 +29,9 @@ const (
 	stemTypoWeight    = 400
 	begunTypoWeight   = 350
 	twoTyposWeight    = 300
+	// synonymTypoWeight applies to the synonyms of a correction. Like a divided word, they may be compound terms, and are
+	// searched in addition to the likeliest corrections.
+	synonymTypoWeight = dividedWeight
 )
 
 // Bounds on the terms of one word.
