@@ -77,6 +77,46 @@ func TestTransfers_KeepTheTargetsOwnRules(t *testing.T) {
 	p.wantRules(p.new, "parts", nil)
 }
 
+func TestCopy_KeepsTheTargetsOwnSettings(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	const copyShop = "-c old copy --to new --collection shop"
+	patch := func(c *Cluster, body string) { p.must(c, http.MethodPatch, "/collections/shop", body) }
+	settings := func() (answer api.CollectionAnswer) {
+		if err := p.new.Get(p.new.Members[0], "/collections/shop?consistency=linearizable", &answer); err != nil {
+			t.Fatal(err)
+		}
+		return answer
+	}
+	own := api.Rule{Query: new("sale"), Hide: []string{"a"}}
+
+	p.must(p.old, http.MethodPut, "/collections/shop", `{"search":{"synonyms":{"tv":["television"]},"rules":{"old":{"query":"x","hide":["b"]}}}}`)
+	p.must(p.old, http.MethodPost, "/signals", `{"collection":"shop","item":"a","signal":"view"}`)
+	p.exits(exitcode.OK, copyShop, "")
+
+	patch(p.new, `{"like_min_users":5,"search":{"synonyms":{"couch":["sofa"]},"rules":{"own":{"query":"sale","hide":["a"]}}}}`)
+	patch(p.old, `{"search":{"popularity":2,"synonyms":{"tv":null},"rules":{"old":null}}}`)
+	patch(p.old, `{"half_life":"24h"}`) // A reweighing reaches the target by another route.
+	p.exits(exitcode.OK, copyShop, "")
+
+	p.wantRules(p.new, "shop", map[string]api.Rule{"own": own})
+	got := settings()
+	hasSourcesChanges := *got.Search.Popularity == 2 && got.HalfLife == "24h0m0s"
+	hasOwnChanges := got.LikeMinUsers == 5 && reflect.DeepEqual(got.Search.Synonyms, map[string][]string{"couch": {"sofa"}})
+	if !hasSourcesChanges || !hasOwnChanges {
+		t.Errorf("the target has the settings %+v", got)
+	}
+
+	patch(p.old, `{"like_min_users":3}`)
+	p.exits(exitcode.OK, copyShop+" -o json", "like_min_users")
+	if got := settings().LikeMinUsers; got != 3 {
+		t.Errorf("after a change in both clusters, like_min_users is %d, want the source's 3", got)
+	}
+
+	p.exits(exitcode.OK, copyShop+" --again --merge --yes", "")
+	p.wantRules(p.new, "shop", nil)
+}
+
 // largeRules returns about 500 KiB of rules.
 func largeRules() map[string]api.Rule {
 	rules := map[string]api.Rule{}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -84,7 +85,7 @@ func (a *applier) analysisFor(ctx context.Context, name string) (int, error) {
 	return number, err
 }
 
-// declare applies schema to the named collection in the target.
+// declare applies schema to the named collection in the target, and keeps the changes that were made there.
 func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (err error) {
 	if schema.Analysis == 0 {
 		schema.Analysis, err = a.analysisFor(ctx, name)
@@ -93,20 +94,42 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 		}
 	}
 
-	accepted := schema.Explicit()
-	if !a.syncs {
-		accepted = withoutSync(accepted)
-	}
-
 	collection := client.NewCollection[struct{}](a.target.Client, name)
 	err = a.target.retry(ctx, func() error {
-		_, err := collection.Declare(ctx, accepted)
+		current, err := readSettings(ctx, a.target.Client, name)
+		if err != nil {
+			return err
+		}
+		merged, err := a.withOwnSettings(ctx, schema, current)
+		if err != nil {
+			return err
+		}
+
+		unchanged := client.IfNoneMatch("*")
+		if current != nil {
+			unchanged = client.IfMatch(current.ETag())
+		}
+		_, err = collection.DeclareIf(ctx, a.accepted(merged), unchanged)
+
+		// Merging again is safe even if this attempt has succeeded.
+		_, isLost := errors.AsType[*client.LostError](err)
+		if isLost || client.HasCode(err, api.CodePreconditionFailed) {
+			return errBehind
+		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	return a.target.checkAnalysis(ctx, name, schema.Analysis, a.Warn)
+}
+
+// accepted returns as much of schema as the target supports, with the defaults spelled out.
+func (a *applier) accepted(schema api.Schema) api.Schema {
+	if a.syncs {
+		return schema.Explicit()
+	}
+	return withoutSync(schema.Explicit())
 }
 
 // withoutSync returns the closest settings to s that a cluster accepts before it uses api.CapabilitySync. It keeps groups of

@@ -143,6 +143,9 @@ func (a *applier) begin(ctx context.Context) error {
 		if err := a.forgetID(ctx, name); err != nil {
 			return err
 		}
+		if err := a.resetBase(ctx, name); err != nil {
+			return err
+		}
 	}
 	return a.beginWatch(ctx)
 }
@@ -338,15 +341,10 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		}
 	}
 	var err error
-	if c.Schema != nil && !c.Reweigh {
-		err = a.declare(ctx, c.Collection, *c.Schema)
+	if c.Schema != nil {
+		err = a.changeSettings(ctx, c)
 	} else {
-		_, err = load.Run(ctx, a.target.Client, load.Job{Collection: a.cursorHome, Feed: true, Patience: a.target.Patience, Refused: func(r load.Refusal) error {
-			if c.Kind == api.KindDeleteCollection && r.Code == api.CodeUnknownCollection {
-				return nil
-			}
-			return errors.New(r.Detail)
-		}}, func(yield func(load.Line, error) bool) { yield(load.Line{Text: l.Text}, nil) })
+		err = a.sendAlone(ctx, c, l.Text)
 	}
 	switch {
 	case err != nil && c.Kind == api.KindDeleteCollection:
@@ -370,4 +368,18 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		return nil
 	}
 	return a.claim(ctx, c.Collection)
+}
+
+// sendAlone sends text, the encoding of c, without storing a cursor. It returns an error if the target refuses it.
+func (a *applier) sendAlone(ctx context.Context, c api.Change, text []byte) error {
+	refused := func(r load.Refusal) error {
+		if c.Kind == api.KindDeleteCollection && r.Code == api.CodeUnknownCollection {
+			return nil
+		}
+		return errors.New(r.Detail)
+	}
+
+	job := load.Job{Collection: a.cursorHome, Feed: true, Patience: a.target.Patience, Refused: refused}
+	_, err := load.Run(ctx, a.target.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: text}, nil) })
+	return err
 }

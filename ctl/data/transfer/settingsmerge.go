@@ -1,0 +1,175 @@
+package transfer
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/entity"
+)
+
+// fingerprintLength is the length of a fingerprint, which holds 60 bits in base64.
+const fingerprintLength = 10
+
+// fingerprint identifies a setting together with its value.
+func fingerprint(name string, value any) string {
+	encoded, _ := json.Marshal([]any{name, value}) // Settings were decoded from JSON.
+	sum := sha256.Sum256(encoded)
+	return base64.RawURLEncoding.EncodeToString(sum[:])[:fingerprintLength]
+}
+
+// fingerprints is a set with the fingerprint of each of a collection's settings.
+type fingerprints map[string]bool
+
+func (f fingerprints) sorted() []string { return slices.Sorted(maps.Keys(f)) }
+
+// fingerprintsOf returns the fingerprints of all settings in s that a settingsMerge compares.
+func fingerprintsOf(s api.Schema) fingerprints {
+	var m settingsMerge
+	m.merge(s, s)
+	return m.source
+}
+
+// settingsMerge is a three-way merge of a collection's settings. Each signal type, attribute, synonym entry, synonym group
+// and rule counts as a separate setting. If both sides have changed a setting, the source wins.
+type settingsMerge struct {
+	base fingerprints // the source's previous settings
+
+	source   fingerprints // the source's current settings
+	kept     []string     // the entries that only the target has
+	replaced []string     // the settings whose change in the target is lost
+}
+
+// merge returns source with the changes that were made in target. Settings that describe the stored data, such as the
+// dimension and the analyzer version, are always the source's.
+func (m *settingsMerge) merge(source, target api.Schema) api.Schema {
+	m.source = fingerprints{}
+	s, t := normalized(source), normalized(target)
+
+	s.HalfLife = mergeValue(m, "half_life", s.HalfLife, t.HalfLife)
+	s.Signals = mergeEntries(m, "signals", s.Signals, t.Signals)
+	s.Attributes = mergeEntries(m, "attributes", s.Attributes, t.Attributes)
+	s.PersonalFeeds = mergeValue(m, "personal_feeds", s.PersonalFeeds, t.PersonalFeeds)
+	s.HistoryRetention = mergeValue(m, "history_retention", s.HistoryRetention, t.HistoryRetention)
+	s.NewItemScore = mergeValue(m, "new_item_score", s.NewItemScore, t.NewItemScore)
+	s.PanelEntries = mergeValue(m, "panel_entries", s.PanelEntries, t.PanelEntries)
+	s.LikeMinUsers = mergeValue(m, "like_min_users", s.LikeMinUsers, t.LikeMinUsers)
+
+	// The fields are a single setting, because an empty map means all attributes.
+	s.Search.Fields = mergeValue(m, "search.fields", s.Search.Fields, t.Search.Fields)
+	s.Search.Language = mergeValue(m, "search.language", s.Search.Language, t.Search.Language)
+	s.Search.Popularity = mergeValue(m, "search.popularity", s.Search.Popularity, t.Search.Popularity)
+	s.Search.Links = mergeValue(m, "search.links", s.Search.Links, t.Search.Links)
+	s.Search.Plain = mergeValue(m, "search.plain", s.Search.Plain, t.Search.Plain)
+	s.Search.Synonyms = mergeEntries(m, "search.synonyms", s.Search.Synonyms, t.Search.Synonyms)
+	s.Search.SynonymGroups = m.mergeGroups(s.Search.SynonymGroups, t.Search.SynonymGroups)
+	s.Search.Rules = mergeEntries(m, "search.rules", s.Search.Rules, t.Search.Rules)
+	return s
+}
+
+// mergeValue merges a setting that both sides have.
+func mergeValue[T any](m *settingsMerge, name string, source, target T) T {
+	ofSource, ofTarget := fingerprint(name, source), fingerprint(name, target)
+	m.source[ofSource] = true
+	if m.base[ofSource] {
+		return target
+	}
+
+	if ofTarget != ofSource && !m.base[ofTarget] {
+		m.replaced = append(m.replaced, name)
+	}
+	return source
+}
+
+// mergeEntries merges a setting in which either side can add and remove entries.
+func mergeEntries[T any](m *settingsMerge, name string, source, target map[string]T) map[string]T {
+	merged := map[string]T{}
+	for key, value := range source {
+		entry := name + "." + key
+		if other, inTarget := target[key]; inTarget {
+			merged[key] = mergeValue(m, entry, value, other)
+			continue
+		}
+
+		ofSource := fingerprint(entry, value)
+		m.source[ofSource] = true
+		if removedInTarget := m.base[ofSource]; !removedInTarget {
+			merged[key] = value
+		}
+	}
+
+	for key, value := range target {
+		entry := name + "." + key
+		if _, inSource := source[key]; inSource {
+			continue
+		}
+		if removedInSource := m.base[fingerprint(entry, value)]; !removedInSource {
+			merged[key] = value
+			m.kept = append(m.kept, entry)
+		}
+	}
+	return merged
+}
+
+// mergeGroups merges synonym groups, which are identified by their words. The source's groups come first, in their order.
+func (m *settingsMerge) mergeGroups(source, target [][]string) (groups [][]string) {
+	keyOf := func(group []string) string { return strings.Join(group, "/") }
+	byKey := func(groups [][]string) map[string][]string {
+		keyed := map[string][]string{}
+		for _, group := range groups {
+			keyed[keyOf(group)] = group
+		}
+		return keyed
+	}
+
+	merged := mergeEntries(m, "search.synonym_groups", byKey(source), byKey(target))
+	for _, group := range slices.Concat(source, target) {
+		if words, isKept := merged[keyOf(group)]; isKept {
+			groups = append(groups, words)
+			delete(merged, keyOf(group))
+		}
+	}
+	return groups
+}
+
+// normalized returns s, with a copy of its search settings, in a form in which equal settings have equal fingerprints. A
+// schema line may omit defaults that GET /collections/{name} spells out.
+func normalized(s api.Schema) api.Schema {
+	s = s.Explicit()
+	defaults := new(entity.Schema).Searched()
+	if s.Search.Language == defaults.Language {
+		s.Search.Language = ""
+	}
+	if p := s.Search.Popularity; p != nil && *p == float64(defaults.Popularity)/entity.MilliPerWeight {
+		s.Search.Popularity = nil
+	}
+	return s
+}
+
+// schemaOf returns the settings in a that a settingsMerge compares.
+func schemaOf(a *api.CollectionAnswer) api.Schema {
+	return api.Schema{
+		HalfLife:         a.HalfLife,
+		Signals:          a.Signals,
+		Attributes:       a.Attributes,
+		Search:           &a.Search,
+		PersonalFeeds:    &a.PersonalFeeds,
+		HistoryRetention: a.HistoryRetention,
+		NewItemScore:     a.NewItemScore,
+		PanelEntries:     a.PanelEntries,
+		LikeMinUsers:     a.LikeMinUsers,
+	}
+}
+
+// withoutRulesAndSynonyms returns a copy of s that has no rules, synonyms or synonym groups.
+func withoutRulesAndSynonyms(s api.Schema) api.Schema {
+	s = s.Explicit()
+	s.Search.Rules = nil
+	s.Search.Synonyms = nil
+	s.Search.SynonymGroups = nil
+	return s
+}
