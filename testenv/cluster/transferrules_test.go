@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
@@ -115,6 +116,31 @@ func TestCopy_KeepsTheTargetsOwnSettings(t *testing.T) {
 
 	p.exits(exitcode.OK, copyShop+" --again --merge --yes", "")
 	p.wantRules(p.new, "shop", nil)
+}
+
+// The fingerprints of this many settings fill several notes in the target.
+func TestCopy_RemovesManySynonyms(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	const copyParts = "-c old copy --to new --collection parts"
+
+	var entries []string
+	for i := range 500 {
+		entries = append(entries, fmt.Sprintf(`"word%d":["other"]`, i))
+	}
+	p.must(p.old, http.MethodPatch, "/collections/parts", `{"search":{"synonyms":{`+strings.Join(entries, ",")+`}}}`)
+	p.exits(exitcode.OK, copyParts, "")
+
+	p.must(p.old, http.MethodPatch, "/collections/parts", `{"search":{"synonyms":null}}`)
+	p.exits(exitcode.OK, copyParts, "")
+
+	var settings api.CollectionAnswer
+	if err := p.new.Get(p.new.Members[0], "/collections/parts?consistency=linearizable", &settings); err != nil {
+		t.Fatal(err)
+	}
+	if left := len(settings.Search.Synonyms); left > 0 {
+		t.Errorf("the target still has %d synonyms", left)
+	}
 }
 
 // largeRules returns about 500 KiB of rules.
