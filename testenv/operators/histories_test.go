@@ -457,7 +457,17 @@ func (w *world) refreshFromAll(home string) {
 	for _, name := range w.cluster.names() {
 		line += " --from " + w.cluster[name].dir
 	}
-	w.must(home, line)
+
+	// A colleague's rotation can overtake one whose last bundles were never installed.
+	const override = "--override=revoked_credential"
+	exit, said := w.run(home, line)
+	if exit == 0 {
+		return
+	}
+	if !strings.Contains(said, override) {
+		w.t.Fatalf("the refresh from all hosts fails: %s", said)
+	}
+	w.must(home, line+" "+override)
 }
 
 // settle checks that any history can be brought to a good end, and that the cluster then has what was last asked for.

@@ -51,6 +51,8 @@ func PeerKeys(content []byte) (keys []string) {
 type Grant struct {
 	ID   string // a hash, from which the secret cannot be recovered
 	What string // as in "the API key shop"
+	Kind string // Authority, PeerKey or APIKey
+	Name string // for an API key or a role, the key's name
 
 	key      string // for a role, the ID of its API key
 	unscoped string // for a role, the ID of the same role on all collections
@@ -114,18 +116,18 @@ func grantID(parts ...string) string {
 
 func (s Set) grants() (all []Grant) {
 	for _, c := range s.authorities {
-		all = append(all, Grant{ID: grantID(Authority, c.Fingerprint), What: describeAuthority(c)})
+		all = append(all, Grant{ID: grantID(Authority, c.Fingerprint), What: describeAuthority(c), Kind: Authority})
 	}
 	for _, key := range s.peerKeys {
-		all = append(all, Grant{ID: grantID(PeerKey, key), What: describePeerKey(auth.PeerKeyFingerprint(key))})
+		all = append(all, Grant{ID: grantID(PeerKey, key), What: describePeerKey(auth.PeerKeyFingerprint(key)), Kind: PeerKey})
 	}
 	for _, key := range s.apiKeys {
 		id := grantID(APIKey, key.secret)
-		all = append(all, Grant{ID: id, What: describeAPIKey(key.name)})
+		all = append(all, Grant{ID: id, What: describeAPIKey(key.name), Kind: APIKey, Name: key.name})
 		for role := range strings.SplitSeq(key.roles, ",") {
 			unscoped, _, _ := strings.Cut(role, ":")
 			all = append(all, Grant{
-				ID: grantID(APIKey, key.secret, role), What: describeRole(role, key.name),
+				ID: grantID(APIKey, key.secret, role), What: describeRole(role, key.name), Kind: APIKey, Name: key.name,
 				key: id, unscoped: grantID(APIKey, key.secret, unscoped),
 			})
 		}

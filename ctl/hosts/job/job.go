@@ -117,7 +117,8 @@ func Look(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 }
 
 // Open is like Look, but also brings the directory up to date. It returns a *judge.Refusal if a member has a
-// change that is not on any host that could be read.
+// change that is not on any host that could be read, and a *rotation.ReinstatedError if the hosts' files
+// would bring back a revoked credential.
 func Open(ctx context.Context, tx *setup.Tx, o Options) (*Job, error) {
 	j := &Job{Options: o, Tx: tx, Dir: tx.Dir, hosts: map[bundle.Member]*host{}}
 	if err := j.read(ctx); err != nil {

@@ -78,7 +78,11 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	if err != nil {
 		return err
 	}
+
 	r.KeepRevocations()
+	if err := rotation.CheckRefresh(r); err != nil {
+		return err
+	}
 
 	var notes []string
 	if j.RosterErr == nil {
@@ -126,7 +130,8 @@ func remarksOn(r *setup.Refresh, truth *setup.Truth) (notes []string) {
 			"are kept, but you have to repeat any other change that they contained")
 	}
 	for _, grant := range r.Unrevoked() {
-		notes = append(notes, "warning: the hosts still have "+grant.What+"; continue its rotation")
+		command := rotation.Replacing(grant).Command() + " --install"
+		notes = append(notes, "warning: the hosts still accept "+grant.What+"; to revoke it, run "+command)
 	}
 	return notes
 }

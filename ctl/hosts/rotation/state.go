@@ -202,10 +202,7 @@ func requestsIn(dir *setup.Dir) []Request {
 // other rotation is over, and its files are set aside.
 func Reconcile(tx *setup.Tx) (continuing []Request, err error) {
 	for _, q := range requestsIn(tx.Dir) {
-		r := &Rotation{tx: tx}
-		var unreadable error
-		r.state, unreadable = readState(tx.Dir, q)
-		if unreadable == nil && r.holding() == holdsBoth {
+		if r := resumable(tx, q); r != nil {
 			r.state.Step = min(r.state.Step, 1)
 			r.state.Written = false
 			continuing = append(continuing, q)

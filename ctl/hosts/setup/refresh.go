@@ -186,6 +186,9 @@ func (r *Refresh) Preview() {
 	r.previewedAuthority = r.authority
 }
 
+// Source returns the member whose files the directory is built from.
+func (r *Refresh) Source() bundle.Member { return r.truth.Member }
+
 // HasAuthority reports whether the directory can issue certificates.
 func (r *Refresh) HasAuthority() bool { return r.authority != nil || r.OwnKey != "" }
 

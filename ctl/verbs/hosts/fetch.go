@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -26,6 +27,7 @@ type fetchOptions struct {
 
 	ssh.Way
 	Path, CAFile, CAKeyFile string
+	Override                []string
 }
 
 func newFetchCmd(f *kit.Factory) *cobra.Command {
@@ -61,6 +63,7 @@ change keys and settings from this directory, but cannot renew certificates or a
 	cmd.Flags().StringVar(&o.Path, "dir", "", "write to this `directory`; default: the directory of the context NAME, or else NAME")
 	cmd.Flags().StringVar(&o.CAFile, "ca-file", "", "the cluster's CA certificate `file`")
 	cmd.Flags().StringVar(&o.CAKeyFile, "ca-key-file", "", "the CA's private key `file`")
+	kit.OverrideFlag(cmd, &o.Override, hostaccess.CodeRevoked)
 	kit.FlagFiles(cmd, "dir", "ca-file", "ca-key-file")
 
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
@@ -125,6 +128,9 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 	args := []string{"init", name, "--from=-", "--ca-file=" + o.CAFile, "--ca-key-file=" + o.CAKeyFile}
 	if o.Path != "" {
 		args = append(args, "--dir="+o.Path)
+	}
+	for _, check := range o.Override {
+		args = append(args, "--override="+check)
 	}
 	root.SetArgs(append(args, flags...))
 	return runner, members, root.ExecuteContext(ctx)

@@ -3,10 +3,12 @@
 package hosts_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 const (
@@ -186,4 +188,102 @@ func TestRevoked_TakeEditsRefusesAPeerKeyInAnOutdatedDirectory(t *testing.T) {
 	l.during("a.down c.down", func() {
 		l.want(exitcode.Refused, "which was revoked", "bob", "hosts sync --take-edits b --yes")
 	})
+}
+
+// replaceMachines sets up new machines from an operator's directory, as a restore does after all hosts were lost.
+func (l *lab) replaceMachines(operator string) {
+	l.t.Helper()
+	l.write("roster", "")
+	for _, name := range []string{"a", "b", "c"} {
+		l.check(os.RemoveAll(l.path(name)))
+		l.want(0, "", operator, "bundle install ~/prod/"+name+".bundle --dir "+l.path(name))
+	}
+	l.write("roster", "a\nb\nc\n")
+}
+
+// suggestions returns the commands that an error suggests, without the program's name and any comment.
+func suggestions(said string) (commands []string) {
+	_, advice, _ := strings.Cut(said, "  try ")
+	for line := range strings.Lines(advice) {
+		line, _, _ = strings.Cut(line, "#")
+		if command, found := strings.CutPrefix(strings.TrimSpace(line), "tidalctl "); found {
+			commands = append(commands, command)
+		}
+	}
+	return commands
+}
+
+func TestRevoked_RefreshRefusesWhatAStaleRestoreBroughtBack(t *testing.T) {
+	for rotation, file := range map[string]string{
+		"peer-key":         "peer.key",
+		"authority":        "ca.pem",
+		"api-key operator": "operator.key",
+	} {
+		t.Run(rotation, func(t *testing.T) {
+			l := newLab(t, "")
+			l.addOperator("bob")
+			retired := l.read("a", file)
+			finish := " --yes"
+			if rotation != "peer-key" {
+				finish += " --now"
+			}
+			l.want(0, "", "ann", "rotate "+rotation+" --install"+finish)
+
+			l.replaceMachines("bob")
+			l.want(0, "", "bob", "keys issue reports --roles read")
+
+			before := l.read("ann/prod/written.json")
+			said := l.want(exitcode.Refused, "revoked_credential", "ann", "certificates renew")
+			for _, command := range []string{"certificates renew --dry-run", "hosts sync", "hosts fetch prod a", "init prod --from " + l.path("a")} {
+				l.want(exitcode.Refused, reinstate, "ann", command)
+			}
+			if l.read("ann/prod/written.json") != before {
+				t.Fatal("a refused command changed the directory")
+			}
+
+			advice := suggestions(said)
+			if len(advice) != 2 {
+				t.Fatalf("the error suggests %q, want a fetch and a rotation", advice)
+			}
+			l.want(0, "rotate "+rotation, "ann", advice[0])
+			l.want(0, "", "ann", advice[1]+finish)
+			l.want(0, "", "ann", "certificates renew")
+
+			if strings.Contains(l.read("a", file), retired) {
+				t.Errorf("the hosts still have the revoked %s", file)
+			}
+			l.expectKeys("operator reports", "a", "b", "c")
+		})
+	}
+}
+
+func TestRevoked_RenewalRevokesAgainIfAStaleRestoreChangedNothing(t *testing.T) {
+	l := newLab(t, "")
+	l.addOperator("bob")
+	l.want(0, "", "ann", "rotate peer-key --install --yes")
+	current := l.read("a/peer.key")
+	l.replaceMachines("bob")
+
+	l.want(exitcode.Refused, "hosts sync", "ann", "init prod --from "+l.path("a"))
+	l.want(0, "", "ann", "certificates renew")
+	if l.read("a/peer.key") != current {
+		t.Error("the hosts do not have the current peer key")
+	}
+}
+
+func TestRevoked_RefreshResumesARotationWhoseLastStepWasNotInstalled(t *testing.T) {
+	l := newLab(t, "")
+	for range 2 {
+		l.want(0, "", "ann", "rotate peer-key --yes --timeout 1s -o name")
+		l.installAll("prod")
+	}
+	l.want(0, "", "ann", "rotate peer-key --yes --timeout 1s -o name")
+	l.addOperator("bob")
+	l.want(0, "", "bob", "keys issue reports --roles read")
+
+	l.want(0, "run tidalctl -c prod rotate peer-key --install", "ann", "certificates renew")
+	l.want(0, "", "ann", "rotate peer-key --install --yes")
+	if size := len(l.read("a/peer.key")); size != auth.PeerKeyBytes {
+		t.Errorf("the hosts' peer key file has %d bytes, want one key", size)
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -36,6 +37,7 @@ type initOptions struct {
 	setup.Options
 
 	From      []string
+	Override  []string
 	ValidDays int
 	Backup    string
 	Protected bool
@@ -102,6 +104,7 @@ Use this to restore onto new hosts.`,
 	flags.IntVar(&o.ValidDays, "valid-days", int(setup.DefaultLifetime/day), "`number` of days that the members' certificates are valid for")
 	flags.StringVar(&o.Backup, "backup", "", "the cluster's backup `store`, to save in the context")
 	flags.BoolVar(&o.Protected, "protected", false, "require -c NAME on the command line for any change to the cluster")
+	kit.OverrideFlag(cmd, &o.Override, hostaccess.CodeRevoked)
 	kit.FlagFiles(cmd, "dir", "from", "ca-file", "ca-key-file", "certs", "backup")
 	return f.WithPreview(cmd, o.preview)
 }

@@ -107,6 +107,9 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	if kept := r.KeepRevocations(); len(kept) > 0 {
 		r.notes = append(r.notes, "the new bundles still revoke "+credential.Describe(kept)+"; install them on all hosts")
 	}
+	if err := r.checkRevoked(o.Override); err != nil {
+		return nil, err
+	}
 
 	if r.compared.err == nil {
 		notes, err := r.FollowRoster(members, now)
@@ -126,7 +129,7 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 			"their API key revocations are kept, but you have to repeat any other change, even a rotation step")
 	}
 	for _, grant := range r.Unrevoked() {
-		r.notes = append(r.notes, "warning: the host still has "+grant.What+"; continue its rotation")
+		r.notes = append(r.notes, "warning: the host still accepts "+grant.What+"; to revoke it, run "+o.rotateCommand(rotation.Replacing(grant)))
 	}
 	for _, grant := range r.Unexplained() {
 		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; check that a colleague added it, and that it was not revoked earlier")
@@ -169,6 +172,27 @@ func (r *refresh) checkCopy(truth *setup.Truth) error {
 		}
 	}
 	return &cmderr.RefusedError{Code: hostaccess.CodeStaleDirectory, Detail: refusal.Detail, Try: hostaccess.RefreshFromAll(hosts, r.Name)}
+}
+
+// checkRevoked refuses a copy that has a credential which the directory has revoked and cannot simply leave
+// out, unless override permits that.
+func (r *refresh) checkRevoked(override []string) error {
+	reinstated := rotation.CheckRefresh(r.Refresh)
+	if reinstated == nil || slices.Contains(override, hostaccess.CodeRevoked) {
+		return nil
+	}
+
+	remedy := "pass --override=" + hostaccess.CodeRevoked + " to take their files anyway, and then rotate again"
+	if r.IsBehindFormer() {
+		remedy = "install its bundles, for example with tidalctl hosts sync, or " + remedy
+	}
+	return &cmderr.RefusedError{Code: hostaccess.CodeRevoked, Detail: reinstated.Error() + "; " + remedy}
+}
+
+// rotateCommand returns the command for q. It names the context, because the default one may belong to
+// another cluster.
+func (o *initOptions) rotateCommand(q rotation.Request) string {
+	return strings.Replace(q.Command(), "tidalctl ", "tidalctl -c "+o.Name+" ", 1)
 }
 
 // contextOf returns the context for the directory, and whether it replaces an existing one with the same
@@ -274,18 +298,14 @@ func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
 		o.f.Note("its previous files are in " + aside + "; redo any edits that you still want, but do not copy files back, because they may contain revoked keys")
 	}
 
-	// The default context may belong to another cluster.
-	rotate := func(q rotation.Request) string {
-		return strings.Replace(q.Command(), "tidalctl ", "tidalctl -c "+o.Name+" ", 1)
-	}
 	for _, q := range continuing {
-		o.f.Note("a rotation is unfinished; continue it with " + rotate(q))
+		o.f.Note("a rotation is unfinished; continue it with " + o.rotateCommand(q))
 	}
 
 	authority := rotation.Request{Kind: rotationplan.Authority}
 	if !r.HasAuthority() && !r.Plain() && !slices.Contains(continuing, authority) {
 		o.f.Note("the directory lacks the CA's private key, so you cannot issue certificates or add members")
-		o.f.Note("if you have that key, rerun the command with --ca-file and --ca-key-file; if it is lost, the next step is: " + rotate(authority))
+		o.f.Note("if you have that key, rerun the command with --ca-file and --ca-key-file; if it is lost, the next step is: " + o.rotateCommand(authority))
 	}
 }
 

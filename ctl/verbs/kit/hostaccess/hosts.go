@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/judge"
+	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/hosts/survey"
@@ -166,6 +167,9 @@ func (h *Hosts) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*job.
 		return nil, &cmderr.RefusedError{
 			Code: CodeStaleDirectory, Detail: stale.Error() + "; no host with that change could be reached", Try: []string{"tidalctl hosts list"}, Retryable: true,
 		}
+	}
+	if reinstated, ok := errors.AsType[*rotation.ReinstatedError](err); ok {
+		return nil, refuseRefresh(d, reinstated)
 	}
 	if edited, ok := errors.AsType[*job.EditedError](err); ok {
 		return nil, &cmderr.RefusedError{Code: bundle.CodeEditedFile, Detail: edited.Error(), Try: []string{"tidalctl hosts sync --take-edits " + edited.Member}}
