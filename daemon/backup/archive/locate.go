@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
@@ -107,6 +108,13 @@ func chooseWhole(c backup.Catalog, log []Segment, t Target) (Plan, error) {
 	if len(c.Damaged) > 0 {
 		err = fmt.Errorf("%w; the description of a backup is damaged: %w", err, &c.Damaged[0])
 	}
+
+	isOrphan := func(s Segment) bool { return isNewer(s) && !hasBackup(c, s.History) }
+	canAdvise := t.Latest && p.Backup.ID != ""
+	if i := slices.IndexFunc(log, isOrphan); canAdvise && i >= 0 {
+		err = fmt.Errorf("%w; its later log belongs to history %s, which has no complete full backup, as after a recovery that lost shards",
+			err, api.ShortHistory(log[i].History))
+	}
 	for _, b := range c.Backups { // the newest one that precedes the target
 		p, _ := Continue(b, log)
 		if b.Index > t.Index && t.Index > 0 || p.Range.From.After(t.Moment) && !t.Moment.IsZero() {
@@ -117,7 +125,7 @@ func chooseWhole(c backup.Catalog, log []Segment, t Target) (Plan, error) {
 		}
 		break
 	}
-	if t.Latest && p.Backup.ID != "" {
+	if canAdvise {
 		err = advise(err, p.End())
 	}
 	return Plan{}, err
@@ -128,7 +136,12 @@ func isReplaced(s Segment, p Plan, c backup.Catalog) bool {
 	if owner, _ := c.Owner(); !owner.SameHistory(p.Backup) || s.History == p.Range.History {
 		return false
 	}
-	return slices.ContainsFunc(c.Backups, func(b backup.Backup) bool { return b.History == s.History })
+	return hasBackup(c, s.History)
+}
+
+// hasBackup reports whether c has a full backup of history that lacks no shards.
+func hasBackup(c backup.Catalog, history string) bool {
+	return slices.ContainsFunc(c.Backups, func(b backup.Backup) bool { return b.History == history })
 }
 
 // lacks reports whether a segment goes beyond the end of the plan.

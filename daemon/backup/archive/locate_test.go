@@ -79,3 +79,19 @@ func TestLocate_NamesATargetThatWorks(t *testing.T) {
 		}
 	}
 }
+
+// After a recovery that lost shards, the follower archives the new history's log, but cannot save a backup of it.
+func TestLocate_ExplainsALogWithoutAFullBackup(t *testing.T) {
+	t.Parallel()
+	store := fourBackups(t)
+	if err := put(t.Context(), store, "eeeeeeeeeeeeeeee", 20, 21); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := locateText(t, store, "store@latest")
+	for _, want := range []string{"history eeeeeeee", "no complete full backup", "restore @index=9"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error is %v, want %q in it", err, want)
+		}
+	}
+}
