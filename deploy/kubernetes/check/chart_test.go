@@ -220,6 +220,37 @@ func TestChart_RendersWithoutLaterValues(t *testing.T) {
 	}
 }
 
+// A key whose entries are all commented out is null, which makes Helm delete its default.
+func TestChart_AcceptsEmptyMapsAndLists(t *testing.T) {
+	values := t.TempDir() + "/values.yaml"
+	write(t, values, `
+config:
+env:
+extraVolumes:
+extraVolumeMounts:
+nodeSelector:
+tolerations:
+affinity:
+podLabels:
+podAnnotations:
+image: {pullSecrets: }
+service: {annotations: }
+readsService: {annotations: }
+tls: {certManager: {issuerRef: , dnsNames: }}
+nonVoters: {nodeSelector: , tolerations: , affinity: }
+backup: {recipients: }
+monitoring: {labels: }
+`)
+
+	features := "--set=tls.enabled=true,tls.certManager.enabled=true,nonVoters.enabled=true,monitoring.enabled=true," +
+		"backup.store=s3://b/new,backup.cron.enabled=true,restore.from=s3://b/old"
+	for _, flags := range [][]string{nil, {features}} {
+		if render(t, "tidal", append(flags, "--values="+values)...) != render(t, "tidal", flags...) {
+			t.Errorf("with %q, the chart renders empty values differently from their defaults", flags)
+		}
+	}
+}
+
 // The members read the bucket for a restore, and the other pods for backups.
 func TestChart_GivesEveryPodTheServiceAccount(t *testing.T) {
 	out := render(t, "tidal", append(combinations()["all"], "--set=serviceAccountName=bucket")...)

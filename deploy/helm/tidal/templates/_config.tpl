@@ -1,7 +1,8 @@
 {{/* tidal.yaml. It does not depend on the replicas, so growing and shrinking restart no member. */}}
 {{- define "tidal.config" -}}
 {{- $name := include "tidal.name" . -}}
-{{- $extra := omit .Values.config "auth" "http" | deepCopy -}}
+{{- $config := .Values.config | default dict -}}
+{{- $extra := omit $config "auth" "http" | deepCopy -}}
 {{- if .Values.restore.from -}}
   {{- /* The values may pin the old cluster's id. Manual bootstrapping protects the new cluster in its place. */ -}}
   {{- $extra = mergeOverwrite (omit $extra "cluster_id") (dict "membership" (dict "bootstrap" "manual")) -}}
@@ -14,7 +15,7 @@ members:
 auth:
   peer_key_file: /run/tidal/keys/peer.key
   key_file: /run/tidal/keys/api.keys
-  {{- with .Values.config.auth }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- with $config.auth }}{{ toYaml . | nindent 2 }}{{ end }}
 metrics:   # The probes need this listener, too.
   bind: ":9090"
 {{- if .Values.tls.enabled }}
@@ -29,7 +30,7 @@ tls:
 {{- end }}
 http:
   drain: {{ include "tidal.drain" . }}   # A pod that stops lets its clients leave first.
-  {{- with omit (.Values.config.http | default dict) "drain" }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- with omit ($config.http | default dict) "drain" }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- with $extra }}
 {{ toYaml . }}
 {{- end }}

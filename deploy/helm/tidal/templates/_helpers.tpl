@@ -32,7 +32,7 @@ Not empty if the chart is to have hooks. Helm, Flux and Argo CD tell the chart w
 {{- range .Values.env }}{{ if and (eq .name "TIDAL_HOLD_UPGRADE") (not (has (toString .value | lower) (list "" "0" "false" "no"))) }}true{{ end }}{{ end -}}
 {{- end }}
 
-{{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
+{{- define "tidal.drain" }}{{ ((.Values.config).http).drain | default "20s" }}{{ end }}
 {{- define "tidal.quorumWait" }}{{ .Values.quorumWait | default "8h" }}{{ end }}
 {{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "4m" }}{{ end }}
 

@@ -55,10 +55,10 @@ spec:
         {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         {{- with include "tidal.configAnnotation" .root }}{{ nindent 8 . }}{{ end }}
-        {{- if and $restores (not (hasKey $values.podAnnotations "kubectl.kubernetes.io/default-container")) }}
+        {{- if and $restores (not (hasKey ($values.podAnnotations | default dict) "kubectl.kubernetes.io/default-container")) }}
         kubectl.kubernetes.io/default-container: tidald
         {{- end }}
-        {{- merge (dict) $values.podAnnotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9090") | toYaml | nindent 8 }}
+        {{- merge (dict) ($values.podAnnotations | default dict) (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9090") | toYaml | nindent 8 }}
     spec:
       {{- include "tidal.pod" .root | nindent 6 }}
       {{- with include "tidal.nodes" (ternary $values $values.nonVoters .voters) }}{{ trim . | nindent 6 }}{{ end }}

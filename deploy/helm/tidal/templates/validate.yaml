@@ -17,13 +17,13 @@
 {{- end }}
 {{- end }}
 {{- with .Values }}
-{{- if hasKey .podLabels "app.kubernetes.io/name" }}
+{{- if hasKey (.podLabels | default dict) "app.kubernetes.io/name" }}
 {{- fail "podLabels has app.kubernetes.io/name, by which the chart selects its pods; use another label" }}
 {{- end }}
-{{- if hasKey .podAnnotations "tidal/config" }}
+{{- if hasKey (.podAnnotations | default dict) "tidal/config" }}
 {{- fail "podAnnotations has tidal/config, in which the chart keeps tidal.yaml; put settings into config" }}
 {{- end }}
-{{- range $key, $rate := (.config.auth).rates }}
+{{- range $key, $rate := ((.config).auth).rates }}
 {{- if ne (float64 $rate) (floor $rate) }}
 {{- fail (printf "config.auth.rates.%s is %v; expected a whole number of requests per second" $key $rate) }}
 {{- end }}
