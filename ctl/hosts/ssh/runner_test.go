@@ -128,8 +128,8 @@ func TestRunner_StopsSharingAPasswordThatDiffers(t *testing.T) {
 
 func TestRunner_GivesUpAfterTwoWrongPasswords(t *testing.T) {
 	f := newFakeHosts(t, "typo", "another typo")
-	f.expectUnreached("a", "did not accept the password")
-	f.expectUnreached("a", "did not accept the password")
+	f.expectUnreached("a", "did not accept the password, or does not permit the command")
+	f.expectUnreached("a", "did not accept the password, or does not permit the command")
 	f.expectFailures(oneTypo + oneTypo)
 }
 

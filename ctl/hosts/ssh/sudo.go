@@ -198,7 +198,9 @@ func (r *Runner) authenticate(ctx context.Context, c call) (Result, error) {
 		if !rejected {
 			return result, err
 		}
-		reason = "sudo did not accept the password: " + lastLines(result.Stderr)
+
+		// A translated refusal cannot be told from a wrong password.
+		reason = "sudo did not accept the password, or does not permit the command: " + lastLines(result.Stderr)
 		if r.Note != nil {
 			r.Note("sudo on " + c.member.Name + " did not accept the password")
 		}

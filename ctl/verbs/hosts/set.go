@@ -44,7 +44,7 @@ without a shell. The only programs that tidalctl runs through it are tar and tid
 
 If sudo needs a password, tidalctl prompts for it once per command and never stores it.
 Without a terminal, both sudo and ssh must work without prompting. Each command logs in to a host
-only once, unless your ssh configuration has its own ControlMaster or ControlPath setting.
+only once, unless your ssh configuration enables ControlMaster or sets a ControlPath.
 
 These settings are saved in the cluster directory and not in the bundles, so each operator has their own.`,
 		Example: `  tidalctl hosts set --via 'ssh -J bastion admin@{host} sudo'
