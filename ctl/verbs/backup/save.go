@@ -198,7 +198,7 @@ func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
 	}
 	return &cmderr.RefusedError{
 		Code:   otherCluster,
-		Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; after a restore, which creates a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
+		Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, as after a restore, pass --override=%s once; a staging copy needs a store of its own", o.Store, all[0].ClusterID, id, otherCluster),
 		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},
 	}
 }
