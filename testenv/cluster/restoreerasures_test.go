@@ -78,6 +78,44 @@ func TestRestore_CopiesCarryLaterDeletions(t *testing.T) {
 	}
 }
 
+// A copy leaves a corrupt erasure file out, so it must not be made without the override either.
+func TestRestore_NeedsAnOverrideForACorruptErasureFile(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: 1})}
+	p.must(p.old, http.MethodPut, "/collections/films", `{}`)
+	p.must(p.old, http.MethodPost, "/items", `{"collection":"films","id":"dune"}`)
+	p.userViews(p.old, "films", "ada", "dune")
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/store", "")
+	base, err := backup.Find(t.Context(), backup.Dir{Path: filepath.Join(p.dir, "store")}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// The copy has the first backup, and has the deletion only in an erasure file.
+	p.tidalctlOn(p.old, exitcode.OK, "users delete ada --collection films --confirm=ada", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup save DIR/store", "")
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/store@"+base.ID+" DIR/offsite", "")
+	files, err := filepath.Glob(filepath.Join(p.dir, "offsite", "erasures", "*", "*"))
+	if err != nil || len(files) == 0 {
+		t.Fatal(files, err)
+	}
+	for _, file := range files {
+		flipLastByte(t, file)
+	}
+
+	const override = "--override=unread_deletions"
+	p.tidalctlOn(p.old, exitcode.Refused, "backup copy DIR/offsite DIR/copy", override)
+	p.tidalctlOn(p.old, exitcode.Refused, "backup restore DIR/offsite", override)
+	restoreFilms := " --collection films --as restored --yes --endpoint " + p.old.Members[0].HTTP
+	if said, err := p.tryWithTidald("backup restore offsite" + restoreFilms); err == nil || !strings.Contains(string(said), override) {
+		t.Errorf("the collection restore returned %v, want a refusal:\n%s", err, said)
+	}
+
+	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/offsite DIR/copy "+override, "")
+	p.withTidald("backup restore copy" + restoreFilms)
+}
+
 // withTidald runs a command that starts a temporary member, and so must find tidald. Paths are relative to p.dir.
 func (p *twoClusters) withTidald(line string) {
 	p.t.Helper()

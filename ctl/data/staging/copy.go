@@ -219,10 +219,17 @@ func removeOthers(ctx context.Context, dir backup.Dir, plan archive.Plan) error 
 func (c Copier) copyErasures(ctx context.Context, to backup.Dir, from backup.Store, p Point) error {
 	scope := archive.Scope{History: p.History, Upto: p.Index}
 	unread, err := archive.CopyErasures(ctx, to, from, scope, Replay(from, filepath.Join(to.Path, "replay")))
+	if err != nil {
+		return err
+	}
+	if err := CheckErasures(unread); err != nil {
+		return err
+	}
+
 	for _, err := range unread {
 		c.Note(archive.ComeBack(err))
 	}
-	return err
+	return nil
 }
 
 // readLine returns what writeLine has stored, or "" if the file is unreadable.

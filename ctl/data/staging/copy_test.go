@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"io"
 	"maps"
 	"os"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -181,6 +183,28 @@ func TestCopy_RefreshesTheErasuresOfACompleteCopyIfItCan(t *testing.T) {
 	}
 	if err := Copy(t.Context(), s.Path, nil, p, t.TempDir()); err == nil {
 		t.Error("a new copy of a missing store succeeded")
+	}
+}
+
+func TestStaging_RefusesIfOnlyACorruptFileHasADeletion(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "a")
+	p := s.locate(t, "latest")
+	s.erase(t, 11, 1)
+	files, err := archive.ListErasures(t.Context(), s)
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(s.Path, files[0].Name()), make([]byte, files[0].Bytes), 0o600))
+
+	dir := t.TempDir()
+	_, _, planErr := Locate(t.Context(), s.Path+"@latest", nil)
+	for step, err := range map[string]error{"the plan": planErr, "the copy": Copy(t.Context(), s.Path, nil, p, dir)} {
+		refused, ok := errors.AsType[*cmderr.RefusedError](err)
+		if !ok || refused.Code != "unread_deletions" {
+			t.Errorf("%s returned %v, want a refusal", step, err)
+		}
+	}
+	if _, complete := filesIn(t, dir)[api.StagedTargetFile]; complete {
+		t.Error("a member would restore from the refused copy")
 	}
 }
 

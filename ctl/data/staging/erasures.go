@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -23,9 +24,27 @@ type Erasures struct {
 	unread []error
 }
 
-// PlanErasures counts the deletions that follow the restore r.
+// UnreadDeletions is the refusal code, and the name for --override, of the check that a restore or a copy gets
+// all of the store's later deletions.
+const UnreadDeletions = "unread_deletions"
+
+// CheckErasures is like archive.CheckErasures, but returns a *cmderr.RefusedError.
+func CheckErasures(unread []error) error {
+	if err := archive.CheckErasures(unread); err != nil {
+		return &cmderr.RefusedError{Code: UnreadDeletions, Detail: err.Error()}
+	}
+	return nil
+}
+
+// PlanErasures counts the deletions that follow the restore r. It returns the refusal of CheckErasures, if any.
 func PlanErasures(ctx context.Context, store backup.Store, r archive.Resolved) (Erasures, error) {
 	stored, err := archive.ReadErasures(ctx, store, archive.Scope{History: r.Backup.History, Upto: r.Upto}, nil)
+	if err != nil {
+		return Erasures{}, err
+	}
+	if err := CheckErasures(stored.Unread); err != nil {
+		return Erasures{}, err
+	}
 
 	// A restored cluster begins with tombstones that are later than its last write, and its backups have them.
 	included := r.LastWrite
@@ -34,7 +53,7 @@ func PlanErasures(ctx context.Context, store backup.Store, r archive.Resolved) (
 	}
 
 	later := stored.Users.Since(ident.MakeStamp(max(included.UnixMilli(), 0) + 1))
-	return Erasures{Users: later.Users(), KnownUntil: stored.Until, Counted: !stored.Unreplayed, unread: stored.Unread}, err
+	return Erasures{Users: later.Users(), KnownUntil: stored.Until, Counted: !stored.Unreplayed, unread: stored.Unread}, nil
 }
 
 // Lines returns what the operator should know before the restore.

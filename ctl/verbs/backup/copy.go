@@ -44,8 +44,8 @@ The copy is refused if it would become the newest backup in another cluster's st
 		RunE:              o.run(notCopied, runBackupCopy),
 	}
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "if several histories have the index, use the newest without asking")
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster+" or "+unreadDeletions)
-	kit.FlagWords(cmd, "override", otherCluster, unreadDeletions)
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster+" or "+staging.UnreadDeletions)
+	kit.FlagWords(cmd, "override", otherCluster, staging.UnreadDeletions)
 	return f.WithPreview(o.Keys.AddIdentity(o.Keys.AddRecipients(cmd)), o.previewCopy)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -27,13 +28,10 @@ func (o *backupOptions) saveErasures(ctx context.Context, c *client.Client, stor
 	}
 }
 
-// unreadDeletions is the check that a copy gets all of the store's later deletions.
-const unreadDeletions = "unread_deletions"
-
 // checkErasuresReadable refuses a copy of an earlier target that would bring users back, because their deletion may be
 // only in later data that cannot be decrypted.
 func (o *backupOptions) checkErasuresReadable(ctx context.Context, from backup.Store, p archive.Plan, t archive.Target) error {
-	if t.Latest || slices.Contains(o.Override, unreadDeletions) || stores.CanRead(ctx, from) {
+	if t.Latest || slices.Contains(o.Override, staging.UnreadDeletions) || stores.CanRead(ctx, from) {
 		return nil
 	}
 
@@ -47,7 +45,7 @@ func (o *backupOptions) checkErasuresReadable(ctx context.Context, from backup.S
 	}
 
 	return &cmderr.RefusedError{
-		Code: unreadDeletions,
+		Code: staging.UnreadDeletions,
 		Detail: "the store's list of deleted users is incomplete or corrupt, so a restore from this copy could bring them back; " +
 			"pass --identity to find them in the later data",
 	}
@@ -61,10 +59,21 @@ func (o *backupOptions) copyErasures(ctx context.Context, to, from backup.Store,
 	}
 
 	unread, err := archive.CopyErasures(ctx, to, from, archive.Scope{History: p.Backup.History, Upto: p.Includes(t)}, replay)
+	if err != nil {
+		return err
+	}
+
+	// The copy will not have the corrupt file, so a restore from it could not notice the loss. Without a replay,
+	// checkErasuresReadable has decided already.
+	mustBeComplete := replay != nil && !slices.Contains(o.Override, staging.UnreadDeletions)
+	if err := staging.CheckErasures(unread); err != nil && mustBeComplete {
+		return err
+	}
+
 	for _, err := range unread {
 		o.f.Caution("erasures_unread", archive.ComeBack(err))
 	}
-	return err
+	return nil
 }
 
 // erasingClusters returns the clusters whose deletions apply when a collection from source is restored into destination,

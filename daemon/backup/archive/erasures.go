@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -74,7 +75,7 @@ func replacements(f Segment, sets []Segment) (n int) {
 }
 
 // useErasures calls use for each of the files that no intact complete set replaces. It returns the files that were
-// used, in the order of ListErasures, and the errors for the corrupt ones that nothing replaces.
+// used, in the order of ListErasures, and a *CorruptErasuresError for each corrupt one that nothing replaces.
 func useErasures(files []Segment, use func(Segment) error) (used []Segment, damage []error, _ error) {
 	var sets []Segment
 	for _, f := range newestFirst(files) {
@@ -84,7 +85,7 @@ func useErasures(files []Segment, use func(Segment) error) (used []Segment, dama
 
 		err := use(f)
 		if _, damaged := errors.AsType[*backup.DamagedError](err); damaged {
-			damage = append(damage, err)
+			damage = append(damage, &CorruptErasuresError{file: f, cause: err})
 			continue
 		}
 		if err != nil {
@@ -99,6 +100,40 @@ func useErasures(files []Segment, use func(Segment) error) (used []Segment, dama
 
 	slices.SortFunc(used, compare)
 	return used, damage, nil
+}
+
+// CorruptErasuresError reports an erasure file that cannot be read. It does not wrap its cause, because
+// restoring an earlier target, the remedy for other corruption, would not help.
+type CorruptErasuresError struct {
+	file  Segment
+	cause error
+}
+
+func (e *CorruptErasuresError) Error() string { return e.cause.Error() }
+
+// withoutRecovered returns damage without the erasure files whose tombstones are in one of tails. A tail that
+// still has to be replayed counts, because the caller that replays it checks again.
+func withoutRecovered(damage []error, tails []tail) []error {
+	return slices.DeleteFunc(damage, func(err error) bool {
+		corrupt, ok := errors.AsType[*CorruptErasuresError](err)
+		return ok && slices.ContainsFunc(tails, func(t tail) bool { return t.replaces(corrupt.file) })
+	})
+}
+
+// CheckErasures returns an error if unread, from ReadErasures or CopyErasures, shows that a restore would
+// bring back the users in a corrupt erasure file.
+//
+// Corrupt backups and log segments do not count. They may be the reason for restoring an earlier target, and
+// their deletions are normally in the erasure files.
+func CheckErasures(unread []error) error {
+	for _, err := range unread {
+		if _, isCorrupt := errors.AsType[*CorruptErasuresError](err); isCorrupt {
+			return fmt.Errorf("deleted users could come back, because no intact data replaces a corrupt erasure file: %w; "+
+				"replace the file from another copy of the store or, to do without its deletions, "+
+				"restore from a copy that you make with tidalctl backup copy --override=unread_deletions", err)
+		}
+	}
+	return nil
 }
 
 // StoredErasures is what a store knows about deleted users.
@@ -157,7 +192,7 @@ func (s Scope) Excludes(ctx context.Context, from backup.Store) (bool, error) {
 
 // ReadErasures returns the deletions in a store's histories. replay may be nil.
 //
-// Corruption is not an error, because it may be the reason for restoring an earlier target.
+// Corruption is not an error, but is reported in Unread, which a restore must pass to CheckErasures.
 func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Replay) (StoredErasures, error) {
 	files, err := scope.erasureFiles(ctx, from)
 	if err != nil {
@@ -184,7 +219,7 @@ func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Re
 		return StoredErasures{}, err
 	}
 
-	stored := StoredErasures{Unread: damage}
+	stored := StoredErasures{Unread: withoutRecovered(damage, tails)}
 	for _, t := range tails {
 		sets = append(sets, t.users)
 		stored.Until = later(stored.Until, t.Until)
@@ -228,6 +263,7 @@ func CopyErasures(ctx context.Context, to, from backup.Store, scope Scope, repla
 		return nil, err
 	}
 
+	unread = withoutRecovered(unread, tails)
 	for _, t := range tails {
 		unread = append(unread, t.unread...)
 		if !t.extends {

@@ -202,6 +202,17 @@ func IsUnusable(err error) bool {
 	return damaged || unreadable || tooNew
 }
 
+// replaces reports whether t has every tombstone in the erasure file f, or may have once it is replayed.
+func (t *tail) replaces(f Segment) bool {
+	if t.History != f.History {
+		return false
+	}
+
+	// A partial file may have tombstones from beyond its last index, but none from after its time.
+	coversTime := f.After == 0 || !t.Until.Before(f.Until)
+	return t.unreplayed || t.Last >= f.Last && coversTime
+}
+
 func (t *tail) reach(end Range) {
 	t.extends = end.LastIndex > t.Last
 	t.Last = max(t.Last, end.LastIndex)

@@ -15,7 +15,7 @@ import (
 )
 
 // ReadErasures finds the user deletions that Create must repeat. If the store has some only in its later data, it
-// restores that into scratch.Dir, which it removes again.
+// restores that into scratch.Dir, which it removes again. It fails if some are only in a corrupt erasure file.
 func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error {
 	stored, err := archive.ReadErasures(ctx, b.from, archive.Scope{History: b.History, Upto: b.Upto}, func(ctx context.Context, p archive.Plan) (entity.Erasures, error) {
 		scratch.Logger.Info("restore is looking for deleted users in later data", "backup", p.Backup.Short(), "index", p.Range.LastIndex)
@@ -23,6 +23,9 @@ func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error 
 		return found.users, err
 	})
 	if err != nil {
+		return err
+	}
+	if err := archive.CheckErasures(stored.Unread); err != nil {
 		return err
 	}
 

@@ -313,6 +313,37 @@ func TestRestore_GoesAheadIfTheLaterDataIsCorrupt(t *testing.T) {
 	}
 }
 
+// corruptErasures overwrites all of the store's erasure files.
+func (s *userSource) corruptErasures() {
+	files, err := archive.ListErasures(s.t.Context(), s.store)
+	s.must(err)
+	for _, f := range files {
+		s.must(os.WriteFile(filepath.Join(s.store.Path, f.Name()), make([]byte, f.Bytes), 0o600))
+	}
+}
+
+func TestRestore_RefusesIfOnlyACorruptFileHasADeletion(t *testing.T) {
+	t.Parallel()
+	s := newUserSource(t, 2)
+	s.act(trace{"plain", "ada", "history"})
+	base := s.save()
+	s.delete("plain", "ada")
+	s.putErasures()
+	s.corruptErasures()
+
+	err := s.open(base.ID).ReadErasures(t.Context(), options(vfs.NewMem(), "/scratch"))
+	if err == nil || !strings.Contains(err.Error(), "--override=unread_deletions") {
+		t.Errorf("got %v, want a refusal that names the override", err)
+	}
+
+	// A later backup has the same deletion, so the file is no longer needed.
+	s.save()
+	s.wantErased(base.ID)
+	if logged := s.logged.String(); strings.Contains(logged, "users come back") {
+		t.Errorf("the restore warns although it found all deletions:\n%s", logged)
+	}
+}
+
 func TestAddOldErasures_RepeatsOnlyThoseOfARelatedCluster(t *testing.T) {
 	t.Parallel()
 	s := newUserSource(t, 3)

@@ -34,6 +34,16 @@ type Backup struct {
 // deletions that must not apply, plainDir creates spare and copies the data there.
 func (b Backup) plainDir(ctx context.Context, spare string, env func(string) string) (backup.Dir, error) {
 	scope := archive.Scope{History: b.Plan.Backup.History, Upto: b.Plan.Includes(b.Target), Clusters: b.ErasedBy}
+
+	// The member would refuse too, but its error would be cut short.
+	stored, err := archive.ReadErasures(ctx, b.Store, scope, nil)
+	if err != nil {
+		return backup.Dir{}, err
+	}
+	if err := staging.CheckErasures(stored.Unread); err != nil {
+		return backup.Dir{}, err
+	}
+
 	if dir, ok := staging.PlainDir(ctx, b.Store); ok {
 		if excludes, err := scope.Excludes(ctx, dir); err != nil || !excludes {
 			return dir, err
@@ -51,12 +61,15 @@ func (b Backup) plainDir(ctx context.Context, spare string, env func(string) str
 	if _, err := backup.Copy(ctx, dir, b.Store, b.Plan.Backup, progress); err != nil {
 		return dir, err
 	}
-	_, err := archive.CopyLog(ctx, dir, b.Store, b.Plan, b.Target, func(string) {}, progress)
+	_, err = archive.CopyLog(ctx, dir, b.Store, b.Plan, b.Target, func(string) {}, progress)
 	if err != nil {
 		return dir, err
 	}
 
-	// If the store is partly corrupt, the caller's plan has said so.
-	_, err = archive.CopyErasures(ctx, dir, b.Store, scope, Replay(env, b.Store))
-	return dir, err
+	// Only the replay shows whether later data replaces a corrupt erasure file, which the member will not see.
+	unread, err := archive.CopyErasures(ctx, dir, b.Store, scope, Replay(env, b.Store))
+	if err != nil {
+		return dir, err
+	}
+	return dir, staging.CheckErasures(unread)
 }
