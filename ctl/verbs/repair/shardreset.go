@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -75,13 +76,20 @@ func restoreInstead(number int) string {
 	return fmt.Sprintf("If a backup store has these writes, you can keep them all by running this on a voter's host instead: tidald restore-shard %d STORE", number)
 }
 
-// heldBy returns a clause that lists the members holding the shard's replicas, or "" if s does not include
-// the shard.
+// heldBy returns a clause that lists the current members holding the shard's replicas, or "" if s
+// shows none.
 func heldBy(s *api.Status, number int) string {
 	if s == nil || number < 1 || number > len(s.Shards) {
 		return ""
 	}
-	return ", even if " + strings.Join(holdersOf(s.Shards[number-1]), " or ") + " comes back"
+
+	// A lost shard stays placed on members that were removed or replaced, and those cannot come back.
+	hasLeft := func(name string) bool { return !slices.Contains(kit.RegionNames(s.Regions), name) }
+	holders := slices.DeleteFunc(holdersOf(s.Shards[number-1]), hasLeft)
+	if len(holders) == 0 {
+		return ""
+	}
+	return ", even if " + strings.Join(holders, " or ") + " comes back"
 }
 
 // shardResetAnswer is the output of "shards reset".

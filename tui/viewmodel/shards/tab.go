@@ -169,7 +169,7 @@ func shardGrid(st *api.Status, holders []string, ready []int, chosen string) vie
 	t.Columns = append(t.Columns, viewmodel.Column{Title: "CAN LOSE", Width: 8}, viewmodel.Column{Title: "SIZE", Width: 7, Right: true, Drop: 1}, viewmodel.Column{Title: "LAG", Width: 5, Right: true, Drop: 2})
 	for i, s := range st.Shards {
 		name, copies := strconv.Itoa(s.Shard), copiesInOrder(st, s)
-		row := viewmodel.Row{Kind: "shard", Name: name, Next: shardAdvice(s), Cells: slices.Repeat([]viewmodel.Cell{{}}, 1+len(titles))}
+		row := viewmodel.Row{Kind: "shard", Name: name, Next: shardAdvice(st, s), Cells: slices.Repeat([]viewmodel.Cell{{}}, 1+len(titles))}
 		row.Cells[0].Text = name
 		for n, c := range copies {
 			cell, column := copyCell(c), 1+n
@@ -240,7 +240,7 @@ func shardLag(s api.Shard) float64 {
 
 // shardAdvice returns the suggested fix for s. It never suggests `shards reset`, because that discards writes
 // and a member with a replica may still come back.
-func shardAdvice(s api.Shard) viewmodel.Advice {
+func shardAdvice(st *api.Status, s api.Shard) viewmodel.Advice {
 	for _, c := range s.Copies {
 		member := words.Quote(c.Member)
 		switch {
@@ -250,10 +250,22 @@ func shardAdvice(s api.Shard) viewmodel.Advice {
 			return viewmodel.Advice{Text: "The copy on " + c.Member + " cannot be read. A reseed fetches it again.", Command: fmt.Sprintf("tidalctl reseed %s --shard %d", member, s.Shard)}
 		}
 	}
-	if i := slices.IndexFunc(s.Copies, copyIsBroken); i >= 0 {
-		return viewmodel.Advice{Text: "The copy on " + s.Copies[i].Member + " is not available.", Command: "tidalctl why " + words.Quote(s.Copies[i].Member)}
+
+	var advice viewmodel.Advice
+	for _, c := range s.Copies {
+		if !copyIsBroken(c) {
+			continue
+		}
+
+		isMember := slices.ContainsFunc(st.Regions, func(r api.Region) bool { return r.Name == c.Member })
+		if isMember {
+			return viewmodel.Advice{Text: "The copy on " + c.Member + " is not available.", Command: "tidalctl why " + words.Quote(c.Member)}
+		}
+
+		// A former member is listed by its id, which "tidalctl why" does not accept.
+		advice = viewmodel.Advice{Text: "A copy was on a member that has left the cluster.", Command: "tidalctl status"}
 	}
-	return viewmodel.Advice{}
+	return advice
 }
 
 // copiesTable lists the shards' replicas and their log indexes, highlighting the chosen member.
