@@ -359,9 +359,12 @@ func (x *crossing) loseShard(r *rand.Rand) {
 		return
 	}
 
+	// A shard whose replicas were all lost stays placed on their former members, which are listed by id, as in "member 2".
 	var holders []*machine
 	for _, replica := range placement.Shards[number].Copies {
-		holders = append(holders, x.named(replica.Member))
+		if slices.Contains(x.view.Load().names, replica.Member) {
+			holders = append(holders, x.named(replica.Member))
+		}
 	}
 
 	// Without any surviving disk, there is no cluster left to repair.

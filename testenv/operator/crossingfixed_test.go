@@ -68,6 +68,10 @@ var fixedFailures = map[string]History{
 
 	"a removal leaves a reachable queue behind": threeVoters(Step{Action: "removal with a queue"}),
 
+	"a shard is still placed on a replaced member": {Seed: 91009, Voters: 3, Copies: 1, Steps: []Step{
+		{Action: "shards reset", Pick: 852}, {Action: "disk fault", Pick: 104}, {Action: "shards reset", Pick: 984},
+	}},
+
 	"a recovery brings back erased users": {Seed: 1, Voters: 3, Copies: 3, Steps: []Step{{Action: "late deletion"}}},
 
 	"no agent takes over a store that was refilled": {Seed: 1, Voters: 3, Policies: []Encryption{Plain}, Steps: []Step{
