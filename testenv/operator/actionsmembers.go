@@ -210,8 +210,10 @@ func (x *crossing) rollingRestart(*rand.Rand) *command {
 	return c
 }
 
-func (x *crossing) restartMember(r *rand.Rand) *command {
-	c := newCommand("members restart", x.pickMember(r).name, "--exec", "touch "+x.restartRequest("{name}"), "--yes")
+func (x *crossing) restartMember(r *rand.Rand) *command { return x.restartCommand(x.pickMember(r)) }
+
+func (x *crossing) restartCommand(m *machine) *command {
+	c := newCommand("members restart", m.name, "--exec", "touch "+x.restartRequest("{name}"), "--yes")
 	c.movesMembers = true
 	return c
 }

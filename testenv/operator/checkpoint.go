@@ -62,6 +62,8 @@ func (x *crossing) checkpoint() {
 	x.createMissingCollections()
 	x.checkGroups(rows, tags)
 	x.checkRules(rows, tags)
+	x.checkBestMatches(rows, tags)
+	x.checkReceipts(rows, tags)
 	x.checkRepeats(tags)
 }
 
@@ -86,7 +88,7 @@ func isTracked(row expect.Row) bool {
 // snapshot returns the tracked rows that c has.
 func (x *crossing) snapshot(c *cluster) (rows expect.Rows) {
 	complete := errors.New("the snapshot is complete")
-	query := client.FeedQuery{Feed: api.DefaultFeed, After: api.AfterSnapshot, Only: url.Values{"collection": {strings.Join(allCollections(), ",")}}}
+	query := client.FeedQuery{Feed: api.DefaultFeed, After: api.AfterSnapshot, Only: url.Values{"collection": {strings.Join(trackedCollections(), ",")}}}
 
 	c.until("a snapshot", func() bool {
 		ctx, cancel := context.WithTimeout(c.t.Context(), catchUpLimit)

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // requestLimit is how long a client waits for one member: longer than a member waits for a majority.
@@ -26,6 +28,13 @@ func (r response) succeeded() bool { return r.status/100 == 2 }
 
 // decode reports whether the request succeeded and its body was decoded into v.
 func (r response) decode(v any) bool { return r.succeeded() && json.Unmarshal(r.body, v) == nil }
+
+// code returns the error code in r, or "" if it has none.
+func (r response) code() api.Code {
+	var problem api.Problem
+	_ = json.Unmarshal(r.body, &problem) // Any other body has no code.
+	return problem.Code
+}
 
 // url returns the address of a member's API.
 func (c *cluster) url(m *machine) string {

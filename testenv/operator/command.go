@@ -35,6 +35,7 @@ type command struct {
 	endpoint   string          // replaces the cluster's endpoints, if set
 	contexts   string          // the path of the contexts file, if it needs one
 	notes      io.Writer       // if set, it receives the notes, and the output is text because -o json drops them
+	user       string          // replaces the operator's login name, if set
 	useLimited bool            // it runs with the limited key
 	tokenFile  string          // replaces the operator's key, if set
 	transport  *http.Transport // replaces the applications' transport, if set
@@ -160,6 +161,7 @@ func (x *crossing) invoke(ctx context.Context, c *command, manner Manner, extra 
 		contexts.EnvEndpoints: cmp.Or(c.endpoint, strings.Join(v.endpoints, ",")),
 		"TIDALCTL_TOKEN_FILE": cmp.Or(c.tokenFile, v.cluster.credentials.tokenFile),
 		"TIDALCTL_CONFIG":     c.contexts,
+		"USER":                c.user,
 		"HOME":                v.cluster.dir,
 	}
 	if c.useLimited {

@@ -31,6 +31,9 @@ const (
 	limitedKey     = "8d2e6b1f40a97c35e1b08f6d2a4c97538d2e6b1f40a97c35e1b08f6d2a4c9753"
 )
 
+// analystKey may read every collection, and is not the consumer of any change feed.
+const analystKey = "c41a7e90d35b28f6a0e7c9134d8b5f62c41a7e90d35b28f6a0e7c9134d8b5f62"
+
 // certificateLifetime is long enough that doctor does not recommend renewal.
 const certificateLifetime = 365 * 24 * time.Hour
 
@@ -79,7 +82,7 @@ func (c *cluster) createCredentials() credentials {
 	}
 }
 
-// createKeys makes an API key with all roles, one that is limited to limitedCollections, and one for backup agents.
+// createKeys makes the API keys: one with all roles, one limited to limitedCollections, a read-only one, and one for backup agents.
 func (c *cluster) createKeys() credentials {
 	return credentials{
 		settings:         fmt.Sprintf("  key_file: %q\n", c.writeAPIKeys(0)),
@@ -97,6 +100,7 @@ func (c *cluster) writeAPIKeys(generations ...int) string {
 	}
 
 	keys := fmt.Sprintf("on-call read,write,operate,backup %s\n%s %s %s\n", apiKey, limitedKeyName, strings.Join(roles, ","), limitedKey)
+	keys += fmt.Sprintf("analyst read %s\n", analystKey)
 	for _, generation := range generations {
 		keys += fmt.Sprintf("backup-%d backup %s\n", generation, backupKey(generation))
 	}

@@ -31,6 +31,7 @@ type crossing struct {
 	erasures []*erasure
 	bare     map[string]bool // the items that commands have written, which lack the workload's attributes
 	rules    []expect.Row    // the merchandising rules that operators have tried to set
+	products []string        // the ids of all items that the catalogue can have
 
 	consumer  consumer
 	forwarder forwarder
@@ -119,6 +120,7 @@ func (x *crossing) begin() {
 	x.ledger.begin()
 	x.trackMembers()
 	x.createMissingCollections()
+	x.beginCatalogue()
 
 	x.consumer.begin(x)
 	x.forwarder.begin(x)

@@ -65,6 +65,7 @@
 //
 //   - clients that write with quorum and with ack=local, to replicated and sharded collections, one with a limited key;
 //   - a browser that searches with a scoped token, also through POST /multi;
+//   - a shop that deletes items with keep_activity, and writes some of them again;
 //   - a consumer that builds a replica from a change feed, a forwarder, a continuous backup, and a copy to a second cluster.
 //
 // After each command, the test compares its exit code and effect with the state of the cluster, and its forecast with
@@ -73,6 +74,11 @@
 // with the cluster, and looks for deleted users in all of them. violation.go lists the invariants. A deleted user may
 // come back in one case only: after a recovery, if the deletion had reached no surviving member and no store.
 // Merchandising rules are rows of that ledger, and each member must also apply them to searches.
+//
+// At a checkpoint, each member's facet counts and match=best results must agree with the ledger too. A read with a write's
+// min_index must succeed if the write has survived, and fail if a recovery or a restore has lost it. Catalogue syncs must
+// keep the signals of missing products, and refuse a truncated file. A rewind must fence off delayed checkpoints and keep
+// the feed's claim, and no command may end a colleague's drain unless it is asked to.
 //
 // With every third seed, the cluster is backed up by policy instead of by "backup follow". Each member's machine runs a
 // backup agent, and all of them share one or two directories, which may be encrypted. Further steps kill, pause and

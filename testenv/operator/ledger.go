@@ -43,10 +43,11 @@ type ledger struct {
 	loadedBytes int // the total sent by load
 	items       []item
 
-	safeUpTo    uint64   // the log index after which a recovery discarded entries
-	recoveries  []uint64 // the last index that each recovery has kept
-	shardsReset bool
-	strayFrom   int // position in items; a second cluster may have acknowledged those from here on
+	safeUpTo     uint64   // the log index after which a recovery discarded entries
+	recoveries   []uint64 // the last index that each recovery has kept
+	survivorEnds []uint64 // the last index in the survivor's log at each recovery, committed or not
+	shardsReset  bool
+	strayFrom    int // position in items; a second cluster may have acknowledged those from here on
 }
 
 // begin creates the collections, and writes their first items.

@@ -422,5 +422,6 @@ func (c *cluster) recover(s kit.Judged) {
 		}
 	}
 	c.ledger.recovered(lastPromised(plan))
+	c.ledger.survivorEnds = append(c.ledger.survivorEnds, plan.Last.Index)
 	c.mustRun("recover", "apply", file, "--confirm="+plan.Survivor.Name)
 }

@@ -72,6 +72,7 @@ func (x *crossing) startRestored(plan restorePlan, to checkpoint, in Incident) (
 	}
 
 	x.checkErasures(plan.stored, restored, "the restore", nil)
+	x.checkRestoredIndexes(restored, to)
 	x.record.Succeeded["backup restore"]++
 	return restored, got
 }

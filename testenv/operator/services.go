@@ -107,7 +107,7 @@ func (r result) needsNewStart() bool {
 
 // feedCommand returns the command that makes the named feed begin with a snapshot, whether or not it exists.
 func feedCommand(feed string) *command {
-	return newCommand("feeds create", feed, "--collection", strings.Join(allCollections(), ","), "--after", api.AfterSnapshot, "--yes")
+	return newCommand("feeds create", feed, "--collection", strings.Join(trackedCollections(), ","), "--after", api.AfterSnapshot, "--yes")
 }
 
 // consumer builds a replica from a change feed with the Go client, and stores its position with the replica.
@@ -254,10 +254,14 @@ func (x *crossing) toggleCopy(r *rand.Rand) {
 
 func pickFeed(r *rand.Rand) string { return oneOf(r, consumerFeed, forwarderFeed) }
 
-func (x *crossing) recreateFeed(r *rand.Rand) *command { return feedCommand(pickFeed(r)) }
+func (x *crossing) recreateFeed(r *rand.Rand) *command {
+	feed := pickFeed(r)
+	return x.rewinding(feed, feedCommand(feed))
+}
 
 func (x *crossing) rewindFeed(r *rand.Rand) *command {
-	return newCommand("feeds rewind", pickFeed(r), "--after", api.AfterSnapshot, "--yes")
+	feed := pickFeed(r)
+	return x.rewinding(feed, newCommand("feeds rewind", feed, "--after", api.AfterSnapshot, "--yes"))
 }
 
 func (x *crossing) removeFeed(r *rand.Rand) *command {

@@ -24,6 +24,9 @@ import (
 
 const simulatedDir = "/data"
 
+// reservedIndexes is how many log indexes a recovery skips. The default would take too much CPU time.
+const reservedIndexes = 1000
+
 // clientHost is the machine of the operator and the clients.
 const clientHost = "client"
 
@@ -167,7 +170,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	m.process = s.network.Process(m.host)
 	d, err := daemon.New(daemon.Options{
 		Config: settings, Version: "simulated", FS: m.disk, Listen: m.process.Listen, Dial: m.process.Dial,
-		LookupHost: s.lookupHost, MaxConnections: mostClients, ReservedIndexes: 1000,
+		LookupHost: s.lookupHost, MaxConnections: mostClients, ReservedIndexes: reservedIndexes,
 		Now: func() time.Time { return time.Now().Add(skew) }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
 	})
 	if _, moved := errors.AsType[*datadir.CopiedError](err); moved {

@@ -39,6 +39,8 @@ const (
 	tagRefilled      = "collection restored"
 	tagMissing       = "collection missing at the deletion"
 	tagEndpointsGone = "all of its endpoints were removed"
+	tagKeepActivity  = "keep_activity"
+	tagTruncated     = "truncated file"
 	tagSurplus       = "only surplus rows"
 )
 

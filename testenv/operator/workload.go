@@ -26,6 +26,9 @@ func limitedCollections() []string { return []string{comments, sharded, posts} }
 
 func allCollections() []string { return append(limitedCollections(), replicated) }
 
+// trackedCollections returns the collections that the crossing test's ledger covers.
+func trackedCollections() []string { return append(allCollections(), catalogue) }
+
 const (
 	// rowPrefix begins the item ids of the rows in the crossing test's ledger. A serial number follows.
 	rowPrefix = "r"
@@ -47,7 +50,7 @@ func serialOf(item string) (int, bool) {
 func isShown(serial int) bool { return serial%2 == 0 }
 
 // workload is the applications of a crossing test: two that write with quorum, one that writes with ack=local, a
-// browser that searches with a token, and a customer who buys the same item again.
+// browser that searches with a token, a customer who buys the same item again, and a shop that withdraws items.
 type workload struct {
 	cancel  context.CancelFunc // nil while it is stopped
 	clients sync.WaitGroup
@@ -59,6 +62,7 @@ type workload struct {
 	doubtful     map[string]bool
 	acknowledged time.Time     // when the latest quorum write was
 	longestPause time.Duration // between two acknowledged quorum writes, since resetPause
+	receipts     []receipt     // of the items in the default collection, since the last checkpoint
 }
 
 // start starts the applications, unless they are running.
@@ -76,6 +80,7 @@ func (w *workload) start(x *crossing) {
 		func(r *rand.Rand) { w.write(x, r, apiKey, oneOf(r, replicated, posts), true) },
 		x.searchWithToken,
 		x.repeatChoice,
+		x.withdrawItem,
 	} {
 		r := rand.New(rand.NewPCG(seed, uint64(i)))
 		w.clients.Go(func() {
@@ -146,9 +151,8 @@ func (w *workload) write(x *crossing, r *rand.Rand, key, collection string, isLo
 	var body map[string]any
 	switch kind {
 	case api.KindItem:
-		serial, _ := serialOf(row.Item)
 		path = "/items"
-		body = map[string]any{"id": row.Item, "title": "plain", "secret": hiddenWord, "n": serial, "shown": isShown(serial), "group": groupOf(serial)}
+		body = itemBody(row)
 	case api.KindSignal:
 		path = "/signals"
 		body = map[string]any{"item": row.Item, "signal": "view", "user": w.userFor(row.Item, r)}
@@ -178,6 +182,21 @@ func (w *workload) write(x *crossing, r *rand.Rand, key, collection string, isLo
 	}
 	end(outcome, index)
 	w.resolve(row.Item, outcome, isLocal)
+
+	// No command deletes such an item before the next checkpoint.
+	isLasting := kind == api.KindItem && collection == replicated
+	if isLasting && outcome == expect.Done {
+		w.addReceipt(receipt{row, index})
+	}
+}
+
+// itemBody returns the request that writes the item in row.
+func itemBody(row expect.Row) map[string]any {
+	serial, _ := serialOf(row.Item)
+	return map[string]any{
+		"collection": row.Collection, "id": row.Item,
+		"title": titleOf(serial), "secret": hiddenWord, "n": serial, "shown": isShown(serial), "group": groupOf(serial),
+	}
 }
 
 // outcome returns what r says about the write that it responds to.

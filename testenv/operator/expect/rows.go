@@ -104,7 +104,12 @@ func (r *Replica) Apply(c api.Change) {
 	case api.KindSchema:
 		r.replaceRules(c.Collection, c.Schema)
 	case api.KindDelete:
-		r.remove(OfItem(c.Collection, c.Item))
+		if c.KeepActivity {
+			row.Kind = api.KindItem
+			delete(r.rows, row)
+		} else {
+			r.remove(OfItem(c.Collection, c.Item))
+		}
 	case api.KindDeleteUser:
 		r.remove(OfUser(c.User, c.Collection))
 	case api.KindDeleteCollection:
