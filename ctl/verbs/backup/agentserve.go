@@ -68,7 +68,7 @@ func (o *agentOptions) serve(ctx context.Context, store api.BackupStore) error {
 		o:       &backupOptions{f: o.f, Store: store.Policy.Store, recorded: store.Policy, notes: &o.backupOptions},
 		changed: make(chan struct{}, 1), saved: make(chan struct{}, 1), saving: make(chan struct{}, 1),
 	}
-	s.source = &followedCluster{o: s.o, log: c.LogReader(), store: e.store}
+	s.source = &followedCluster{o: s.o, log: c.LogReader(), store: e.store, note: s.log}
 	s.progress = api.AgentProgress{Agent: o.name, SavedVersion: store.Progress.SavedVersion}
 	if i := slices.IndexFunc(e.catalog.Backups, func(b backup.Backup) bool { return b.ClusterID == e.cluster }); i >= 0 {
 		s.progress.SavedAt = e.catalog.Backups[i].TakenAt

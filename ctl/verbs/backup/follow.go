@@ -138,11 +138,13 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 		reports.reach(until)
 	}
 
-	cluster := &followedCluster{o: &o.backupOptions, log: log, store: store, saved: savedIn(destination)}
+	note := func(line string) { o.note(time.Now().UTC().Format(time.RFC3339) + " " + line) }
+
+	cluster := &followedCluster{o: &o.backupOptions, log: log, store: store, saved: savedIn(destination), note: note}
 	err = follow.Run(client.WithBackupReports(ctx), follow.Options{
 		Cluster: cluster, Store: store, FullEvery: o.FullEvery,
 		Accept: o.acceptsCluster, Watch: stores.NewWatch(o.Store, store, reached),
-		Log: func(line string) { o.note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
+		Log: note,
 	})
 	if err != nil { // The follower may already have copied a lot.
 		return &ctl.ActionError{What: "the log is not being copied", Err: err, State: "nothing changed in the cluster; the store keeps what was copied"}
@@ -211,6 +213,7 @@ type followedCluster struct {
 	log   *client.LogReader
 	store backup.Store
 	saver backup.Saver
+	note  func(line string)
 	saved api.BackupReport // sent after each full backup
 
 	responded bool // a member has served a request for the log
@@ -252,6 +255,21 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 
 // saveWith saves a full backup from members, without reporting it. accept is as in follow.Options.
 func (c *followedCluster) saveWith(ctx context.Context, members *client.Client, accept func(string, []backup.Backup) error) (backup.Backup, error) {
+	var done int64
+	c.saver.Progress = func(p backup.Progress) { done = p.Bytes }
+
+	for copied := int64(-1); ; copied = done {
+		done = 0
+		saved, err := c.saveSnapshot(ctx, members, accept)
+		if !mayContinue(ctx, err, done > copied) {
+			return saved, err
+		}
+		c.note(continuing + err.Error())
+	}
+}
+
+// saveSnapshot is one attempt of saveWith, with a new snapshot.
+func (c *followedCluster) saveSnapshot(ctx context.Context, members *client.Client, accept func(string, []backup.Backup) error) (backup.Backup, error) {
 	s, err := members.Snapshot(ctx)
 	if err != nil {
 		return backup.Backup{}, err

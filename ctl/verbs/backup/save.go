@@ -100,10 +100,10 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		if err == nil {
 			break
 		}
-		if _, gone := errors.AsType[*client.SnapshotError](err); !gone || ctx.Err() != nil || done <= copied {
+		if !mayContinue(ctx, err, done > copied) {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
-		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
+		o.f.Note(continuing + err.Error())
 		copied = done
 	}
 	o.saveErasures(ctx, c, store, b.Backup)
@@ -125,6 +125,17 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	o.report(ctx, c, report)
 	o.reportStore(ctx, c)
 	return d, nil
+}
+
+// continuing begins the note that a backup switches to another snapshot. The cause follows.
+const continuing = "the snapshot can no longer be read; continuing with another one: "
+
+// mayContinue reports whether a backup that ended with err should continue with another snapshot. A member offers only its
+// newest snapshot, so a backup to another store can replace it at any time. hasAdvanced is whether this attempt got further
+// than the previous one, which keeps two backups from displacing each other forever.
+func mayContinue(ctx context.Context, err error, hasAdvanced bool) bool {
+	_, isGone := errors.AsType[*client.SnapshotError](err)
+	return isGone && hasAdvanced && ctx.Err() == nil
 }
 
 // parseEvery parses --every. It returns 0 if the backup is not scheduled.
