@@ -44,6 +44,10 @@ func (s shape) without(other shape) shape {
 type entry struct {
 	line  int
 	shape unique.Handle[shape]
+	// blank holds the attributes of shape whose value is an empty string or a placeholder.
+	blank unique.Handle[shape]
+	// variants counts the item's rows, or the elements of the file's own variants column.
+	variants uint32
 	// parent is the attribute that refers to the item's parent product, or 0 if the item is not a variant.
 	parent rune
 }
@@ -114,7 +118,7 @@ func (f *File) Catalog() (*Catalog, error) {
 			return nil, err
 		}
 		if id := row.Field(f.idColumn()); id != nil {
-			item := entry{line: row.Line, shape: c.shapeOf(row), parent: c.parentOf(row, string(id.Text))}
+			item := c.entryOf(row, string(id.Text))
 			now := head{id: string(id.Text), row: c.Rows, raw: string(row.Raw), entry: item, refused: refused}
 			if reason := c.add(&above, now, row); reason != "" {
 				c.strays[c.Rows], bad = reason, &table.RowError{Line: row.Line, Reason: reason}
@@ -129,16 +133,32 @@ func (f *File) Catalog() (*Catalog, error) {
 	}
 }
 
-// shapeOf returns row's set of attributes, and tallies their value types in c.kinds.
-func (c *Catalog) shapeOf(row table.Row) unique.Handle[shape] {
-	var s strings.Builder
+// entryOf describes the item with the given id as row alone defines it, and tallies its value types in c.kinds.
+func (c *Catalog) entryOf(row table.Row, id string) entry {
+	var given, blank strings.Builder
+	variants := uint64(1)
 	for _, f := range row.Fields {
-		if c.mapping.Kind == Items && c.mapping.isAttribute(f.Name) {
-			s.WriteRune(c.runeOf(f.Name))
-			c.kinds.addValue(f.Name, f.JSON)
+		if c.mapping.Kind != Items || !c.mapping.isAttribute(f.Name) {
+			continue
+		}
+
+		given.WriteRune(c.runeOf(f.Name))
+		c.kinds.addValue(f.Name, f.JSON)
+		if isBlank(f.JSON) {
+			blank.WriteRune(c.runeOf(f.Name))
+		}
+		if f.Name == variantsName {
+			variants = max(variants, countVariants(f.JSON))
 		}
 	}
-	return unique.Make(shape(s.String()))
+
+	return entry{
+		line:     row.Line,
+		shape:    unique.Make(shape(given.String())),
+		blank:    unique.Make(shape(blank.String())),
+		variants: uint32(variants),
+		parent:   c.parentOf(row, id),
+	}
 }
 
 // parentOf returns the attribute in which row refers to a product other than id, or 0 if there is none.
@@ -187,6 +207,7 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 			}
 			all := earlier.shape.Value() + (given + shape(c.runeOf(variantsName))).without(earlier.shape.Value())
 			earlier.shape = unique.Make(all)
+			earlier.variants++
 			c.lastRow[above.row], c.items[now.id] = now.row, earlier
 		}
 		return ""

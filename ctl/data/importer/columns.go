@@ -119,7 +119,7 @@ type Choices struct {
 	// Merge keeps attributes that are missing from the file, and DeleteMissing deletes items that are missing
 	// from it.
 	Merge, DeleteMissing bool
-	// Replace confirms that items or their variants lose the attributes for which the file has no column.
+	// Replace confirms that items lose the attributes and variants that the file lacks.
 	Replace bool
 
 	// ClearEmpty lists the columns in which an empty cell removes the attribute during a merge.

@@ -25,6 +25,9 @@ type Comparison struct {
 	Dropped map[string]uint64
 	// Missing lists the ids that are not in the file, if Choices.DeleteMissing is set.
 	Missing []string
+	// Variants counts the stored variants of the Existing items. MissingVariants is how many fewer they have in
+	// the file.
+	Variants, MissingVariants uint64
 
 	file  *Catalog
 	stock Stock
@@ -44,13 +47,17 @@ type Comparison struct {
 	uncleared map[string]uint64
 	// lacking holds the attributes that items or their variants lose because the file has no such column.
 	lacking map[string]bool
+	// emptied counts, for each of the file's columns, the items whose value an empty cell or a placeholder replaces.
+	emptied map[string]uint64
+	// shrinking counts the items that have fewer variants in the file.
+	shrinking uint64
 }
 
 // Compare returns an empty Comparison for c.
 func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
-		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{},
+		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{}, emptied: map[string]uint64{},
 	}
 }
 
@@ -90,6 +97,8 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	if !choices.Merge {
 		c.noteLacking(values)
 	}
+	c.noteEmptied(e, values)
+	c.noteMissingVariants(e, values[variantsName])
 
 	loses := false
 	for name := range values {

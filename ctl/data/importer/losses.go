@@ -12,7 +12,11 @@ import (
 )
 
 // An empty cell says that an item has no such attribute. A missing column says nothing: the file could be a
-// partial update, or a catalogue from which the attribute has been removed.
+// partial update, or a catalogue from which the attribute has been removed. A column that is suddenly empty for
+// most items is just as doubtful, because that is what a broken export looks like.
+
+// minMassLoss is the number of items that must lose a value before the loss counts as more than an ordinary edit.
+const minMassLoss = 2
 
 // hasColumn reports whether the file has a column or JSON field for an attribute, even an empty one.
 func (c *Catalog) hasColumn(attribute string) bool {
@@ -31,6 +35,60 @@ func (c *Comparison) noteLacking(values map[string]json.RawMessage) {
 			c.lacking[name] = true
 		}
 	}
+}
+
+// noteEmptied records the stored values that an item loses although the file has a column for them. e describes the
+// item in the file.
+func (c *Comparison) noteEmptied(e entry, values map[string]json.RawMessage) {
+	m := c.file.mapping
+	for name, value := range values {
+		attribute := c.file.runes[name]
+		isRemoved := !m.choices.Merge && !e.shape.Value().has(attribute)
+		isLost := isRemoved || e.blank.Value().has(attribute)
+		if !isLost || isBlank(value) {
+			continue
+		}
+
+		// noteMissingVariants covers the variants.
+		if name != variantsName && m.isAttribute(name) && c.file.hasColumn(name) {
+			c.emptied[name]++
+		}
+	}
+}
+
+// noteMissingVariants compares the number of an item's stored variants with the number in the file, which e describes.
+// Variants have no ids, so a variant that another one replaces is not missing.
+func (c *Comparison) noteMissingVariants(e entry, list []byte) {
+	stored, given := countVariants(list), uint64(e.variants)
+	c.Variants += stored
+
+	variants := c.file.runes[variantsName]
+	isKept := c.file.mapping.choices.Merge && !e.shape.Value().has(variants)
+	isUndecoded := c.file.kinds.kinds[variantsName][table.Text] > 0 // typeRemedy names the flag for this case.
+	if isKept || isUndecoded || given >= stored {
+		return
+	}
+
+	c.MissingVariants += stored - given
+	c.shrinking++
+}
+
+// massLosses describes the attributes and variants that most items would lose. It disregards an attribute that only a
+// minority of the collection has, such as a sale price, even if the file lists only those items.
+func (c *Comparison) massLosses() (losses []string) {
+	for _, name := range slices.Sorted(maps.Keys(c.emptied)) {
+		losing := c.emptied[name]
+		isUsual := 2*c.stock.filled[name] > c.stock.items
+		if isUsual && losing >= minMassLoss && 2*losing > c.Existing {
+			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
+				words.Count(losing), words.Plural(c.Existing, "existing item"), name))
+		}
+	}
+
+	if c.shrinking >= minMassLoss && 2*c.MissingVariants > c.stock.variants {
+		losses = append(losses, fmt.Sprintf("%s of %s would be removed", words.Count(c.MissingVariants), words.Plural(c.Variants, "variant")))
+	}
+	return losses
 }
 
 // hasVariantColumns reports whether the file has a column for every attribute of the stored variants.
@@ -71,6 +129,10 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 	}
 	if choices.Replace {
 		return doubts
+	}
+
+	if losses := c.massLosses(); losses != nil {
+		doubt("%s; check that the export is complete, or pass --replace to accept that", strings.Join(losses, ", and "))
 	}
 
 	lacking := maps.Clone(c.lacking)

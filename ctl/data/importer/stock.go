@@ -17,22 +17,42 @@ type Stock struct {
 	items   uint64
 	kinds   map[string]map[table.Type]uint64
 	varying map[string]bool // attributes that occur in variants
+
+	filled   map[string]uint64 // the number of items in which each attribute is not blank
+	variants uint64            // the number of variants in all items
 }
 
 // Add tallies an item's non-null attributes and returns them.
 func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 	_ = json.Unmarshal(attrs, &values) // The cluster always returns a valid object.
 	maps.DeleteFunc(values, func(_ string, v json.RawMessage) bool { return v[0] == 'n' })
+	if s.items == 0 {
+		s.varying, s.filled = map[string]bool{}, map[string]uint64{}
+	}
+
 	s.items++
 	for name, v := range values {
 		s.addValue(name, v)
+		if !isBlank(v) {
+			s.filled[name]++
+		}
 	}
 
-	if s.varying == nil {
-		s.varying = map[string]bool{}
-	}
+	s.variants += countVariants(values[variantsName])
 	maps.Copy(s.varying, variantNames(values[variantsName]))
 	return values
+}
+
+// isBlank reports whether a JSON value is an empty string or a placeholder such as "#N/A".
+func isBlank(v []byte) bool { return v[0] == '"' && table.IsMissing(v[1:len(v)-1]) }
+
+// countVariants returns the length of a JSON list of variants, or 0 for any other value.
+func countVariants(list []byte) uint64 {
+	var variants []struct{}
+	if len(list) == 0 || json.Unmarshal(list, &variants) != nil {
+		return 0
+	}
+	return uint64(len(variants))
 }
 
 // variantNames returns the attribute names used in a JSON list of variants.

@@ -69,7 +69,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"faults_remain", "A drill's injected faults may remain active until they expire", "tidalctl heal --all"},
 	{"file_ambiguous", "The file could mean two things, and one of them would store wrong data or lose some", "pass one of the flags that the error names"},
 	{"file_elsewhere", "The member reads a credential from outside its directory, so bundles cannot update it", "move the file into that directory, update its path in the settings, and restart the member"},
-	{"too_many_missing", "the file lacks more items than --max-missing allows", "check that the file is complete; if it is, run the import once with a higher limit"},
+	{"too_many_missing", "The file lacks more items or variants than --max-missing allows", "check that the file is complete; if it is, run the import once with a higher limit"},
 	{"file_incomplete", "--delete-missing needs a complete file", "correct the file, or import it without that flag"},
 	{"has_data", "A new cluster cannot be started in a directory that already contains data", "stop the member and move the directory aside"},
 	{"hosts_left", "A change has reached only some of the hosts", "run the command again when the other hosts are back; tidalctl hosts list shows their status"},

@@ -158,6 +158,8 @@ type importItems struct {
 	// Missing counts the items that --delete-missing deletes. FirstMissing lists the first few ids.
 	Missing      uint64   `json:"missing"`
 	FirstMissing []string `json:"first_missing"`
+	// MissingVariants counts the variants that existing items lose.
+	MissingVariants uint64 `json:"missing_variants"`
 }
 
 func (r *importRun) describeItems() *importItems {
@@ -166,6 +168,7 @@ func (r *importRun) describeItems() *importItems {
 		Rows: file.Rows, Continued: file.Continued.Count, Repeated: file.Repeated.Count, Merge: r.choices.Merge,
 		New: file.Len() - c.Existing, Existing: c.Existing, Losing: c.Losing, Dropped: c.Dropped,
 		Missing: uint64(len(c.Missing)), FirstMissing: append([]string{}, c.Missing[:min(len(c.Missing), previewRows)]...),
+		MissingVariants: c.MissingVariants,
 	}
 }
 
@@ -179,6 +182,9 @@ func (i *importItems) preview() []string {
 		words.Plural(i.New+i.Existing, "item"), words.Plural(i.Rows, "row"), words.Count(i.New), words.Count(i.Existing), existing)}
 	if i.Missing > 0 {
 		lines = append(lines, fmt.Sprintf("%s missing from the file will be deleted, such as %s", words.Plural(i.Missing, "item"), strings.Join(i.FirstMissing, ", ")))
+	}
+	if i.MissingVariants > 0 {
+		lines = append(lines, words.Plural(i.MissingVariants, "variant")+" missing from the file will be removed")
 	}
 	return lines
 }

@@ -45,16 +45,17 @@ func (s *share) String() string {
 // Type implements pflag.Value.
 func (*share) Type() string { return "percentage" }
 
-// check refuses the deletion of more than s of a collection's items.
-func (s *share) check(missing, items uint64) error {
-	if !s.isGiven || 100*float64(missing) <= s.percent*float64(items) {
+// check returns an error if missing is more than s of total. whole describes the total, as in "the collection's 20 items",
+// and advice is appended to the message.
+func (s *share) check(missing, total uint64, whole, advice string) error {
+	if !s.isGiven || 100*float64(missing) <= s.percent*float64(total) {
 		return nil
 	}
 
-	const format = "the file lacks %s of the collection's %s (%.3g%%), and --max-missing is %s"
+	const format = "the file lacks %s of %s (%.3g%%), and --max-missing is %s%s"
 	return &cmderr.RefusedError{
 		Code:   "too_many_missing",
-		Detail: fmt.Sprintf(format, words.Count(missing), words.Plural(items, "item"), 100*float64(missing)/float64(items), s),
+		Detail: fmt.Sprintf(format, words.Count(missing), whole, 100*float64(missing)/float64(total), s, advice),
 	}
 }
 
@@ -71,14 +72,23 @@ func (r *importRun) checkComplete() error {
 	return &cmderr.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
 }
 
-// checkMissing returns an error if the items that the file lacks must not be deleted.
+// checkMissing returns an error if the items or variants that the file lacks must not be deleted.
 func (r *importRun) checkMissing(ctx context.Context) error {
-	missing := uint64(len(r.comparison.Missing))
+	c := r.comparison
+	missing := uint64(len(c.Missing))
+	items := missing + c.Existing
+	if err := r.maxMissing.check(missing, items, "the collection's "+words.Plural(items, "item"), ""); err != nil {
+		return err
+	}
+
+	if !r.choices.Replace {
+		whole := "its items' " + words.Plural(c.Variants, "variant")
+		if err := r.maxMissing.check(c.MissingVariants, c.Variants, whole, "; pass --replace to remove them"); err != nil {
+			return err
+		}
+	}
 	if missing == 0 {
 		return nil
-	}
-	if err := r.maxMissing.check(missing, missing+r.comparison.Existing); err != nil {
-		return err
 	}
 
 	canKeep, err := r.cluster().CanKeepActivity(ctx)

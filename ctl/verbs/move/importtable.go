@@ -30,7 +30,9 @@ as numbers, but 007 stays a string. Additional rows with the same id, which shop
 for variants and images, are merged into the item.
 
 Existing items are replaced. If the file has no column for one of their attributes, pass --merge
-to keep it, or --replace to drop it. Items that would not change are not written again.
+to keep it, or --replace to drop it. --replace is also required if most items would lose the
+same attribute, or most variants would be removed. Items that would not change are not written
+again.
 
 --delete-missing also deletes items that are not in the file. Their signals and embeddings
 stay, and count again if they return. So that a truncated file cannot empty the collection,
@@ -107,10 +109,10 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	switch kind {
 	case importer.Items:
 		flags.BoolVar(&t.choices.Merge, "merge", false, "update only the attributes in the file, and keep the rest")
-		flags.BoolVar(&t.choices.Replace, "replace", false, "drop the attributes of existing items for which the file has no column")
+		flags.BoolVar(&t.choices.Replace, "replace", false, "drop the attributes and variants of existing items that the file lacks, however many there are")
 		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "with --merge, columns whose empty cells remove the attribute, separated by commas")
 		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete items that are not in the file, but keep their signals in case they return")
-		flags.Var(&t.maxMissing, "max-missing", "with --delete-missing, refuse the file if it lacks more than this share of the items, such as 5%")
+		flags.Var(&t.maxMissing, "max-missing", "with --delete-missing, refuse the file if it lacks more than this share of the items or variants, such as 5%")
 		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
 	case importer.Signals:
 		flags.StringVar(&t.source, "source", "", "the name under which the cluster tracks its position in the file (default: derived from the first event)")
