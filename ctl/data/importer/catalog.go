@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -62,7 +63,10 @@ type Catalog struct {
 	// duplicate id. In both, Value is the id.
 	Continued, Repeated Tally
 	// overwriting counts the rows of Repeated that directly follow a different row with their id.
+	// Rows of Continued that could be whole items count too.
 	overwriting Tally
+	// omissions tallies the first continuation rows of untitled items, by the attributes that they leave empty.
+	omissions map[shape]Tally
 
 	mapping *Mapping
 	items   map[string]entry
@@ -100,6 +104,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
 		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{}, parentColumns: map[string]bool{},
+		omissions: map[shape]Tally{},
 	}
 	var above head
 	e := newEncoder(f.Mapping, Types{})
@@ -193,6 +198,7 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 	folds := c.mapping.Kind == Items && choices.Repeats != RepeatsLast
 	switch {
 	case folds && now.id == above.id && (above.continued || choices.Repeats == RepeatsVariants || above.shape.Value().without(given) != ""):
+		isFirst := !above.continued
 		above.continued = true
 		switch {
 		case now.refused:
@@ -202,6 +208,7 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 			return fmt.Sprintf("the row continues the item %q, but the file has a column %q for such rows already; rename it", now.id, variantsName)
 		default:
 			c.Continued.add(row, c.mapping.idColumn())
+			c.checkContinuation(above, now, row, isFirst)
 			for _, f := range row.Fields {
 				c.varying[f.Name] = f.Name != c.mapping.idColumn()
 			}
@@ -230,8 +237,58 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 	return reason
 }
 
+// checkContinuation records whether a continuation row could also be a duplicate with an empty optional cell. If the item
+// has a title, a real continuation row omits it. Otherwise, the answer depends on the other items, so checkOmissions
+// decides. isFirst is set if row directly follows the item's first row.
+func (c *Catalog) checkContinuation(above *head, now head, row table.Row, isFirst bool) {
+	first, given := above.shape.Value(), now.shape.Value()
+	title := cmp.Or(c.runes["title"], c.runes["name"])
+
+	switch {
+	case first.has(title):
+		if given.has(title) && !now.blank.Value().has(title) {
+			c.overwriting.add(row, c.mapping.idColumn())
+		}
+	case isFirst:
+		omitted := first.without(given)
+		tally := c.omissions[omitted]
+		tally.add(row, c.mapping.idColumn())
+		c.omissions[omitted] = tally
+	}
+}
+
+// checkOmissions adds continuation rows to c.overwriting if they omit only attributes that some whole items lack too.
+func (c *Catalog) checkOmissions() {
+	if len(c.omissions) == 0 {
+		return
+	}
+
+	shapes := map[unique.Handle[shape]]bool{}
+	for _, e := range c.items {
+		shapes[e.shape] = true
+	}
+	isOptional := map[rune]bool{}
+	for s := range shapes {
+		for _, attribute := range c.runes {
+			isOptional[attribute] = isOptional[attribute] || !s.Value().has(attribute)
+		}
+	}
+
+	for omitted, tally := range c.omissions {
+		if strings.ContainsFunc(string(omitted), func(attribute rune) bool { return !isOptional[attribute] }) {
+			continue
+		}
+
+		if c.overwriting.Count == 0 || tally.Line < c.overwriting.Line {
+			c.overwriting.Line, c.overwriting.Value = tally.Line, tally.Value
+		}
+		c.overwriting.Count += tally.Count
+	}
+}
+
 // checkOverwriting records a doubt if adjacent rows could be either an item's variants or its versions.
 func (c *Catalog) checkOverwriting() {
+	c.checkOmissions()
 	if t := c.overwriting; t.Count > 0 && c.mapping.Kind == Items && c.mapping.choices.Repeats == "" {
 		c.mapping.doubt("line %d repeats the id %q of the row above with other values (%s); pass --repeated-ids variants to keep all of them, or --repeated-ids last to keep the last",
 			t.Line, t.Value, words.Plural(t.Count, "such row"))

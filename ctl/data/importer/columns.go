@@ -114,7 +114,8 @@ type Choices struct {
 	KeepID *bool
 
 	// Repeats is RepeatsVariants, RepeatsLast or empty. By default, a row continues the item above it if it
-	// has the same id and leaves at least one of that item's attributes empty.
+	// has the same id and leaves at least one of that item's attributes empty. If it could also be a
+	// duplicate, that is recorded in Mapping.Doubts.
 	Repeats string
 	// Merge keeps attributes that are missing from the file, and DeleteMissing deletes items that are missing
 	// from it.

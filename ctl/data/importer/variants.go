@@ -120,9 +120,12 @@ func (c *Catalog) mergeVariant(stored []byte, row table.Row) [][]byte {
 }
 
 // KeepVariants makes the file's variants use the same attributes as the variants of earlier items. Call it
-// before Compare.
+// before Compare. It has no effect if a file without variants replaces the whole collection, since no filter on
+// variants then needs to match.
 func (c *Catalog) KeepVariants(earlier *Stock) {
-	if c.kinds.Has(variantsName) {
+	choices := &c.mapping.choices
+	replacesAll := choices.Replace && choices.DeleteMissing && !choices.Merge
+	if c.kinds.Has(variantsName) || replacesAll && c.Continued.Count == 0 {
 		return
 	}
 	c.varied = earlier.varying
