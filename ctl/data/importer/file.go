@@ -77,6 +77,9 @@ func (f *File) KeepTypes(types map[string]table.Type) {
 	}
 }
 
+// ShortLastRow calls table.Reader.ShortLastRow.
+func (f *File) ShortLastRow() int { return f.reader.ShortLastRow() }
+
 // SawWrappers reports whether the first rows contain MongoDB Extended JSON values.
 func (f *File) SawWrappers() bool { return f.reader.SawWrappers() }
 

@@ -86,7 +86,8 @@ type delimited struct {
 	columns []*column
 	units   int // The line of a second header row, or 0.
 
-	sawShortRow bool // An earlier row had fewer cells than there are columns.
+	narrowest    int // The fewest cells that any row has had, or 0 before the first row.
+	shortLastRow int // The latest row's line if it has fewer cells than every earlier row, or else 0.
 }
 
 func (d *delimited) lookAhead() source {
@@ -175,15 +176,15 @@ func (d *delimited) next() (record, error) {
 		if problem := d.misfit(rec.cells); problem != "" {
 			return record{}, refuse(rec.line, rec.raw, problem)
 		}
-		if len(rec.cells) < len(d.columns) {
-			if !d.sawShortRow && d.endsWithinLine() {
-				const format = "the last row has %d of %d cells and no line break, so the file seems to be cut off; if it is whole, end it with a line break"
-				return record{}, refuse(rec.line, rec.raw, fmt.Sprintf(format, len(rec.cells), len(d.columns)))
-			}
-			d.sawShortRow = true
+
+		sawShortRow := d.narrowest > 0 && d.narrowest < len(d.columns)
+		if len(rec.cells) < len(d.columns) && !sawShortRow && d.endsWithinLine() {
+			const format = "the last row has %d of %d cells and no line break, so the file seems to be cut off; if it is whole, add the missing delimiters"
+			return record{}, refuse(rec.line, rec.raw, fmt.Sprintf(format, len(rec.cells), len(d.columns)))
 		}
 
 		rec.cells = rec.cells[:min(len(rec.cells), len(d.columns))]
+		d.noteWidth(rec)
 		hasBareCell := slices.ContainsFunc(rec.cells, func(c cell) bool { return !c.quoted && c.filled() })
 		for i := range rec.cells {
 			rec.cells[i].column = d.columns[i]
@@ -191,6 +192,25 @@ func (d *delimited) next() (record, error) {
 		}
 		return rec, nil
 	}
+}
+
+// noteWidth compares the number of cells in rec with the earlier rows.
+func (d *delimited) noteWidth(rec record) {
+	width := len(rec.cells)
+	d.shortLastRow = 0
+	if width < d.narrowest {
+		d.shortLastRow = rec.line
+	}
+	d.narrowest = min(cmp.Or(d.narrowest, width), width)
+}
+
+// ShortLastRow returns the line of a delimited file's last row if that row has fewer cells than every other, as an error
+// message at the end of a failed export does. Otherwise it returns 0. Call it after Next has returned io.EOF.
+func (r *Reader) ShortLastRow() int {
+	if d, ok := r.source.(*delimited); ok {
+		return d.shortLastRow
+	}
+	return 0
 }
 
 // endsWithinLine reports whether the row that was just read ends the file without a line break.

@@ -59,13 +59,16 @@ func (s *share) check(missing, total uint64, whole, advice string) error {
 	}
 }
 
-// checkComplete rejects --delete-missing if the file is empty or has unreadable rows, whose items would be
-// deleted by mistake.
+// checkComplete rejects --delete-missing if the file is empty, has unreadable rows or seems to be cut off, because
+// items would then be deleted by mistake.
 func (r *importRun) checkComplete() error {
 	cause := "the file has no rows"
 	switch c := r.catalog; {
 	case c.Refused > 0:
 		cause = fmt.Sprintf("%s would be refused, and the first is %v", words.Plural(c.Refused, "row"), c.FirstRefused)
+	case r.file.ShortLastRow() > 0:
+		const format = "the last row (line %d) has fewer cells than every other, so the file seems to be cut off; if it is whole, add the missing delimiters"
+		cause = fmt.Sprintf(format, r.file.ShortLastRow())
 	case c.Len() > 0:
 		return nil
 	}
