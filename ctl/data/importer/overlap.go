@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/load"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // maxPeriods is the number of periods that fit into a note.
@@ -135,6 +136,8 @@ type Overlap struct {
 	// Line is the line number of the first of these events, and From and To are their time range.
 	Line     uint64
 	From, To time.Time
+	// Before counts the file's events that precede the first of them.
+	Before uint64
 	// Rest is the period of the file's other events.
 	Rest Period
 }
@@ -146,19 +149,22 @@ func (f *File) Overlap(whole Period, periods Periods, types Types, skip uint64) 
 	inside := Period{From: whole.To, To: whole.From}
 	o.Rest = Period{File: whole.File, From: whole.To, To: whole.From}
 
+	var events uint64
 	for line, err := range f.Lines(types, func(Refusal) error { return nil }) {
 		if err != nil {
 			return nil, err
 		}
-		if skip > 0 {
-			skip--
+		events++
+		if events <= skip {
 			continue
 		}
 
 		switch at, covered := periods.timeOf(line.Text); {
 		case covered:
+			if o.Count == 0 {
+				o.Line, o.Before = line.Number, events-1
+			}
 			o.Count++
-			o.Line = cmp.Or(o.Line, line.Number)
 			inside.extend(at)
 		case at <= whole.To: // The cluster refuses future events.
 			o.Rest.extend(at)
@@ -182,4 +188,63 @@ func (ps Periods) Without(lines []byte) []byte {
 		out = append(out, line...)
 	}
 	return out
+}
+
+// Omitted describes the events that were left out of a source because they overlapped other files. The source's position
+// passes over them as it does over imported events, so only this record tells the two apart. The zero value means that
+// there are none.
+type Omitted struct {
+	// Before counts the source's events that precede the first omitted one.
+	Before uint64 `json:"before"`
+	// From and To are the inclusive time range of the omitted events.
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// omittedJob identifies the note that stores a source's Omitted. Its name must not change.
+func omittedJob(collection, source string) load.Job {
+	sum := sha256.Sum256([]byte(source))
+	return load.Job{Collection: collection, Source: fmt.Sprintf("import-omitted-%x", sum[:16])}
+}
+
+// StoredOmitted returns the events that earlier imports left out of s.
+func StoredOmitted(ctx context.Context, c *client.Client, s api.Source) (Omitted, error) {
+	note, err := load.Note(ctx, c, omittedJob(s.Collection, s.Name))
+
+	var o Omitted
+	_ = json.Unmarshal([]byte(note), &o) // A missing note means no omitted events.
+	if s.Lines <= o.Before {             // The import stopped before it reached them.
+		return Omitted{}, err
+	}
+	return o, err
+}
+
+// Any reports whether any events were omitted.
+func (o Omitted) Any() bool { return !o.To.IsZero() }
+
+// With returns o extended by the events of overlap, which may be nil.
+func (o Omitted) With(overlap *Overlap) Omitted {
+	if overlap == nil {
+		return o
+	}
+	if !o.Any() {
+		return Omitted{Before: overlap.Before, From: overlap.From, To: overlap.To}
+	}
+
+	if overlap.From.Before(o.From) {
+		o.From = overlap.From
+	}
+	if overlap.To.After(o.To) {
+		o.To = overlap.To
+	}
+	return o
+}
+
+// Store saves o alongside source.
+func (o Omitted) Store(ctx context.Context, c *client.Client, collection, source string) error {
+	var note []byte
+	if o.Any() {
+		note, _ = json.Marshal(o) // The times are those of valid events.
+	}
+	return load.SetNote(ctx, c, omittedJob(collection, source), string(note))
 }

@@ -21,6 +21,11 @@ const (
 	lookUps = 8
 )
 
+// ContentName returns the name that ByContent gives to the source of an input that starts with first.
+func ContentName(first Line) string {
+	return contentName(slices.Concat(sent(first.Text), []byte("\n")))
+}
+
 // contentName derives the source name for ByContent from first, the input's first line including its line
 // break.
 func contentName(first []byte) string {
@@ -81,7 +86,7 @@ func Earlier(ctx context.Context, c *client.Client, job Job, aliases []string, l
 		n++
 		if n == 1 {
 			if job.Source == ByContent {
-				job.Source = contentName(slices.Concat(sent(l.Text), lineBreak))
+				job.Source = ContentName(l)
 			}
 			open, err = candidates(ctx, c, job, aliases)
 			if err != nil {

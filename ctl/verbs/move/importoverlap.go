@@ -1,13 +1,16 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/importer"
 	"github.com/tidaldb/tidal/ctl/data/load"
 )
 
@@ -54,6 +57,48 @@ func (r *importRun) checkOverlap(ctx context.Context) error {
 
 	r.doubts = append(r.doubts, found+"; pass --overlap skip if those files had these events, or --overlap count if they are other events")
 	return nil
+}
+
+// checkOmitted looks up the events that earlier runs left out of the import that r resumes. The cluster's position has
+// passed them, so it returns an error if --overlap count can only be meant for these events.
+func (r *importRun) checkOmitted(ctx context.Context) (err error) {
+	r.omitted, err = importer.StoredOmitted(ctx, r.client, r.earlier)
+	hasNewEvents := r.earlier.Lines < r.survey.Events
+	if err != nil || !r.omitted.Any() || r.onOverlap != overlapCount || hasNewEvents {
+		return err
+	}
+
+	return &cmderr.RefusedError{Code: "source_differs", Detail: r.describeOmitted() + ", and this file cannot import them any more" +
+		"; to count them, copy only their rows to another file, and import it with --overlap count and --source with a new name"}
+}
+
+func (r *importRun) describeOmitted() string {
+	return fmt.Sprintf("an earlier run with --overlap skip left out the events that overlapped other files, from %s to %s",
+		r.omitted.From.Format(time.RFC3339), r.omitted.To.Format(time.RFC3339))
+}
+
+// storeOmitted records the events that this run and earlier ones leave out of the file. It also clears the record of an
+// import that --again starts over. It begins a pass over the file, so no other may be in progress.
+func (r *importRun) storeOmitted(ctx context.Context) error {
+	if r.survey == nil || r.survey.Newest.IsZero() || r.plan.Create {
+		return nil
+	}
+
+	source := cmp.Or(r.source, r.earlier.Name)
+	if source == "" {
+		file, err := r.reopen(ctx)
+		if err != nil {
+			return err
+		}
+		for first, err := range file.Lines(r.types, func(importer.Refusal) error { return nil }) {
+			if err != nil {
+				return err
+			}
+			source = load.ContentName(first)
+			break
+		}
+	}
+	return r.omitted.With(r.overlap).Store(ctx, r.client, r.choices.Collection, source)
 }
 
 // leaveOutOverlap makes job skip the events that --overlap skip applies to.

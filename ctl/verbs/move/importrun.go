@@ -47,6 +47,7 @@ type importRun struct {
 	plan    importer.Plan
 	earlier api.Source        // the import being resumed, or zero
 	overlap *importer.Overlap // nil unless --overlap skip leaves out events
+	omitted importer.Omitted  // the events that --overlap skip left out of the earlier import
 	doubts  []string          // the ambiguities that stop the import
 	answer  importAnswer
 
@@ -302,6 +303,9 @@ func (r *importRun) findPosition(ctx context.Context) error {
 	}
 
 	if r.earlier.Lines > 0 {
+		if err := r.checkOmitted(ctx); err != nil {
+			return err
+		}
 		return transferError(r.cluster().CheckComplete(ctx, r.choices.Collection, r.earlier))
 	}
 	if r.source != "" {
@@ -435,6 +439,10 @@ func (r *importRun) withRemedy(err error) error {
 
 // send prepares the collection and streams the rows. It completes r.answer.
 func (r *importRun) send(ctx context.Context, path string) error {
+	if err := r.storeOmitted(ctx); err != nil {
+		return err
+	}
+
 	job := load.Job{Collection: r.choices.Collection, Nested: r.kind == importer.Items, Merge: r.choices.Merge, Again: r.again}
 	file, err := r.reopen(ctx)
 	if err != nil {
@@ -495,11 +503,14 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		return r.stopped(err, result, refused)
 	}
 	result.Applied -= min(repeated, result.Applied) // An item counts once, however many rows have its id.
+	var overlapping uint64
 	if r.overlap != nil {
-		left := min(r.overlap.Count, result.Applied)
-		result.Applied, result.Skipped = result.Applied-left, result.Skipped+left
+		overlapping = min(r.overlap.Count, result.Applied)
+		result.Applied, result.Skipped = result.Applied-overlapping, result.Skipped+overlapping
 	}
+
 	r.answer.complete(result, refused, time.Since(start))
+	r.answer.Result.overlapping, r.answer.Result.omittedEarlier = overlapping, r.omitted.Any()
 	if r.comparison != nil {
 		r.answer.Result.Unchanged = r.comparison.Unchanged()
 		r.answer.Result.Imported += r.answer.Result.Unchanged

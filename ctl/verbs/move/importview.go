@@ -55,7 +55,7 @@ type importResult struct {
 	Imported uint64 `json:"imported"`
 	// Unchanged counts the imported items that were already stored as they are, and were not written again.
 	Unchanged uint64 `json:"unchanged"`
-	Skipped   uint64 `json:"skipped"` // already sent by an earlier import
+	Skipped   uint64 `json:"skipped"` // already sent by an earlier import, or left out by --overlap skip
 	Refused   uint64 `json:"refused"`
 	Deleted   uint64 `json:"deleted"` // items deleted by --delete-missing
 	// Anonymized counts the signals without a timestamp that were imported without their user, who has been deleted.
@@ -69,6 +69,9 @@ type importResult struct {
 	TookMS         int64              `json:"took_ms"`
 
 	listedAgain uint64 // the rows of RefusedEarlier that are in RefusedFile
+
+	overlapping    uint64 // the rows of Skipped that this run left out because of --overlap skip
+	omittedEarlier bool   // an earlier run left out some of the other skipped rows
 }
 
 // describe builds the import preview. rows are the file's first rows, and sample holds the first lines that
@@ -120,6 +123,9 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 		}
 		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); {
 		case n == 0:
+		case r.omitted.Any():
+			note("the import had passed %s of %s by %s, and will not send those again", words.Count(n), words.Plural(s.Events, "event"), at)
+			note("%s", r.describeOmitted())
 		case s.Events == 1:
 			note("it was imported by %s, and will be skipped unless you pass --again", at)
 		case n == s.Events:
@@ -258,14 +264,21 @@ func importDocument(a importAnswer) output.Document {
 		if r.Anonymized > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("counted %s of deleted users anonymously, because the file has no timestamps", words.Plural(r.Anonymized, "signal")))
 		}
-		if r.Skipped > 0 {
-			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that were imported before (--again counts them once more)", words.Count(r.Skipped)))
+		switch earlier := r.Skipped - r.overlapping; {
+		case earlier == 0:
+		case r.omittedEarlier:
+			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that an earlier run imported or left out", words.Count(earlier)))
+		default:
+			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that were imported before (--again counts them once more)", words.Count(earlier)))
 		}
 		if r.RefusedEarlier > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("the cluster refused %s of those at the time", words.Count(r.RefusedEarlier)))
 		}
 		if r.listedAgain > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s lists %s of them again", *r.RefusedFile, words.Count(r.listedAgain)))
+		}
+		if r.overlapping > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s within the time ranges of earlier files (--overlap skip)", words.Count(r.overlapping)))
 		}
 		if r.Refused == 0 {
 			return v
