@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -186,7 +187,7 @@ func (r *importRun) understand(ctx context.Context) error {
 		return err
 	}
 	var contradictions []string
-	r.guesses, contradictions = r.choices.Earlier.With(r.file.Guesses(r.survey, r.types))
+	r.guesses, contradictions = r.choices.Earlier.With(r.fileGuesses())
 	r.answer = r.describe(rows, sample, append(warnings, contradictions...))
 	r.collectDoubts()
 	if r.survey == nil {
@@ -196,6 +197,18 @@ func (r *importRun) understand(ctx context.Context) error {
 		return err
 	}
 	return r.checkItems(ctx)
+}
+
+// fileGuesses returns the decisions about this file that must agree with those about earlier files.
+func (r *importRun) fileGuesses() []tabular.Guess {
+	guesses := r.file.Guesses(r.survey, r.types)
+
+	// An export calls its id column "id", whatever the name was in the file that the items came from.
+	hasStoredIDs := r.comparison != nil && r.comparison.Existing == r.catalog.Len()
+	if !hasStoredIDs || r.file.Columns[importer.ID] != "id" || r.choices.Earlier["id-column"] == "" {
+		return guesses
+	}
+	return slices.DeleteFunc(guesses, func(g tabular.Guess) bool { return g.Flag == "id-column" && !g.Given })
 }
 
 // makePlan decides the signal types and the settings, after the first pass.
