@@ -62,8 +62,8 @@ type Catalog struct {
 	// Continued counts continuation rows, which extend the item above them. Repeated counts other rows with a
 	// duplicate id. In both, Value is the id.
 	Continued, Repeated Tally
-	// overwriting counts the rows of Repeated that directly follow a different row with their id.
-	// Rows of Continued that could be whole items count too.
+	// overwriting counts the rows of Repeated that directly follow a different row with their id, and the rows of
+	// Continued that could be such duplicates.
 	overwriting Tally
 	// omissions tallies the first continuation rows of untitled items, by the attributes that they leave empty.
 	omissions map[shape]Tally
@@ -243,9 +243,10 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 func (c *Catalog) checkContinuation(above *head, now head, row table.Row, isFirst bool) {
 	first, given := above.shape.Value(), now.shape.Value()
 	title := cmp.Or(c.runes["title"], c.runes["name"])
+	isID := title == c.runes[c.mapping.idColumn()] // Every row repeats the id.
 
 	switch {
-	case first.has(title):
+	case first.has(title) && !isID:
 		if given.has(title) && !now.blank.Value().has(title) {
 			c.overwriting.add(row, c.mapping.idColumn())
 		}
