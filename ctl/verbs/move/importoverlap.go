@@ -68,7 +68,7 @@ func (r *importRun) checkOmitted(ctx context.Context) (err error) {
 		return err
 	}
 
-	return &cmderr.RefusedError{Code: "source_differs", Detail: r.describeOmitted() + ", and this file cannot import them any more" +
+	return &cmderr.RefusedError{Code: "source_differs", Detail: r.describeOmitted() + ", and they can no longer be imported from this file" +
 		"; to count them, copy only their rows to another file, and import it with --overlap count and --source with a new name"}
 }
 

@@ -124,7 +124,7 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); {
 		case n == 0:
 		case r.omitted.Any():
-			note("the import had passed %s of %s by %s, and will not send those again", words.Count(n), words.Plural(s.Events, "event"), at)
+			note("earlier runs imported or left out %s of %s by %s, so those will be skipped", words.Count(n), words.Plural(s.Events, "event"), at)
 			note("%s", r.describeOmitted())
 		case s.Events == 1:
 			note("it was imported by %s, and will be skipped unless you pass --again", at)
