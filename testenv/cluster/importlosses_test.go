@@ -1,0 +1,177 @@
+package cluster
+
+import (
+	"os"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// nightlySync holds the flags of the nightly job in the import guide.
+const nightlySync = "--delete-missing --max-missing 5% --yes"
+
+func TestImport_RefusesAColumnThatLostItsValues(t *testing.T) {
+	testenv.Slow(t)
+	try := shops(t)
+	const header = "sku,title,price\n"
+
+	for name, text := range map[string]string{
+		"short-rows":    header + "a,Hat\nb,Cap\n",
+		"empty-cells":   header + "a,Hat,\nb,Cap,\n",
+		"errors":        header + "a,Hat,#N/A\nb,Cap,#REF!\n",
+		"text-errors":   header + "a,#N/A,10\nb,#REF!,20\n",
+		"nulls":         `{"sku":"a","title":"Hat","price":null}` + "\n" + `{"sku":"b","title":"Cap","price":null}`,
+		"empty-strings": `[{"sku":"a","title":"","price":10},{"sku":"b","title":"","price":20}]`,
+	} {
+		try(name, func(s shop) {
+			s.load(0, "items", header+"a,Hat,10\nb,Cap,20\n", nightlySync)
+			s.stops("items", text, nightlySync, "2 of 2", "--replace")
+			s.stops("items", text, "", "--replace")
+			s.has("a", `{"price":10,"title":"Hat"}`)
+
+			s.load(0, "items", text, nightlySync+" --replace")
+			s.load(0, "items", text, nightlySync)
+		})
+	}
+
+	try("sale", func(s shop) {
+		const header, others = "sku,price,sale_price\n", "c,30,\nd,40,\ne,50,\n"
+		const during, after = header + "a,10,8\nb,20,15\n", header + "a,10,\nb,20,\n"
+
+		s.load(0, "items", during+others, nightlySync)
+		s.load(0, "items", after+others, nightlySync)
+		s.has("a", `{"price":10}`)
+
+		// All items in this file lose the attribute, but they are a minority of the collection.
+		s.load(0, "items", during, "--yes")
+		s.load(0, "items", after, "--yes")
+		s.has("a", `{"price":10}`)
+	})
+}
+
+func TestImport_ProtectsVariants(t *testing.T) {
+	testenv.Slow(t)
+	try := shops(t)
+	const header = "handle,title,size\n"
+	const hat, scarf = "a,Hat,S\na,,M\na,,L\n", "b,Scarf,S\nb,,M\nb,,L\n"
+
+	try("rows", func(s shop) {
+		s.load(0, "items", header+hat+scarf, nightlySync)
+		s.load(exitcode.Refused, "items", header+hat+"b,Scarf,S\n", nightlySync, "too_many_missing", "2 of", "6 variants", "--replace")
+		s.stops("items", header+"a,Hat,S\nb,Scarf,S\n", "", "4 of", "--replace")
+		s.has("b", `{"size":"S","title":"Scarf","variants":[{"size":"S"},{"size":"M"},{"size":"L"}]}`)
+
+		s.load(0, "items", header+hat+"b,Scarf,S\nb,,M\n", "--delete-missing --max-missing 20% --yes", "1 variant missing from the file will be removed")
+		s.load(0, "items", header+"a,Hat,S\n", "--yes", "2 variants missing from the file will be removed")
+		s.has("a", `{"size":"S","title":"Hat","variants":[{"size":"S"}]}`)
+	})
+	try("arrays", func(s shop) {
+		const whole = `[{"id":"a","variants":[{"size":"S"},{"size":"M"}]}]`
+		s.load(0, "items", whole, nightlySync)
+		s.load(0, "items", whole, nightlySync)
+		s.load(exitcode.Refused, "items", `[{"id":"a","variants":[{"size":"S"}]}]`, nightlySync, "too_many_missing")
+	})
+}
+
+func TestImport_DoesNotTakeADuplicateForAVariant(t *testing.T) {
+	testenv.Slow(t)
+	try := shops(t)
+	const clean = "sku,title,price,sale\na,Hat,10,yes\nb,Cap,20,\n"
+	const doubled = "sku,title,price,sale\na,Hat,10,yes\na,Hat,8,\nb,Cap,20,\n"
+
+	try("titled", func(s shop) {
+		s.load(0, "items", clean, nightlySync)
+		s.stops("items", doubled, nightlySync, "line 3", "--repeated-ids last")
+		s.load(0, "items", doubled, nightlySync+" --repeated-ids last")
+		s.has("a", `{"price":8,"title":"Hat"}`)
+	})
+	try("untitled", func(s shop) {
+		s.stops("items", "sku,label,price,sale\na,Hat,10,yes\na,Hat,8,\nb,Cap,20,\n", "", "line 3", "--repeated-ids last")
+		s.load(0, "items", "sku,label,price,sale\na,Hat,10,yes\na,,8,\nb,Cap,20,\n", "--yes", "1 continuation row")
+	})
+	try("named", func(s shop) {
+		s.load(0, "items", "name,brand,size\nWool hat,Acme,S\nWool hat,,L\n", "--yes --id-column name", "1 continuation row")
+	})
+	try("undo", func(s shop) {
+		s.load(0, "items", doubled, nightlySync+" --repeated-ids variants")
+
+		// Other items keep their variants here, so this one must still match the same filters.
+		s.load(0, "items", "sku,title,price\nb,Cap,20\n", "--replace --yes")
+		s.has("b", `{"price":20,"title":"Cap","variants":[{"price":20,"title":"Cap"}]}`)
+
+		s.load(0, "items", clean, nightlySync+" --replace")
+		s.load(0, "items", clean, nightlySync)
+		s.has("a", `{"price":10,"sale":"yes","title":"Hat"}`)
+		s.has("b", `{"price":20,"title":"Cap"}`)
+	})
+}
+
+func TestImport_DoesNotSyncAFileThatEndsWithAnError(t *testing.T) {
+	testenv.Slow(t)
+
+	shops(t)("error", func(s shop) {
+		const whole = "sku,title,price\na,Hat,10\nb,Cap,20\n"
+		s.load(0, "items", whole, nightlySync)
+		s.load(exitcode.Refused, "items", whole+"ERROR 2013: Lost connection, retry later\n", nightlySync, "file_incomplete", "line 4")
+		s.load(exitcode.Refused, "items", whole+"Killed\n\n", nightlySync, "file_incomplete", "line 4")
+
+		// Some programs omit a row's trailing empty cells.
+		s.load(0, "items", whole+"c,Bag\nd,Belt\n", nightlySync)
+	})
+}
+
+func TestImport_SaysWhatOverlapSkipLeftOut(t *testing.T) {
+	testenv.Slow(t)
+
+	shops(t)("skipped", func(s shop) {
+		const header, overlapping = "user,item,ts\n", "u3,b,2025-01-06\n"
+		const second = header + overlapping + "u4,c,2025-01-08\n"
+		s.load(0, "items", "id\na\nb\nc\n", "--yes")
+		s.load(0, "signals", header+"u1,a,2025-01-05\nu2,a,2025-01-07\n", "--yes")
+
+		s.load(0, "signals", second, "--yes --overlap skip", "skipped 1 within the time ranges of earlier files")
+		s.load(0, "signals", second, "--yes --overlap skip", "skipped 2 that an earlier run imported or left out")
+		s.load(exitcode.Refused, "signals", second, "--yes --overlap count", "source_differs", "2025-01-06", "--source")
+
+		s.load(0, "signals", header+overlapping, "--yes --source rest --overlap count", "imported 1 signal into")
+		s.load(0, "signals", second+"u5,c,2025-01-09\n", "--yes --overlap count", "imported 1 signal into", "left out")
+		s.views("skipped", "b", 1)
+		s.views("skipped", "c", 2)
+
+		s.load(0, "signals", second, "--yes --again")
+		s.load(0, "signals", second, "--yes --overlap count", "all 2 events were imported")
+	})
+}
+
+func TestImport_ReadsItsOwnExportWithoutAWarning(t *testing.T) {
+	testenv.Slow(t)
+
+	shops(t)("own", func(s shop) {
+		s.load(0, "items", "sku,title\na,Hat\nb,Cap\n", "--yes")
+		s.run(0, "export out.csv --collection own")
+		text, err := os.ReadFile("out.csv")
+		if err != nil {
+			s.t.Fatal(err)
+		}
+
+		s.quiet("items", string(text), "")
+		s.load(0, "items", "id,title\n1,Hat\n", "--dry-run", "--id-column sku")
+	})
+}
+
+func TestImport_ContinuesAFileAfterAUserWasRemovedFromIt(t *testing.T) {
+	testenv.Slow(t)
+
+	shops(t)("orders", func(s shop) {
+		const start, last = "user,item,ts\nu1,a,2025-01-01\nu2,a,2025-01-02\n", "u4,a,2025-01-04\n"
+		const edited = start + last + "u5,a,2025-01-05\n"
+		s.load(0, "items", "id\na\n", "--yes")
+		s.load(0, "signals", start+"zoe,a,2025-01-03\n"+last, "--yes")
+
+		s.load(exitcode.Refused, "signals", edited, "--yes", "source_differs")
+		s.load(0, "signals", edited, "--yes --source orders-2 --overlap skip", "imported 1 signal into")
+		s.load(0, "signals", edited+"u6,a,2025-01-06\n", "--yes --source orders-2", "imported 1 signal into")
+		s.views("orders", "a", 6)
+	})
+}
