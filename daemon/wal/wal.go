@@ -9,6 +9,7 @@
 //     and returns a *CorruptError for the latter. It truncates nothing in a damaged log.
 //   - After a failed write or sync every later call fails, because after a failed sync the page cache
 //     may differ from the disk.
+//   - Append fails if the file that it wrote to has been deleted, moved or replaced.
 //
 // The caller decides which entries may be dropped: that depends on commit, the state and the followers.
 // Term and vote are also stored in datadir, which outlives a log; the caller compares them.
@@ -243,7 +244,12 @@ func (l *Log) TestDisk() error {
 		return l.mu.failed
 	}
 
-	if err := l.mu.tail().rewriteLastByte(); err != nil {
+	tail := l.mu.tail()
+	err := tail.rewriteLastByte()
+	if err == nil {
+		err = l.checkLinked(tail)
+	}
+	if err != nil {
 		return l.fail(fmt.Errorf("test the disk of the log: %w", err))
 	}
 	return nil
@@ -351,6 +357,9 @@ func (l *Log) write(f frame) error {
 		}
 	}
 	if err := l.writeFrame(x.tail(), f, w.entries); err != nil {
+		return err
+	}
+	if err := l.checkLinked(x.tail()); err != nil {
 		return err
 	}
 	l.publish(f)
