@@ -214,6 +214,7 @@ func (m *Maintainer) run(ctx context.Context) {
 			pulse.Took()
 			m.keepLog()
 			m.comparison.round()
+			m.checkLost()
 			m.reopener.round(ctx)
 			m.reseeder.failed = false
 		case <-m.wake:
@@ -233,6 +234,7 @@ func (m *Maintainer) run(ctx context.Context) {
 func (m *Maintainer) Round(ctx context.Context) {
 	m.keepLog()
 	m.comparison.round()
+	m.checkLost()
 	m.reopener.round(ctx)
 	m.reseeder.try(ctx)
 }
