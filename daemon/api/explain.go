@@ -57,6 +57,18 @@ func Remedies(code, member string) []string {
 	return steps
 }
 
+// Remedies returns the steps that end q on the named member.
+func (q Quarantine) Remedies(member string) []string {
+	steps := Remedies(q.Cause, member)
+
+	// If a cause that a reseed normally cures needs a replacement, the replica's files are gone.
+	suggestsReseed := slices.Contains(steps, "tidalctl reseed "+member)
+	if q.EndsWith == EndsWithReplacement && suggestsReseed {
+		return Remedies("lost_group", member)
+	}
+	return steps
+}
+
 func explainCode(c CodeSpec) Explanation {
 	return Explanation{Code: string(c.Code), About: []string{AboutError}, Title: c.Title, Means: asError(c), Try: []string{}}
 }
