@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -31,6 +33,7 @@ func RestartSteps(m api.Region, predicted forecast.Restart, a Args) (steps []Ste
 	restart := Step{
 		Name: "restart " + m.Name, Command: a.Restart(m),
 		Until: []string{fmt.Sprintf("member=%s:boot=%d", m.Name, boot+1)}, Within: restartWithin + a.Down,
+		restarted: memberIdentity{name: m.Name, id: m.ID},
 	}
 	if predicted.CanServe {
 		restart.Until = append(restart.Until, "member="+m.Name+":ready")
@@ -41,6 +44,29 @@ func RestartSteps(m api.Region, predicted forecast.Restart, a Args) (steps []Ste
 		restart.Stops = m.Name
 	}
 	return append(steps, restart), nil
+}
+
+// memberIdentity identifies one data directory of a member. A member that starts with an empty one gets a new id.
+type memberIdentity struct{ name, id string }
+
+// orReplaced returns c, extended to hold if c waits for a boot count of m and m responds under a new id. Boot counts start
+// again at 1 in a new data directory.
+func (c Condition) orReplaced(m memberIdentity) Condition {
+	isBootCount := strings.HasPrefix(c.text, "member="+m.name+":boot=")
+	if m.id == "" || !isBootCount {
+		return c
+	}
+
+	isReplacement := func(r api.Region) bool {
+		hasNewID := r.ID != "" && r.ID != m.id
+		return r.Name == m.name && r.Reachable && hasNewID
+	}
+	return Condition{text: c.text, holds: func(s api.Status) (bool, string) {
+		if slices.ContainsFunc(s.Regions, isReplacement) {
+			return true, m.name + " has joined again under a new id"
+		}
+		return c.holds(s)
+	}}
 }
 
 // transferAway returns the step that transfers leadership from a leader that is about to be stopped.

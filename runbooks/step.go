@@ -41,6 +41,8 @@ type Step struct {
 	namesRoles bool
 	// spreads is set for a step after which the clients write through all members again.
 	spreads bool
+	// restarted is the member that the step restarts, if it may come back with an empty data directory.
+	restarted memberIdentity
 }
 
 // Kind is the part that a step has in a drill. Steps that only wait or check have none.

@@ -1,0 +1,150 @@
+//go:build full || soak
+
+package operator
+
+import (
+	"net/http"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
+)
+
+// acknowledgesWrite reports whether m acknowledges a quorum write of the item.
+func (c *cluster) acknowledgesWrite(m *machine, item string) bool {
+	return c.request(http.MethodPost, c.url(m)+"/items", map[string]string{"id": item}).succeeded()
+}
+
+// deleteReplicaFiles deletes the files that match pattern from a subdirectory of m's replica.
+func (c *cluster) deleteReplicaFiles(m *machine, subdirectory, pattern string) {
+	disk := c.site.(*Simulated).machines[m.name].disk
+	dir := path.Join(simulatedDir, "groups/0", subdirectory)
+	names, err := disk.List(dir)
+	if err != nil {
+		c.fail("%v", err)
+	}
+
+	for _, name := range names {
+		if matches, _ := path.Match(pattern, name); !matches {
+			continue
+		}
+		if err := disk.RemoveAll(path.Join(dir, name)); err != nil {
+			c.fail("%v", err)
+		}
+	}
+}
+
+func TestDeletedDirectory_DoesNotCountTowardsAQuorum(t *testing.T) {
+	for name, victim := range map[string]int{"leader": 0, "follower": 1} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, Incident{Voters: 3}, func(c *cluster) {
+				c.kill(c.machines[2])
+				pass(settleTime)
+				c.deleteDirectory(c.machines[victim])
+
+				if c.acknowledgesWrite(c.machines[0], "lamp") {
+					c.fail("a write was acknowledged with only one durable copy")
+				}
+			})
+		})
+	}
+}
+
+func TestDeletedDirectory_BlocksADrainAtOnce(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		c.deleteDirectory(c.machines[1])
+
+		c.want(exitcode.Refused, "members drain {2} --yes --timeout 10s", "nothing changed")
+	})
+}
+
+func TestDeletedDirectory_IsReportedInAnIdleCluster(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		c.deleteDirectory(c.machines[1])
+		pass(7 * time.Second)
+
+		s := c.status()
+		if s.Quorum.Up != 2 || s.Verdict.CanLose != 0 {
+			c.fail("%d voters are up and the cluster can lose %d, want 2 and 0", s.Quorum.Up, s.Verdict.CanLose)
+		}
+
+		_, output := c.tidalctl("quarantine", "show", c.machines[1].name)
+		if strings.Contains(output, "tidalctl reseed") || !strings.Contains(output, "tidalctl members replace") {
+			c.fail("want a replacement instead of a reseed:\n%s", output)
+		}
+	})
+}
+
+// A member may be quarantined while only some of its files are gone, as in the middle of an "rm -rf".
+func TestDeletedDirectory_NeedsAReplacementWhicheverFileGoesFirst(t *testing.T) {
+	deletions := map[string]func(*cluster, *machine){
+		"only the state": func(c *cluster, m *machine) {
+			c.deleteReplicaFiles(m, "", "state-*")
+			c.ledger.load(6)
+		},
+		"the log first": func(c *cluster, m *machine) {
+			c.deleteReplicaFiles(m, "log-000001", "*.wal")
+			c.acknowledgesWrite(c.machines[0], "lamp")
+			c.deleteDirectory(m)
+		},
+	}
+
+	for name, deleteFiles := range deletions {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, Incident{Voters: 3}, func(c *cluster) {
+				deleteFiles(c, c.machines[1])
+				pass(time.Minute)
+
+				c.want(exitcode.OK, "quarantine show {1}", "tidalctl members replace {1}")
+				if s := c.status(); s.Quorum.Up != 2 {
+					c.fail("%d voters are up, want 2", s.Quorum.Up)
+				}
+			})
+		})
+	}
+}
+
+// Two of three disks are lost, so the status and the recovery plan must both say that the majority is gone.
+func TestDeletedDirectory_AndALostDiskNeedARecovery(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		survivor := c.machines[0]
+		c.deleteDirectory(c.machines[1])
+		if !c.acknowledgesWrite(survivor, "lamp") {
+			c.fail("two intact voters do not acknowledge a write")
+		}
+		pass(settleTime)
+
+		c.inject(DiskLost, c.machines[2])
+		pass(time.Minute)
+		if c.acknowledgesWrite(survivor, "desk") {
+			c.fail("a write was acknowledged with only one intact voter")
+		}
+		if next := c.status().Next; next == nil || next.Code != "majority_lost" {
+			c.fail("the advice is %+v, want majority_lost", next)
+		}
+
+		c.kill(c.machines[1]) // A recovery refuses to remove a member that still responds.
+		plan := filepath.Join(c.dir, "plan.json")
+		c.want(exitcode.OK, "recover plan --out "+plan)
+		c.want(exitcode.OK, "recover apply "+plan+" --confirm={0}")
+		pass(settleTime)
+		if !c.get(survivor, "/items/lamp").succeeded() {
+			c.fail("the recovery lost an acknowledged write")
+		}
+	})
+}
+
+func TestRestart_AcceptsTheReplacementOfADeletedDirectory(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		m := c.machines[1]
+		c.deleteDirectory(m)
+		pass(time.Minute)
+
+		if exit, output, restarted := c.restartByCommand(m, func() {}); exit != exitcode.OK || !restarted {
+			c.fail("the restart exits with %d:\n%s", exit, output)
+		}
+	})
+}
