@@ -180,18 +180,33 @@ func absentees(s *situation) *found {
 	return f
 }
 
-// givenUp finds the members that were removed while they were down, if fewer than three voters remain, as
-// happens after a recovery. The value is a seed URL for rejoining.
+// givenUp finds the members whose removal has left fewer than three voters, as happens in a recovery. Members that
+// were removed before that are not missing. The value is a seed URL for rejoining.
 func givenUp(s *situation) *found {
+	const wantedVoters = 3
+
+	newestFirst := slices.Clone(s.Tombstones)
+	slices.SortStableFunc(newestFirst, func(a, b api.Tombstone) int { return b.RemovedAt.Compare(a.RemovedAt) })
+
 	var names []string
-	for _, t := range s.Tombstones {
+	var lastRemoval time.Time
+	for _, t := range newestFirst {
 		absent := s.row(t.Name).Name == "" || s.row(t.Name).Role == api.RoleRemoved // The console adds a row for each tombstone.
-		if !t.Expired && absent && !slices.Contains(names, t.Name) {
-			names = append(names, t.Name)
+		if t.Expired || !absent || slices.Contains(names, t.Name) {
+			continue
 		}
+
+		// A recovery removes all its members at the same time, and they are listed together.
+		hasEnough := s.Quorum.Voters+len(names) >= wantedVoters
+		if hasEnough && !t.RemovedAt.Equal(lastRemoval) {
+			break
+		}
+		names = append(names, t.Name)
+		lastRemoval = t.RemovedAt
 	}
+
 	seed := s.row(s.Observer)
-	return when(s.Quorum.Voters < 3 && len(names) > 0, &found{members: names, value: scheme(seed) + seed.HTTPAddr})
+	return when(s.Quorum.Voters < wantedVoters && len(names) > 0, &found{members: names, value: scheme(seed) + seed.HTTPAddr})
 }
 
 // wrongKey finds the members that refuse the observer. Unless other voters accept it and form a majority with it, the observer

@@ -1,8 +1,10 @@
 package verdict_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -195,5 +197,27 @@ func TestNext_KeepsAFullStopInsideItsAction(t *testing.T) {
 	const want = "TLS with b fails: Acme Inc. is not trusted. Rotate certificates, or correct settings"
 	if got := verdict.OfStatus(s).Next; got.Action != want || got.Text != want+". Details:" {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestNext_AfterARecoveryIgnoresEarlierRemovals(t *testing.T) {
+	recovered := time.Date(2027, 1, 8, 12, 0, 0, 0, time.UTC)
+	tombstones := []api.Tombstone{
+		{Name: "b", RemovedAt: recovered},
+		{Name: "c", RemovedAt: recovered},
+		{Name: "d", RemovedAt: recovered.Add(-17 * time.Minute)},
+	}
+
+	for _, c := range []struct{ voters, want []string }{
+		{voters: []string{"a"}, want: []string{"b", "c"}},
+		{voters: []string{"a", "b"}, want: []string{"c"}},
+	} {
+		s := scenes.Status(c.voters, 0)
+		s.Tombstones = tombstones
+
+		next := verdict.OfStatus(s).Next
+		if next.Code != "given_up" || !slices.Equal(next.Members, c.want) {
+			t.Errorf("with the voters %v, the advice is %+v, want given_up for %v", c.voters, next, c.want)
+		}
 	}
 }
