@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,6 +26,9 @@ import (
 )
 
 const checkRestartFails = "restart_fails"
+
+// repairCheckLimit is how long the restart_fails check may delay a repair. A member whose disk hangs never completes it.
+const repairCheckLimit = 5 * time.Second
 
 // memberRestart is one run of "members restart".
 type memberRestart struct {
@@ -52,10 +56,10 @@ func NewMembersRestartCmd(f *kit.Factory) *cobra.Command {
 		Short: "Restart one member, or start it if it is stopped",
 		Long: `Restart a member's process, and wait until the member is ready again.
 
-A member that hangs or is stopped is restarted at once, as is any member of a cluster that accepts
-no writes. Otherwise, the command first checks that the cluster can spare the member, and that the
-member could start with its current files. It drains the member, and moves leadership away and back
-if necessary. It refuses to restart a member that someone else has drained, except during an outage.
+A member that hangs or is stopped is restarted at once. For any other member, the command first
+checks that it could start with its current files. If the cluster accepts writes, the command also
+checks that it can spare the member, drains the member, and moves leadership away and back if
+necessary. It refuses to restart a member that someone else has drained, except during an outage.
 If a majority of the voters is silent, it may be working beyond a partition, so restarting one of
 them needs --override quorum.
 
@@ -178,8 +182,15 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 		checks := slices.DeleteFunc(plan.predicted.Checks, func(c api.Check) bool { return c.Code == api.CheckQuorum })
 		plan.predicted.Checks = append(checks, unknown)
 	}
-	if plan.predicted.IsRepair { // Reading the setups would wait for the members that hang.
+	if plan.predicted.IsRepair && !member.Reachable {
 		return plan, nil
+	}
+
+	// Even if the cluster does not depend on the member, a running process can recover and one that fails to start cannot.
+	if plan.predicted.IsRepair {
+		limited, cancel := context.WithTimeout(ctx, repairCheckLimit)
+		defer cancel()
+		ctx = limited
 	}
 
 	setups := o.f.ReadSetups(ctx, c, s)
