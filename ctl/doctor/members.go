@@ -52,8 +52,13 @@ func reasons(codes ...string) func(Input) measured {
 // unreachable counts the members that are down or cut off. Without a majority, the members that remain have no contact with a
 // leader either, which says nothing about them.
 func unreachable(s Input) measured {
+	cannotVote := func(r api.Region) bool {
+		return r.Role == api.RoleVoter && r.Quarantine != nil && !r.Quarantine.Votes
+	}
+	lacksMembers := s.Health.Has(api.ReasonUnreachable) || slices.ContainsFunc(s.Regions, cannotVote)
+
 	codes := []string{api.ReasonUnreachable, api.ReasonLinkDown, api.ReasonDiskHangs}
-	if s.Leader != nil || !s.Health.Has(api.ReasonUnreachable) {
+	if s.Leader != nil || !lacksMembers {
 		codes = append(codes, api.ReasonPartitioned)
 	}
 	return reasons(codes...)(s)
