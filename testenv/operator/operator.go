@@ -420,6 +420,10 @@ func (c *cluster) recover(s kit.Judged) {
 		if m := c.named(lost.Name); !m.gone && !m.wiped {
 			c.fail("the recovery gives up %s, which has its data", m.name)
 		}
+		if strings.Contains(lost.Why, "stop it before you apply the plan") {
+			c.note("stopping %s, as the plan says", lost.Name)
+			c.kill(c.named(lost.Name))
+		}
 	}
 	c.ledger.recovered(lastPromised(plan))
 	c.ledger.survivorEnds = append(c.ledger.survivorEnds, plan.Last.Index)

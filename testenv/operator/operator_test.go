@@ -49,7 +49,7 @@ var reported = map[string]struct {
 	"RestartWithTheOldKey":   {Incident{Voters: 3, Faults: []Fault{{MissedRotation, 2}, {Killed, 2}}}, "wrong_key"},
 	"OldKeyOfTheOnlyVoter":   {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{MissedRotation, 0}}}, "cut_off"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
-	"TwoDeletedDirectories":  {Incident{Seed: 1, Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "new_disk"},
+	"TwoDeletedDirectories":  {Incident{Seed: 1, Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "majority_lost"},
 	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "new_disk"},
 	"DeletedOnlyVoter": {
 		Incident{Seed: 371525, Voters: 1, NonVoters: 1, Faults: []Fault{{LossyLink, 0}, {DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "majority_lost",
