@@ -22,7 +22,10 @@ func fingerprint(name string, value any) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])[:fingerprintLength]
 }
 
-// fingerprints is a set with the fingerprint of each of a collection's settings.
+// nameFingerprint identifies an entry, such as a rule, regardless of its value.
+func nameFingerprint(entry string) string { return fingerprint("name", entry) }
+
+// fingerprints is a set with the fingerprint of each of a collection's settings, and of each entry's name.
 type fingerprints map[string]bool
 
 func (f fingerprints) sorted() []string { return slices.Sorted(maps.Keys(f)) }
@@ -41,6 +44,7 @@ type settingsMerge struct {
 
 	source   fingerprints // the source's current settings
 	kept     []string     // the entries that only the target has
+	added    []string     // the entries that the target gains, and that base lacks
 	replaced []string     // the settings whose change in the target is lost
 }
 
@@ -90,6 +94,7 @@ func mergeEntries[T any](m *settingsMerge, name string, source, target map[strin
 	merged := map[string]T{}
 	for key, value := range source {
 		entry := name + "." + key
+		m.source[nameFingerprint(entry)] = true
 		if other, inTarget := target[key]; inTarget {
 			merged[key] = mergeValue(m, entry, value, other)
 			continue
@@ -97,19 +102,32 @@ func mergeEntries[T any](m *settingsMerge, name string, source, target map[strin
 
 		ofSource := fingerprint(entry, value)
 		m.source[ofSource] = true
-		if removedInTarget := m.base[ofSource]; !removedInTarget {
-			merged[key] = value
+		if isUnchanged := m.base[ofSource]; isUnchanged {
+			continue // The target's removal stays.
+		}
+
+		merged[key] = value
+		if removedInTarget := m.base[nameFingerprint(entry)]; removedInTarget {
+			m.replaced = append(m.replaced, entry)
+		} else {
+			m.added = append(m.added, entry)
 		}
 	}
 
 	for key, value := range target {
-		entry := name + "." + key
 		if _, inSource := source[key]; inSource {
 			continue
 		}
-		if removedInSource := m.base[fingerprint(entry, value)]; !removedInSource {
+
+		entry := name + "." + key
+		removedInSource := m.base[nameFingerprint(entry)]
+		changedInTarget := !m.base[fingerprint(entry, value)]
+		switch {
+		case !removedInSource:
 			merged[key] = value
 			m.kept = append(m.kept, entry)
+		case changedInTarget:
+			m.replaced = append(m.replaced, entry)
 		}
 	}
 	return merged
