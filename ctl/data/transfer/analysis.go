@@ -100,7 +100,7 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 		if err != nil {
 			return err
 		}
-		merged, err := a.withOwnSettings(ctx, schema, current)
+		merged, err := a.withOwnSettings(ctx, schema, current, false)
 		if err != nil {
 			return err
 		}

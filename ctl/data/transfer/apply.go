@@ -80,6 +80,13 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		return Result{}, err
 	}
 
+	if p.Resumes {
+		a.baseless, err = a.recoverBases(ctx)
+		if err != nil {
+			return Result{}, err
+		}
+	}
+
 	if err := a.openWatch(ctx); err != nil {
 		return Result{}, err
 	}
@@ -178,6 +185,7 @@ type applier struct {
 	watch   *watch          // nil once the collections are complete
 
 	keepsAges map[string]bool    // by collection, as far as it is known; see ages.go
+	baseless  map[string]bool    // the collections whose merge base is unknown; see settingsnobase.go
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
 	own      map[string]map[string]uint64 // line counts from ownPositions, by collection and name
@@ -339,6 +347,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		if err := a.forgetID(ctx, c.Collection); err != nil {
 			return err
 		}
+		delete(a.baseless, c.Collection)
 	}
 	var err error
 	if c.Schema != nil {

@@ -82,6 +82,8 @@ func (a *applier) changeSettings(ctx context.Context, c api.Change) error {
 		return err
 	}
 
+	delete(a.baseless, c.Collection)
+
 	// If the run stops before this, the next one repeats the line with the old base, and gets the same settings.
 	return a.saveBase(ctx, c.Collection, fingerprintsOf(*c.Schema))
 }
@@ -92,7 +94,7 @@ func (a *applier) reweigh(ctx context.Context, c api.Change) error {
 	if err != nil {
 		return err
 	}
-	merged, err := a.withOwnSettings(ctx, *c.Schema, current)
+	merged, err := a.withOwnSettings(ctx, *c.Schema, current, c.Reweigh)
 	if err != nil {
 		return err
 	}
@@ -106,10 +108,13 @@ func (a *applier) reweigh(ctx context.Context, c api.Change) error {
 }
 
 // withOwnSettings merges source, the input's settings, with current, the target's. current is nil if the collection does
-// not exist.
-func (a *applier) withOwnSettings(ctx context.Context, source api.Schema, current *api.CollectionAnswer) (api.Schema, error) {
+// not exist. reweighs is set if source comes from a line that changes the half-life or a weight.
+func (a *applier) withOwnSettings(ctx context.Context, source api.Schema, current *api.CollectionAnswer, reweighs bool) (api.Schema, error) {
 	if current == nil {
 		return source, nil
+	}
+	if a.baseless[current.Name] {
+		return a.mergeWithoutBase(source, current, reweighs), nil
 	}
 
 	base, err := a.loadBase(ctx, current.Name)
@@ -117,7 +122,7 @@ func (a *applier) withOwnSettings(ctx context.Context, source api.Schema, curren
 		return source, err
 	}
 
-	// Without a base, the input's settings replace the target's defaults. Rules and synonyms are never defaults.
+	// The input's first settings replace the target's defaults. Rules and synonyms are never defaults.
 	target := schemaOf(current)
 	isFirst := len(base) == 0
 	if isFirst {

@@ -27,7 +27,8 @@ func TestSettingsMerge(t *testing.T) {
 		"changed in the source": {base: a, source: otherA, target: a, want: otherA},
 		"changed in the target": {base: a, source: a, target: otherA, want: otherA},
 		"changed in both":       {base: a, source: otherA, target: thirdA, want: otherA, replaced: "search.synonyms.a"},
-		"changed and removed":   {base: a, target: otherA, want: otherA},
+		"changed and removed":   {base: a, target: otherA, replaced: "search.synonyms.a"},
+		"removed and changed":   {base: a, source: otherA, want: otherA, replaced: "search.synonyms.a"},
 		"a repeated line":       {base: a, source: otherA, target: otherA, want: otherA},
 		"spelled-out defaults": {
 			source: `"language":"german","popularity":2`, target: `"language":"english","popularity":1`, want: `"language":"german","popularity":2`,
@@ -65,7 +66,24 @@ func TestSettingsMerge_ComparesEverySetting(t *testing.T) {
 			Rules:         map[string]api.Rule{"sale": {}},
 		},
 	}
-	if compared := len(fingerprintsOf(oneOfEach)); compared != settings {
+	const entryNames = 5 // Each entry has a second fingerprint for its name.
+	if compared := len(fingerprintsOf(oneOfEach)) - entryNames; compared != settings {
 		t.Errorf("the merge compares %d of %d settings", compared, settings)
+	}
+}
+
+func TestCommonFields(t *testing.T) {
+	t.Parallel()
+	type fields = map[string]int
+
+	for name, tc := range map[string]struct{ source, target, want fields }{
+		"all in the source": {target: fields{"title": 1}, want: fields{"title": 1}},
+		"all in the target": {source: fields{"title": 3}, want: fields{"title": 3}},
+		"overlapping":       {fields{"title": 3, "notes": 1}, fields{"title": 1, "cost": 1}, fields{"title": 3}},
+		"disjoint":          {fields{"notes": 1}, fields{"title": 1}, fields{"title": 1}},
+	} {
+		if got := commonFields(tc.source, tc.target); !reflect.DeepEqual(got, tc.want) {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
+		}
 	}
 }

@@ -75,6 +75,8 @@ type Input struct {
 	deletes map[string]bool
 	// analysis returns collection's analyzer version in the input, or 0 if it is unknown.
 	analysis func(ctx context.Context, collection string) (number int, isGuess bool, err error)
+	// settings returns collection's current settings in the source, or nil if it does not exist. It is nil for a file.
+	settings func(ctx context.Context, collection string) (*api.CollectionAnswer, error)
 	// lines returns the lines that follow the cursor after.
 	lines func(ctx context.Context, after string, target targetState) iter.Seq2[Line, error]
 	// scan passes all lines of one kind to visit, regardless of any cursor. For a cluster, it reads a new snapshot.
@@ -138,6 +140,7 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	in.origin = clusterID
 	in.inventory = s.inventory
 	in.deletions = s.deletions
+	in.settings = s.settings
 	in.analysis = func(ctx context.Context, collection string) (int, bool, error) {
 		number, err := s.analysis(ctx, collection)
 		return number, false, err
