@@ -146,6 +146,12 @@ func (j transferJob) effect(what string) api.Check {
 	return kit.Effect("%s would write the collections %s, which have no data in the target", what, names)
 }
 
+// warn shows a warning about the target. The commands in text get the target's context, because they would otherwise
+// get the command line's, which is the source of a copy.
+func (j transferJob) warn(text string) {
+	j.meter.Caution(transfer.CodeInexact, j.target.Commands(text))
+}
+
 // count shows the progress of a copy.
 func (j transferJob) count(lines uint64) {
 	if j.lines == 0 {
@@ -190,9 +196,8 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	if j.plan.Resumes {
 		j.meter.Note("continuing where an earlier run stopped")
 	}
-	warn := func(text string) { j.meter.Caution(transfer.CodeInexact, text) }
 	for _, warning := range j.plan.Warnings {
-		warn(warning)
+		j.warn(warning)
 	}
 
 	shown := 0
@@ -202,7 +207,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 			j.meter.Note("refused: " + why)
 		}
 	}
-	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.count, Reached: j.reached, Warn: warn, Note: j.meter.Note, Refused: refused})
+	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.count, Reached: j.reached, Warn: j.warn, Note: j.meter.Note, Refused: refused})
 	j.meter.Clear()
 	if err == nil && ctx.Err() == nil {
 		err = j.plan.CheckWhole(ctx)
