@@ -77,8 +77,8 @@ func (f *File) KeepTypes(types map[string]table.Type) {
 	}
 }
 
-// ShortLastRow calls table.Reader.ShortLastRow.
-func (f *File) ShortLastRow() int { return f.reader.ShortLastRow() }
+// BrokenEnd calls table.Reader.BrokenEnd.
+func (f *File) BrokenEnd() int { return f.reader.BrokenEnd() }
 
 // SawWrappers reports whether the first rows contain MongoDB Extended JSON values.
 func (f *File) SawWrappers() bool { return f.reader.SawWrappers() }

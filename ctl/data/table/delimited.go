@@ -88,6 +88,7 @@ type delimited struct {
 
 	narrowest    int // The fewest cells that any row has had, or 0 before the first row.
 	shortLastRow int // The latest row's line if it has fewer cells than every earlier row, or else 0.
+	firstMessage int // The line of the first error message since the latest complete row, or 0.
 }
 
 func (d *delimited) lookAhead() source {
@@ -185,6 +186,7 @@ func (d *delimited) next() (record, error) {
 
 		rec.cells = rec.cells[:min(len(rec.cells), len(d.columns))]
 		d.noteWidth(rec)
+		d.noteMessage(rec)
 		hasBareCell := slices.ContainsFunc(rec.cells, func(c cell) bool { return !c.quoted && c.filled() })
 		for i := range rec.cells {
 			rec.cells[i].column = d.columns[i]
@@ -204,11 +206,35 @@ func (d *delimited) noteWidth(rec record) {
 	d.narrowest = min(cmp.Or(d.narrowest, width), width)
 }
 
-// ShortLastRow returns the line of a delimited file's last row if that row has fewer cells than every other, as an error
-// message at the end of a failed export does. Otherwise it returns 0. Call it after Next has returned io.EOF.
-func (r *Reader) ShortLastRow() int {
+// errorPrefix matches the first cell of a typical error message, as in "PHP Fatal error: timeout" or "Killed".
+var errorPrefix = regexp.MustCompile(`\b(?i:error|exception|fatal|notice|panic|warning)\b.*:|(Error|Exception):|^(?i:aborted|error|killed|terminated|timeout)$`)
+
+// noteMessage records whether rec looks like an error message. Width alone cannot tell, because some programs omit a
+// row's trailing empty cells.
+func (d *delimited) noteMessage(rec record) {
+	first := rec.cells[0]
+	isShort := len(rec.cells) < len(d.columns)
+	isProse := len(rec.cells) > 1 && rec.cells[1].padded && !first.quoted && bytes.ContainsRune(first.text, ' ')
+
+	// Either sign suffices for a short row, but a complete row needs both.
+	isMessage := isShort && isProse
+	if !isMessage && (isShort || isProse) {
+		isMessage = errorPrefix.Match(first.text)
+	}
+
+	switch {
+	case isMessage:
+		d.firstMessage = cmp.Or(d.firstMessage, rec.line)
+	case !isShort:
+		d.firstMessage = 0
+	}
+}
+
+// BrokenEnd returns the line at which a delimited file's export seems to have failed, or 0. That is an error message after
+// the last complete row, or a last row with fewer cells than every other. Call it after Next has returned io.EOF.
+func (r *Reader) BrokenEnd() int {
 	if d, ok := r.source.(*delimited); ok {
-		return d.shortLastRow
+		return cmp.Or(d.firstMessage, d.shortLastRow)
 	}
 	return 0
 }

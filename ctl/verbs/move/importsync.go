@@ -66,9 +66,10 @@ func (r *importRun) checkComplete() error {
 	switch c := r.catalog; {
 	case c.Refused > 0:
 		cause = fmt.Sprintf("%s would be refused, and the first is %v", words.Plural(c.Refused, "row"), c.FirstRefused)
-	case r.file.ShortLastRow() > 0:
-		const format = "the last row (line %d) has fewer cells than every other, so the file seems to be cut off; if it is whole, add the missing delimiters"
-		cause = fmt.Sprintf(format, r.file.ShortLastRow())
+	case r.file.BrokenEnd() > 0:
+		const format = "it seems to be cut off at line %d, which is a short last row or looks like an error message; " +
+			"if that row is data, add any missing delimiters, and quote its first cell"
+		cause = fmt.Sprintf(format, r.file.BrokenEnd())
 	case c.Len() > 0:
 		return nil
 	}
