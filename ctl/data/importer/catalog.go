@@ -47,7 +47,9 @@ type entry struct {
 	shape unique.Handle[shape]
 	// blank holds the attributes of shape whose value is an empty string or a placeholder.
 	blank unique.Handle[shape]
-	// variants counts the item's rows, or the elements of the file's own variants column.
+	// filled counts, for each attribute, the variants that have a value for it.
+	filled unique.Handle[counters]
+	// variants counts the item's rows, or the elements of the file's own variants column, except for images.
 	variants uint32
 	// parent is the attribute that refers to the item's parent product, or 0 if the item is not a variant.
 	parent rune
@@ -72,6 +74,8 @@ type Catalog struct {
 	items   map[string]entry
 	runes   map[string]rune // by attribute name
 	kinds   Stock
+
+	counterIndex map[string]int // the index of each attribute in entry.filled
 
 	parentColumns map[string]bool // whether an attribute's name suggests that it refers to a parent product
 
@@ -104,7 +108,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
 		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{}, parentColumns: map[string]bool{},
-		omissions: map[shape]Tally{},
+		omissions: map[shape]Tally{}, counterIndex: map[string]int{},
 	}
 	var above head
 	e := newEncoder(f.Mapping, Types{})
@@ -141,7 +145,6 @@ func (f *File) Catalog() (*Catalog, error) {
 // entryOf describes the item with the given id as row alone defines it, and tallies its value types in c.kinds.
 func (c *Catalog) entryOf(row table.Row, id string) entry {
 	var given, blank strings.Builder
-	variants := uint64(1)
 	for _, f := range row.Fields {
 		if c.mapping.Kind != Items || !c.mapping.isAttribute(f.Name) {
 			continue
@@ -152,15 +155,19 @@ func (c *Catalog) entryOf(row table.Row, id string) entry {
 		if isBlank(f.JSON) {
 			blank.WriteRune(c.runeOf(f.Name))
 		}
-		if f.Name == variantsName {
-			variants = max(variants, countVariants(f.JSON))
-		}
+	}
+
+	var variants uint64
+	var filled counters
+	if c.mapping.Kind == Items {
+		variants, filled = c.countVariants(row)
 	}
 
 	return entry{
 		line:     row.Line,
 		shape:    unique.Make(shape(given.String())),
 		blank:    unique.Make(shape(blank.String())),
+		filled:   unique.Make(filled),
 		variants: uint32(variants),
 		parent:   c.parentOf(row, id),
 	}
@@ -214,7 +221,8 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 			}
 			all := earlier.shape.Value() + (given + shape(c.runeOf(variantsName))).without(earlier.shape.Value())
 			earlier.shape = unique.Make(all)
-			earlier.variants++
+			earlier.filled = unique.Make(earlier.filled.Value().plus(now.filled.Value()))
+			earlier.variants += now.variants
 			c.lastRow[above.row], c.items[now.id] = now.row, earlier
 		}
 		return ""

@@ -170,6 +170,7 @@ type Mapping struct {
 	likelySignal bool // findLikelySignal chose the signal column
 
 	choices Choices
+	isJSON  bool
 	present []string // columns seen in the look-ahead, plus nested paths in the first row
 	listing string   // present, formatted for messages
 	columns []string // set for a delimited file, where a missing value is an empty cell
@@ -180,6 +181,8 @@ type Mapping struct {
 // returns a *ColumnError if a required column is missing or several columns fit the same role.
 func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	m := &Mapping{Kind: kind, Columns: map[Role]string{}, choices: choices}
+	m.isJSON = strings.HasSuffix(r.Describe().Format, "json")
+
 	var free []string
 	for _, c := range r.Describe().Columns {
 		if !slices.Contains(r.Absent(), c.Name) {

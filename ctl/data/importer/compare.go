@@ -21,7 +21,7 @@ type Comparison struct {
 	// Existing counts the file's items that are already in the collection, and Losing counts how many of them
 	// lose an attribute.
 	Existing, Losing uint64
-	// Dropped counts the items that lose each attribute.
+	// Dropped counts the items that lose each attribute. An attribute of their variants is named as in "variants.price".
 	Dropped map[string]uint64
 	// Missing lists the ids that are not in the file, if Choices.DeleteMissing is set.
 	Missing []string
@@ -51,6 +51,8 @@ type Comparison struct {
 	emptied map[string]uint64
 	// shrinking counts the items that have fewer variants in the file.
 	shrinking uint64
+	// variantLosses describes, for each attribute of the stored variants, the values that the file empties.
+	variantLosses map[string]variantLoss
 }
 
 // Compare returns an empty Comparison for c.
@@ -58,6 +60,7 @@ func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
 		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{}, emptied: map[string]uint64{},
+		variantLosses: map[string]variantLoss{},
 	}
 }
 
@@ -98,9 +101,8 @@ func (c *Comparison) Add(id string, attrs []byte) {
 		c.noteLacking(values)
 	}
 	c.noteEmptied(e, values)
-	c.noteMissingVariants(e, values[variantsName])
 
-	loses := false
+	loses := c.noteVariantLosses(e, values[variantsName])
 	for name := range values {
 		isKept := name == variantsName && c.file.hasVariants(given) || given.has(c.file.runes[name])
 		switch {

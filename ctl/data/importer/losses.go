@@ -13,7 +13,8 @@ import (
 
 // An empty cell says that an item has no such attribute. A missing column says nothing: the file could be a
 // partial update, or a catalogue from which the attribute has been removed. A column that is suddenly empty for
-// most items is just as doubtful, because that is what a broken export looks like.
+// most items is just as doubtful, because that is what a broken export looks like. JSON has no header, and exporters
+// omit empty fields, so a field that no object has counts as a missing column only if most stored items have it.
 
 // minMassLoss is the number of items that must lose a value before the loss counts as more than an ordinary edit.
 const minMassLoss = 2
@@ -49,28 +50,81 @@ func (c *Comparison) noteEmptied(e entry, values map[string]json.RawMessage) {
 			continue
 		}
 
-		// noteMissingVariants covers the variants.
+		// noteVariantLosses covers the variants.
 		if name != variantsName && m.isAttribute(name) && c.file.hasColumn(name) {
 			c.emptied[name]++
 		}
 	}
 }
 
-// noteMissingVariants compares the number of an item's stored variants with the number in the file, which e describes.
-// Variants have no ids, so a variant that another one replaces is not missing.
-func (c *Comparison) noteMissingVariants(e entry, list []byte) {
-	stored, given := countVariants(list), uint64(e.variants)
-	c.Variants += stored
+// variantLoss describes how the variants of existing items lose their values for one attribute.
+type variantLoss struct {
+	variants, items uint64 // the variants that lose a value, and their items
+	// flattened counts the items that lose a value and had several. keepsSeveral is set if any item still has several.
+	flattened    uint64
+	keepsSeveral bool
+}
 
-	variants := c.file.runes[variantsName]
-	isKept := c.file.mapping.choices.Merge && !e.shape.Value().has(variants)
+// noteVariantLosses compares an item's stored variants with those in the file, which e describes. It reports whether it
+// has added to c.Dropped. Variants have no ids, so only numbers are compared, and a variant that another one
+// replaces is not missing.
+func (c *Comparison) noteVariantLosses(e entry, list []byte) (dropsValues bool) {
+	stored := tallyVariants(list)
+	c.Variants += stored.variants
+
+	isMerge := c.file.mapping.choices.Merge
+	isKept := isMerge && !e.shape.Value().has(c.file.runes[variantsName])
 	isUndecoded := c.file.kinds.kinds[variantsName][table.Text] > 0 // typeRemedy names the flag for this case.
-	if isKept || isUndecoded || given >= stored {
-		return
+	if isKept || isUndecoded {
+		return false
 	}
 
-	c.MissingVariants += stored - given
-	c.shrinking++
+	// The item itself stands for its only variant.
+	given := max(uint64(e.variants), 1)
+	missing := stored.variants - min(given, stored.variants)
+	if missing > 0 {
+		c.MissingVariants += missing
+		c.shrinking++
+	}
+
+	// If a whole column goes, or the list that the import has built from the columns, other checks report it.
+	hasListColumn := c.file.hasColumn(variantsName)
+	if !hasListColumn && !c.file.hasVariants(e.shape.Value()) {
+		return false
+	}
+
+	for name, before := range stored.filled {
+		if !hasListColumn && !c.file.hasColumn(name) {
+			continue
+		}
+
+		// A merge has its own warning about the variants that it replaces.
+		isLosing := c.noteVariantValues(name, before, c.file.variantValues(e, name), missing)
+		if isLosing && !isMerge {
+			c.Dropped[variantsName+"."+name]++
+			dropsValues = true
+		}
+	}
+	return dropsValues
+}
+
+// noteVariantValues records that the number of an item's variants with a value for an attribute goes from before to after.
+// It reports whether more values are lost than the item's missing variants account for.
+func (c *Comparison) noteVariantValues(attribute string, before, after, missing uint64) bool {
+	loss := c.variantLosses[attribute]
+	loss.keepsSeveral = loss.keepsSeveral || after > 1
+
+	isLosing := before > after+missing
+	if isLosing {
+		loss.variants += before - after - missing
+		loss.items++
+		if before > 1 {
+			loss.flattened++
+		}
+	}
+
+	c.variantLosses[attribute] = loss
+	return isLosing
 }
 
 // massLosses describes the attributes and variants that most items would lose. It disregards an attribute that only a
@@ -78,14 +132,27 @@ func (c *Comparison) noteMissingVariants(e entry, list []byte) {
 func (c *Comparison) massLosses() (losses []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.emptied)) {
 		losing := c.emptied[name]
-		isUsual := 2*c.stock.filled[name] > c.stock.items
-		if isUsual && losing >= minMassLoss && 2*losing > c.Existing {
+		if c.stock.isUsual(name) && losing >= minMassLoss && 2*losing > c.Existing {
 			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
 				words.Count(losing), words.Plural(c.Existing, "existing item"), name))
 		}
 	}
 
-	if c.shrinking >= minMassLoss && 2*c.MissingVariants > c.stock.variants {
+	all := c.stock.variants
+	for _, name := range slices.Sorted(maps.Keys(c.variantLosses)) {
+		loss := c.variantLosses[name]
+		isUsual := 2*all.filled[name] > all.variants
+		affectsMost := loss.items >= minMassLoss && 2*loss.variants > c.Variants
+
+		// Continuation rows can be a minority of the variants, and still lose every value.
+		emptiesContinuations := loss.flattened >= minMassLoss && !loss.keepsSeveral
+		if isUsual && (affectsMost || emptiesContinuations) {
+			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
+				words.Count(loss.variants), words.Plural(c.Variants, "variant"), name))
+		}
+	}
+
+	if c.shrinking >= minMassLoss && 2*c.MissingVariants > all.variants {
 		losses = append(losses, fmt.Sprintf("%s of %s would be removed", words.Count(c.MissingVariants), words.Plural(c.Variants, "variant")))
 	}
 	return losses
@@ -152,6 +219,10 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 	if id := c.file.mapping.Columns[ID]; lacking[id] {
 		doubt("existing items have an attribute %q, like the id column; pass --keep-id to keep it, or --keep-id=false to drop it", id)
 		delete(lacking, id)
+	}
+
+	if c.file.mapping.isJSON && !choices.Merge {
+		maps.DeleteFunc(lacking, func(name string, _ bool) bool { return !c.stock.isUsual(name) })
 	}
 
 	switch names := quoted(slices.Sorted(maps.Keys(lacking))); {

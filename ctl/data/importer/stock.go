@@ -19,7 +19,7 @@ type Stock struct {
 	varying map[string]bool // attributes that occur in variants
 
 	filled   map[string]uint64 // the number of items in which each attribute is not blank
-	variants uint64            // the number of variants in all items
+	variants variantTally      // of all items
 }
 
 // Add tallies an item's non-null attributes and returns them.
@@ -28,6 +28,7 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 	maps.DeleteFunc(values, func(_ string, v json.RawMessage) bool { return v[0] == 'n' })
 	if s.items == 0 {
 		s.varying, s.filled = map[string]bool{}, map[string]uint64{}
+		s.variants.filled = map[string]uint64{}
 	}
 
 	s.items++
@@ -38,7 +39,12 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 		}
 	}
 
-	s.variants += countVariants(values[variantsName])
+	tally := tallyVariants(values[variantsName])
+	s.variants.variants += tally.variants
+	for name, n := range tally.filled {
+		s.variants.filled[name] += n
+	}
+
 	maps.Copy(s.varying, variantNames(values[variantsName]))
 	return values
 }
@@ -46,14 +52,8 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 // isBlank reports whether a JSON value is an empty string or a placeholder such as "#N/A".
 func isBlank(v []byte) bool { return v[0] == '"' && table.IsMissing(v[1:len(v)-1]) }
 
-// countVariants returns the length of a JSON list of variants, or 0 for any other value.
-func countVariants(list []byte) uint64 {
-	var variants []struct{}
-	if len(list) == 0 || json.Unmarshal(list, &variants) != nil {
-		return 0
-	}
-	return uint64(len(variants))
-}
+// isUsual reports whether most items have a value for an attribute.
+func (s *Stock) isUsual(name string) bool { return 2*s.filled[name] > s.items }
 
 // variantNames returns the attribute names used in a JSON list of variants.
 func variantNames(list []byte) map[string]bool {
