@@ -74,6 +74,69 @@ func TestImport_ProtectsVariants(t *testing.T) {
 	})
 }
 
+func TestImport_ProtectsTheValuesOfVariants(t *testing.T) {
+	testenv.Slow(t)
+	try := shops(t)
+	const header = "handle,title,size,price\n"
+
+	try("rows", func(s shop) {
+		const hat, scarf = "a,Hat,S,1\na,,M,2\na,,L,3\n", "b,Scarf,S,4\nb,,M,5\nb,,L,6\n"
+		const bareHat, bareScarf = "a,Hat,S,1\na,,M,\na,,L,\n", "b,Scarf,S,4\nb,,M,\nb,,L,\n"
+		s.load(0, "items", header+hat+scarf, nightlySync)
+		s.stops("items", header+bareHat+bareScarf, nightlySync, "4 of 6 variants", `"price"`, "--replace")
+		s.stops("items", header+bareHat+bareScarf, "--merge", "4 of 6 variants")
+
+		s.load(0, "items", header+hat+bareScarf, nightlySync, `"variants.price" from 1 item`)
+		s.load(0, "items", header+bareHat+bareScarf, nightlySync+" --replace")
+		s.load(0, "items", header+bareHat+bareScarf, nightlySync)
+	})
+	try("few-continuation-rows", func(s shop) {
+		const others = "c,Bag,S,5\nd,Belt,S,6\n"
+		s.load(0, "items", header+"a,Hat,S,1\na,,M,2\nb,Cap,S,3\nb,,M,4\n"+others, nightlySync)
+		s.stops("items", header+"a,Hat,S,1\na,,M,\nb,Cap,S,3\nb,,M,\n"+others, nightlySync, "2 of 6 variants")
+	})
+	try("arrays", func(s shop) {
+		items := func(variants string) string {
+			return `{"id":"a","variants":[` + variants + "]}\n" + `{"id":"b","variants":[` + variants + "]}\n"
+		}
+		s.load(0, "items", items(`{"sku":"S","price":1,"sale":1},{"sku":"M","price":2},{"sku":"L","price":3}`), nightlySync)
+		s.stops("items", items(`{"sku":"S","price":null},{"sku":"M","price":null},{"sku":"L"}`), nightlySync, "6 of 6 variants", `"price"`)
+		s.stops("items", items(`{"sku":"","price":1},{"sku":"","price":2},{"sku":"","price":3}`), nightlySync, `"sku"`)
+		s.load(0, "items", items(`{"sku":"S","price":1},{"sku":"M","price":2},{"sku":"L","price":3}`), nightlySync)
+	})
+	try("null-lists", func(s shop) {
+		s.load(0, "items", `[{"id":"a","variants":[{"price":1}]},{"id":"b","variants":[{"price":2}]}]`, nightlySync)
+		s.stops("items", `[{"id":"a","variants":null},{"id":"b","variants":null}]`, nightlySync, "2 of 2 variants")
+	})
+}
+
+func TestImport_DoesNotCountImagesAsVariants(t *testing.T) {
+	testenv.Slow(t)
+
+	shops(t)("images", func(s shop) {
+		const header = "Handle,Title,Variant SKU,Image Src,Image Position\n"
+		const hat, scarf = "a,Hat,S,a.jpg,1\na,,M,,\n", "b,Scarf,S,b.jpg,1\nb,,M,,\n"
+		s.load(0, "items", header+hat+"a,,,c.jpg,2\na,,,d.jpg,3\n"+scarf+"b,,,e.jpg,2\n", nightlySync)
+		s.load(0, "items", header+hat+scarf, nightlySync)
+
+		// A new image does not make up for a missing variant.
+		s.load(exitcode.Refused, "items", header+hat+"b,Scarf,S,b.jpg,1\nb,,,e.jpg,2\n", nightlySync, "too_many_missing", "4 variants")
+	})
+}
+
+func TestImport_TakesAMissingJSONKeyForAnEmptyCell(t *testing.T) {
+	testenv.Slow(t)
+
+	shops(t)("sale", func(s shop) {
+		const others = `{"id":"b","title":"Cap","price":20}` + "\n" + `{"id":"c","title":"Bag","price":30}` + "\n"
+		s.load(0, "items", others+`{"id":"a","title":"Hat","price":10,"sale_price":5}`, nightlySync)
+		s.stops("items", `{"id":"a","price":9}`, "", `no column for "title",`, "--merge")
+
+		s.load(0, "items", others+`{"id":"a","title":"Hat","price":10}`, nightlySync, `"sale_price" from 1 item`)
+		s.has("a", `{"price":10,"title":"Hat"}`)
+	})
+}
+
 func TestImport_DoesNotTakeADuplicateForAVariant(t *testing.T) {
 	testenv.Slow(t)
 	try := shops(t)
@@ -115,6 +178,14 @@ func TestImport_DoesNotSyncAFileThatEndsWithAnError(t *testing.T) {
 		s.load(0, "items", whole, nightlySync)
 		s.load(exitcode.Refused, "items", whole+"ERROR 2013: Lost connection, retry later\n", nightlySync, "file_incomplete", "line 4")
 		s.load(exitcode.Refused, "items", whole+"Killed\n\n", nightlySync, "file_incomplete", "line 4")
+		for _, messages := range []string{
+			"Warning: query failed, retrying\nFatal error: timeout, giving up\n",
+			"Query failed, retrying\nStill no connection, giving up\n",
+			"Error,timeout\nError,timeout\n",
+			"Fatal error: timeout, retried twice, giving up\n",
+		} {
+			s.load(exitcode.Refused, "items", "sku,title,note\na,Hat,x\nb,Cap,y\n"+messages, nightlySync+" --replace", "file_incomplete", "line 4")
+		}
 
 		// Some programs omit a row's trailing empty cells.
 		s.load(0, "items", whole+"c,Bag\nd,Belt\n", nightlySync)

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -116,6 +118,102 @@ func TestCopy_KeepsTheTargetsOwnSettings(t *testing.T) {
 
 	p.exits(exitcode.OK, copyShop+" --again --merge --yes", "")
 	p.wantRules(p.new, "shop", nil)
+}
+
+// tidalctl 0.8.0 stored no merge base, so this test erases it.
+func TestCopy_ContinuesWithoutAMergeBase(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	target, err := client.New(client.Options{Endpoints: []string{p.new.Members[0].HTTP}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	baseNote := regexp.MustCompile(`^copy-[0-9a-f]{32}-0000$`)
+
+	begin := func(name, ownSettings string) (command string) {
+		command = "-c old copy --to new -o json --collection " + name
+		p.must(p.old, http.MethodPut, "/collections/"+name, `{"half_life":"72h","signals":{"view":{"weight":1}}}`)
+		p.must(p.old, http.MethodPost, "/signals", `{"collection":"`+name+`","item":"a","signal":"view"}`)
+		p.exits(exitcode.OK, command, "")
+		p.must(p.new, http.MethodPatch, "/collections/"+name, ownSettings)
+
+		var notes struct{ Sources []api.Source }
+		if err := p.new.Get(p.new.Members[0], "/sources?consistency=linearizable&collection="+name, &notes); err != nil {
+			t.Fatal(err)
+		}
+		i := slices.IndexFunc(notes.Sources, func(s api.Source) bool { return baseNote.MatchString(s.Name) })
+		if i < 0 {
+			t.Fatalf("there is no merge base among %v", notes.Sources)
+		}
+		if err := target.ForgetSource(t.Context(), notes.Sources[i]); err != nil {
+			t.Fatal(err)
+		}
+		return command
+	}
+	const own = `{"personal_feeds":false,"history_retention":"720h","like_min_users":5,"half_life":"48h",` +
+		`"signals":{"own":{"weight":2},"view":{"weight":3}},"search":{"popularity":2,"fields":{"title":1}}}`
+	const change = `{"search":{"synonyms":{"tv":["television"]}}}`
+
+	check := func(name string, popularity float64) {
+		t.Helper()
+		var got api.CollectionAnswer
+		if err := p.new.Get(p.new.Members[0], "/collections/"+name+"?consistency=linearizable", &got); err != nil {
+			t.Fatal(err)
+		}
+
+		isPrivate := !got.PersonalFeeds && got.HistoryRetention == "720h0m0s" && got.LikeMinUsers == 5 && len(got.Search.Fields) == 1
+		hasOwnWeights := got.HalfLife == "48h0m0s" && got.Signals["own"].Weight == 2 && got.Signals["view"].Weight == 3
+		if !isPrivate || !hasOwnWeights || len(got.Search.Synonyms) != 1 || *got.Search.Popularity != popularity {
+			t.Errorf("%s: the target has the settings %+v", name, got)
+		}
+	}
+
+	command := begin("unchanged", own)
+	p.exits(exitcode.OK, command, "")
+	p.must(p.old, http.MethodPatch, "/collections/unchanged", change)
+	p.exits(exitcode.OK, command, "")
+	check("unchanged", 2)
+
+	// The source's previous settings are gone by the time that the copy continues.
+	command = begin("changed", own)
+	p.must(p.old, http.MethodPatch, "/collections/changed", change)
+	p.exits(exitcode.OK, command, "search.popularity")
+	check("changed", 1)
+
+	p.must(p.old, http.MethodPatch, "/collections/changed", `{"search":{"popularity":3}}`)
+	p.exits(exitcode.OK, command, "")
+	check("changed", 3)
+}
+
+// olderAnalyzer is a network on which the collections of one member seem to have analyzer version 1.
+type olderAnalyzer struct {
+	http.Transport
+	endpoint string
+}
+
+func (o *olderAnalyzer) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := o.Transport.RoundTrip(r)
+	if err != nil || !strings.HasPrefix(r.URL.String(), o.endpoint+"/collections/") {
+		return response, err
+	}
+
+	body, err := io.ReadAll(response.Body)
+	body = regexp.MustCompile(`"analysis":\d`).ReplaceAll(body, []byte(`"analysis":1`))
+	err = errors.Join(err, response.Body.Close())
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	return response, err
+}
+
+func TestCopy_SuggestsCommandsForTheTarget(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	network := &olderAnalyzer{endpoint: p.new.Members[0].HTTP}
+	defer network.CloseIdleConnections()
+
+	exit, printed := p.run(t.Context(), network, "-c old copy --to new --collection parts")
+	if want := "tidalctl -c new collections set"; exit != exitcode.OK || !strings.Contains(printed, want) {
+		t.Errorf("exit %d, want 0 and %q:\n%s", exit, want, printed)
+	}
 }
 
 // The fingerprints of this many settings fill several notes in the target.
