@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
@@ -26,7 +27,8 @@ func newInspect() *cobra.Command {
 		Short: "Show a data directory's member, log position and problems",
 		Long: `Show which member a data directory belongs to, along with its term, last log entry, known commit index, applied
 index and latest membership. The command also reports problems: a copied directory, a corrupt or missing file, a
-lost Raft group or a corrupt log. It only reads, so it is safe to run on a directory that is broken or in use.
+lost Raft group, a corrupt log or a corrupt state. It only reads, so it is safe to run on a directory that is
+broken or in use. Unless the directory is in use, it verifies the whole state, which takes longer for a large one.
 Run "tidalctl explain CODE" to learn more about a problem.
 
 If a cluster has permanently lost its quorum, save the JSON output for each surviving member that is not running,
@@ -81,6 +83,8 @@ func runInspect(w io.Writer, fs vfs.FS, dir string, group ident.GroupID, output 
 	if err != nil {
 		return err
 	}
+	d.VerifyState(fs)
+
 	v := inspectionOf(d)
 	if output == "json" {
 		enc := json.NewEncoder(w)
@@ -100,6 +104,7 @@ func inspectionOf(d inspect.Directory) inspection {
 	v.RecoverView = status.DiskOf(recovery.Extent{
 		Identity: d.Identity, Term: max(d.Term, d.Vote.Term), Last: d.Last, Applied: d.Applied.Index, Commit: d.Commit, Digest: d.Digest, Roster: d.Roster, Conf: d.Conf,
 		Placement: d.Placement, Features: d.Features,
+		StateUnreadable: slices.ContainsFunc(d.Findings, func(f inspect.Finding) bool { return f.Code == inspect.FindingState }),
 	})
 	v.Group, v.Running = d.Group.String(), d.PID != 0
 	if d.Vote.Vote != 0 {

@@ -39,6 +39,19 @@ type RecoverView struct {
 	InLog []int `json:"in_log,omitempty"`
 	// CanErase is set if a plan for this member may have Erasures.
 	CanErase bool `json:"can_erase,omitempty"`
+	// StateUnreadable is set if the member has a log, but no state to continue from. Roster and History are then known
+	// only if the log records a roster; otherwise Roster.Version is 0.
+	StateUnreadable bool `json:"state_unreadable,omitempty"`
+}
+
+// RecoverLog is the response to GET /cluster/recover/log: the end of the log on one member's disk.
+type RecoverLog struct {
+	Member string `json:"member"`
+	// After is the entry that precedes Entries, and Last is the last of them.
+	After EntryRef `json:"after"`
+	Last  EntryRef `json:"last"`
+	// Entries is opaque to clients.
+	Entries []byte `json:"entries"`
 }
 
 // RecoverErasures is the response to GET /cluster/recover/erasures: the user tombstones on one member's disk.
@@ -93,6 +106,16 @@ type RecoverPlan struct {
 	// Erasures has the user deletions that the backup stores have and the survivor may lack, in the format of a store's
 	// erasure files. The recovery repeats them.
 	Erasures []byte `json:"erasures,omitempty"`
+	// Log has the entries that the survivor lacks, from a member whose log is newer but whose state is unusable.
+	Log *RecoverLog `json:"log,omitempty"`
+}
+
+// End returns the last entry that the recovery keeps.
+func (p RecoverPlan) End() EntryRef {
+	if p.Log != nil {
+		return p.Log.Last
+	}
+	return p.Last
 }
 
 // RecoverPlanSchema is what a plan of this version says it is.
@@ -101,7 +124,11 @@ const RecoverPlanSchema = "tidal.recover-plan/v1"
 // MaxRecoverPlanBytes bounds the body.
 const MaxRecoverPlanBytes = 16 << 20
 
-// MaxRecoverErasureBytes bounds RecoverPlan.Erasures. After base64 encoding, it leaves 1 MiB for the rest of the plan.
+// MaxRecoverLogBytes bounds RecoverLog.Entries, which are compressed.
+const MaxRecoverLogBytes = 8 << 20
+
+// MaxRecoverErasureBytes bounds RecoverPlan.Erasures together with the plan's log entries. After base64 encoding, it leaves
+// 1 MiB for the rest of the plan.
 const MaxRecoverErasureBytes = (MaxRecoverPlanBytes - 1<<20) / 4 * 3
 
 // RecoverAnswer is what a recovery did.

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/model/shard"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
+	"github.com/tidaldb/tidal/daemon/replication/integrity"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
@@ -35,6 +36,7 @@ type Directory struct {
 	// Log says that the log was read: Term, Last and Commit are known. State says so of the state: Applied,
 	// Conf and Roster are. The state of a running member is what it last flushed.
 	Log, State bool
+	stateDir   string
 
 	Term    uint64        // that it will not go back below
 	Last    ident.EntryID // of the log
@@ -42,7 +44,7 @@ type Directory struct {
 	Applied ident.EntryID // of the state; a start applies the rest of what is committed
 	Digest  state.Digest  // of the state at Applied; version 0: none is kept
 	// Roster and Conf are the membership at the end of the log, committed or not. Those of another group
-	// than 0 have no roster.
+	// than 0 have no roster. If the state cannot be read, Roster is the newest one in the log, if any.
 	Roster membership.Roster
 	Conf   *pb.ConfState
 	// Placement of the shards, at Applied.
@@ -101,6 +103,7 @@ func (d *Directory) find(code, detail string) {
 }
 
 func (d *Directory) readGroup(fs vfs.FS, g datadir.GroupContents) {
+	d.stateDir = g.StateDir
 	if err := d.readState(fs, g.StateDir); err != nil {
 		// A running member removes tables while they are looked for: that is no damage.
 		if d.PID == 0 {
@@ -110,18 +113,38 @@ func (d *Directory) readGroup(fs vfs.FS, g datadir.GroupContents) {
 		d.State = true
 	}
 	after, err := d.readLog(fs, g)
-	if err != nil || !d.Log || !d.State {
-		if err != nil {
-			d.find(FindingUnreadable, err.Error())
+	if err != nil {
+		d.find(FindingUnreadable, err.Error())
+		return
+	}
+	if !d.Log {
+		return
+	}
+	if !d.State {
+		if roster := newestRoster(after); roster.Version > d.Roster.Version {
+			d.Roster = roster
 		}
 		return
 	}
+
 	d.Commit = max(d.Commit, d.Applied.Index)
 	if d.Conf, d.Roster, err = apply.Foresee(d.Conf, d.Roster, after); err != nil {
 		d.find(FindingLogCorrupt, err.Error())
 	}
 	if d.Last.Index < d.Applied.Index && d.PID == 0 {
 		d.find("committed_missing", fmt.Sprintf("the log ends at index %d, the state reflects index %d", d.Last.Index, d.Applied.Index))
+	}
+}
+
+// VerifyState reads the whole state, of which ReadDirectory reads only a few keys, and adds a finding if it is corrupt. It
+// skips a directory that is in use, because its files may be replaced meanwhile, and a state that was deleted to make
+// room for a snapshot.
+func (d *Directory) VerifyState(fs vfs.FS) {
+	if !d.State || d.PID != 0 || d.Pending == "no_room" {
+		return
+	}
+	if err := state.Inspect(fs, d.stateDir, integrity.VerifyView); err != nil {
+		d.find(FindingState, err.Error())
 	}
 }
 

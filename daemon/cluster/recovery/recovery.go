@@ -2,7 +2,7 @@
 //
 // An operator makes a plan from the Extent of each disk that is left, and one member carries it out (Recover): its whole log
 // counts as committed, and the lost members are removed as if a majority had agreed. A plan is for exactly the state for
-// which it was made.
+// which it was made. If a member with an unusable state has a newer log, the plan carries the entries that the survivor lacks.
 //
 // Callers: member, ops.
 package recovery
@@ -58,6 +58,16 @@ type Plan struct {
 
 	// Erasures are user deletions from backup stores. The recovery repeats those that the survivor lacks.
 	Erasures entity.Erasures
+	// Tail is the end of another member's newer log. If it has entries, the recovery continues from the last of them.
+	Tail inspect.Tail
+}
+
+// end returns the last entry of the history that p ends.
+func (p Plan) end() ident.EntryID {
+	if len(p.Tail.Entries) > 0 {
+		return p.Tail.Last()
+	}
+	return p.Last
 }
 
 // Result is what a recovery did.
@@ -126,6 +136,10 @@ type Extent struct {
 	LastWrite ident.Stamp
 	// Quarantine of the replica; nil: it is sound.
 	Quarantine *lifecycle.Quarantine
+	// Votes is set if a quarantined replica is open and takes part in elections.
+	Votes bool
+	// StateUnreadable is set if only the log could be read. Such a member cannot be the survivor.
+	StateUnreadable bool
 }
 
 // Options configures New. Every field is required.
@@ -173,19 +187,19 @@ func (r *Recoverer) Extent() (Extent, error) {
 }
 
 // quarantinedExtent reads the disk, whether or not the replica is open. If the log is damaged, or ends before the
-// state, the state alone counts.
+// state, the state alone counts. If the state cannot be read, the log alone does.
 func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, error) {
 	d, err := inspect.ReadDirectory(r.opts.FS, r.opts.DataDir, 0, os.Getpid())
 	if err != nil {
 		return Extent{}, err
 	}
-	if !d.State {
+	if !d.State && !d.Log {
 		return Extent{}, q
 	}
 	s := Extent{
 		Identity: r.opts.Dir.Member(), Term: max(d.Term, d.Vote.Term, d.Applied.Term), Last: d.Last, Applied: d.Applied.Index, Commit: max(d.Commit, d.Applied.Index),
 		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Features: d.Features, Quarantine: &q.Quarantine,
-		LastWrite: d.LastWrite,
+		LastWrite: d.LastWrite, StateUnreadable: !d.State,
 	}
 	if !d.Log || d.Last.Index < d.Applied.Index {
 		s.Last, s.Commit = d.Applied, d.Applied.Index
@@ -193,9 +207,19 @@ func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, er
 	if k := r.opts.Maintainer(); k != nil {
 		if o := k.Participating(); o != nil {
 			s.Leader = o.Replica.Status().Leader
+			s.Votes = true
 		}
 	}
 	return s, nil
+}
+
+// survivorExtent is like Extent, but fails unless this member has a state to continue from.
+func (r *Recoverer) survivorExtent() (Extent, error) {
+	s, err := r.Extent()
+	if err == nil && s.StateUnreadable {
+		return Extent{}, &lifecycle.QuarantinedError{Quarantine: *s.Quarantine}
+	}
+	return s, err
 }
 
 // Cause returns the cause of the quarantine; empty: there is none.
@@ -267,12 +291,27 @@ func (p Plan) fits(s Extent) error {
 		return stale("last entry", p.Last, s.Last)
 	case p.Quarantine != s.Cause():
 		return stale("quarantine", cmp.Or(p.Quarantine, "none"), cmp.Or(s.Cause(), "none"))
-	case !p.names(s.Roster):
-		return stale("members", append(append([]ident.MemberID{p.Survivor}, p.Keeps...), p.GivesUp...), idsOf(s.Roster))
 	case p.Above < p.Term:
 		return fmt.Errorf("the highest term in the plan is %d, but its survivor is in term %d", p.Above, p.Term)
 	}
 	return nil
+}
+
+// prepare checks p against now, and returns the log that the recovery continues.
+func (r *Recoverer) prepare(p Plan, now Extent) (continued, error) {
+	if err := p.fits(now); err != nil {
+		return continued{}, err
+	}
+	next, err := r.continueLog(p, now)
+	if err != nil {
+		return continued{}, err
+	}
+
+	if !p.names(next.Roster) {
+		planned := slices.Concat([]ident.MemberID{p.Survivor}, p.Keeps, p.GivesUp)
+		return continued{}, &StalePlanError{"members", fmt.Sprint(planned), fmt.Sprint(idsOf(next.Roster))}
+	}
+	return next, nil
 }
 
 // names reports whether p decides about exactly the members of r.
@@ -298,7 +337,7 @@ func idsOf(r membership.Roster) []ident.MemberID {
 // cluster is a single frame of its log, which is written completely or not at all. If the replica was quarantined, it
 // may still be so after a crash; the same plan then ends the quarantine.
 func (r *Recoverer) Recover(ctx context.Context, p Plan) (Result, error) {
-	now, err := r.Extent()
+	now, err := r.survivorExtent()
 	if err != nil {
 		return Result{}, err
 	}
@@ -307,14 +346,22 @@ func (r *Recoverer) Recover(ctx context.Context, p Plan) (Result, error) {
 		return Result{}, lifecycle.ErrNoData
 	}
 	if p.done(now) && now.Quarantine == nil {
-		return Result{History: p.History, Last: p.Last, Already: true, Unchanged: true}, nil
+		return Result{History: p.History, Last: p.end(), Already: true, Unchanged: true}, nil
 	}
-	if err := r.checkLost(ctx, p, now.Roster); err != nil {
+
+	// The plan's entries may add members, which must be asked too. A member that responds is reported before a stale plan.
+	roster := now.Roster
+	next, unfit := r.prepare(p, now)
+	if unfit == nil {
+		roster = next.Roster
+	}
+	if err := r.checkLost(ctx, p, roster); err != nil {
 		return Result{}, err
 	}
-	if err := p.fits(now); err != nil && !p.done(now) {
-		return Result{}, err
+	if unfit != nil && !p.done(now) {
+		return Result{}, unfit
 	}
+
 	p.Erasures, err = r.missingErasures(p.Erasures, now)
 	if err != nil {
 		return Result{}, err
@@ -350,7 +397,7 @@ func (r *Recoverer) Recover(ctx context.Context, p Plan) (Result, error) {
 
 	names := make([]string, 0, len(p.GivesUp))
 	for _, id := range p.GivesUp {
-		names = append(names, now.Roster.NameOf(id))
+		names = append(names, roster.NameOf(id))
 	}
 	r.opts.Journal.Add(journal.Recovered{History: p.History.String(), Index: out.Last.Index, Lost: names})
 	return out, nil
@@ -382,7 +429,7 @@ func (r *Recoverer) checkLost(ctx context.Context, p Plan, roster membership.Ros
 	return errors.Join(errs...)
 }
 
-// force appends the membership changes of p to the log, and the fact that the whole log is committed, in one frame.
+// force appends p's entries and membership changes to the log, and the fact that the whole log is committed, in one frame.
 // The replica is closed, so nothing else writes to the log. This is the last check for changes since the plan was
 // made.
 //
@@ -391,9 +438,10 @@ func (r *Recoverer) checkLost(ctx context.Context, p Plan, roster membership.Ros
 //  3. empty entries up to the newest copy of a shard, which can be ahead of the log if it was fetched
 func (r *Recoverer) force(p Plan, was lifecycle.Opening, log *wal.Log) (Result, error) {
 	now, err := r.extent(was)
-	if err == nil {
-		err = p.fits(now)
+	if err != nil {
+		return Result{}, err
 	}
+	next, err := r.prepare(p, now)
 	if err != nil {
 		return Result{}, err
 	}
@@ -401,7 +449,7 @@ func (r *Recoverer) force(p Plan, was lifecycle.Opening, log *wal.Log) (Result, 
 	if err != nil {
 		return Result{}, fmt.Errorf("open the copies of shards: %w", err)
 	}
-	frame, err := r.vote(p, now)
+	frame, err := r.vote(p, next)
 	if err != nil {
 		return Result{}, err
 	}
@@ -409,40 +457,41 @@ func (r *Recoverer) force(p Plan, was lifecycle.Opening, log *wal.Log) (Result, 
 		return Result{}, err
 	}
 	err = pad(log, frame.HardState, newest)
-	return Result{History: p.History, Last: now.Last, Index: log.LastIndex()}, err
+	return Result{History: p.History, Last: next.Last, Index: log.LastIndex()}, err
 }
 
 // release is force for a quarantined replica, which gets a new log. It returns nil if p was carried out and
 // only the quarantine is left.
 func (r *Recoverer) release(p Plan) (Result, *continuation, error) {
-	now, err := r.Extent()
+	now, err := r.survivorExtent()
 	if err != nil {
 		return Result{}, nil, err
 	}
 	if p.done(now) {
-		return Result{History: p.History, Last: p.Last, Already: true}, nil, nil
+		return Result{History: p.History, Last: p.end(), Already: true}, nil, nil
 	}
-	if err := p.fits(now); err != nil {
+	next, err := r.prepare(p, now)
+	if err != nil {
 		return Result{}, nil, err
 	}
 	newest, err := r.opts.Copies.Newest()
 	if err != nil {
 		return Result{}, nil, fmt.Errorf("open the copies of shards: %w", err)
 	}
-	frame, err := r.vote(p, now)
-	c := &continuation{term: now.Term, last: now.Last, frame: frame, end: max(frame.HardState.GetCommit(), newest)}
-	return Result{History: p.History, Last: now.Last, Index: c.end}, c, err
+	frame, err := r.vote(p, next)
+	c := &continuation{term: now.Term, last: next.added.After, frame: frame, end: max(frame.HardState.GetCommit(), newest)}
+	return Result{History: p.History, Last: next.Last, Index: c.end}, c, err
 }
 
 // vote stores this member's vote for the term in which p is carried out, and returns the frame that does it.
-func (r *Recoverer) vote(p Plan, now Extent) (wal.Frame, error) {
+func (r *Recoverer) vote(p Plan, now continued) (wal.Frame, error) {
 	changes, err := membership.Recover(now.Roster, now.Conf, membership.Recovery{
 		Survivor: p.Survivor, GivesUp: p.GivesUp, History: p.History, At: r.opts.Now().UnixMilli(),
 	})
 	if err != nil {
 		return wal.Frame{}, err
 	}
-	term, last := max(p.Above, now.Term)+1, now.Last.Index
+	term, last := max(p.Above, now.Term, now.Last.Term)+1, now.Last.Index
 	frame := wal.Frame{HardState: &pb.HardState{Term: new(term), Vote: new(uint64(p.Survivor)), Commit: new(last + uint64(len(changes)))}}
 	for i, c := range changes {
 		data, err := proto.Marshal(c)
@@ -468,5 +517,8 @@ func (r *Recoverer) vote(p Plan, now Extent) (wal.Frame, error) {
 	if now.Features.Has(ident.CapResend) {
 		frame = reserveIndexes(frame, r.opts.ReservedIndexes)
 	}
+
+	// Another member's entries go in the same frame, so that a crash cannot leave them in the log without the recovery.
+	frame.Entries = slices.Concat(now.added.Entries, frame.Entries)
 	return frame, r.opts.Dir.SetVote(0, datadir.Vote{Term: term, Vote: uint64(p.Survivor)})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
 )
 
 // recoverWithin is how long a recovery may take: the lost members are asked once more, and the replica is opened
@@ -29,6 +30,24 @@ func (s *commands) getRecoverErasures(w http.ResponseWriter, _ *request) error {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, erasures)
+}
+
+// getRecoverLog returns log entries for a plan. They contain users' data, so the request is audited like a backup of the log.
+func (s *Server) getRecoverLog(w http.ResponseWriter, r *request) error {
+	after, err := r.params.uint("after_index", 0, 0, 1<<53)
+	if err != nil {
+		return err
+	}
+	if err := extend(w, recoverWithin); err != nil {
+		return err
+	}
+
+	log, err := s.commands.ops.RecoverLog(after)
+	if err != nil {
+		return err
+	}
+	s.reads.auditBackup(r, backup.PartLog, "")
+	return writeJSON(w, http.StatusOK, log)
 }
 
 // postRecover carries out a plan that a person has read. An unknown field is refused.

@@ -212,6 +212,7 @@ func (s *Server) routes() []route {
 		{"GET", "/cluster/ops/{id}", here, nil, 0, auth.Read, "200", s.commands.getOperation},
 		{"GET", "/cluster/recover", here, nil, 0, auth.Read, "200", s.commands.getRecover},
 		{"GET", "/cluster/recover/erasures", here, nil, 0, auth.Operate, "200", s.commands.getRecoverErasures},
+		{"GET", "/cluster/recover/log", here, []string{"after_index"}, 0, auth.Operate, "200", s.getRecoverLog},
 		{"POST", "/cluster/recover", here, nil, api.MaxRecoverPlanBytes, auth.Operate, "200", s.commands.postRecover},
 		{"GET", "/cluster/snapshot", here, []string{"of", "max_bytes"}, 0, auth.Operate, "200, the files of a new snapshot", s.reads.getSnapshot},
 		{"GET", "/cluster/snapshot/{id}/{file}", here, nil, 0, auth.Operate, "200, one snapshot file", s.reads.getSnapshotFile},

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/inspect"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/cluster/outbox"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
@@ -58,6 +59,8 @@ type Member interface {
 	Recover(ctx context.Context, p recovery.Plan) (recovery.Result, error)
 	// Tombstones returns the salt of the user hashes and the user deletions on this member's disk.
 	Tombstones() (entity.Salt, entity.Erasures, error)
+	// LogTail returns the entries after an index in the log on this member's disk.
+	LogTail(after uint64) (inspect.Tail, error)
 }
 
 // Replica is one open replica. *replica.Replica implements it.

@@ -2,12 +2,14 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/inspect"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
 	"github.com/tidaldb/tidal/daemon/model/entity"
@@ -48,6 +50,29 @@ func (o Repair) RecoverErasures() (api.RecoverErasures, error) {
 	return api.RecoverErasures{Salt: salt[:], Users: users.Encode()}, nil
 }
 
+// RecoverLog returns the entries after an index in the log on this member's disk. It needs neither a leader nor a state.
+func (o Repair) RecoverLog(after uint64) (api.RecoverLog, error) {
+	var encoded []byte
+	tail, err := o.opts.Member.LogTail(after)
+	if err == nil {
+		encoded, err = recovery.EncodeTail(tail)
+	}
+
+	if errors.Is(err, inspect.ErrTailTooLarge) {
+		return api.RecoverLog{}, api.BadField("after_index", "the entries after index %d do not fit in a plan, which holds %d MiB of compressed entries",
+			after, api.MaxRecoverLogBytes>>20)
+	}
+	if _, isMissing := errors.AsType[*inspect.NotFoundError](err); isMissing {
+		return api.RecoverLog{}, lifecycle.ErrNoData
+	}
+	if err != nil {
+		return api.RecoverLog{}, err
+	}
+	return api.RecoverLog{Member: o.name, After: entryRef(tail.After), Last: entryRef(tail.Last()), Entries: encoded}, nil
+}
+
+func entryRef(id ident.EntryID) api.EntryRef { return api.EntryRef{Term: id.Term, Index: id.Index} }
+
 // Recover carries out a plan that names this member as the survivor.
 func (o Repair) Recover(ctx context.Context, p api.RecoverPlan) (api.RecoverAnswer, error) {
 	plan, err := planOf(p)
@@ -64,7 +89,7 @@ func (o Repair) Recover(ctx context.Context, p api.RecoverPlan) (api.RecoverAnsw
 	o.awaitRecovered(ctx, r.Index)
 
 	answer := api.RecoverAnswer{
-		Member: o.name, History: r.History.String(), Last: api.EntryRef{Term: r.Last.Term, Index: r.Last.Index}, Index: r.Index, Already: r.Already,
+		Member: o.name, History: r.History.String(), Last: entryRef(r.Last), Index: r.Index, Already: r.Already,
 	}
 	ended(outcome{result: answer, unchanged: r.Unchanged}, nil)
 	return answer, nil
@@ -117,6 +142,15 @@ func planOf(p api.RecoverPlan) (recovery.Plan, error) {
 		out.Erasures, err = entity.DecodeErasures(p.Erasures)
 		if err != nil {
 			return bad("erasures", err)
+		}
+	}
+	if p.Log != nil {
+		out.Tail, err = recovery.DecodeTail(p.Log.Entries)
+		if err != nil {
+			return bad("log.entries", err)
+		}
+		if entryRef(out.Tail.Last()) != p.Log.Last {
+			return bad("log.last", fmt.Errorf("is not the last of the entries, which is %s", out.Tail.Last()))
 		}
 	}
 	if len(p.GivesUp) == 0 && p.Quarantine == "" {

@@ -173,7 +173,7 @@ func DiskOf(s recovery.Extent) api.RecoverView {
 		Name: id.Name, ID: IDText(id.ID), ClusterID: id.Cluster.String(), Incarnation: id.Incarnation.String(), BootEpoch: id.BootEpoch,
 		Group: api.LogGroup, Term: s.Term, Last: api.EntryRef{Term: s.Last.Term, Index: s.Last.Index},
 		CommitIndex: s.Commit, AppliedIndex: s.Applied, History: s.Roster.History.String(), Roster: RosterOf(s.Roster),
-		Shards: len(s.Placement.Shards), Copies: s.Placement.HeldBy(id.ID), CanErase: s.CanErase(),
+		Shards: len(s.Placement.Shards), Copies: s.Placement.HeldBy(id.ID), CanErase: s.CanErase(), StateUnreadable: s.StateUnreadable,
 	}
 	if s.Digest.Version != 0 {
 		v.Digest = new(s.Digest.Total().String())
@@ -186,7 +186,7 @@ func DiskOf(s recovery.Extent) api.RecoverView {
 		v.Leader = &name
 	}
 	if q := s.Quarantine; q != nil {
-		v.Quarantine = quarantineOf(q, q.Cause.Conduct().Votes)
+		v.Quarantine = quarantineOf(q, s.Votes)
 	}
 	return v
 }

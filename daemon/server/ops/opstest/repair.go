@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/inspect"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/cluster/recovery"
 	"github.com/tidaldb/tidal/daemon/datadir"
@@ -36,6 +37,11 @@ func (m *Member) Extent() (recovery.Extent, error) {
 // Tombstones implements ops.Member.
 func (m *Member) Tombstones() (entity.Salt, entity.Erasures, error) {
 	return entity.Salt{}, nil, member.ErrNotInitialized
+}
+
+// LogTail implements ops.Member.
+func (m *Member) LogTail(uint64) (inspect.Tail, error) {
+	return inspect.Tail{}, member.ErrNotInitialized
 }
 
 // Recover implements ops.Member.

@@ -1,0 +1,111 @@
+package inspect
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/model/membership"
+	"github.com/tidaldb/tidal/daemon/wal"
+)
+
+// Tail is the end of a log: consecutive entries, and the id of the entry that precedes them.
+type Tail struct {
+	After   ident.EntryID
+	Entries []*pb.Entry
+}
+
+// Last returns the id of the last entry in t, or t.After if t has no entries.
+func (t Tail) Last() ident.EntryID {
+	if len(t.Entries) == 0 {
+		return t.After
+	}
+	return IDOf(t.Entries[len(t.Entries)-1])
+}
+
+// IDOf returns the term and index of e.
+func IDOf(e *pb.Entry) ident.EntryID { return ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()} }
+
+// ErrTailTooLarge is returned by Log.ReadTail if the entries exceed its limit.
+var ErrTailTooLarge = errors.New("the entries are too large")
+
+// ReadTail returns the entries that follow the index after. If the log begins later or ends earlier, the tail follows
+// the log's base or its last entry instead. ReadTail returns ErrTailTooLarge once it holds more than maxBytes of data.
+func (l Log) ReadTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
+	var entries []*pb.Entry // from the index after on, which supplies the term of Tail.After
+	size := 0
+	recovered, err := wal.Scan(fs, l.Dir, l.Group, func(f wal.FrameInfo) error {
+		if len(f.Entries) == 0 {
+			return nil
+		}
+
+		// A frame replaces any earlier entries from its first index on.
+		for len(entries) > 0 && entries[len(entries)-1].GetIndex() >= f.Entries[0].ID.Index {
+			size -= len(entries[len(entries)-1].Data)
+			entries = entries[:len(entries)-1]
+		}
+
+		for _, e := range f.Entries {
+			if e.ID.Index >= after {
+				entries = append(entries, &pb.Entry{Type: e.Type.Enum(), Term: new(e.ID.Term), Index: new(e.ID.Index), Data: bytes.Clone(e.Data)})
+				size += len(e.Data)
+			}
+		}
+		if size > maxBytes {
+			return ErrTailTooLarge
+		}
+		return nil
+	})
+	if err != nil {
+		return Tail{}, fmt.Errorf("read the log after index %d: %w", after, err)
+	}
+
+	entries = slices.DeleteFunc(entries, func(e *pb.Entry) bool { return e.GetIndex() <= recovered.Base.Index })
+	switch {
+	case len(entries) == 0:
+		return Tail{After: recovered.Last}, nil
+	case after <= recovered.Base.Index:
+		return Tail{After: recovered.Base, Entries: entries}, nil
+	}
+	return Tail{After: IDOf(entries[0]), Entries: entries[1:]}, nil
+}
+
+// newestRoster returns the newest roster that any of entries records, or the zero roster if none does.
+func newestRoster(entries []*pb.Entry) (newest membership.Roster) {
+	for _, e := range entries {
+		roster, err := membership.DecodeRoster(rosterRecord(e))
+		if err == nil && roster.Version > newest.Version {
+			newest = roster
+		}
+	}
+	return newest
+}
+
+// rosterRecord returns the encoded roster in e, or nil if it has none.
+func rosterRecord(e *pb.Entry) []byte {
+	if e.GetType() == pb.EntryConfChangeV2 {
+		var change pb.ConfChangeV2
+		if err := proto.Unmarshal(e.GetData(), &change); err != nil {
+			return nil
+		}
+		return change.GetContext()
+	}
+
+	entry, err := command.Decode(e.GetData())
+	if err != nil || entry.Kind != command.KindRoster {
+		return nil
+	}
+	return entry.Roster
+}
+
+// ChangesMembership reports whether e changes the roster or Raft's configuration.
+func ChangesMembership(e *pb.Entry) bool {
+	return e.GetType() != pb.EntryNormal || rosterRecord(e) != nil
+}
