@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -85,6 +86,44 @@ func (c *Client) RecoverErasures(ctx context.Context, plan api.RecoverPlan) (api
 
 	err = json.Unmarshal(body, &erasures)
 	return erasures, err
+}
+
+// RecoverLog returns the entries after an index in the log on a member's disk, for a recovery plan.
+func (c *Client) RecoverLog(ctx context.Context, member string, after uint64) (log api.RecoverLog, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+
+	// If discovery has failed, the places have no names, and any of them may lead to the member.
+	err = fmt.Errorf("the address of %s is unknown; add it with --endpoint", member)
+	for _, place := range c.everyMember(ctx) {
+		if place.Member != member && place.Member != "" {
+			continue
+		}
+
+		log, err = c.recoverLogAt(ctx, place, member, after)
+		if _, refused := errors.AsType[*ProblemError](err); err == nil || refused {
+			break
+		}
+	}
+	return log, err
+}
+
+func (c *Client) recoverLogAt(ctx context.Context, place Place, member string, after uint64) (api.RecoverLog, error) {
+	endpoint, err := c.lastRoute(ctx, place)
+	if err != nil {
+		return api.RecoverLog{}, err
+	}
+
+	target := endpoint.JoinPath("/cluster/recover/log")
+	target.RawQuery = "after_index=" + strconv.FormatUint(after, 10)
+	_, body, err := c.fetchFrom(ctx, member, target)
+	if err != nil {
+		return api.RecoverLog{}, err
+	}
+
+	var log api.RecoverLog
+	err = json.Unmarshal(body, &log)
+	return log, err
 }
 
 // Recover sends a plan to its survivor only, directly or through another member. Errors: *ProblemError, *UnreachableError,

@@ -21,23 +21,43 @@ import (
 //
 // The best survivor is the one whose log ends last, by term and then by index, as in an election: it has everything
 // that a majority acknowledged and that any of these members still has. It may be quarantined, but a member whose
-// state may be wrong is the last choice. Only a running member can carry out a plan.
+// state may be wrong is the last choice, and one whose state is unreadable is never chosen. If such a member has a newer
+// log, NewerLogs returns it, and PlanWithLog keeps its entries. Only a running member can carry out a plan.
 func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan, error) {
-	views, err := oneCluster(views)
+	views, best, err := chooseSurvivor(views)
 	if err != nil {
 		return api.RecoverPlan{}, err
 	}
-	best := slices.MaxFunc(views, func(a, b api.RecoverView) int {
+	return planFrom(best, views, nonce, at)
+}
+
+// chooseSurvivor returns the views that count for a plan, and the best survivor among them.
+func chooseSurvivor(all []api.RecoverView) (views []api.RecoverView, best api.RecoverView, err error) {
+	views, err = oneCluster(all)
+	if err != nil {
+		return nil, best, err
+	}
+
+	best = slices.MaxFunc(views, func(a, b api.RecoverView) int {
 		return cmp.Or(
+			compareBool(!a.StateUnreadable, !b.StateUnreadable),
 			compareBool(!mayBeWrong(a), !mayBeWrong(b)),
-			cmp.Compare(a.Last.Term, b.Last.Term),
-			cmp.Compare(a.Last.Index, b.Last.Index),
+			compareBool(!failsToOpen(a), !failsToOpen(b)),
+			compareLogs(a.Last, b.Last),
 			compareBool(!lastResort(a, views), !lastResort(b, views)),
 			cmp.Compare(a.CommitIndex, b.CommitIndex),
 			compareBool(a.Quarantine == nil, b.Quarantine == nil),
 			compareBool(a.Running, b.Running),
 			cmp.Compare(b.Name, a.Name))
 	})
+	if best.StateUnreadable {
+		return nil, best, fmt.Errorf("the state on %s is unreadable, and no other member has one to continue from: start a member that does, or restore a backup", best.Name)
+	}
+	return views, best, nil
+}
+
+// planFrom returns the plan to continue from best.
+func planFrom(best api.RecoverView, views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan, error) {
 	history, err := nextHistory(best.History, nonce)
 	if err != nil {
 		return api.RecoverPlan{}, err
@@ -55,7 +75,7 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 	for _, m := range best.Roster.Members {
 		x := api.RecoverMember{Name: m.Name, ID: m.ID, Incarnation: m.Incarnation, Role: m.Role, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr}
 		v, found := viewOf(views, m)
-		votes := found && (v.Quarantine == nil || v.Quarantine.Votes)
+		votes := found && canVote(v)
 		if m.Role == api.RoleVoter {
 			voters++
 			if votes {
@@ -64,13 +84,13 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 		}
 		switch {
 		case m.ID == best.ID:
-			x.Why = fmt.Sprintf("it has the newest log, which ends at index %d in term %d", best.Last.Index, best.Last.Term)
-			if m.Role == api.RoleNonVoter {
-				x.Why += "; it is a non-voter, and becomes a voter"
-			}
+			x.Why = survivorReason(x, fmt.Sprintf("it has the newest log, which ends at index %d in term %d", best.Last.Index, best.Last.Term))
 			p.Survivor = x
+		case found && !votes && v.Quarantine == nil:
+			x.Why = "its state is corrupt, so it cannot vote; after the recovery, let it join with an empty directory"
+			p.GivesUp = append(p.GivesUp, x)
 		case found && !votes:
-			x.Why = fmt.Sprintf("it is quarantined (%s) and cannot vote; stop it before you apply the plan, and let it join with an empty directory", v.Quarantine.Cause)
+			x.Why = fmt.Sprintf("it is quarantined (%s) and cannot vote; stop it before you apply the plan, and afterwards let it join with an empty directory", v.Quarantine.Cause)
 			p.GivesUp = append(p.GivesUp, x)
 		case found && v.CommitIndex > best.Last.Index: // it would count as one that has what it only knows to be committed
 			x.Why = fmt.Sprintf("its commit index %d is past the end of the survivor's log; stop it before you apply the plan, and let it join with an empty directory", v.CommitIndex)
@@ -100,6 +120,27 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 	return p, nil
 }
 
+// survivorReason adds to why that survivor will be promoted, if it is a non-voter.
+func survivorReason(survivor api.RecoverMember, why string) string {
+	if survivor.Role == api.RoleNonVoter {
+		return why + "; it is a non-voter, and becomes a voter"
+	}
+	return why
+}
+
+// canVote reports whether the member votes or, if it is stopped, is expected to once it starts.
+func canVote(v api.RecoverView) bool {
+	if v.Quarantine != nil {
+		return v.Quarantine.Votes
+	}
+	return !v.StateUnreadable
+}
+
+// failsToOpen reports whether the member's state has errors that keep its replica closed.
+func failsToOpen(v api.RecoverView) bool {
+	return v.Quarantine != nil && v.Quarantine.Cause == "state_error" && !v.Quarantine.Votes
+}
+
 // lastResort reports whether v is a non-voter, and a sound, running voter has the same log. The voter is then the better survivor,
 // because the operator chose its region for the leader.
 func lastResort(v api.RecoverView, views []api.RecoverView) bool {
@@ -112,7 +153,7 @@ func lastResort(v api.RecoverView, views []api.RecoverView) bool {
 }
 
 // oneCluster keeps the views of the latest history, and refuses those that cannot be of one cluster that
-// has lost its leader.
+// has lost its leader. It keeps every view with an unreadable state, which may not know its history.
 func oneCluster(views []api.RecoverView) ([]api.RecoverView, error) {
 	if len(views) == 0 {
 		return nil, errors.New("no member responds, and no inspection was given")
@@ -130,11 +171,13 @@ func oneCluster(views []api.RecoverView) ([]api.RecoverView, error) {
 		case v.Leader != nil:
 			return nil, fmt.Errorf("%s is in contact with the leader %s: the cluster needs no recovery", v.Name, *v.Leader)
 		}
-		latest = max(latest, epoch)
+		if !v.StateUnreadable {
+			latest = max(latest, epoch)
+		}
 	}
 	var kept []api.RecoverView
 	for _, v := range views {
-		if epoch, _ := epochOf(v.History); epoch < latest {
+		if epoch, _ := epochOf(v.History); epoch < latest && !v.StateUnreadable {
 			continue
 		}
 		if i := slices.IndexFunc(kept, func(k api.RecoverView) bool { return k.ID == v.ID }); i >= 0 {
@@ -146,8 +189,11 @@ func oneCluster(views []api.RecoverView) ([]api.RecoverView, error) {
 			}
 			continue
 		}
-		if len(kept) > 0 && kept[0].History != v.History {
-			return nil, fmt.Errorf("%s belongs to history %s, and %s to history %s: they were recovered separately and cannot be merged", kept[0].Name, kept[0].History, v.Name, v.History)
+		isSeparate := func(k api.RecoverView) bool {
+			return !k.StateUnreadable && !v.StateUnreadable && k.History != v.History
+		}
+		if i := slices.IndexFunc(kept, isSeparate); i >= 0 {
+			return nil, fmt.Errorf("%s belongs to history %s, and %s to history %s: they were recovered separately and cannot be merged", kept[i].Name, kept[i].History, v.Name, v.History)
 		}
 		kept = append(kept, v)
 	}
@@ -215,7 +261,7 @@ func mayLose(v api.RecoverView, voters int) []string {
 
 // mayBeWrong reports whether the member is quarantined because of its state, not because of what it has lost.
 func mayBeWrong(v api.RecoverView) bool {
-	return v.Quarantine != nil && slices.Contains([]string{"divergent", "state_error", "assertion"}, v.Quarantine.Cause)
+	return v.Quarantine != nil && slices.Contains([]string{"divergent", "state_error", "no_room", "assertion"}, v.Quarantine.Cause)
 }
 
 func compareBool(a, b bool) int {

@@ -53,7 +53,7 @@ member. The lost members are removed from the cluster, and are rejected if they 
 func newRecoverPlanCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recover-plan", "A recovery plan: recover plan.", planAnswer{})
 	var file string
-	var inspections []string
+	var inspections, override []string
 	var search storeSearch
 	cmd := &cobra.Command{
 		Use:   "plan --out FILE",
@@ -66,6 +66,11 @@ lists the survivor (the member with the most recent log), the members to keep, a
 members to give up because they neither responded nor were inspected. The survivor may be a
 quarantined member. In that case the plan shows which entries may be missing, and the
 recovery lifts the quarantine.
+
+A member whose state is corrupt cannot be the survivor, but its log may be the most recent.
+Start it before you make the plan, which then includes the entries that the survivor lacks.
+If it cannot include them, the command fails, unless you accept their loss with
+--override=newer_log.
 
 The plan also lists shards that have no replica on any remaining member. Such a shard is
 rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
@@ -82,8 +87,8 @@ In a container with no writable directory, use "--out -" to write the plan to st
 and its summary to standard error. "--inspection -" reads any number of inspections from
 standard input.
 
-Exit 0: the plan was written. 6: there is nothing to recover, or nothing to recover
-from. 7: no member with a log responded.`,
+Exit 0: the plan was written. 6: there is nothing to recover or to recover from, or the plan
+would discard a newer log. 7: no member with a log responded.`,
 		Example: `  tidalctl recover plan --out plan.json
   tidalctl recover plan --out plan.json --inspection us-west.json
   tidalctl recover plan --out plan.json --store /mnt/backups/orders --identity key.txt
@@ -93,12 +98,13 @@ from. 7: no member with a log responded.`,
 			if file == "" {
 				return kit.BadArgument("--out is required: the file for the plan", "tidalctl recover plan --out plan.json")
 			}
-			return runRecoverPlan(cmd.Context(), f, file, inspections, search)
+			return runRecoverPlan(cmd.Context(), f, file, inspections, override, search)
 		},
 	}
 	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist; - is standard output")
 	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
 	cmd.Flags().StringArrayVar(&search.extra, "store", nil, "also read user deletions from this backup `store` (repeatable)")
+	kit.OverrideFlag(cmd, &override, checkNewerLog)
 	kit.FlagFiles(cmd, "inspection", "out", "store")
 	return search.keys.AddIdentity(cmd)
 }
@@ -140,7 +146,7 @@ Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
 	return f.WithPreview(cmd, previewRecover(f))
 }
 
-func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections []string, search storeSearch) error {
+func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections, override []string, search storeSearch) error {
 	const notMade = "no plan was made"
 	if err := search.validate(); err != nil {
 		return ctl.Failed(notMade, err)
@@ -169,7 +175,13 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil {
 		return ctl.Failed(notMade, &cmderr.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}
+
+	p, leftOut := includeNewestLog(ctx, f, p, views)
 	if err := refuseDuringRestore(p, running); err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	p, err = discardLogs(p, append(leftOut, unreadLogs(p, running)...), override)
+	if err != nil {
 		return ctl.Failed(notMade, err)
 	}
 
@@ -257,7 +269,7 @@ func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
 
 // readInspections reads "tidald inspect" output for members that cannot be started. It rejects a data
 // directory that was in use, because the running process must be queried instead. It also rejects one that is
-// corrupt or fenced: the plan must give up that member unless it responds.
+// fenced, or has any problem besides a corrupt state: the plan must give up that member unless it responds.
 func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverView, error) {
 	var views []api.RecoverView
 	for _, path := range files {
@@ -276,20 +288,32 @@ func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverV
 	return views, nil
 }
 
+// inspectionFinding is a problem that "tidald inspect" has found.
+type inspectionFinding struct {
+	Code string `json:"code"`
+}
+
 // nextInspection decodes and validates one inspection from d. name identifies the input in errors.
 func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
 	var v struct {
-		State   string `json:"state"`
-		Pending string `json:"latched"`
+		State    string              `json:"state"`
+		Pending  string              `json:"latched"`
+		Findings []inspectionFinding `json:"findings"`
 		api.RecoverView
 	}
-	switch err := d.Decode(&v); {
+	err := d.Decode(&v)
+
+	isOtherProblem := func(f inspectionFinding) bool { return f.Code != "state_error" }
+	v.StateUnreadable = len(v.Findings) > 0 && !slices.ContainsFunc(v.Findings, isOtherProblem)
+	hasUsableLog := v.State == "sound" || v.StateUnreadable
+
+	switch {
 	case err != nil || v.State == "":
 		return v.RecoverView, kit.BadArgument(name+" is not the output of tidald inspect -o json", "tidald inspect -o json DIR")
 	case v.State == "in_use":
 		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", name, v.Name)}
-	case v.State != "sound", v.Pending == "amnesia", v.Pending == "former_history":
-		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); without this file, the plan gives up its member", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
+	case !hasUsableLog, v.Pending == "amnesia", v.Pending == "former_history":
+		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); start its member so that the plan can use what is intact, or leave out this file to give the member up", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
 	}
 	return v.RecoverView, nil
 }
@@ -367,6 +391,7 @@ const feedsExpire = "Every change feed expires: its consumer has to read the dat
 func planSummary(p api.RecoverPlan) []string {
 	survivor := recovery.Label(p, p.Survivor)
 	lines := []string{fmt.Sprintf("The cluster continues from %s, whose log ends at index %d in term %d.", survivor, p.Last.Index, p.Last.Term)}
+	lines = append(lines, logNotes(p)...)
 	if names := planNames(p, p.Keeps); names != "" {
 		lines = append(lines, "Also kept: "+names+".")
 	}
@@ -394,8 +419,9 @@ func planDocument(answer planAnswer) output.Document {
 		for _, m := range p.GivesUp {
 			row(m, "given up")
 		}
-		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
-			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire}, erasureNotes(p), answer.storeNotes(), recovery.ShardNotes(p))}
+		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat(logNotes(p), []string{
+			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.",
+			"If a member that does not respond still has its disk, start it and make a new plan, even if its data is corrupt.", mayBeLost}, p.MayLose, []string{feedsExpire}, erasureNotes(p), answer.storeNotes(), recovery.ShardNotes(p))}
 	}}
 }
 

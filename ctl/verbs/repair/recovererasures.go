@@ -17,6 +17,7 @@ import (
 // complete adds what the backup stores have to a plan. It never fails, because no store may hold up a recovery.
 func (s storeSearch) complete(ctx context.Context, f *kit.Factory, c *client.Client, p api.RecoverPlan, views []api.RecoverView, running []api.LocalStatus) planAnswer {
 	survivor := survivorView(p, views)
+	survivor.Last = p.End()
 	places := s.places(f, p, running)
 
 	// The survivor is asked first, because a store may use up the command's timeout.
@@ -69,7 +70,11 @@ func withStores(p api.RecoverPlan, canErase bool, known tombstones, reports []st
 	}
 	missing := entity.MergeErasures(sets...).For(known.salt).Without(known.users)
 
-	erased := newestWithin(missing, api.MaxRecoverErasureBytes)
+	room := api.MaxRecoverErasureBytes
+	if p.Log != nil {
+		room -= len(p.Log.Entries)
+	}
+	erased := newestWithin(missing, room)
 	if len(erased) > 0 {
 		p.Erasures = erased.Encode()
 	}

@@ -1,0 +1,154 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// compareLogs orders two logs by their last entries, as a Raft election does.
+func compareLogs(a, b api.EntryRef) int {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
+}
+
+// NewerLogs returns the views of the members whose logs are more up to date than that of p's survivor, newest first. Those
+// members were passed over because their state is unusable, but their logs may hold acknowledged writes.
+func NewerLogs(p api.RecoverPlan, survivor api.RecoverView, views []api.RecoverView) (newer []api.RecoverView) {
+	for _, v := range views {
+		isSameMember := func(other api.RecoverView) bool { return other.ID == v.ID && other.Running }
+		isSuperseded := !v.Running && slices.ContainsFunc(views, isSameMember)
+		if compareLogs(v.Last, p.Last) > 0 && !isSuperseded && !isLeftBehind(v, survivor) {
+			newer = append(newer, v)
+		}
+	}
+
+	slices.SortStableFunc(newer, func(a, b api.RecoverView) int { return compareLogs(b.Last, a.Last) })
+	return newer
+}
+
+// isLeftBehind reports whether v's log belongs to a history that an earlier recovery has ended.
+func isLeftBehind(v, survivor api.RecoverView) bool {
+	if !hasRoster(v) {
+		return slices.ContainsFunc(survivor.Roster.Tombstones, func(t api.Tombstone) bool { return t.ID == v.ID })
+	}
+
+	// Plan has validated both histories.
+	epoch, _ := epochOf(v.History)
+	current, _ := epochOf(survivor.History)
+	return epoch < current
+}
+
+// hasRoster reports whether v's roster and history are known. Without a state, they are known only if the log records them.
+func hasRoster(v api.RecoverView) bool { return !v.StateUnreadable || v.Roster.Version > 0 }
+
+// PlanWithLog is like Plan, but continues the survivor's log with log, which was read from source, one of NewerLogs.
+func PlanWithLog(views []api.RecoverView, source api.RecoverView, log api.RecoverLog, nonce uint64, at time.Time) (api.RecoverPlan, error) {
+	views, survivor, err := chooseSurvivor(views)
+	if err != nil {
+		return api.RecoverPlan{}, err
+	}
+
+	switch {
+	case log.Last != source.Last:
+		return api.RecoverPlan{}, fmt.Errorf("its log now ends at index %d in term %d", log.Last.Index, log.Last.Term)
+	case log.After.Index > survivor.Last.Index:
+		return api.RecoverPlan{}, fmt.Errorf("its log no longer has the entries up to index %d", log.After.Index)
+	case log.After.Index == survivor.Last.Index && log.After != survivor.Last:
+		return api.RecoverPlan{}, fmt.Errorf("its log conflicts with %s's at index %d", survivor.Name, log.After.Index)
+	case hasRoster(source) && source.History != survivor.History:
+		return api.RecoverPlan{}, fmt.Errorf("it belongs to history %s, and %s to history %s", source.History, survivor.Name, survivor.History)
+	case hasRoster(source) && source.Roster.Version < survivor.Roster.Version:
+		return api.RecoverPlan{}, fmt.Errorf("its log conflicts with a membership change in %s's", survivor.Name)
+	}
+
+	combined := survivor
+	combined.Last = log.Last
+	combined.CommitIndex = max(survivor.CommitIndex, source.CommitIndex)
+	if hasRoster(source) {
+		combined.Roster = source.Roster
+	}
+
+	p, err := planFrom(combined, views, nonce, at)
+	if err != nil {
+		return api.RecoverPlan{}, err
+	}
+
+	// The survivor compares these fields with its own disk.
+	p.Last = survivor.Last
+	p.RosterVersion = survivor.Roster.Version
+
+	p.Log = &log
+	p.AboveTerm = max(p.AboveTerm, log.Last.Term)
+	p.Survivor.Why = survivorReason(p.Survivor, fmt.Sprintf("it has the newest usable state, and the plan adds %s's log entries up to index %d in term %d",
+		source.Name, log.Last.Index, log.Last.Term))
+	return p, nil
+}
+
+// Lacks describes the entries in newer's log that p lacks.
+func Lacks(p api.RecoverPlan, newer api.RecoverView) string {
+	end := p.End()
+	text := fmt.Sprintf("%s's log ends at index %d in term %d, and the survivor %s's at index %d in term %d",
+		newer.Name, newer.Last.Index, newer.Last.Term, p.Survivor.Name, end.Index, end.Term)
+	if newer.CommitIndex <= end.Index {
+		return text + ", so it may have acknowledged writes that the survivor lacks"
+	}
+
+	committed := words.Quantity(float64(newer.CommitIndex-end.Index), "committed entries")
+	return text + ", so it has at least " + committed + " that the survivor lacks"
+}
+
+// UnreadLogs returns the names of the members that p gives up without having seen their logs, although they are running and
+// their quarantine leaves the log intact.
+func UnreadLogs(p api.RecoverPlan, statuses []api.LocalStatus) (names []string) {
+	hasIntactLog := func(g api.GroupStatus) bool {
+		q := g.Quarantine
+		if q == nil || q.EndsWith == api.EndsWithReplacement {
+			return false
+		}
+		return slices.Contains([]string{"divergent", "state_error", "no_room", "upgrade_required"}, q.Cause)
+	}
+
+	for _, m := range p.GivesUp {
+		isUnread := func(s api.LocalStatus) bool {
+			return s.ClusterID == p.ClusterID && s.ID == m.ID && slices.ContainsFunc(s.Groups, hasIntactLog)
+		}
+		if m.Why == whyAbsent && slices.ContainsFunc(statuses, isUnread) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// LeftOut is a member's log that may have acknowledged writes, but that a plan cannot include.
+type LeftOut struct {
+	Member string
+	// Detail says what the log has, and why the plan cannot include it.
+	Detail string
+}
+
+// Discard returns p with the loss of log stated first in MayLose, and with the advice to keep that member's data.
+func Discard(p api.RecoverPlan, log LeftOut) api.RecoverPlan {
+	p.MayLose = slices.Insert(slices.Clone(p.MayLose), 0, fmt.Sprintf("The writes that only %s has: %s.", log.Member, log.Detail))
+
+	p.Survivor.Why = survivorReason(p.Survivor, fmt.Sprintf("it has a usable state, and the recovery keeps the log up to index %d in term %d", p.End().Index, p.End().Term))
+
+	const keepData = "copy its data directory, which may be the only copy of acknowledged writes"
+	p.GivesUp = slices.Clone(p.GivesUp)
+	for i, m := range p.GivesUp {
+		if m.Name == log.Member {
+			p.GivesUp[i].Why = "the plan discards its log; stop it before you apply the plan, and " + keepData
+		}
+	}
+
+	p.Keeps = slices.Clone(p.Keeps)
+	for i, m := range p.Keeps {
+		if m.Name == log.Member {
+			p.Keeps[i].Why = "the survivor will overwrite the end of its log; before you apply the plan, " + keepData
+		}
+	}
+	return p
+}

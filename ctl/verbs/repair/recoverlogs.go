@@ -1,0 +1,116 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/recovery"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// checkNewerLog is the refusal code, and the name for --override, of the check that a plan includes the newest log.
+const checkNewerLog = "newer_log"
+
+// logTimeout is the default limit for reading a member's log entries, for which it scans its whole log.
+const logTimeout = time.Minute
+
+// includeNewestLog returns p, remade with the newest log entries that any member can supply, and the logs that it still
+// lacks.
+func includeNewestLog(ctx context.Context, f *kit.Factory, p api.RecoverPlan, views []api.RecoverView) (api.RecoverPlan, []recovery.LeftOut) {
+	survivor := survivorView(p, views)
+	newer := recovery.NewerLogs(p, survivor, views)
+
+	var failures []error // one for each of the first members in newer
+	for _, source := range newer {
+		log, err := readLog(ctx, f, source, survivor)
+		if err != nil {
+			failures = append(failures, err)
+			continue
+		}
+
+		withLog, err := recovery.PlanWithLog(views, source, log, nonce(), time.Now())
+		if err != nil {
+			failures = append(failures, err)
+			continue
+		}
+
+		p = withLog
+		break
+	}
+
+	var leftOut []recovery.LeftOut
+	for i, err := range failures {
+		source := newer[i]
+		if source.Last != p.End() {
+			detail := fmt.Sprintf("%s; the plan cannot include them: %v", recovery.Lacks(p, source), err)
+			leftOut = append(leftOut, recovery.LeftOut{Member: source.Name, Detail: detail})
+		}
+	}
+	return p, leftOut
+}
+
+// readLog returns the entries of source's log that survivor lacks.
+func readLog(ctx context.Context, f *kit.Factory, source, survivor api.RecoverView) (api.RecoverLog, error) {
+	if !source.Running {
+		return api.RecoverLog{}, errors.New("it is not running; start it, even though its state is corrupt, and make a new plan")
+	}
+
+	c, err := f.Client(f.Timeout(logTimeout))
+	if err != nil {
+		return api.RecoverLog{}, err
+	}
+	return readMissingEntries(ctx, c, source.Name, survivor)
+}
+
+func readMissingEntries(ctx context.Context, c *client.Client, member string, survivor api.RecoverView) (api.RecoverLog, error) {
+	log, err := c.RecoverLog(ctx, member, survivor.Last.Index)
+	if err != nil || log.After == survivor.Last {
+		return log, err
+	}
+
+	// A later leader has replaced some of the survivor's uncommitted entries.
+	return c.RecoverLog(ctx, member, min(survivor.CommitIndex, survivor.Last.Index))
+}
+
+// unreadLogs describes the logs of the running members that did not report where their logs end.
+func unreadLogs(p api.RecoverPlan, running []api.LocalStatus) (leftOut []recovery.LeftOut) {
+	for _, name := range recovery.UnreadLogs(p, running) {
+		detail := name + "'s log may have acknowledged writes that the survivor lacks, but it did not report where its log ends; " +
+			"upgrade it if it runs an older tidald, or stop it and pass its inspection with --inspection"
+		leftOut = append(leftOut, recovery.LeftOut{Member: name, Detail: detail})
+	}
+	return leftOut
+}
+
+// discardLogs returns p with the loss of the logs in leftOut stated, or a refusal unless override accepts that loss.
+func discardLogs(p api.RecoverPlan, leftOut []recovery.LeftOut, override []string) (api.RecoverPlan, error) {
+	if len(leftOut) > 0 && !slices.Contains(override, checkNewerLog) {
+		details := kit.NamesOf(leftOut, func(log recovery.LeftOut) string { return log.Detail })
+		return p, &cmderr.RefusedError{
+			Code:   checkNewerLog,
+			Detail: strings.Join(details, "; ") + ". Do not empty that data directory. To recover without those writes, pass --override=" + checkNewerLog,
+			Try:    []string{"tidalctl backup list STORE  # a restore may keep those writes"},
+		}
+	}
+
+	for _, log := range leftOut {
+		p = recovery.Discard(p, log)
+	}
+	return p, nil
+}
+
+// logNotes says which log entries a plan adds to the survivor's, if any.
+func logNotes(p api.RecoverPlan) []string {
+	if p.Log == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("The recovery adds %s's log entries up to index %d, which the plan contains. Keep that member's data directory until the recovery has succeeded.",
+		p.Log.Member, p.Log.Last.Index)}
+}
