@@ -151,6 +151,9 @@ func recoverMajority() Runbook {
 			"If no surviving member has a replica of a shard, the shard is rebuilt automatically, provided that a member's log still goes back to the shard's creation. " +
 			"Otherwise, the shard rejects writes with 503 `shard_unavailable` until you [restore it](../docs/operate/shards.md#restore-the-shard) or reset it. A reset keeps only the writes that are still in the logs. " +
 			"The recovery plan lists both kinds of shard. If it lists any to reset and you have a backup, try to restore them first.\n\n" +
+			"Before you make the plan, start every member that still has its disk, even if its state is corrupt. " +
+			"The plan then [keeps the writes in its log](../docs/reference/disks.md#recovering-with-a-corrupt-state). " +
+			"If the plan gives that member up, stop it before you apply the plan.\n\n" +
 			"The plan also reads the cluster's backup stores, so that [deleted users stay deleted](../docs/operate/recovery.md#what-the-plan-takes-from-backup-stores). " +
 			"If it names a store that it could not read, make it again with `--store` or `--identity`, or on a machine that has the store. " +
 			"You only have to repeat a deletion that reached no surviving member and no store.\n\n" +
