@@ -32,3 +32,31 @@ func TestPlanErasures_CountsOnlyTheDeletionsAfterTheBackup(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanErasures_CountsTheEarlierDeletionsOfAClone(t *testing.T) {
+	t.Parallel()
+	noon := time.Date(2026, 12, 25, 12, 0, 0, 0, time.UTC)
+	deleted := func(salt, user byte) entity.Erasure {
+		stamp := ident.MakeStamp(noon.Add(-time.Hour).UnixMilli())
+		return entity.Erasure{Salt: entity.Salt{salt}, User: entity.User{user}, Deletion: entity.Deletion{Stamp: stamp}}
+	}
+
+	const original, clone, unrelated = "aaaaaaaa", "bbbbbbbb", "cccccccc"
+	store := backup.Dir{Path: t.TempDir()}
+	for history, set := range map[string]entity.Erasures{
+		original:  {deleted(1, 1)},
+		clone:     {deleted(1, 1), deleted(1, 2)},
+		unrelated: {deleted(2, 3)},
+	} {
+		if err := archive.PutErasures(t.Context(), store, archive.Segment{History: history, Last: 9, Until: noon}, set); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	r := archive.Resolved{LastWrite: noon}
+	r.Backup.History = original
+	got, err := PlanErasures(t.Context(), store, r)
+	if err != nil || got.Users != 1 || !got.Counted {
+		t.Errorf("got %+v, %v; want exactly the user that only the clone has deleted", got, err)
+	}
+}

@@ -139,6 +139,8 @@ func CheckErasures(unread []error) error {
 // StoredErasures is what a store knows about deleted users.
 type StoredErasures struct {
 	Users entity.Erasures
+	// Own has those of Users that are in the erasure files of the scope's History.
+	Own entity.Erasures
 	// Until is the time up to which the store knows of deletions.
 	Until time.Time
 	// Unreplayed is set if the store may have further deletions that only a Replay would find.
@@ -199,7 +201,7 @@ func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Re
 		return StoredErasures{}, err
 	}
 
-	var sets [][]entity.Erasure
+	var sets, own [][]entity.Erasure
 	files, damage, err := useErasures(files, func(f Segment) error {
 		var file bytes.Buffer
 		if err := Read(ctx, from, f, &file); err != nil {
@@ -208,6 +210,9 @@ func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Re
 
 		set, err := entity.DecodeErasures(file.Bytes())
 		sets = append(sets, set)
+		if f.History == scope.History {
+			own = append(own, set)
+		}
 		return err
 	})
 	if err != nil {
@@ -219,7 +224,7 @@ func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Re
 		return StoredErasures{}, err
 	}
 
-	stored := StoredErasures{Unread: withoutRecovered(damage, tails)}
+	stored := StoredErasures{Own: entity.MergeErasures(own...), Unread: withoutRecovered(damage, tails)}
 	for _, t := range tails {
 		sets = append(sets, t.users)
 		stored.Until = later(stored.Until, t.Until)
