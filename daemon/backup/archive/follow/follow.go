@@ -30,6 +30,8 @@ const (
 	hurry = time.Second
 	// relistEvery is how often the follower lists the store to pick up changes made by other processes.
 	relistEvery = 5 * time.Minute
+	// ownerEvery is how often it looks for new backups, with which another cluster may have taken the store over.
+	ownerEvery = 15 * time.Second
 	// stopWithin limits the time spent on the final rounds during shutdown.
 	stopWithin = 10 * time.Second
 	// remindEvery is how often a persistent failure is logged.
@@ -100,6 +102,9 @@ type follower struct {
 	view   view
 	listed time.Time // when view was read; zero forces a reload
 	wrote  bool      // the store has accepted a segment
+
+	manifests   map[string]bool // the names in the store's backups directory at the last look
+	ownerLooked time.Time       // when that was
 
 	unremoved time.Time // when removing a segment last failed
 
@@ -204,6 +209,9 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 			f.listed, f.full.next, f.wrote = time.Time{}, time.Time{}, false
 		}
 	}
+	if f.hasNewBackup(ctx) {
+		f.listed = time.Time{}
+	}
 	if time.Since(f.listed) >= relistEvery {
 		if err := f.relist(ctx); err != nil {
 			return 0, err
@@ -254,6 +262,29 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 	return Every, nil
 }
 
+// hasNewBackup reports whether a backup has appeared in the store since the last call. It looks at most every ownerEvery,
+// and leaves it to the round to report an unreachable store.
+func (f *follower) hasNewBackup(ctx context.Context) bool {
+	if time.Since(f.ownerLooked) < ownerEvery {
+		return false
+	}
+	f.ownerLooked = time.Now()
+
+	files, err := f.Store.List(ctx, "backups/")
+	if err != nil {
+		return false
+	}
+
+	names := map[string]bool{}
+	isNew := false
+	for _, file := range files {
+		names[file.Name] = true
+		isNew = isNew || !f.manifests[file.Name]
+	}
+	f.manifests = names
+	return isNew
+}
+
 // relist reloads the view from the store, for the cluster's current history.
 func (f *follower) relist(ctx context.Context) error {
 	segments, err := archive.List(ctx, f.Store)
@@ -273,8 +304,11 @@ func (f *follower) relist(ctx context.Context) error {
 		return &FatalError{err}
 	}
 	v := f.view
+	owner, isOwned := c.Owner()
+	if isOwned && owner.ClusterID != end.ClusterID { // Accept has allowed a takeover, which needs a full backup.
+		v.isSuperseded = true
+	}
 	if v.history != end.History {
-		owner, isOwned := c.Owner()
 		v = view{history: end.History, start: end.Index, isSuperseded: isOwned && owner.History != end.History}
 	}
 	v.shardsBegan = end.ShardsBegan

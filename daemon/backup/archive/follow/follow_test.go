@@ -3,6 +3,7 @@ package follow
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -256,4 +257,36 @@ type stalled struct{ Cluster }
 func (stalled) Save(ctx context.Context) (backup.Backup, error) {
 	<-ctx.Done()
 	return backup.Backup{}, ctx.Err()
+}
+
+func TestRun_StopsSoonAfterAnotherClusterTakesTheStoreOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &process{world: newWorld(0)}
+		errTaken := errors.New("the store belongs to another cluster")
+		accept := func(cluster string, backups []backup.Backup) error {
+			if len(backups) > 0 && backups[0].ClusterID != cluster {
+				return errTaken
+			}
+			return nil
+		}
+
+		ended := make(chan error, 1)
+		go func() { ended <- Run(t.Context(), Options{Cluster: p, Store: p, Log: func(string) {}, Accept: accept}) }()
+		p.writeFor(time.Minute)
+
+		other := must(backup.List(t.Context(), p))[0]
+		other.ID = strings.Repeat("f", len(other.ID))
+		other.ClusterID = "other"
+		other.Supersedes = time.Now()
+		p.locked(func() { p.files["backups/"+other.ID+".json"] = must(json.Marshal(other)) })
+
+		select {
+		case err := <-ended:
+			if !errors.Is(err, errTaken) {
+				t.Errorf("the follower has stopped with %v", err)
+			}
+		case <-time.After(20 * time.Second):
+			t.Error("the follower is still writing to the store")
+		}
+	})
 }
