@@ -58,12 +58,14 @@ func check(c api.BackupPolicyChange) error {
 		return api.BadField("recipients", "must be age public keys, which begin with age1") // Never repeat what may be a private key.
 	case c.NoEncryption && len(c.Recipients) > 0:
 		return api.BadField("no_encryption", "cannot be combined with recipients")
+	case strings.ContainsAny(c.DirectoryID, `/\.`): // It becomes part of a file name.
+		return api.BadField("directory_id", "is %q; expected no dots or slashes", api.Shortened(c.DirectoryID))
 	}
 
 	if err := checkName("host", c.Host); err != nil {
 		return err
 	}
-	return cmp.Or(checkName("declarer", c.Declarer), checkName("cluster_id", c.ClusterID))
+	return cmp.Or(checkName("declarer", c.Declarer), checkName("cluster_id", c.ClusterID), checkName("directory_id", c.DirectoryID))
 }
 
 func checkName(field, name string) error {
@@ -141,12 +143,15 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 	}
 
 	// On another host, the path may lead to another directory, and the former one must stop counting as the store.
-	next.DirectoryID = ""
-	if next.IsDirectory() {
+	isPutBack := change.IsByOperator() && change.DirectoryID != "" && change.DirectoryID != current.DirectoryID
+	switch {
+	case !next.IsDirectory():
+		next.DirectoryID = ""
+	case isPutBack: // A failed "backup enable" returns to the former policy, whose marker is the one in the directory.
+	case next.Host != current.Host || current.DirectoryID == "":
+		next.DirectoryID = o.directoryID
+	default:
 		next.DirectoryID = current.DirectoryID
-		if next.Host != current.Host || next.DirectoryID == "" {
-			next.DirectoryID = o.directoryID
-		}
 	}
 	return next
 }
