@@ -52,7 +52,8 @@ type BackupPolicy struct {
 	// Declarer is the agent whose flags the policy comes from, with SetByAgent.
 	Declarer string `json:"declarer,omitempty"`
 
-	// The leader sets the remaining fields, except that an operator's change can keep the ClusterID.
+	// The leader sets the remaining fields, except that an operator's change can keep the ClusterID, or put back an
+	// earlier DirectoryID.
 
 	// Version increases whenever the policy is set. An operator's change must name the version that it replaces.
 	Version uint64    `json:"version,omitempty"`
@@ -206,6 +207,8 @@ type StoreOffer struct {
 	Failure string `json:"failure,omitempty"`
 	// AwaitsSecret is set along with Failure if the agent's Kubernetes Secret has not reached its pod.
 	AwaitsSecret bool `json:"awaits_secret,omitempty"`
+	// Owner is set along with Failure if the store belongs to another cluster, and is that cluster's id.
+	Owner string `json:"owner,omitempty"`
 	// Empty is set for a directory without backups. An agent that sees the existing store is preferred.
 	Empty bool `json:"empty,omitempty"`
 	// Serving is set if the agent holds the lease. That is how a new leader learns of it.

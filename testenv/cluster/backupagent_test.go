@@ -8,11 +8,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/testenv"
@@ -173,4 +175,43 @@ func TestBackupSave_EncryptsALostStoreAgain(t *testing.T) {
 	if isEncrypted(t, store) {
 		t.Error("encryption cannot be turned off")
 	}
+}
+
+func TestBackupEnable_TakesOverOnlyFromAClusterThatHasStoppedWriting(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	production := Start(t, Binary(t), Options{Nodes: 1})
+	p := &twoClusters{t: t, dir: t.TempDir()}
+	store := filepath.Join(p.dir, "store")
+	stop := production.startAgent("db1", "--store", store)
+	production.coveredUntil(store, time.Now())
+
+	staging := Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", store}})
+	staging.startAgent("db4")
+	declines := func(s api.Status) bool {
+		agents := s.BackupAgents()
+		return s.BackupStores()[0].Paused && len(agents) == 1 && len(agents[0].Stores) == 1 && agents[0].Stores[0].Owner != ""
+	}
+	inherited := staging.untilBackups("the agent to decline", declines).BackupStores()[0].Policy
+
+	const takeOver = "backup enable DIR/store --override=other_cluster"
+	p.tidalctlOn(staging, exitcode.Refused, takeOver+" --dry-run", "is still backing up")
+	if printed := p.tidalctlOn(staging, exitcode.Refused, takeOver, "is still backing up"); strings.Contains(printed, "sudo") {
+		t.Errorf("the refusal suggests sudo:\n%s", printed)
+	}
+
+	// The agent must still recognize the shared directory.
+	withdrawn := staging.untilBackups("the agent to decline again", declines).BackupStores()[0].Policy
+	if withdrawn.DirectoryID != inherited.DirectoryID {
+		t.Errorf("the refused command has changed the directory id from %s to %s", inherited.DirectoryID, withdrawn.DirectoryID)
+	}
+
+	// A script does not pause between these steps.
+	stop(syscall.SIGTERM)
+	p.tidalctlOn(staging, exitcode.OK, takeOver, "has a new backup")
+
+	production.startAgent("db1")
+	production.untilBackups("the takeover to be reported", func(s api.Status) bool {
+		return strings.Contains(doctor.BackupStores(s)[0].Detail, "has taken the store over")
+	})
 }

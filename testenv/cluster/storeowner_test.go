@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -30,7 +31,7 @@ func (c *Cluster) hasHistory(user string) bool {
 	return len(history.Interactions) > 0
 }
 
-// The cluster is restored to a point before a user's deletion, while the old cluster and its follower keep running.
+// The cluster is restored to a point before a user's deletion, while the old cluster keeps running.
 func TestRestore_TheStoreChangesHandsAndUsersStayDeleted(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -43,7 +44,8 @@ func TestRestore_TheStoreChangesHandsAndUsersStayDeleted(t *testing.T) {
 	p.must(p.old, http.MethodPost, "/items", `{"id":"dune"}`)
 	view(p.old, "ada")
 	view(p.old, "bob")
-	defer p.old.followLog(store)()
+	stopFollower := sync.OnceFunc(p.old.followLog(store))
+	defer stopFollower()
 	_, base := p.old.coveredUntil(store, time.Now())
 	p.tidalctlOn(p.old, exitcode.OK, "backup copy DIR/store DIR/offsite", "")
 
@@ -69,6 +71,12 @@ func TestRestore_TheStoreChangesHandsAndUsersStayDeleted(t *testing.T) {
 	p.tidalctlOn(p.new, exitcode.OK, "backup save DIR/other", "")
 	p.tidalctlOn(p.new, exitcode.Refused, "backup copy DIR/other DIR/offsite", "other_cluster")
 	p.tidalctlOn(p.new, exitcode.Refused, "backup copy DIR/other DIR/offsite --dry-run", "other_cluster")
+
+	// No override takes the store from a cluster that is still writing to it.
+	for _, command := range []string{"save", "follow", "copy DIR/other"} {
+		p.tidalctlOn(p.new, exitcode.Refused, "backup "+command+" DIR/store --override=other_cluster", "is still backing up")
+	}
+	stopFollower()
 
 	// Once the new cluster has taken the store over, its off-site copy follows, and so does @latest.
 	p.tidalctlOn(p.new, exitcode.OK, "backup save DIR/store --override=other_cluster", "")

@@ -9,9 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// quietFor is how long a store must have received nothing before its owner counts as stopped. A follower writes every
-// four seconds.
-const quietFor = 15 * time.Second
+// maxClockSkew is how far the clocks of two clusters are assumed to differ.
+const maxClockSkew = time.Minute
 
 // Findings is what an agent has found out about a store and its own cluster.
 type Findings struct {
@@ -40,7 +39,7 @@ func IsElsewhere(p api.BackupPolicy, f Findings) bool {
 }
 
 // MayServe returns an error unless an agent with these findings may write to the store. If it may and the store has
-// another owner, the next backup takes it over.
+// another owner, the next backup takes it over, so the caller must also run ConfirmStopped.
 func MayServe(store api.BackupStore, f Findings) error {
 	p := store.Policy
 	if IsElsewhere(p, f) {
@@ -52,27 +51,26 @@ func MayServe(store api.BackupStore, f Findings) error {
 		former = p.ClusterID
 	}
 
+	isOverridden := p.TakesOver && !store.Paused && store.AwaitsSave()
+	hasWrittenSince := f.LastWrite.After(p.SetAt.Add(maxClockSkew)) && !f.LastWrite.After(f.Now)
+
 	switch {
 	case former == "" || former == f.Cluster:
 		return nil
-	case p.TakesOver && !store.Paused && store.AwaitsSave():
+	case isOverridden && hasWrittenSince:
+		// An interrupted "backup enable" leaves its override behind, which must not apply at the owner's next restart.
+		return &OtherClusterError{Owner: former}
+	case isOverridden:
 		return nil
 	case f.HasOwnBackup || !slices.Contains(f.Replaced, former):
 		return &OtherClusterError{Owner: former}
 	case f.LastWrite.After(f.RestoredAt):
 		// The cluster that these hosts once belonged to lives on elsewhere, so this one is only a copy.
 		return &OtherClusterError{Owner: former}
-	case f.Now.Sub(f.LastWrite) < quietFor:
+	case f.Now.Sub(f.LastWrite) < QuietFor:
 		return fmt.Errorf("waiting to confirm that the replaced cluster %.8s no longer writes to the store", former)
 	}
 	return nil
-}
-
-// OtherClusterError means that a store belongs to a cluster that this one has not replaced.
-type OtherClusterError struct{ Owner string }
-
-func (e *OtherClusterError) Error() string {
-	return fmt.Sprintf("the store belongs to cluster %.8s; if this cluster replaces it, run backup enable with --override=other_cluster", e.Owner)
 }
 
 // NextSave returns when the first scheduled full backup after the time last is due, or false if none is scheduled.

@@ -28,13 +28,21 @@ func TestMayServe(t *testing.T) {
 		base, change func(*api.BackupStore, *Findings)
 		may          bool
 	}{
-		"its own store":                  {nil, nil, true},
-		"a lost directory on its host":   {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "" }, true},
-		"the same path on another host":  {nil, func(_ *api.BackupStore, f *Findings) { f.Agent = "db2" }, false},
-		"a shared directory":             {nil, func(_ *api.BackupStore, f *Findings) { f.Agent, f.HasDirectoryID = "db2", true }, true},
-		"another cluster's store":        {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "other" }, false},
-		"the operator takes it over":     {takesOver, nil, true},
-		"it was taken back afterwards":   {takesOver, func(s *api.BackupStore, _ *Findings) { s.Progress.SavedVersion = 1 }, false},
+		"its own store":                 {nil, nil, true},
+		"a lost directory on its host":  {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "" }, true},
+		"the same path on another host": {nil, func(_ *api.BackupStore, f *Findings) { f.Agent = "db2" }, false},
+		"a shared directory":            {nil, func(_ *api.BackupStore, f *Findings) { f.Agent, f.HasDirectoryID = "db2", true }, true},
+		"another cluster's store":       {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "other" }, false},
+		"the operator takes it over":    {takesOver, nil, true},
+		"it was taken back afterwards":  {takesOver, func(s *api.BackupStore, _ *Findings) { s.Progress.SavedVersion = 1 }, false},
+		"the owner outlived an override": {takesOver, func(s *api.BackupStore, f *Findings) {
+			s.Policy.SetAt = now.Add(-time.Hour)
+			f.LastWrite = now.Add(-time.Minute)
+		}, false},
+		"the owner's clock was ahead": {takesOver, func(s *api.BackupStore, f *Findings) {
+			s.Policy.SetAt = now
+			f.LastWrite = now.Add(time.Hour)
+		}, true},
 		"a takeover was inherited":       {takesOver, func(s *api.BackupStore, _ *Findings) { s.Paused = true }, false},
 		"the restore replaced the owner": {restored, nil, true},
 		"and the store was lost too":     {restored, func(_ *api.BackupStore, f *Findings) { f.Owner, f.LastWrite = "", time.Time{} }, true},

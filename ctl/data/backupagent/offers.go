@@ -26,3 +26,16 @@ func Failures(s api.Status, p api.BackupPolicy) map[string]string {
 	}
 	return failures
 }
+
+// OtherOwner returns the id of another cluster that owns p's store according to a running agent, or "" if no agent has
+// found one.
+func OtherOwner(s api.Status, p api.BackupPolicy) string {
+	for _, a := range s.BackupAgents() {
+		for _, offer := range a.Stores {
+			if offer.Store == p.Store && offer.Version == p.Version && offer.Owner != "" {
+				return offer.Owner
+			}
+		}
+	}
+	return ""
+}

@@ -42,7 +42,8 @@ type worker struct {
 	isChecked bool
 	isEmpty   bool
 	failure   string
-	noSecret  bool // the failure is ErrNoSecret
+	noSecret  bool   // the failure is ErrNoSecret
+	owner     string // set if the failure is an *OtherClusterError
 	hasLease  bool
 	endLease  context.CancelFunc // set while serving
 }
@@ -53,7 +54,7 @@ func (w *worker) offer() (api.StoreOffer, bool) {
 	defer w.mu.Unlock()
 	return api.StoreOffer{
 		Store: w.store.Policy.Store, Version: w.version,
-		Failure: w.failure, AwaitsSecret: w.noSecret, Empty: w.isEmpty, Serving: w.hasLease,
+		Failure: w.failure, AwaitsSecret: w.noSecret, Owner: w.owner, Empty: w.isEmpty, Serving: w.hasLease,
 	}, w.isChecked
 }
 
@@ -113,6 +114,7 @@ func (w *worker) attempt(ctx context.Context) error {
 	w.isEmpty = isEmpty && !serves
 	w.failure = ""
 	w.noSecret = false
+	w.owner = ""
 	w.endLease = endLease
 	w.mu.Unlock()
 
@@ -144,6 +146,10 @@ func (w *worker) serve(leased context.Context, store api.BackupStore) error {
 // fail withdraws the worker's offer, so that another agent can take the lease.
 func (w *worker) fail(err error) {
 	failure := Shorten(err)
+	owner := ""
+	if other, ok := errors.AsType[*OtherClusterError](err); ok {
+		owner = other.Owner
+	}
 
 	w.mu.Lock()
 	isNews := failure != w.failure
@@ -151,6 +157,7 @@ func (w *worker) fail(err error) {
 	w.isChecked = true
 	w.failure = failure
 	w.noSecret = errors.Is(err, ErrNoSecret)
+	w.owner = owner
 	w.hasLease = false
 	w.mu.Unlock()
 

@@ -200,9 +200,15 @@ func (o *agentOptions) run(ctx context.Context) error {
 		}
 	})
 
+	var refused refusedOffer
+	cluster := func(ctx context.Context) (backupagent.Cluster, error) {
+		c, err := o.connect(ctx)
+		return upgradingCluster{leaseClient: c, refused: &refused}, err
+	}
+
 	backupagent.Run(client.WithBackupReports(ctx), backupagent.Options{
 		Name: o.name, Declared: declared, Withdraws: o.noStore, Check: o.check, Serve: o.serve, Seen: o.export, Log: o.log,
-		Cluster: func(ctx context.Context) (backupagent.Cluster, error) { return o.connect(ctx) },
+		Cluster: cluster,
 	})
 	return nil
 }

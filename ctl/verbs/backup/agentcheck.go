@@ -13,10 +13,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/backup/place"
+	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
-// checkWithin limits an agent's examination of a store.
-const checkWithin = time.Minute
+const (
+	// checkWithin limits an agent's examination of a store.
+	checkWithin = time.Minute
+	// markedWithin is how long the agent on a directory's host may need to get the lease and write the marker.
+	markedWithin = 4 * api.BackupOfferEvery
+	// markerPoll is how often the other agents look for the marker during that time.
+	markerPoll = 250 * time.Millisecond
+)
 
 // examined is a store that an agent may write to.
 type examined struct {
@@ -59,7 +66,10 @@ func (o *agentOptions) examine(ctx context.Context, s api.BackupStore) (e examin
 	found := findingsIn(status, o.name)
 	found.HasDirectoryID = policy.IsDirectory() && onDisk(directoryMarker(policy))
 	if backupagent.IsElsewhere(policy, found) {
-		return e, backupagent.MayServe(s, found) // Whatever else this directory may hold does not matter.
+		if err := checkUnmarked(ctx, s, found); err != nil {
+			return e, err
+		}
+		found.HasDirectoryID = true
 	}
 
 	e.store, err = new(stores.Keys).OpenFor(o.f, policy.Store, policy.Recipients)
@@ -77,6 +87,12 @@ func (o *agentOptions) examine(ctx context.Context, s api.BackupStore) (e examin
 		return e, err
 	}
 
+	if found.Owner != "" && found.Owner != e.cluster {
+		if err := backupagent.ConfirmStopped(ctx, e.store, found.Owner); err != nil {
+			return e, err
+		}
+	}
+
 	record, _ := status.BackupRecord()
 	if _, err := e.destination.Check(record.Store); err != nil {
 		return e, err
@@ -85,6 +101,51 @@ func (o *agentOptions) examine(ctx context.Context, s api.BackupStore) (e examin
 		return e, fmt.Errorf("%s is in memory, so a restart would lose its backups", e.destination.Dir)
 	}
 	return e, stores.Probe(ctx, policy.Store, e.store, stores.WriteLog)
+}
+
+// checkUnmarked examines a directory that lacks the policy's marker. It returns nil if the marker appears, and otherwise
+// the reason why this agent cannot serve the store.
+//
+// A missing marker does not prove that the directory is not shared, because only an agent that serves the store writes it.
+func checkUnmarked(ctx context.Context, s api.BackupStore, found backupagent.Findings) error {
+	elsewhere := backupagent.MayServe(s, found)
+	if !onDisk(s.Policy.Store) {
+		return elsewhere
+	}
+	if err := checkSharedOwner(ctx, s, found); err != nil {
+		return err
+	}
+
+	for began := time.Now(); !onDisk(directoryMarker(s.Policy)); beat.Sleep(ctx, markerPoll) {
+		if ctx.Err() != nil || time.Since(began) > markedWithin {
+			return elsewhere
+		}
+	}
+	return nil
+}
+
+// checkSharedOwner returns an error if an unmarked directory has the backups that its policy was made for, but belongs to
+// another cluster. It ignores a directory that is unreadable or unrelated.
+func checkSharedOwner(ctx context.Context, s api.BackupStore, found backupagent.Findings) error {
+	store, err := stores.Open(s.Policy.Store)
+	if err != nil {
+		return nil
+	}
+	catalog, err := backup.Scan(ctx, store)
+	if err != nil {
+		return nil
+	}
+
+	isRelated := slices.ContainsFunc(catalog.All(), func(b backup.Backup) bool { return b.ClusterID == s.Policy.ClusterID })
+	if !isRelated {
+		return nil
+	}
+	if err := findOwner(ctx, examined{store: store, catalog: catalog, cluster: found.Cluster}, &found); err != nil {
+		return nil
+	}
+
+	found.HasDirectoryID = true
+	return backupagent.MayServe(s, found)
 }
 
 // findingsIn returns what the cluster's status tells an agent.

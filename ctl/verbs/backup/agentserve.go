@@ -103,6 +103,20 @@ func (s *service) accept(cluster string, backups []backup.Backup) error {
 	return nil
 }
 
+// checkOwner returns an error if another cluster has taken the store over. Without a follower, which checks that itself,
+// the agent would not notice before the next scheduled backup.
+func (s *service) checkOwner(ctx context.Context) error {
+	if s.policy.Follow {
+		return nil
+	}
+
+	catalog, err := backup.Scan(ctx, s.store)
+	if err != nil {
+		return nil // The next backup reports an unreadable store.
+	}
+	return s.accept(s.cluster, catalog.All())
+}
+
 func (s *service) follow(ctx context.Context) error {
 	// Without a schedule, the follower's own full backups bound the length of a restore.
 	var fullEvery time.Duration
@@ -241,6 +255,9 @@ func (s *service) keepSchedule(ctx context.Context) error {
 					s.prune(ctx)
 				}
 			case <-time.After(wait):
+				if err := s.checkOwner(ctx); err != nil {
+					return err
+				}
 			}
 			continue
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -29,6 +30,8 @@ const (
 	secretWithin = 2 * time.Minute
 	// restartWithin is how long the agents then take to restart with it.
 	restartWithin = 30 * time.Second
+	// previewOwnerWithin limits a dry run's attempt to read the store from this machine.
+	previewOwnerWithin = backupagent.QuietFor + 5*time.Second
 	// enablePoll is how often the command asks whether the first backup has been saved.
 	enablePoll = 500 * time.Millisecond
 )
@@ -140,6 +143,10 @@ func (o *enableOptions) preview(ctx context.Context, args []string) ([]api.Check
 		return nil, err
 	}
 
+	if err := o.previewOwner(ctx, p); err != nil {
+		return nil, err
+	}
+
 	agents := kit.Passed("agents", "%s", "the agents would be started with their current settings")
 	if p.host != nil && p.change.IsDirectory() {
 		agents = kit.Passed("agents", "the directory would be prepared on %s's host", p.host.member)
@@ -152,6 +159,26 @@ func (o *enableOptions) preview(ctx context.Context, args []string) ([]api.Check
 		}
 	}
 	return kit.WithEffect([]api.Check{agents}, agents.OK, "%s would get %s", p.change.Store, describePolicy(p.change.BackupPolicy)), nil
+}
+
+// previewOwner returns the refusal that the store's owner would cause. The agents may have access that this machine lacks,
+// so a store that cannot be read here passes.
+func (o *enableOptions) previewOwner(ctx context.Context, p enablePlan) error {
+	if p.host != nil && p.change.IsDirectory() {
+		return nil // Its host has checked the directory already.
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, previewOwnerWithin)
+	defer cancel()
+
+	store, err := stores.Open(o.Store)
+	if err != nil {
+		return nil
+	}
+	if refused, ok := errors.AsType[*cmderr.RefusedError](o.sameCluster(ctx, store, p.status.ClusterID)); ok {
+		return refused
+	}
+	return nil
 }
 
 const noAgents = "no backup agent is running; each needs an API key with the backup role"
@@ -232,6 +259,10 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 
 	began := time.Now()
 	lastServed := began
+	if policy.TakesOver { // The agents first confirm that the store's owner has stopped.
+		lastServed = began.Add(backupagent.QuietFor)
+	}
+
 	for {
 		s, _, err := c.Status(ctx)
 		if err != nil && ctx.Err() != nil {
@@ -260,7 +291,7 @@ func awaitFirstBackup(ctx context.Context, c *client.Client, policy api.BackupPo
 		isStarting := slices.ContainsFunc(expected, func(agent string) bool { return !isRunning(s, agent) })
 		allFailed := !expectsSecret && !isStarting && len(failures) > 0 && len(failures) == len(s.BackupAgents())
 		if allFailed || err == nil && time.Since(lastServed) > agentsWithin {
-			return store, unserved(failures)
+			return store, unserved(policy, failures, backupagent.OtherOwner(s, policy) != "")
 		}
 		if err := client.Sleep(ctx, enablePoll); err != nil {
 			return store, err
@@ -295,7 +326,9 @@ func awaitsSecret(agents []api.BackupOffer, policy api.BackupPolicy) bool {
 // storeUnserved is the refusal's code if agents are running, but none can serve the store.
 const storeUnserved = "store"
 
-func unserved(failures []string) error {
+// unserved returns the refusal for a policy that no agent has served. hasOtherOwner is whether one of the agents' failures
+// is that the store belongs to another cluster.
+func unserved(policy api.BackupPolicy, failures []string, hasOtherOwner bool) error {
 	if len(failures) == 0 {
 		return &cmderr.RefusedError{Code: "agents", Detail: noAgents, Try: []string{
 			"tidalctl keys issue backup --roles backup",
@@ -304,7 +337,12 @@ func unserved(failures []string) error {
 			"tidalctl backup agent  # anywhere else, as a service",
 		}}
 	}
-	return &cmderr.RefusedError{Code: storeUnserved, Detail: "no agent can serve the store: " + strings.Join(failures, "; ")}
+
+	detail := "no agent can serve the store: " + strings.Join(failures, "; ")
+	if hasOtherOwner {
+		return &cmderr.RefusedError{Code: otherCluster, Detail: detail, Try: ownerAdvice(policy.Store)}
+	}
+	return &cmderr.RefusedError{Code: storeUnserved, Detail: detail}
 }
 
 // backupJobs is the output of "backup enable" and "backup disable".

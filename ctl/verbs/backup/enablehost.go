@@ -311,7 +311,8 @@ func checkDirectory(ctx context.Context, request hoststep.StoreRequest) (report 
 	}
 
 	var catalog backup.Catalog
-	if store, err := stores.Open(dir); err == nil {
+	store, err := stores.Open(dir)
+	if err == nil {
 		catalog, _ = backup.Scan(ctx, store) // If root cannot read the store, it cannot chown it either.
 	}
 	all := catalog.All()
@@ -320,10 +321,17 @@ func checkDirectory(ctx context.Context, request hoststep.StoreRequest) (report 
 	if foreign := foreignEntry(dir); foreign != "" && len(all) == 0 {
 		return report, nil, kit.BadArgument(fmt.Sprintf("%s contains %s but no backup, and its owner would be changed; choose an empty directory or an existing store", dir, foreign))
 	}
-	if len(all) > 0 && all[0].ClusterID != request.ClusterID && !request.TakesOver {
+
+	hasOtherOwner := len(all) > 0 && all[0].ClusterID != request.ClusterID
+	if hasOtherOwner && request.TakesOver {
+		if err := confirmStopped(ctx, store, dir, all[0].ClusterID); err != nil {
+			return report, nil, err
+		}
+	}
+	if hasOtherOwner && !request.TakesOver {
 		return report, nil, &cmderr.RefusedError{
 			Code:   otherCluster,
-			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, pass --override=%s", dir, all[0].ClusterID, request.ClusterID, otherCluster),
+			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, pass --override=%s; a staging copy needs a store of its own", dir, all[0].ClusterID, request.ClusterID, otherCluster),
 		}
 	}
 

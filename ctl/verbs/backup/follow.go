@@ -49,8 +49,8 @@ the end of its log.
 Once it has run, doctor and the TidalBackupsStopped alert expect it to keep running, unless
 you stop it with Ctrl-C or --timeout, or run "backup disable".
 
-Each store belongs to one cluster, and a restored cluster counts as a new one. Pass
---override=other_cluster to keep using the old cluster's store.`,
+Each store belongs to one cluster, and a restored cluster counts as a new one. Stop the old
+cluster's backups, and pass --override=other_cluster to keep using its store.`,
 		Example:           "  tidalctl backup follow /backups/orders",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -143,7 +143,7 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 	cluster := &followedCluster{o: &o.backupOptions, log: log, store: store, saved: savedIn(destination), note: note}
 	err = follow.Run(client.WithBackupReports(ctx), follow.Options{
 		Cluster: cluster, Store: store, FullEvery: o.FullEvery,
-		Accept: o.acceptsCluster, Watch: stores.NewWatch(o.Store, store, reached),
+		Accept: o.acceptor(ctx, store), Watch: stores.NewWatch(o.Store, store, reached),
 		Log: note,
 	})
 	if err != nil { // The follower may already have copied a lot.
@@ -216,7 +216,8 @@ type followedCluster struct {
 	note  func(line string)
 	saved api.BackupReport // sent after each full backup
 
-	responded bool // a member has served a request for the log
+	responded      bool      // a member has served a request for the log
+	lackedErasures time.Time // when a member that runs 0.8.0 last refused to list its tombstones
 }
 
 func (c *followedCluster) End(ctx context.Context) (api.Snapshot, error) {
@@ -240,13 +241,21 @@ func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64)
 }
 
 func (c *followedCluster) Erasures(ctx context.Context, since ident.Stamp) (api.Erasures, error) {
-	return c.log.Client().Erasures(ctx, time.UnixMilli(since.Millis()))
+	if time.Since(c.lackedErasures) < askForErasuresEvery {
+		return api.Erasures{}, errors.ErrUnsupported
+	}
+
+	found, err := c.log.Client().Erasures(ctx, time.UnixMilli(since.Millis()))
+	if errors.Is(err, errors.ErrUnsupported) {
+		c.lackedErasures = time.Now()
+	}
+	return found, err
 }
 
 // Save saves a full backup. It never marks an error as fatal, and leaves that to the log requests, which try
 // every member.
 func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
-	saved, err := c.saveWith(ctx, c.log.Client(), c.o.acceptsCluster)
+	saved, err := c.saveWith(ctx, c.log.Client(), c.o.acceptor(ctx, c.store))
 	if err == nil {
 		c.o.report(ctx, c.log.Client(), c.saved)
 	}

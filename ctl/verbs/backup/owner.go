@@ -2,12 +2,15 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
+	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 )
@@ -24,6 +27,24 @@ func claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backu
 	return accept(s.ClusterID, c.All())
 }
 
+// confirmStopped returns a *cmderr.RefusedError if the cluster owner is still writing to store, which place names. No
+// override lifts that refusal, because a takeover would stop a running cluster's backups.
+func confirmStopped(ctx context.Context, store backup.Store, place, owner string) error {
+	end := waits.Begin(ctx, "the store to show whether its owner is still running")
+	defer end()
+
+	err := backupagent.ConfirmStopped(ctx, store, owner)
+	if running, ok := errors.AsType[*backupagent.OtherClusterError](err); ok {
+		return &cmderr.RefusedError{Code: otherCluster, Detail: running.Error(), Try: ownerAdvice(place)}
+	}
+	return err
+}
+
+// ownerAdvice returns the commands that help an operator to decide which cluster should have the store at place.
+func ownerAdvice(place string) []string {
+	return []string{"tidalctl backup list " + words.Quote(place), "tidalctl status"}
+}
+
 // claimForCopy checks that a copy of b does not take the store to away from another cluster, and returns the copy's
 // Saver.Supersedes. place names that store.
 func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store, place string, b backup.Backup) (time.Time, error) {
@@ -37,7 +58,7 @@ func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store,
 	}
 
 	if slices.Contains(o.Override, otherCluster) {
-		return target.Takeover(b.Snapshot), nil
+		return target.Takeover(b.Snapshot), confirmStopped(ctx, to, place, owner.ClusterID)
 	}
 	if next, _ := target.With(b).Owner(); next.ClusterID == owner.ClusterID {
 		return b.Supersedes, nil

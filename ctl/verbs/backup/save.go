@@ -44,8 +44,8 @@ saved. Pass --partial to save everything else and exit with 3. A partial backup 
 supersedes a complete one, and can only be restored by its id.
 
 Each store belongs to one cluster, so the command refuses a store whose newest backup came
-from a different one. A restored cluster counts as a new cluster: pass
---override=other_cluster to keep using the old cluster's store.
+from a different one. A restored cluster counts as a new cluster: stop the old cluster's
+backups, and pass --override=other_cluster to keep using its store.
 
 In a scheduled job, pass the job's interval as --every, so that doctor and the
 TidalBackupsStopped alert can report a missed backup.`,
@@ -92,7 +92,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		if err := o.confirmPlaintext(ctx, c, store); err != nil {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
-		if err := claim(ctx, store, s.Snapshot, saver, o.acceptsCluster); err != nil {
+		if err := claim(ctx, store, s.Snapshot, saver, o.acceptor(ctx, store)); err != nil {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
 		done = 0
@@ -199,18 +199,27 @@ func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id 
 	if err != nil {
 		return nil // The next step reports an unreadable store.
 	}
-	return o.acceptsCluster(id, c.All())
+	return o.acceptsCluster(ctx, store, id, c.All())
+}
+
+// acceptor returns acceptsCluster for store, in the form of follow.Options.Accept.
+func (o *backupOptions) acceptor(ctx context.Context, store backup.Store) func(string, []backup.Backup) error {
+	return func(id string, all []backup.Backup) error { return o.acceptsCluster(ctx, store, id, all) }
 }
 
 // acceptsCluster is like sameCluster, but takes the store's backups, newest first.
-func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
-	if len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
+func (o *backupOptions) acceptsCluster(ctx context.Context, store backup.Store, id string, all []backup.Backup) error {
+	if len(all) == 0 || all[0].ClusterID == id {
 		return nil
 	}
+	if slices.Contains(o.Override, otherCluster) {
+		return confirmStopped(ctx, store, o.Store, all[0].ClusterID)
+	}
+
 	return &cmderr.RefusedError{
 		Code:   otherCluster,
 		Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; if this cluster replaces it, as after a restore, pass --override=%s once; a staging copy needs a store of its own", o.Store, all[0].ClusterID, id, otherCluster),
-		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},
+		Try:    ownerAdvice(o.Store),
 	}
 }
 

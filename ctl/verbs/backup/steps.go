@@ -63,14 +63,14 @@ func systemdSteps(r restorePlan, identity string, connect func(string) string) [
 	l.add("If you created the cluster with tidalctl init, give every host, including any new machine, the current keys and member list, so that a revoked key stays revoked. "+
 		"Continue if these commands report only that members are missing, down or unable to start. If no host has survived, first delete any revoked keys from api.keys. Run them where you ran init:",
 		"tidalctl hosts sync", "tidalctl hosts start")
-	l.add("On "+each+", stop the service and move its data aside; if the directory is a mount point, move its contents. Remove the cluster_id setting if you use it:",
-		"sudo systemctl stop tidald", "sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
+	l.add("On "+each+", stop the member and its backup agent, and move its data aside; if the directory is a mount point, move its contents. Remove the cluster_id setting if you use it:",
+		"sudo systemctl stop tidal-backup tidald", "sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
 	l.add(where+", stage the backup. Continue only if this succeeds:", "sudo "+stage)
 	l.add("Start the voters listed in the cluster directory's tidal.yaml. If you did not set up the cluster with tidalctl init, use systemctl start tidald:",
 		"sudo tidalctl start --new-cluster")
 	l.add("Wait for the new cluster, and check its data:", connect("tidalctl wait --for=healthy"))
 	l.add("On each remaining member, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
-	l.add("The backup agents resume automatically if a host has kept its old data. Check that they do, and otherwise run "+
+	l.add("The backup agents resume automatically if a host has kept its old data. Check that they do. Otherwise, unless this cluster is only a copy such as staging, run "+
 		"tidalctl backup enable "+words.Quote(r.Store)+" --override="+otherCluster+":", connect("tidalctl status"))
 	return l.steps
 }

@@ -47,6 +47,9 @@ func checkOffer(offer api.BackupOffer) error {
 		if len(s.Failure) > maxFailureBytes {
 			return api.BadField("failure", "has %d bytes; expected at most %d", len(s.Failure), maxFailureBytes)
 		}
+		if err := checkName("owner", s.Owner); err != nil {
+			return err
+		}
 	}
 	return cmp.Or(checkName("agent", offer.Agent), checkName("instance", offer.Instance))
 }

@@ -1,0 +1,60 @@
+package backupagent
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+)
+
+// followedStore lists the segment that a follower has written last. The follower writes every four seconds until it stops.
+type followedStore struct {
+	backup.Store
+	history string
+	stops   time.Time
+	skew    time.Duration // how far its cluster's clock is ahead
+}
+
+func (s followedStore) List(context.Context, string) ([]backup.Entry, error) {
+	written := time.Now().Truncate(4 * time.Second)
+	if written.After(s.stops) {
+		written = s.stops
+	}
+
+	segment := archive.Segment{History: s.history, Until: written.Add(s.skew), Sum: strings.Repeat("0", 64)}
+	return []backup.Entry{{Name: segment.Name()}}, nil
+}
+
+func TestConfirmStopped(t *testing.T) {
+	t.Parallel()
+	const owner = "aaaaaaaa"
+
+	for name, c := range map[string]struct {
+		history       string
+		stopsIn, skew time.Duration
+		isRunning     bool
+		takes         time.Duration
+	}{
+		"a running owner":                {owner, time.Hour, 0, true, 4 * time.Second},
+		"a running owner after recovery": {owner + "01", time.Hour, 0, true, 4 * time.Second},
+		"an owner that has just stopped": {owner, -time.Second, 0, false, QuietFor - time.Second},
+		"an owner that is long dead":     {owner, -time.Hour, 0, false, 0},
+		"a dead owner with a fast clock": {owner, -time.Minute, time.Hour, false, QuietFor},
+		"another cluster's log":          {"bbbbbbbb", time.Hour, 0, false, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			err := ConfirmStopped(t.Context(), followedStore{history: c.history, stops: began.Add(c.stopsIn), skew: c.skew}, owner)
+
+			_, isRefused := errors.AsType[*OtherClusterError](err)
+			if isRefused != c.isRunning || time.Since(began) != c.takes {
+				t.Errorf("%s: got %v after %s", name, err, time.Since(began))
+			}
+		})
+	}
+}
