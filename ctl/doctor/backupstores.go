@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -78,6 +79,9 @@ func BackupStores(s api.Status) []BackupStore {
 
 		b := BackupStore{Store: followed.Store, State: StoreOK, RecoveryPoint: followed.LogUntil}
 		switch {
+		case !hasLeader(s):
+			b.State = StoreUnknown
+			b.Detail = noLeader
 		case s.At.After(followed.Due()):
 			b.State = StoreOverdue
 			b.Detail = "backup follow has stopped or cannot copy the log"
@@ -92,6 +96,7 @@ func BackupStores(s api.Status) []BackupStore {
 
 const (
 	savingFirst = "the first backup is being saved"
+	noLeader    = "no leader responds"
 	noAgent     = "no backup agent is running, or none has a backup key"
 )
 
@@ -113,12 +118,17 @@ type storeAgents struct {
 	known    bool // the leader has responded
 	running  []string
 	holder   string
+	owner    string   // another cluster that the store belongs to, if an agent has found one
 	failures []string // one for each distinct error, with the agents that report it
 }
 
+// hasLeader reports whether a leader has responded. Without one, no log reaches a store, and nothing is known of the agents.
+func hasLeader(s api.Status) bool {
+	return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Upkeep != nil })
+}
+
 func agentsOf(s api.Status, store api.BackupStore) storeAgents {
-	hasLeader := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Upkeep != nil })
-	if !hasLeader {
+	if !hasLeader(s) {
 		return storeAgents{holder: store.ServedBy(s.At)}
 	}
 
@@ -136,6 +146,7 @@ func agentsOf(s api.Status, store api.BackupStore) storeAgents {
 		if offer.Serving {
 			a.holder = agent.Agent
 		}
+		a.owner = cmp.Or(a.owner, offer.Owner)
 		if offer.Failure == "" {
 			continue
 		}
@@ -168,19 +179,26 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 	late := lateness(store, s.At)
 
 	// A lease takes up to a minute to move, so a store without a holder is not a problem yet.
-	isUnserved := agents.known && agents.holder == "" && (store.IsSilent(s.At) || store.Progress.Failure != "" || late != "")
+	isUnserved := agents.holder == "" && (store.IsSilent(s.At) || store.Progress.Failure != "" || late != "")
+	isTakenOver := agents.holder == "" && agents.owner != "" && !store.RecoveryPoint().IsZero()
 	hostIsAbsent := p.IsDirectory() && p.Host != "" && !slices.Contains(agents.running, p.Host)
 
 	switch {
 	case store.Paused:
-		detail := "the policy was restored from a backup; resume it with backup enable, or end it with backup disable"
+		detail := "the policy was restored from a backup; in a copy such as staging, end it with backup disable; " +
+			"if this cluster replaces the original, resume it with backup enable --override=other_cluster"
 		if agents.known && len(agents.running) == 0 {
 			detail = joinDetails(detail, noAgent)
 		}
 		return BackupStore{State: StorePaused, Detail: joinDetails(detail, failures), cure: cure{
-			"If this cluster replaces the original:",
-			"tidalctl backup enable " + words.Quote(p.Store) + " --override=other_cluster",
+			"If this cluster is a copy, such as staging:",
+			"tidalctl backup disable --store " + words.Quote(p.Store),
 		}}
+	case !agents.known:
+		return BackupStore{State: StoreUnknown, Detail: noLeader}
+	case isTakenOver:
+		detail := fmt.Sprintf("cluster %.8s has taken the store over, so this cluster is no longer backed up to it", agents.owner)
+		return BackupStore{State: StoreFailing, Detail: detail, cure: cure{"To take it back or use another store:", "tidalctl explain backups_stopped"}}
 	case isUnserved && len(agents.running) == 0:
 		return BackupStore{State: StoreNoAgent, Detail: noAgent, cure: startAgent(s, p.Host)}
 	case isUnserved && hostIsAbsent:
@@ -195,8 +213,6 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		return BackupStore{State: StoreOverdue, Detail: late, cure: restartAgent(s, agents.holder)}
 	case isUnserved:
 		return BackupStore{State: StoreOverdue, Detail: "no agent has finished checking the store", cure: restartAgent(s, p.Host)}
-	case !agents.known && agents.holder == "":
-		return BackupStore{State: StoreUnknown, Detail: "no leader responds"}
 	case agents.holder == "":
 		return BackupStore{State: StoreWaiting, Detail: joinDetails("no agent has the lease yet", failures)}
 	case store.RecoveryPoint().IsZero():

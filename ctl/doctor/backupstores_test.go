@@ -74,11 +74,11 @@ func (b *backedUp) input() doctor.Input {
 func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 	t.Parallel()
 	const (
-		start    = "sudo systemctl enable --now tidal-backup"
-		restart  = "sudo systemctl restart tidal-backup"
-		enable   = "tidalctl backup enable '/my backups'"
-		takeOver = enable + " --override=other_cluster"
-		explain  = "tidalctl explain backups_stopped"
+		start   = "sudo systemctl enable --now tidal-backup"
+		restart = "sudo systemctl restart tidal-backup"
+		enable  = "tidalctl backup enable '/my backups'"
+		disable = "tidalctl backup disable --store '/my backups'"
+		explain = "tidalctl explain backups_stopped"
 	)
 	neverRan := func(b *backedUp) {
 		b.agents = nil
@@ -131,8 +131,18 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 			b.lose(time.Hour)
 			b.policy.Host = "former"
 		}, doctor.StoreHostGone, doctor.Ticket, "is on former", "sudo " + enable},
-		{"just restored", func(b *backedUp) { b.inherit(time.Hour) }, doctor.StorePaused, doctor.Warning, "paused", takeOver},
-		{"restored days ago", func(b *backedUp) { b.inherit(2 * day) }, doctor.StorePaused, doctor.Ticket, "paused", takeOver},
+		{"just restored", func(b *backedUp) { b.inherit(time.Hour) }, doctor.StorePaused, doctor.Warning, "--override=other_cluster", disable},
+		{"restored days ago", func(b *backedUp) { b.inherit(2 * day) }, doctor.StorePaused, doctor.Ticket, "paused", disable},
+		{"a store that was just taken over", func(b *backedUp) {
+			b.lose(time.Second)
+			b.offer("b", api.StoreOffer{Failure: "not ours", Owner: "5a2c5e1459303eac"})
+		}, doctor.StoreFailing, doctor.Ticket, "cluster 5a2c5e14 has taken the store over", explain},
+		{"a leader that was just lost", func(b *backedUp) { b.in.Leader = nil }, doctor.StoreUnknown, "", "no leader", ""},
+		{"an agent that fails for lack of a leader", func(b *backedUp) {
+			b.in.Leader = nil
+			b.report.LogUntil = b.in.At.Add(-2 * time.Minute)
+			b.report.Failure = "the log has not reached the store"
+		}, doctor.StoreUnknown, "", "no leader", ""},
 		{"an own follower that the agent has replaced", ownFollower("/my backups"), doctor.StoreOK, "", "", ""},
 		{"a dead follower of another store", ownFollower("s3://far"), doctor.StoreOK, doctor.Ticket, "behind in s3://far", explain},
 		{"a dead nightly job beside the policy", func(b *backedUp) {

@@ -153,7 +153,9 @@ func backupNotes(r *restoration.Restore, stores []resumedStore) (notes []string)
 			notes = append(notes, "backups have resumed in "+s.store)
 		case s.paused && !s.isTaken:
 			why := cmp.Or(s.failure, "the store belongs to the cluster that saved the backup")
-			notes = append(notes, "backups to "+s.store+" are paused ("+why+"); if no other cluster uses the store, run:", enable(s.store))
+			notes = append(notes, "backups to "+s.store+" are paused ("+why+")",
+				"in a copy, such as staging, run:", "  tidalctl backup disable --store "+words.Quote(s.store),
+				"if this cluster replaces the original, run:", enable(s.store))
 		default:
 			notes = append(notes, s.store+" has no backup of this cluster yet ("+cmp.Or(s.failure, "no agent has saved one")+"); see tidalctl status")
 		}
