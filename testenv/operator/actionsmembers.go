@@ -307,14 +307,19 @@ func (x *crossing) loseMajorityAfterDeletion(r *rand.Rand) {
 	x.checkpoint()
 }
 
-// splitVoters draws the smallest majority of the voters. Both results are empty if there are fewer than three.
-func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
-	var voters []*machine
+// voters returns the machines of the current voters.
+func (x *crossing) voters() (voters []*machine) {
 	for _, member := range x.roster().Members {
 		if member.Role == api.RoleVoter {
 			voters = append(voters, x.named(member.Name))
 		}
 	}
+	return voters
+}
+
+// splitVoters draws the smallest majority of the voters. Both results are empty if there are fewer than three.
+func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
+	voters := x.voters()
 	if len(voters) < 3 {
 		return nil, nil
 	}

@@ -172,6 +172,10 @@ func (x *crossing) promiseOf(commands []*command) promise {
 			p.writes = p.writes && len(f.After.Writers) > 0 && !f.After.Late
 			p.leaderLoss = p.writes && f.After.Quorum.Spare > 0
 		} else {
+			// A rolling restart's dry run fails until the cluster is healthy, whereas the command waits for that. With
+			// fewer than three voters, the forecast would have said that writes stop.
+			mustPause := c.name == "rolling restart" && len(x.voters()) < 3
+			p.writes = p.writes && !mustPause
 			p.leaderLoss = p.writes && c.name == "join" && x.survivesLossOfCurrentLeader()
 		}
 		if !p.writes {
