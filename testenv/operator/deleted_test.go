@@ -53,6 +53,23 @@ func TestDeletedDirectory_DoesNotCountTowardsAQuorum(t *testing.T) {
 	}
 }
 
+// The queue is then only in the member's open files, so the restart that replaces the member would lose it.
+func TestDeletedDirectory_HandsOverItsQueue(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		leader, m := c.machines[0], c.machines[2]
+		c.acknowledgesWrite(leader, "lamp")
+		c.isolate(m, true, true)
+		c.queueViews(m, "lamp", 7)
+
+		c.deleteDirectory(m)
+		pass(settleTime)
+		c.reconnect(m)
+		pass(rescueTime)
+
+		c.wantHandedOver(m, leader, "lamp", 7)
+	})
+}
+
 func TestDeletedDirectory_BlocksADrainAtOnce(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		c.deleteDirectory(c.machines[1])

@@ -20,6 +20,7 @@ import (
 
 // A member that was cut off when it was removed, replaced or left out of a recovery may still have queued writes. It can no
 // longer deliver them itself, so it copies them to a current member, and drops them once that member has seen them in the log.
+// A member whose files were deleted does the same, because its queue lasts only as long as its process.
 
 const (
 	// handOverEvery is how often a member checks whether it has writes to hand over.
@@ -30,7 +31,7 @@ const (
 	receiverTimeout = 3 * time.Second
 )
 
-// RunHandover hands over this member's queued writes whenever it is no longer a member of its cluster, until ctx ends.
+// RunHandover hands over this member's queued writes whenever it can never deliver them itself, until ctx ends.
 // others returns the members that it last knew.
 func (o Outboxes) RunHandover(ctx context.Context, b beat.Beat, others func() []membership.Member) {
 	pulse := b.Every(handOverEvery)
@@ -47,7 +48,10 @@ func (o Outboxes) RunHandover(ctx context.Context, b beat.Beat, others func() []
 		}
 
 		box, err := o.opts.Member.Outbox()
-		if err != nil || len(box.Status().Spans) == 0 || !isFormerMember(o.opts.Member.Status()) {
+		if err != nil || len(box.Status().Spans) == 0 {
+			continue
+		}
+		if s := o.opts.Member.Status(); !isFormerMember(s) && !hasLostFiles(s) {
 			continue
 		}
 
@@ -70,9 +74,14 @@ func isFormerMember(s member.Status) bool {
 	return s.Removed != nil || isGivenUp
 }
 
-// canReceive reports whether the member with status other can deliver the queued writes of the former member self.
+// hasLostFiles reports whether the files of the member with status s were deleted while it ran.
+func hasLostFiles(s member.Status) bool {
+	return s.Data != nil && s.Data.Quarantine != nil && s.Data.Quarantine.IsLost
+}
+
+// canReceive reports whether the member with status other can deliver the queued writes of self.
 //
-// A member that still lists self may have been left out of the same recovery. Its state could then show writes as
+// A member that still lists a former member may have been left out of the same recovery. Its state could then show writes as
 // delivered that the cluster has lost.
 func canReceive(other api.LocalStatus, self member.Status) bool {
 	if other.ClusterID != self.Cluster.String() || other.Roster == nil {
@@ -81,7 +90,8 @@ func canReceive(other api.LocalStatus, self member.Status) bool {
 
 	hasLeader := len(other.Groups) > 0 && other.Groups[0].Leader != nil
 	listsSelf := slices.ContainsFunc(other.Roster.Members, func(m api.Member) bool { return m.ID == self.ID.String() })
-	return hasLeader && !listsSelf
+	isStillMember := hasLostFiles(self) && !isFormerMember(self)
+	return hasLeader && (!listsSelf || isStillMember)
 }
 
 // handOverToAny hands over box to the first of the candidates that accepts it.
