@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 
 import httpx
+
 from tidaldb import Client
 
 PATH = "/search?q=lamp"
