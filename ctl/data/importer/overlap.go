@@ -244,7 +244,7 @@ func (o Omitted) With(overlap *Overlap) Omitted {
 func (o Omitted) Store(ctx context.Context, c *client.Client, collection, source string) error {
 	var note []byte
 	if o.Any() {
-		note, _ = json.Marshal(o) // The times are those of valid events.
+		note, _ = json.Marshal(o) // This cannot fail, because the timestamps were already validated.
 	}
 	return load.SetNote(ctx, c, omittedJob(collection, source), string(note))
 }
