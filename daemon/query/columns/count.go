@@ -2,6 +2,7 @@ package columns
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/index/column"
@@ -144,6 +145,17 @@ func (counts *ordinalCounts) add(b *ordinalBlock, offsets *column.Bits) {
 	}
 }
 
+// used returns how many of the ordinals below end have items.
+func (counts *ordinalCounts) used(end int) int {
+	used := 0
+	for ordinal := firstOrdinal; ordinal < end; ordinal++ {
+		if counts[ordinal] > 0 {
+			used++
+		}
+	}
+	return used
+}
+
 // merge combines counts with byText.
 func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts {
 	all := Counts{Long: byText.long}
@@ -163,6 +175,10 @@ func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts 
 	values := shared.values
 	shared.mu.Unlock() // byText.Keeps may yield to other requests.
 
+	// Growing the slice by appending would produce most of a request's garbage.
+	if byText.Keeps == nil {
+		all.Values = slices.Grow(all.Values, counts.used(len(values)))
+	}
 	for ordinal := firstOrdinal; ordinal < len(values); ordinal++ {
 		if counts[ordinal] > 0 && (byText.Keeps == nil || byText.Keeps(values[ordinal])) {
 			all.Values = append(all.Values, ValueCount{Value: values[ordinal], Items: counts[ordinal]})

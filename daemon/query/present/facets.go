@@ -161,8 +161,8 @@ func CountFacet(c *corpus.Corpus, attribute string, items text.Set, r FacetReque
 		groups = r.Groups.count(counts.Values)
 	}
 
-	least := leastCount(counts.Values, most)
-	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, min(len(counts.Values), most))}
+	least, kept := leastCount(counts.Values, most)
+	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, kept)}
 	for i, v := range counts.Values {
 		if v.Items < least {
 			continue
@@ -177,15 +177,20 @@ func CountFacet(c *corpus.Corpus, attribute string, items text.Set, r FacetReque
 	return f, counts.Long || counts.TooMany, c.View.Turn().Hold(resultBytes * min(len(f.Values), most))
 }
 
-// leastCount returns the lowest count among the top most values, or 0 if there are no more values than that.
-func leastCount(values []columns.ValueCount, most int) uint32 {
+// leastCount returns the lowest count among the top most values, or 0 if there are no more values than that. kept is
+// the number of values with at least that count, which ties can make larger than most.
+func leastCount(values []columns.ValueCount, most int) (least uint32, kept int) {
 	if len(values) <= most {
-		return 0
+		return 0, len(values)
 	}
+
 	counts := make([]uint32, len(values))
 	for i, v := range values {
 		counts[i] = v.Items
 	}
 	slices.Sort(counts)
-	return counts[len(counts)-most]
+
+	least = counts[len(counts)-most]
+	first, _ := slices.BinarySearch(counts, least)
+	return least, len(counts) - first
 }
