@@ -32,6 +32,18 @@ func (m Member) lacks(other Member) bool {
 	return err == nil && m.Measured != nil && RosterLacks(*m.Measured, id)
 }
 
+// receivesFrom reports whether m's current measurements show that messages from voter arrive. A member keeps its
+// connections after its replica has closed, and may be the only one left that reaches both ends of a broken link.
+func (m Member) receivesFrom(voter Member) bool {
+	if m.ID == voter.ID || m.Measured == nil || m.Silent || m.lacks(voter) {
+		return false
+	}
+
+	// A closed replica's roster is no longer updated, so it may not list voter as one.
+	_, isMeasured := m.Measured.Links[voter.ID]
+	return (isMeasured || !m.Measured.Closed) && !slices.Contains(m.Measured.Unheard, voter.ID)
+}
+
 // running returns the members that have an open replica and are in contact with at least one member. The
 // others' problems are not link faults.
 func running(members []Member) []Member {
@@ -40,10 +52,8 @@ func running(members []Member) []Member {
 			return true
 		}
 
-		hears := func(other Member) bool {
-			return other.ID != m.ID && other.tells() && !other.misses(m) && !other.lacks(m)
-		}
-		return !m.tells() && (!m.Voter || !slices.ContainsFunc(members, hears))
+		isInContact := func(other Member) bool { return other.receivesFrom(m) }
+		return !m.tells() && (!m.Voter || !slices.ContainsFunc(members, isInContact))
 	})
 }
 

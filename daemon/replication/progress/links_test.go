@@ -155,6 +155,18 @@ func TestJudge_Links(t *testing.T) {
 			s[2].Silent = true
 			s[0].Measured.Unheard, s[1].Measured.Unheard = []string{"2"}, []string{"2"}
 		}, "well well stuck/replicate-late-out", ""},
+		"a cut link beside a closed replica": {3, func(s site) {
+			s.measure(2, 1, func(*api.LinkMeasurements) {})
+			s[2].Measured.Closed = true
+			s[1].Silent = true
+			s[0].Measured.Unheard = []string{"1"}
+		}, "well stuck/replicate-late-out well", "0 1"},
+		"a dead follower beside a closed replica": {3, func(s site) {
+			s.measure(2, 1, func(*api.LinkMeasurements) {})
+			s[2].Measured.Closed = true
+			s[1].Silent = true
+			s[0].Measured.Unheard, s[2].Measured.Unheard = []string{"1"}, []string{"1"}
+		}, "well stuck/replicate-late-out well", ""},
 		"a disk that stalls again and again": {3, func(s site) { s[1].Measured.Stalls = 4 }, "well well-late-out well", ""},
 		"a full table of connections":        {3, func(s site) { s[0].Measured.Full = true }, "well-out well well", ""},
 		"full tables everywhere":             {2, func(s site) { s[0].Measured.Full, s[1].Measured.Full = true, true }, "well well", ""},
