@@ -25,6 +25,7 @@ var memberSymptoms = []Symptom{
 		Steps: []string{
 			"tidalctl why NAME",
 			"start tidald on the member",
+			"if it does not start: read its log; it cannot start on a disk with no free space",
 			"if it rejects the peer key: correct the file that auth.peer_key_file points to",
 			"if its disk is lost: tidalctl members replace NAME",
 		},

@@ -57,18 +57,6 @@ func Remedies(code, member string) []string {
 	return steps
 }
 
-// Remedies returns the steps that end q on the named member.
-func (q Quarantine) Remedies(member string) []string {
-	steps := Remedies(q.Cause, member)
-
-	// If a cause that a reseed normally cures needs a replacement, the replica's files are gone.
-	suggestsReseed := slices.Contains(steps, "tidalctl reseed "+member)
-	if q.EndsWith == EndsWithReplacement && suggestsReseed {
-		return Remedies("lost_group", member)
-	}
-	return steps
-}
-
 func explainCode(c CodeSpec) Explanation {
 	return Explanation{Code: string(c.Code), About: []string{AboutError}, Title: c.Title, Means: asError(c), Try: []string{}}
 }
@@ -90,7 +78,7 @@ func healthExplanations() []Explanation {
 		{"no_quorum", nil, "Too few voters respond to form a quorum", "Writes have stopped. They resume as soon as a majority of the voters is running again.",
 			[]string{status, "start tidald on the members that are down", "if their data is lost: tidalctl recover plan --out plan.json"}},
 		{"member_empty", nil, "A voter responds with an empty disk", "It does not count towards the quorum until it has been replaced, which requires a leader.",
-			[]string{why, "without a majority: tidalctl recover plan --out plan.json"}},
+			[]string{why, "if its data directory was only moved or is not mounted: stop tidald, put the directory back, and start tidald again", "without a majority: tidalctl recover plan --out plan.json"}},
 		{"former_disk", nil, "A member is running on a disk that has been replaced", "At some point the member started without this disk and joined as a new member. That removed the identity stored on the old disk, which can never rejoin.",
 			[]string{"stop tidald on that host", "put the newer data directory back if it still exists, and otherwise move the data directory away", "start tidald again; with a bundle: sudo tidalctl start"}},
 		{"disk_hangs", nil, "A member responds, but writes to its disk hang", "It does not count towards the quorum until the disk works again.",
@@ -173,9 +161,9 @@ func diskExplanations() []Explanation {
 		{"corrupt_data_dir", start, "A file in the data directory is corrupt or missing",
 			"The `member` file holds the member's identity, and the `votes` file holds its votes. If either is lost, the member could vote twice in one term, so tidald does not start. A reseed does not help, because it does not restore votes. Nothing was changed.",
 			[]string{lookAtDisk, replace, newDir}},
-		{"lost_group", start, "The replica's data is missing",
-			"According to the file `member`, the directory contains a replica, but the replica's log or state is missing. The disk has lost data that the member had acknowledged. tidald does not start. Nothing was changed.",
-			[]string{lookAtDisk, replace, newDir}},
+		{CauseLostGroup, []string{AboutQuarantine, AboutStart}, "The replica's data is missing",
+			"The replica's log or state was deleted or moved, or is on a disk that is no longer mounted. A running member stops voting and serving, and a reseed cannot help it. Its queued ack=local writes last only as long as its process. A stopped member does not start if the rest of its directory is still there.",
+			[]string{"if the data was only moved: move it back, and restart tidald", lookAtDisk, replace, newDir, withoutMajority}},
 		{"foreign_data_dir", start, "The directory contains files that do not belong to a member",
 			"A new member needs an empty or missing directory (`lost+found` is ignored). This one contains something else, such as a home directory or the data of another program. tidald does not start. Nothing was changed.",
 			[]string{"choose another directory with --data-dir or TIDAL_DATA_DIR", "if it is the right directory, move the other files away"}},
@@ -184,8 +172,8 @@ func diskExplanations() []Explanation {
 			"A corrupt record precedes an intact one, or a segment is missing. The replica is closed and is automatically reseeded from another member. (A final write that was torn by a crash is repaired at startup and does not count as corruption.)",
 			[]string{why, reseed, "tidald wal verify DIR"}},
 		{"log_write", quarantine, "The log could not be written",
-			"Writing or syncing the log failed, so its contents on disk are unknown. The replica is closed. As soon as the disk works, the member verifies its log and continues. If entries are missing, it is reseeded from another member.",
-			[]string{"repair the disk; the member continues automatically", why, reseed}},
+			"Writing or syncing the log failed, so its contents on disk are unknown. The replica is closed. As soon as the disk works, the member verifies its log and continues. If entries are missing, it is reseeded from another member. If the write failed because the files were deleted or moved, the member cannot recover automatically, and the status shows the cause lost_group.",
+			[]string{why, "if the disk has failed: repair it; the member continues automatically", "if the files are gone: tidalctl explain lost_group", reseed}},
 		{"state_error", quarantine, "The state could not be read or written", "The replica serves no reads. As soon as the disk works, the member verifies its state and continues. If the state is corrupt, it is automatically reseeded from another member.", []string{why, reseed}},
 		{"no_room", quarantine, "The state was deleted to free disk space for a snapshot",
 			"No data is lost, because other members have all of it. The replica keeps its log and still votes, but serves no reads. It fetches the snapshot automatically.", []string{why}},

@@ -302,6 +302,14 @@ type Quarantine struct {
 	EndsWith string `json:"ends_with,omitempty"`
 }
 
+// CauseLostGroup is the cause of a quarantine if the replica's files were deleted or moved while the member ran.
+const CauseLostGroup = "lost_group"
+
+// HasLostFiles reports whether the member's files were deleted or moved while it ran.
+func (r Region) HasLostFiles() bool {
+	return r.Quarantine != nil && r.Quarantine.Cause == CauseLostGroup
+}
+
 // What ends a quarantine. Only the first two happen without an operator.
 const (
 	EndsWithReopen       = "reopen"        // the member opens its data again as soon as its disk works

@@ -112,7 +112,7 @@ func checkWhy(c *cluster, m *machine) {
 	var output string
 	consistent := func() bool {
 		_, output = c.tidalctl("why", m.name)
-		return !strings.Contains(output, "member_stuck") || !strings.Contains(output, "it is well")
+		return !strings.Contains(output, "member_stuck") || !strings.Contains(output, "no stage of its writes is slow")
 	}
 	if !within(2*time.Second, time.Second, consistent) {
 		c.fail("why contradicts itself:\n%s", output)

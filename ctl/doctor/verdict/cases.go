@@ -167,6 +167,32 @@ func (s *situation) nameCures(f *found) {
 	}
 }
 
+// lostMajority finds the voters that have lost their data, if there can be no quorum without them.
+func lostMajority(s *situation) *found {
+	// A recovery abandons every unreachable member, so repair those first.
+	for _, outOfReach := range []property{refusesKey, silent, disconnected, tooOld} {
+		if len(s.members(outOfReach)) > 0 {
+			return nil
+		}
+	}
+
+	f := when(s.outvoted(lost), among(s.voters(lost)))
+	if moved := s.voters(lostFiles); f != nil && len(moved) > 0 {
+		f.action = "Files are missing on " + list(moved) + ". Move them back and restart"
+		f.lead = "If they are lost:"
+	}
+	return f
+}
+
+// unusableDisks finds the members that cannot recover with their data directories as they are.
+func unusableDisks(s *situation) *found {
+	f := among(s.members(endsWith(api.EndsWithReplacement)))
+	if f != nil && s.row(f.members[0]).HasLostFiles() {
+		f.action = "Files are missing on {member}. Move them back, or restart it empty"
+	}
+	return f
+}
+
 // absentees finds the members that have been unreachable for longer than a restart takes. It sets late once
 // the first has been down for goneTime. Members that went down more recently are appended, so that the advice
 // shows how many are missing.

@@ -126,12 +126,7 @@ func blockers() []Remedy {
 		{
 			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "A majority of the voters has lost its data.",
 			Action: "The data on {members} is lost, so manual recovery is needed", Command: planRecovery,
-			find: func(s *situation) *found {
-				// A recovery abandons every unreachable member, so repair those first.
-				all := len(s.members(refusesKey)) == 0 && len(s.members(silent)) == 0 && len(s.members(disconnected)) == 0
-				all = all && len(s.members(tooOld)) == 0
-				return when(s.outvoted(lost) && all, among(s.voters(lost)))
-			},
+			find: lostMajority,
 		},
 		{
 			Code: "election", Kind: Wait, Symptom: "There is no leader, but enough voters can reach each other to elect one.", Within: 30 * time.Second,
@@ -285,9 +280,9 @@ func recoveries() []Remedy {
 			},
 		},
 		{
-			Code: "new_disk", Kind: Outside, Symptom: "A disk was rolled back or copied, or was left out of a recovery.",
+			Code: "new_disk", Kind: Outside, Symptom: "A disk was rolled back, copied or left out of a recovery, or a running member's files were deleted or moved.",
 			Action: "{member} cannot recover until you give it an empty data directory", Lead: "Steps:", Command: showEvidence,
-			find: with(endsWith(api.EndsWithReplacement)),
+			find: unusableDisks,
 		},
 		{
 			Code: "former_disk", Kind: Outside, Symptom: "A member has come back with its old disk after an empty disk replaced it.",

@@ -168,6 +168,9 @@ func lost(s *situation, r api.Region) bool {
 	return empty(s, r) || q != nil && !q.Votes && !reopens(s, r) && q.EndsWith != api.EndsWithUpgrade
 }
 
+// lostFiles reports whether r's files were deleted or moved while it ran.
+func lostFiles(_ *situation, r api.Region) bool { return r.HasLostFiles() }
+
 // reopens reports whether a quarantine ends once the disk works.
 func reopens(s *situation, r api.Region) bool {
 	return endsWith(api.EndsWithReopen)(s, r)

@@ -93,7 +93,7 @@ func quarantineDocument(s api.Status, source client.Source, name string, command
 				if rescue := doctor.RescueStep(r); rescue != "" && r.Quarantine.EndsWith == api.EndsWithReplacement {
 					row.Try = append(row.Try, commands("first save its "+words.Plural(r.Outbox.Waiting(), "queued write")+": "+rescue))
 				}
-				for _, step := range r.Quarantine.Remedies(r.Name) {
+				for _, step := range api.Remedies(r.Quarantine.Cause, r.Name) {
 					row.Try = append(row.Try, commands(step))
 				}
 			}

@@ -148,6 +148,9 @@ func whyProgress(local api.LocalStatus) []api.Question {
 	}
 
 	q := api.Question{Question: api.WhyProgress, OK: p.Condition == api.ConditionWell, Detail: "it is " + progressText(*p)}
+	if q.OK { // The timings say nothing about the member's data, which may be corrupt.
+		q.Detail = "no stage of its writes is slow or stuck"
+	}
 	for _, stage := range api.Stages() {
 		timing := p.Of(stage)
 		ok := stage != p.Stage && timing.WaitingMS < progress.StuckMS

@@ -97,6 +97,9 @@ func stateText(s raft.StateType) string {
 
 func quarantineOf(q *lifecycle.Quarantine, votes bool) *api.Quarantine {
 	out := &api.Quarantine{Cause: string(q.Cause), Detail: q.Detail, Since: q.Since.UTC(), Votes: votes}
+	if q.IsLost && !q.Reopens { // The original cause only says which operation noticed it first.
+		out.Cause = api.CauseLostGroup
+	}
 	if e := q.Evidence; e != nil {
 		out.Evidence = &api.Evidence{Index: e.Index, Own: e.Own, Right: e.Right, Agree: []string{}}
 		for _, id := range e.Agree {

@@ -183,7 +183,9 @@ func damage(g api.GroupStatus, name func(id string) string) (checks []api.Check)
 				e.Index, e.Own, strings.Join(agree, " and "), e.Right)})
 		}
 	}
-	if r := g.Reseed; r != nil {
+
+	needsReplacement := g.Quarantine != nil && g.Quarantine.EndsWith == api.EndsWithReplacement
+	if r := g.Reseed; r != nil && !needsReplacement {
 		detail := fmt.Sprintf("a reseed has been pending since %s: %s", r.Since.Format(time.RFC3339), r.Reason)
 		if why := cmp.Or(r.Refused, r.Failure); why != nil {
 			detail += "; " + *why
