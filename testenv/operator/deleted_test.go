@@ -70,6 +70,83 @@ func TestDeletedDirectory_HandsOverItsQueue(t *testing.T) {
 	})
 }
 
+func TestDeletedDirectory_IsNotStoppedWhileItHasTheOnlyCopyOfItsQueue(t *testing.T) {
+	type obstacle struct{ begin, end func(*cluster) }
+	for name, o := range map[string]obstacle{
+		"a partition": {
+			func(c *cluster) { c.isolate(c.machines[2], true, true) },
+			func(c *cluster) { c.reconnect(c.machines[2]) },
+		},
+		"a drill": {
+			func(c *cluster) { c.want(exitcode.OK, "partition --isolate {2} --for 5m --confirm={2}") },
+			func(c *cluster) { c.want(exitcode.OK, "heal {2}") },
+		},
+		"an outage": {
+			func(c *cluster) { c.kill(c.machines[0]); c.kill(c.machines[1]) },
+			func(c *cluster) { c.mustStart(c.machines[0]); c.mustStart(c.machines[1]) },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, Incident{Voters: 3}, func(c *cluster) {
+				m := c.machines[2]
+				c.acknowledgesWrite(c.machines[0], "lamp")
+				o.begin(c)
+				c.queueViews(m, "lamp", 7)
+				c.deleteDirectory(m)
+				pass(time.Minute)
+
+				const loss = "7 queued ack=local writes"
+				c.want(exitcode.Refused, "members restart {2} --exec false --yes", loss, "--override last_copy", "nothing changed")
+				c.want(exitcode.Refused, "members drain {2} --dry-run", loss)
+				c.want(exitcode.OK, "members restart {2} --exec false --dry-run --override last_copy")
+				if name != "an outage" {
+					c.want(exitcode.Refused, "members drain {2} --yes --timeout 5s", loss)
+					c.want(exitcode.OK, "members drain {2} --yes --override last_copy")
+				}
+
+				o.end(c)
+				pass(rescueTime)
+				c.wantHandedOver(m, c.machines[0], "lamp", 7)
+				c.want(exitcode.OK, "members restart {2} --exec false --dry-run")
+			})
+		})
+	}
+}
+
+// The status lists no links for a closed replica, and it still collects that member's report during a drill.
+func TestDeletedDirectory_CannotHandOverItsQueueDuringADrill(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		c.want(exitcode.OK, "partition --isolate {2} --for 5m --confirm={2}")
+		c.queueOn(c.machines[2], 3)
+		c.deleteDirectory(c.machines[2])
+		pass(settleTime)
+
+		for _, command := range []string{"members remove {2}", "members replace {2} --override lost"} {
+			c.want(exitcode.Refused, command+" --dry-run", "cannot hand over its 3 queued")
+			c.want(exitcode.Refused, command+" --confirm={2}", "cannot hand over its 3 queued")
+		}
+	})
+}
+
+func TestDeletedDirectory_IsExplainedAsMissingFiles(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		c.deleteDirectory(c.machines[1])
+		pass(time.Minute)
+
+		c.want(exitcode.OK, "status", "lost_group", "Move them back")
+		c.want(exitcode.OK, "quarantine show {1}", "move it back")
+		c.want(exitcode.OK, "why {1}", "tidalctl explain lost_group")
+		if _, output := c.tidalctl("why", c.machines[1].name); strings.Contains(output, "it is well") || strings.Contains(output, "reseed has been pending") {
+			c.fail("why calls the member well, or expects a reseed:\n%s", output)
+		}
+
+		// Moving the files back would avoid the recovery.
+		c.site.Delete(c.machines[2].name)
+		pass(time.Minute)
+		c.want(exitcode.OK, "status", "Move them back", "tidalctl recover plan")
+	})
+}
+
 func TestDeletedDirectory_BlocksADrainAtOnce(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		c.deleteDirectory(c.machines[1])

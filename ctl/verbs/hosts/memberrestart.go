@@ -61,7 +61,8 @@ checks that it could start with its current files. If the cluster accepts writes
 checks that it can spare the member, drains the member, and moves leadership away and back if
 necessary. It refuses to restart a member that someone else has drained, except during an outage.
 If a majority of the voters is silent, it may be working beyond a partition, so restarting one of
-them needs --override quorum.
+them needs --override quorum. If the member's files were deleted while it has queued ack=local
+writes, the restart would lose them, and needs --override last_copy.
 
 In a cluster created by "tidalctl init", the command connects to the host as configured with
 "tidalctl hosts set". Otherwise it needs --exec, a shell command that runs on this machine. {name} is
@@ -83,7 +84,7 @@ member did not come back in time (2m, or --timeout). 6: a check failed; nothing 
 	cmd.Flags().StringVar(&o.exec, "exec", "", "`command` that restarts the member; {name} and {host} are replaced")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, kit.UsageDryRun)
 	cmd.Flags().BoolVar(&o.yes, "yes", false, kit.UsageYes)
-	kit.OverrideFlag(cmd, &o.override, api.CheckQuorum, api.CheckShards, api.CheckLinks, api.CheckDrained, api.CheckClients, checkRestartFails)
+	kit.OverrideFlag(cmd, &o.override, api.CheckQuorum, api.CheckShards, api.CheckLinks, api.CheckDrained, api.CheckClients, api.CheckLastCopy, checkRestartFails)
 	return cmd
 }
 
@@ -172,7 +173,7 @@ func (o *memberRestart) plan(ctx context.Context, c *client.Client) (restartPlan
 	}
 	plan.member = member
 
-	picture := forecast.PictureOf(s)
+	picture := forecast.PictureOf(kit.WithQueueOf(ctx, c, s, o.name))
 	if drill := runs.DrillTag(o.f); drill != "" {
 		picture.Drains = slices.DeleteFunc(slices.Clone(s.Drains), func(d api.Drain) bool { return d.Holder == drill })
 	}
@@ -355,7 +356,11 @@ func (o *memberRestart) failed(ctx context.Context, r runbooks.Report) error {
 	}
 	return &ctl.ActionError{
 		What: "the restart of " + o.name + " did not finish", Err: cause,
-		Effect: api.EffectUnknown, Try: []string{"tidalctl why " + words.Quote(o.name), "tidalctl status"},
+		Effect: api.EffectUnknown, Try: []string{
+			"tidalctl why " + words.Quote(o.name),
+			"sudo journalctl -u tidald  # on its host, if the process does not start",
+			"tidalctl status",
+		},
 	}
 }
 

@@ -60,7 +60,7 @@ func newDrainCmd(f *kit.Factory) *cobra.Command {
 		Use:   "drain NAME",
 		Short: "Prepare a member for shutdown or maintenance",
 		Long: `Transfer leadership away from a member, and return once it can be stopped without blocking
-writes or losing a shard. If the other members are not ready to take over, the command first
+writes or losing data. If the other members are not ready to take over, the command first
 waits for them, for up to a minute or --timeout. If they never could, as in a cluster with
 two voters, it fails immediately.
 
@@ -107,7 +107,7 @@ leadership has already moved.`,
 	cmd.Flags().DurationVar(&d.lasts, "for", api.DefaultDrainMS*time.Millisecond, "let the drain expire after this `duration`")
 	cmd.Flags().BoolVar(&d.hook.isEnabled, "on-shutdown", false, "run as a shutdown hook, which does not wait during an outage")
 	cmd.Flags().StringVar(&d.hook.ifResolves, "if-resolves", "", "with --on-shutdown, wait only while this `host` name exists")
-	kit.OverrideFlag(cmd, &d.override, api.CheckDrained, api.CheckClients)
+	kit.OverrideFlag(cmd, &d.override, api.CheckDrained, api.CheckClients, api.CheckLastCopy)
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 15, Title: "Prepare {} for shutdown", Args: "{}"})
 }
 
@@ -220,7 +220,11 @@ func refusalOf(obstacle api.Check, canHelp bool) error {
 
 // record records the drain in the cluster. If drains are not available, it adds a warning to look instead.
 func (d *drain) record(ctx context.Context, look *drainLook) (err error) {
-	req := api.DrainRequest{Name: d.name, By: drains.Operator(d.f.Env), Reason: d.reason, DurationMS: d.lasts.Milliseconds(), Override: leaderChecks(d.override)}
+	req := api.DrainRequest{Name: d.name, By: drains.Operator(d.f.Env), Reason: d.reason, DurationMS: d.lasts.Milliseconds()}
+	if slices.Contains(d.override, api.CheckDrained) { // The leader makes no other check.
+		req.Override = []string{api.CheckDrained}
+	}
+
 	d.recorded, err = drains.Record(ctx, d.client, req)
 	if unrecorded, ok := errors.AsType[*drains.UnrecordedError](err); ok {
 		look.checks = append(look.checks, api.Check{Code: "recorded", OK: true, Warning: true, Detail: unrecorded.Error()})
@@ -309,7 +313,7 @@ func (d *drain) look(ctx context.Context) (drainLook, error) {
 	}
 	s.Addresses = d.addresses
 
-	look := drainLook{status: s, source: source, picture: forecast.PictureOf(s)}
+	look := drainLook{status: s, source: source, picture: forecast.PictureOf(kit.WithQueueOf(ctx, d.client, s, d.name))}
 	look.result = forecast.Of(look.picture, forecast.Drain(d.name))
 	look.checks = slices.Concat(look.result.Checks(), restartWarning(d.name, s), d.restart, d.sharedWarning(s.Drains...))
 	return look, nil

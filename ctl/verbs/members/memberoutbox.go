@@ -23,29 +23,9 @@ func unreportedOutbox(ctx context.Context, c *client.Client, name string) *api.O
 	}
 
 	// The observer may reach a member that the leader does not.
-	outbox := s.Regions[i].Outbox
-	if outbox == nil {
-		outbox = askOutbox(ctx, c, s.Regions[i])
-	}
+	outbox := kit.WithQueueOf(ctx, c, *s, name).Regions[i].Outbox
 	if outbox == nil || outbox.Pending == 0 {
 		return nil
 	}
 	return outbox
-}
-
-// askOutbox asks a member directly for its outbox. It returns nil if the member does not respond promptly.
-func askOutbox(ctx context.Context, c *client.Client, member api.Region) *api.Outbox {
-	ctx, cancel := context.WithTimeout(ctx, client.EndpointTimeout)
-	defer cancel()
-
-	places, _ := c.Places(ctx) // Without places, there is nobody to ask.
-	for _, p := range places {
-		if p.Member != member.Name {
-			continue
-		}
-		if local, err := c.LocalStatusAt(ctx, p); err == nil && local.ID == member.ID {
-			return &local.Outbox
-		}
-	}
-	return nil
 }

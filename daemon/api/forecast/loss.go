@@ -18,6 +18,8 @@ type Queue struct {
 	Unknown bool
 	// Fetchable is set if the leader can take over the queue before the member leaves.
 	Fetchable bool
+	// Volatile is set if the member's files were deleted, so that the queue lasts only as long as its process.
+	Volatile bool
 	// URL is the member's HTTP endpoint.
 	URL string
 }
@@ -49,6 +51,8 @@ func lossChecks(c Change, p Picture) []api.Check {
 		switch {
 		case c.removes(m), m.Name == c.Replaced:
 			findings = slices.Concat(findings, p.shardsOnlyOn(m, c.removes(m)), p.queueOf(m), p.feedsOnlyOn(m, false))
+		case m.Name == c.Drained:
+			findings = append(findings, p.volatileQueueOf(m)...)
 		case m.Name == c.Reseeded:
 			findings = append(findings, p.feedsOnlyOn(m, false)...)
 		case m.Name == c.Demoted && m.Voter:
@@ -134,6 +138,17 @@ func (p Picture) queueOf(m Member) []finding {
 	text := m.Name + " cannot hand over its " + writes + ", which would be lost unless it reaches a healthy member again, and it keeps accepting more; " +
 		"if it can reach one now, " + p.rescue(m)
 	return []finding{{text: text, lost: true, count: q.Writes, unit: "writes"}}
+}
+
+// volatileQueueOf finds the queued writes that would be lost when m stops.
+func (p Picture) volatileQueueOf(m Member) []finding {
+	if !m.Queue.Volatile || m.Queue.Writes == 0 {
+		return nil
+	}
+
+	text := "the files of " + m.Name + " are gone, so stopping it would lose its " + quantity(m.Queue.Writes, "queued ack=local write") +
+		", unless you have moved the files back; it hands its queue over as soon as it reaches a member that has a leader"
+	return []finding{{text: text, lost: true, count: m.Queue.Writes, unit: "writes"}}
 }
 
 // rescue returns the advice for copying m's queued writes to another member. The command also works after m's removal.

@@ -59,6 +59,8 @@ func TestOf_NamesWhatOnlyTheMemberHas(t *testing.T) {
 		"a queue in a replacement":    {withQueue(Queue{Writes: 1}), Replacement("c"), "fails", "1 queued ack=local write,"},
 		"a queue survives a reseed":   {withQueue(Queue{Writes: 3}), Reseed("c"), "", ""},
 		"a queue survives a drain":    {withQueue(Queue{Writes: 3}), Drain("c"), "", ""},
+		"a volatile queue in a drain": {withQueue(Queue{Writes: 3, Volatile: true, Fetchable: true}), Drain("c"), "fails", "would lose its 3 queued"},
+		"an empty volatile queue":     {withQueue(Queue{Volatile: true}), Drain("c"), "", ""},
 
 		"a feed that others have":        {withFeed("bc", "a"), remove, "", ""},
 		"a feed that has expired":        {withFeed("", "abc"), remove, "", ""},

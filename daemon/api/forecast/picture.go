@@ -130,11 +130,17 @@ func reportedQueue(r api.Region, s api.Status) Queue {
 		return Queue{Unknown: true, URL: scheme + r.HTTPAddr}
 	}
 
-	// A drill lets status requests through, but no writes.
-	isCutOff := slices.ContainsFunc(s.BadLinks, func(l api.BadLink) bool {
-		return l.Drill && l.Down && l.Touches(r.Name) && l.Touches(s.Observer) && r.Name != s.Observer
-	})
-	return Queue{Writes: r.Outbox.Waiting(), Fetchable: !isCutOff, URL: scheme + r.HTTPAddr}
+	// A drill lets status requests through, but no writes. The bad links of s omit members whose replica is closed.
+	drilled := DrillLinks(r.Name, r.Faults)
+	for _, observer := range s.Regions {
+		if observer.Name == s.Observer {
+			drilled = append(drilled, DrillLinks(observer.Name, observer.Faults)...)
+		}
+	}
+
+	return Queue{
+		Writes: r.Outbox.Waiting(), Fetchable: !drilled.Apart(r.Name, s.Observer), Volatile: r.HasLostFiles(), URL: scheme + r.HTTPAddr,
+	}
 }
 
 // DrillLinks returns the links that the faults of a member cut or delay.

@@ -19,8 +19,8 @@ type Restart struct {
 	CanServe bool
 }
 
-// OfRestart predicts what restarting the named member does. Every check that fails can be overridden, and none fails
-// while the cluster accepts no writes, because the restart may be what ends the outage.
+// OfRestart predicts what restarting the named member does. Every check that fails can be overridden. While the cluster
+// accepts no writes, only a loss of data fails a check, because the restart may be what ends the outage.
 //
 // operator is who asks, as in api.Drain.By. A drain of the member by anyone else fails a check.
 func OfRestart(p Picture, name, operator string) Restart {
@@ -49,6 +49,7 @@ func OfRestart(p Picture, name, operator string) Restart {
 		}
 		r.Repair = ""
 		r.Checks = append(r.Checks, api.Check{Code: api.CheckQuorum, OK: true, Detail: detail})
+		r.Checks = append(r.Checks, result.lossChecks...)
 		return r
 	}
 
