@@ -132,8 +132,22 @@ func (d *decision) giveUpLog() error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	was := d.now()
-	verifies := was != nil && was.Reason == string(CauseLogWrite) && was.Last != (ident.EntryID{})
-	if was != nil && was.Last != noLog && !verifies {
+	if verifies := was != nil && was.Reason == string(CauseLogWrite) && was.Last != (ident.EntryID{}); verifies {
+		return d.saveLocked()
+	}
+	return d.loseLogLocked()
+}
+
+// loseLog records that the log of a closed replica has been deleted, so that no opening reports it as corrupt.
+func (d *decision) loseLog() error {
+	d.writing.Lock()
+	defer d.writing.Unlock()
+	return d.loseLogLocked()
+}
+
+// loseLogLocked is loseLog. REQUIRES: writing held.
+func (d *decision) loseLogLocked() error {
+	if was := d.now(); was != nil && was.Last != noLog {
 		r := *was
 		r.Last = noLog
 		d.set(&r, false)

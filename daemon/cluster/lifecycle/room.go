@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/replication/replica"
@@ -39,17 +41,17 @@ func (r *reseeder) tidy() error {
 }
 
 // makeRoom frees disk space for a snapshot. It always calls tidy first. If that is not enough, it deletes the
-// state, provided that the leader permits it, and if necessary the shard replicas too (see copiesMayGo). If
-// the snapshot would still not fit, it keeps both and returns a *snapshot.NoRoomError. need is the space
-// required, or 0 to estimate it.
+// state, provided that the leader permits it, and if necessary the shard replicas (see copiesMayGo) and the log
+// (see logMayGo) too. If the snapshot would still not fit, it keeps them all and returns a *snapshot.NoRoomError.
+// need is the space required, or 0 to estimate it.
 func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) error {
 	m, opts := r.m, &r.m.opts
 	tidied := r.tidy()
 	reply, probed := opts.Cluster.Probe(ctx, leader.Addr)
 	gen, _, err := m.files.Current()
-	dir := m.files.StateDir(gen)
-	size, measured := m.files.SizeOf(dir)
-	if err := errors.Join(tidied, probed, err, measured); err != nil {
+	size, stateErr := m.files.SizeOf(m.files.StateDir(gen))
+	logSize, logErr := m.files.SizeOf(m.files.LogDir(gen))
+	if err := errors.Join(tidied, probed, err, stateErr, logErr); err != nil {
 		return err
 	}
 	opts.Space.Measure()
@@ -61,6 +63,10 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 	withCopies := disk.FreeBytes+own < need && r.copiesMayGo(reply.ShardHolders)
 	if withCopies {
 		own += opts.Copies.Bytes()
+	}
+	withLog := disk.FreeBytes+own < need && logMayGo(o)
+	if withLog {
+		own += uint64(logSize)
 	}
 	nothingLeft := o != nil && o.Store.IsStandIn() && (!withCopies || opts.Copies.Bytes() == 0)
 	if reply.StateBytes == 0 || nothingLeft { // Without the size of its state, the leader cannot confirm that deleting is safe.
@@ -75,11 +81,9 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 	if err := r.permit(ctx, leader, true); err != nil {
 		return err
 	}
-	m.log.Warn("state given up to make room for a snapshot", slog.Uint64("bytes", own), slog.Bool("with_copies", withCopies))
-	err = r.giveUp(o, dir)
-	if withCopies {
-		err = errors.Join(err, opts.Copies.GiveUp())
-	}
+	m.log.Warn("state given up to make room for a snapshot", slog.Uint64("bytes", own),
+		slog.Bool("with_copies", withCopies), slog.Bool("with_log", withLog))
+	err = r.giveUp(o, gen, withCopies, withLog)
 	opts.Space.Measure()
 	r.barrier = nil
 	m.Open(nil)
@@ -126,6 +130,13 @@ func (r *reseeder) copiesMayGo(holders []ident.MemberID) bool {
 	return r.compacted || replaced
 }
 
+// logMayGo reports whether the log of o, which is nil for a closed replica, may be deleted along with the state. A
+// quarantined replica never truncates its log, so nothing else would free that space. A sound replica does, and a
+// placeholder needs its log to vote.
+func logMayGo(o *Opening) bool {
+	return o == nil || o.Quarantine != nil && !o.Store.IsStandIn()
+}
+
 // maxEntryBytes returns replica.Options.MaxEntryBytes for the given log and store.
 //
 // While the state is a placeholder, the log is never truncated. If it could grow freely, the leader's backlog
@@ -140,29 +151,44 @@ func (m *Maintainer) maxEntryBytes(log *wal.Log, store *state.Store) int64 {
 	return max(allowed-stored, 1)
 }
 
-// giveUp closes the replica and deletes its state in dir. If o is non-nil and still readable, the state is
-// replaced by a placeholder with only the position and the roster, so that the replica can keep voting. A
-// crash leaves the old state, the placeholder, or a state that does not open, which is reseeded like any
-// corrupt state.
-func (r *reseeder) giveUp(o *Opening, dir string) error {
+// giveUp closes the replica and deletes the state of gen, and optionally the shard replicas and the log. If the log
+// stays, and o is non-nil and still readable, the state is replaced by a placeholder with only the position and the
+// roster, so that the replica can keep voting. A crash leaves the old data, the placeholder, or data that does not open,
+// which is reseeded like any corrupt data.
+//
+// It writes nothing before it has deleted everything, because the disk may have no space at all.
+func (r *reseeder) giveUp(o *Opening, gen datadir.Generation, withCopies, withLog bool) error {
+	m, dir := r.m, r.m.files.StateDir(gen)
+
+	// The position is read once the replica has stopped, so that the placeholder covers every applied entry. The next
+	// opening raises the commit index to it.
 	var at state.Position
 	var roster []byte
-	if o != nil {
+	_, err := m.closeReplica(func(*wal.Log) error {
 		view := o.Store.NewView()
 		value, _, err := view.Get(entity.RosterKey())
-		at, roster = view.Position(), append(roster, value...)
+		at, roster = view.Position(), bytes.Clone(value)
 		if errors.Join(err, view.Close()) != nil {
 			roster = nil
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	_, err := r.m.closeReplica(func(log *wal.Log) error { return r.commitInLog(log, o.Replica.Status().Applied) })
-	if err == nil {
-		err = r.m.files.Empty(dir)
+
+	err = m.files.Empty(dir)
+	if withCopies {
+		err = errors.Join(err, m.opts.Copies.GiveUp())
+	}
+	if withLog {
+		return errors.Join(err, m.files.Empty(m.files.LogDir(gen)), m.decision.loseLog())
 	}
 	if err != nil || roster == nil {
 		return err
 	}
-	return state.Create(state.Options{FS: r.m.opts.FS, Dir: dir, Foreground: r.m.opts.Foreground}, at, func(b *state.Batch) error {
+
+	return state.Create(state.Options{FS: m.opts.FS, Dir: dir, Foreground: m.opts.Foreground}, at, func(b *state.Batch) error {
 		b.StandIn()
 		b.Set(entity.RosterKey(), roster)
 		return nil

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -235,5 +237,74 @@ func TestRoom_GivingUpSurvivesAPowerLoss(t *testing.T) {
 			t.Fatalf("the stand-in is served, or the vote is lost:\n%s", x.fs)
 		}
 		l.catchesUp(x)
+	}
+}
+
+// A failed compaction fails the log, but the replica only notices that at its next append.
+func TestRoom_AMemberGivesUpItsStateAlthoughItsLogHasJustFailed(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	l := newLabWith(t, lifecycle.Retention{LogBytes: 16 << 10}, "n1", "n2", "n3")
+	l.run(time.Second)
+	l.bulk("", bulkItems)
+	x := l.other(l.leader())
+	x.leave(900 << 10)
+	x.drive.MeasureDisk()
+
+	x.fs.SetFault(func(simfs.Op) simfs.Fault { return simfs.Fault{Err: syscall.ENOSPC} })
+	if err := x.m.sound().Log.TestDisk(); err == nil {
+		t.Fatal("the log has not failed")
+	}
+	x.fs.SetFault(nil)
+
+	if err := x.m.Reseed(0); err != nil {
+		t.Fatal(err)
+	}
+	x.m.maintainer().Round(t.Context())
+	if !x.gaveUp() {
+		t.Fatalf("the member has kept its state: %+v", x.reseedStatus())
+	}
+	l.catchesUp(x)
+}
+
+// A quarantined member does not truncate its log, and needs free space to reopen it.
+func TestRoom_AMemberWhoseLogHasFilledTheDiskRecovers(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	for _, failing := range []string{"/log-", "/state-"} {
+		for _, free := range []int64{0, 1 << 10} {
+			t.Run(fmt.Sprint(strings.TrimPrefix(failing, "/"), free), func(t *testing.T) {
+				t.Parallel()
+				l := newLabWith(t, lifecycle.Retention{LogBytes: 64 << 20}, "n1", "n2", "n3")
+				l.run(time.Second)
+				for range 24 { // Overwrites make the log much larger than the state.
+					l.bulk("", 8)
+				}
+				l.leader().flush()
+				l.barriers = true
+				x := l.other(l.leader())
+				x.broken = true
+				defer x.fs.SetQuota(0) // Stopping the member flushes its state.
+
+				x.fs.SetFault(func(op simfs.Op) (f simfs.Fault) {
+					if op.Kind == simfs.OpWrite && strings.Contains(op.Path, failing) {
+						f.Err = syscall.ENOSPC
+						f.Before = func() { x.leave(free) }
+					}
+					return f
+				})
+				l.write()
+				l.until("the quarantine", func() bool {
+					if o := x.m.sound(); o != nil {
+						_, _ = o.Store.Flush() // An error quarantines the replica.
+					}
+					return x.quarantined() != nil
+				})
+				x.fs.SetFault(nil)
+
+				l.write()
+				l.catchesUp(x)
+			})
+		}
 	}
 }
