@@ -169,7 +169,7 @@ func diskExplanations() []Explanation {
 			[]string{"choose another directory with --data-dir or TIDAL_DATA_DIR", "if it is the right directory, move the other files away"}},
 		{"locked", start, "Another process is using the data directory", "Only one process can use a directory at a time. The error message includes the process id, if it is visible.", []string{"stop that process, or choose another directory with --data-dir"}},
 		{"log_corrupt", quarantine, "The log is corrupt",
-			"A corrupt record precedes an intact one, or a segment is missing. The replica is closed and is automatically reseeded from another member. (A final write that was torn by a crash is repaired at startup and does not count as corruption.)",
+			"A record that was written completely is corrupt, or a segment is missing. The replica is closed and is automatically reseeded from another member. (A final write that was torn by a crash is repaired at startup and does not count as corruption.)",
 			[]string{why, reseed, "tidald wal verify DIR"}},
 		{"log_write", quarantine, "The log could not be written",
 			"Writing or syncing the log failed, so its contents on disk are unknown. The replica is closed. As soon as the disk works, the member verifies its log and continues. If entries are missing, it is reseeded from another member. If the write failed because the files were deleted or moved, the member cannot recover automatically, and the status shows the cause lost_group.",

@@ -112,11 +112,11 @@ func begin(fs vfs.FS, dir, temp string, f vfs.File, h segmentHeader, size int64)
 	return newSegment(h, f, size, segmentHeaderBytes), nil
 }
 
-// copySegment replaces the segment s by a copy: its sound prefix, then zeroed room up to size. A sync
+// copySegment replaces the segment s by a copy: its sound prefix, mark, then zeroed room up to size. A sync
 // that failed in an earlier process may have left pages in the cache that can be read but are not on the
 // disk, so the log may only continue on data that this process has written and synced itself. s then
 // uses the copy.
-func copySegment(fs vfs.FS, dir string, s *segment, size int64) error {
+func copySegment(fs vfs.FS, dir string, s *segment, mark []byte, size int64) error {
 	f, err := createTemp(fs, dir, copyName)
 	if err != nil {
 		return err
@@ -135,6 +135,11 @@ func copySegment(fs vfs.FS, dir string, s *segment, size int64) error {
 		}
 		if err := zero(f, s.end, size, nil); err != nil {
 			return err
+		}
+		if len(mark) > 0 {
+			if _, err := f.WriteAt(mark, s.end); err != nil {
+				return fmt.Errorf("write the end mark at offset %d: %w", s.end, err)
+			}
 		}
 		if err := f.Sync(); err != nil {
 			return fmt.Errorf("sync: %w", err)

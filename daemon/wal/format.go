@@ -14,7 +14,7 @@ import (
 
 // The format, version 1. Everything is little-endian.
 //
-//	segment   header, frames back to back, zeros up to the preallocated size
+//	segment   header, frames back to back, an end mark, zeros up to the preallocated size
 //
 //	 0        8        12      16       24       32             48                 72     76     80
 //	 +--------+--------+-------+--------+--------+--------------+------------------+------+------+
@@ -44,6 +44,16 @@ import (
 //	 +------+-------+-----+-------+-------+----------------+
 //	 crc: CRC32C of the segment's salt and of everything after the field itself, so that one entry
 //	 can be read and checked without the rest of its frame.
+//
+//	end mark  written with each frame except a seal, and overwritten by the next frame
+//
+//	 0      4       8
+//	 +------+-------+
+//	 |crc   |DONE   |
+//	 |u32   |4 bytes|
+//	 +------+-------+
+//	 crc: CRC32C of the segment's salt and of the mark's offset (u64). The mark shows that the write
+//	 of the last frame reached its end. A log is valid without it.
 const (
 	magic              = "TIDALWAL"
 	version            = 1
@@ -51,6 +61,10 @@ const (
 	frameHeaderBytes   = 64
 	recordHeaderBytes  = 25
 	frameAlign         = 8
+	endMarkBytes       = 8
+
+	// sectorBytes is the smallest unit in which a disk writes out of order.
+	sectorBytes = 512
 
 	flagSealed = 1
 
@@ -235,6 +249,15 @@ func appendFrame(b []byte, h *segmentHeader, seed uint32, pos int64, f frame, en
 	}
 	le.PutUint32(hd, crc32.Update(seed, castagnoli, hd[4:]))
 	return b
+}
+
+// appendEndMark encodes the end mark for offset pos of the segment with the given seed.
+func appendEndMark(b []byte, seed uint32, pos int64) []byte {
+	// The offset takes the mark's place while it is hashed, which saves an allocation for each frame.
+	start := len(b)
+	b = binary.LittleEndian.AppendUint64(b, uint64(pos))
+	b = binary.LittleEndian.AppendUint32(b[:start], crc32.Update(seed, castagnoli, b[start:]))
+	return append(b, "DONE"...)
 }
 
 // announcedBytes returns the length of the frame whose header is b. ok is false if b cannot be the

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -262,6 +263,16 @@ func (s *scanned) readFrames(seg *segment, visit func(FrameInfo) error) (sealed 
 	case sealed && torn > 0:
 		return false, corrupt("%d bytes follow the frame that seals the segment", torn)
 	}
+
+	whole, err := w.isWholeWrite(seed, seg.end, seg.end+torn)
+	switch {
+	case err != nil:
+		return false, fmt.Errorf("read log segment %s: %w", name, err)
+	case whole && torn == endMarkBytes: // Only the last frame's end mark follows it.
+		torn = 0
+	case whole:
+		return false, corrupt("the last frame was written completely, but is invalid")
+	}
 	s.torn = torn
 	return sealed, nil
 }
@@ -357,6 +368,33 @@ func (w *window) residue(h *segmentHeader, seed uint32, pos int64) (torn, next i
 		}
 	}
 	return torn, 0, nil
+}
+
+// isWholeWrite reports whether the bytes in [from, to) are a write that reached the disk completely: they end with an
+// end mark, and none of their sectors still has its previous content. That is zeros, except for the end mark of the
+// previous frame.
+func (w *window) isWholeWrite(seed uint32, from, to int64) (bool, error) {
+	last := to - endMarkBytes
+	if last < from {
+		return false, nil
+	}
+
+	for off := from; off < last; {
+		next := min(off-off%sectorBytes+sectorBytes, to)
+		b, err := w.at(off, int(next-off))
+		if err != nil {
+			return false, err
+		}
+
+		b = bytes.TrimPrefix(b, appendEndMark(nil, seed, off))
+		if len(bytes.TrimLeft(b, "\x00")) == 0 {
+			return false, nil
+		}
+		off = next
+	}
+
+	b, err := w.at(last, endMarkBytes)
+	return err == nil && bytes.Equal(b, appendEndMark(nil, seed, last)), err
 }
 
 // readAt fills b from offset off. A file that ends early is an error, because its size was read before.

@@ -201,11 +201,16 @@ func (o *Options) takeOver(s *scanned) error {
 	tail := s.tail()
 	if n := len(s.segments); n > 1 && tail.end == segmentHeaderBytes {
 		sealed := s.segments[n-2]
-		if err := copySegment(o.FS, o.Dir, sealed, sealed.end); err != nil {
+		if err := copySegment(o.FS, o.Dir, sealed, nil, sealed.end); err != nil {
 			return err
 		}
 	}
-	return copySegment(o.FS, o.Dir, tail, min(tail.end+o.FirstSegmentBytes, o.SegmentBytes))
+
+	var mark []byte
+	if tail.end > segmentHeaderBytes {
+		mark = appendEndMark(nil, tail.checksumSeed, tail.end)
+	}
+	return copySegment(o.FS, o.Dir, tail, mark, min(tail.end+o.FirstSegmentBytes, o.SegmentBytes))
 }
 
 // Append adds frames, in order, and returns when they are durable. It makes one write and one sync for
@@ -375,6 +380,9 @@ func (l *Log) writeFrame(s *segment, f frame, entries []*pb.Entry) error {
 	w := &l.writer
 	w.buf = appendFrame(w.buf[:0], &s.segmentHeader, s.checksumSeed, s.end, f, entries)
 	n := len(w.buf)
+	if !f.sealed {
+		w.buf = appendEndMark(w.buf, s.checksumSeed, s.end+int64(n))
+	}
 	if _, err := s.file.WriteAt(w.buf, s.end); err != nil {
 		return fmt.Errorf("write %d bytes at offset %d of %s: %w", n, s.end, s.name(), err)
 	}

@@ -568,26 +568,21 @@ func TestOpen_CutTail(t *testing.T) {
 	}
 }
 
-// Every bit of a log is flipped: that is damage, unless it is in the last frame or behind it, where it
-// cannot be distinguished from a torn write. What comes back is never something else.
+// Every bit of a log is flipped: that is damage, unless it is behind the last frame, where nothing is lost.
 func TestOpen_FlipEveryBit(t *testing.T) {
 	testenv.Slow(t)
 	d := newDamaged(t)
-	last := d.after[len(d.after)-1]
+	last, end := d.after[len(d.after)-1], d.frames[len(d.frames)-1]
 	for name, whole := range d.files {
 		for bit := range len(whole) * 8 {
 			b := bytes.Clone(whole)
 			b[bit/8] ^= 1 << (bit % 8)
 			got, _, err := d.open(t, d.with(name, b))
-			at, want := int64(bit/8), &last
-			if lastFrame := d.frames[len(d.frames)-2]; name == d.tail && at >= lastFrame {
-				if at < d.frames[len(d.frames)-1] {
-					want = &d.after[len(d.after)-2]
-				}
+			if name == d.tail && int64(bit/8) >= end {
 				if err != nil {
 					t.Fatalf("%s: bit %d: %v", name, bit, err)
 				}
-				if diff := want.diff(got); diff != "" {
+				if diff := last.diff(got); diff != "" {
 					t.Fatalf("%s: bit %d: %s", name, bit, diff)
 				}
 				continue

@@ -46,7 +46,7 @@ func (c *cluster) oldCopy(m *member, span time.Duration) bool {
 	return true
 }
 
-// loseEnd damages the newest frames in the log of a member that does not run. They look like a write that a crash cut
+// loseEnd cuts off the newest frames in the log of a member that does not run. That looks like a write that a crash cut
 // short, so the log opens without entries that the member acknowledged.
 func (c *cluster) loseEnd(m *member, span time.Duration) bool {
 	if !m.serving() || !c.mayDamage(m) {
@@ -67,10 +67,8 @@ func (c *cluster) loseEnd(m *member, span time.Duration) bool {
 				return
 			}
 			lost := frames[len(frames)-1-c.rng.IntN(min(len(frames), 8)):]
-			for _, f := range lost {
-				if disk.Flip(dir+"/"+f.Segment, f.Offset+c.rng.Int64N(f.Bytes), uint(c.rng.IntN(8))) != nil {
-					return
-				}
+			if disk.Truncate(dir+"/"+lost[0].Segment, lost[0].Offset+c.rng.Int64N(lost[0].Bytes)) != nil {
+				return
 			}
 			reported := m.known.last.Term == m.known.term
 			m.end(disk)

@@ -101,19 +101,19 @@ func TestLog_DumpShowsWhatIsThere(t *testing.T) {
 	}
 }
 
-// Whatever bit rots is found, and named by segment, offset and index, unless it is in the last frame
-// or behind it: that looks like a write that was cut short.
+// Whatever bit rots is found, and named by segment, offset and index, unless it is behind the last
+// frame: that looks like a write that was cut short.
 func TestLog_VerifyNamesEveryFlippedByte(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	fs := makeLog(t)
 	var lastSegment string
-	var lastOffset int64 // of the last frame
+	var end int64 // of the last frame
 	v := verify(t, fs)
 	frames := map[string][]inspect.Frame{}
 	if err := v.Dump(fs, v, func(f inspect.Frame) error {
 		frames[f.Segment] = append(frames[f.Segment], f)
-		lastSegment, lastOffset = f.Segment, f.Offset
+		lastSegment, end = f.Segment, f.Offset+f.Bytes
 		return nil
 	}); err != nil {
 		t.Fatal(err)
@@ -126,9 +126,9 @@ func TestLog_VerifyNamesEveryFlippedByte(t *testing.T) {
 			write(t, fs, segment, rotten)
 			v := verify(t, fs)
 			switch d := v.Damage; {
-			case segment == lastSegment && int64(at) >= lastOffset:
+			case segment == lastSegment && int64(at) >= end:
 				if d != nil || v.Recovered.TornBytes == 0 {
-					t.Fatalf("byte %d of %s, in the last frame: %+v, want a torn tail", at, segment, v)
+					t.Fatalf("byte %d of %s, behind the last frame: %+v, want a torn tail", at, segment, v)
 				}
 			case d == nil:
 				t.Fatalf("byte %d of %s: not found", at, segment)

@@ -24,7 +24,7 @@ const (
 	CauseStateError       Cause = "state_error"        // the state could not be read or written, or is not what was written
 	CauseNoRoom           Cause = "no_room"            // the state was deleted to make room for a snapshot
 	CauseUpgradeRequired  Cause = "upgrade_required"   // the log holds a record that this binary does not know
-	CauseLogCorrupt       Cause = "log_corrupt"        // a bad record before a good one, a hole, a missing segment
+	CauseLogCorrupt       Cause = "log_corrupt"        // a bad record that is no torn write, a hole, a missing segment
 	CauseLogWrite         Cause = "log_write"          // the log's writer failed: nothing more is acknowledged
 	CauseCommittedMissing Cause = "committed_missing"  // the log ends before what the state holds
 	CauseAmnesia          Cause = "amnesia"            // the disk went back in time, and the votes with it

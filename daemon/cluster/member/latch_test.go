@@ -24,7 +24,7 @@ func (n *node) losePower() {
 	n.fs = disk
 }
 
-// loseEnd damages the last frame in the log of n, which does not run: it looks like one that a crash cut short.
+// loseEnd truncates the last frame in the log of n, which does not run: it looks like one that a crash cut short.
 func (n *node) loseEnd() (lost ident.EntryID) {
 	n.lab.t.Helper()
 	const dir = "/data/groups/0/log-000001"
@@ -37,7 +37,7 @@ func (n *node) loseEnd() (lost ident.EntryID) {
 	}); err != nil {
 		n.lab.t.Fatal(err)
 	}
-	if err := n.fs.Flip(dir+"/"+last.Segment, last.Offset+last.Bytes/2, 0); err != nil {
+	if err := n.fs.Truncate(dir+"/"+last.Segment, last.Offset+last.Bytes/2); err != nil {
 		n.lab.t.Fatal(err)
 	}
 	return last.Entries[0].ID
