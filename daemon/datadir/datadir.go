@@ -305,6 +305,14 @@ func (d *Dir) Close() error {
 	return errors.Join(d.closeVotes(), d.lock.Close())
 }
 
+// CheckPresent returns an error if the directory has been deleted, emptied or moved since it was opened.
+func (d *Dir) CheckPresent() error {
+	if _, err := d.opts.FS.Stat(d.path.of(memberName)); err != nil {
+		return fmt.Errorf("check that the data directory still exists: %w", err)
+	}
+	return nil
+}
+
 // OutboxDir is where the outbox of this member is; it may not be there.
 func (d *Dir) OutboxDir() string { return d.path.of(outboxName) }
 

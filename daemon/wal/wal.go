@@ -260,6 +260,11 @@ func (l *Log) TestDisk() error {
 	return nil
 }
 
+// checkLinked returns an error unless the file of s is still the one that Open would find.
+func (l *Log) checkLinked(s *segment) error {
+	return durable.CheckLinked(l.opts.FS, l.opts.FS.PathJoin(l.opts.Dir, s.name()), s.file)
+}
+
 // rewriteLastByte overwrites the last byte of s with itself, and syncs it. Without a dirty page, a sync need not reach
 // the disk.
 func (s *segment) rewriteLastByte() error {

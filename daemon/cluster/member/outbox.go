@@ -79,6 +79,7 @@ func (m *Member) openOutbox() error {
 	box, err := outbox.Open(outbox.Options{
 		FS: o.FS, Dir: o.Dir.OutboxDir(), Owner: o.Dir.Member().Incarnation, MaxBytes: o.OutboxBytes, RunBytes: o.Limits.EntryBytes / 4,
 		KeepDelivered: o.Retention.ErasureStep(),
+		CheckOwner:    o.Dir.CheckPresent,
 		OnChange:      d.poke, Rand: o.Rand, Now: func() time.Time { return m.LogTime(0) }, Logger: m.log, Metrics: o.Metrics,
 	})
 	if err != nil {

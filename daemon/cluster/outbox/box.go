@@ -122,6 +122,9 @@ type Options struct {
 	Dir   string            // holds only the outbox; created when needed
 	Owner ident.Incarnation // of the data directory
 
+	// CheckOwner returns an error if the data directory that Dir belongs to is gone. nil: no check.
+	CheckOwner func() error
+
 	// MaxBytes bounds the operations that this member accepts; twice that bounds all stored operations. 0: 64 MiB.
 	MaxBytes int64
 
@@ -153,6 +156,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.RunBytes == 0 {
 		o.RunBytes = runBytes
+	}
+	if o.CheckOwner == nil {
+		o.CheckOwner = func() error { return nil }
 	}
 	if o.OnChange == nil {
 		o.OnChange = func() {}
@@ -412,11 +418,34 @@ func (b *Box) write(runs []command.Outbox) (err error) {
 	b.io.idle = false
 	if b.io.file != nil {
 		err = b.io.file.append(runs)
-	} else if b.io.file, err = createFile(b.opts.FS, b.opts.Dir, b.io.number+1, runs); err == nil {
-		b.io.number++
+	} else {
+		err = b.create(runs)
 	}
 	b.metrics.sync.Observe(time.Since(start).Seconds())
-	return err
+	if err != nil {
+		return err
+	}
+
+	if err := durable.CheckLinked(b.opts.FS, b.io.file.path, b.io.file.f); err != nil {
+		return err
+	}
+	return b.opts.CheckOwner()
+}
+
+// create writes runs to the next file, which becomes the open one. It does not recreate a deleted data directory.
+// REQUIRES: as rewrite.
+func (b *Box) create(runs []command.Outbox) error {
+	if err := b.opts.CheckOwner(); err != nil {
+		return err
+	}
+
+	f, err := createFile(b.opts.FS, b.opts.Dir, b.io.number+1, runs)
+	if err != nil {
+		return err
+	}
+	b.io.file = f
+	b.io.number++
+	return nil
 }
 
 // rewrite writes the stored operations to the next file and removes the others. REQUIRES: io held, or exclusive
@@ -431,11 +460,9 @@ func (b *Box) rewrite() error {
 		_ = old.f.Close() // everything in it was synced
 	}
 	if len(runs) > 0 {
-		var err error
-		if b.io.file, err = createFile(b.opts.FS, b.opts.Dir, b.io.number+1, runs); err != nil {
+		if err := b.create(runs); err != nil {
 			return err
 		}
-		b.io.number++
 	}
 	return b.removeOthers()
 }

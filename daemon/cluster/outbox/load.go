@@ -15,6 +15,10 @@ const maxReopenWait = 7
 // load merges the newest file's operations into memory, and rewrites the result to a new file. REQUIRES: io
 // held, or exclusive access to b.
 func (b *Box) load() error {
+	if err := b.opts.CheckOwner(); err != nil {
+		return err
+	}
+
 	fs, dir := b.opts.FS, b.opts.Dir
 	numbers, err := listFiles(fs, dir)
 	if err != nil || len(numbers) == 0 && b.pending.Load() == 0 {
