@@ -42,6 +42,16 @@ type RecoverView struct {
 	// StateUnreadable is set if the member has a log, but no state to continue from. Roster and History are then known
 	// only if the log records a roster; otherwise Roster.Version is 0.
 	StateUnreadable bool `json:"state_unreadable,omitempty"`
+	// LastIntact is the last readable entry if the log is corrupt. Last is then the last entry in the state.
+	LastIntact *EntryRef `json:"last_intact,omitempty"`
+}
+
+// LogEnd returns the last entry in the member's log, even if corruption precedes it.
+func (v RecoverView) LogEnd() EntryRef {
+	if v.LastIntact != nil {
+		return *v.LastIntact
+	}
+	return v.Last
 }
 
 // RecoverLog is the response to GET /cluster/recover/log: the end of the log on one member's disk.
@@ -50,6 +60,8 @@ type RecoverLog struct {
 	// After is the entry that precedes Entries, and Last is the last of them.
 	After EntryRef `json:"after"`
 	Last  EntryRef `json:"last"`
+	// Roster is the newest roster that Entries record, if any.
+	Roster *Roster `json:"roster,omitempty"`
 	// Entries is opaque to clients.
 	Entries []byte `json:"entries"`
 }
@@ -106,7 +118,7 @@ type RecoverPlan struct {
 	// Erasures has the user deletions that the backup stores have and the survivor may lack, in the format of a store's
 	// erasure files. The recovery repeats them.
 	Erasures []byte `json:"erasures,omitempty"`
-	// Log has the entries that the survivor lacks, from a member whose log is newer but whose state is unusable.
+	// Log has the entries that the survivor lacks, from a member whose log is newer, but corrupt or without a usable state.
 	Log *RecoverLog `json:"log,omitempty"`
 }
 

@@ -16,19 +16,25 @@ func compareLogs(a, b api.EntryRef) int {
 }
 
 // NewerLogs returns the views of the members whose logs are more up to date than that of p's survivor, newest first. Those
-// members were passed over because their state is unusable, but their logs may hold acknowledged writes.
+// logs may hold acknowledged writes, but are corrupt or have no usable state. A corrupt log may be the survivor's own.
 func NewerLogs(p api.RecoverPlan, survivor api.RecoverView, views []api.RecoverView) (newer []api.RecoverView) {
 	for _, v := range views {
 		isSameMember := func(other api.RecoverView) bool { return other.ID == v.ID && other.Running }
 		isSuperseded := !v.Running && slices.ContainsFunc(views, isSameMember)
-		if compareLogs(v.Last, p.Last) > 0 && !isSuperseded && !isLeftBehind(v, survivor) {
+		if HasMore(v, p) && !isSuperseded && !isLeftBehind(v, survivor) {
 			newer = append(newer, v)
 		}
 	}
 
-	slices.SortStableFunc(newer, func(a, b api.RecoverView) int { return compareLogs(b.Last, a.Last) })
+	slices.SortStableFunc(newer, func(a, b api.RecoverView) int { return compareLogs(b.LogEnd(), a.LogEnd()) })
 	return newer
 }
+
+// HasMore reports whether v's log is more up to date than the one that p keeps.
+func HasMore(v api.RecoverView, p api.RecoverPlan) bool { return compareLogs(v.LogEnd(), p.End()) > 0 }
+
+// KeepsMore reports whether a keeps a more up-to-date log than b.
+func KeepsMore(a, b api.RecoverPlan) bool { return compareLogs(a.End(), b.End()) > 0 }
 
 // isLeftBehind reports whether v's log belongs to a history that an earlier recovery has ended.
 func isLeftBehind(v, survivor api.RecoverView) bool {
@@ -52,8 +58,12 @@ func PlanWithLog(views []api.RecoverView, source api.RecoverView, log api.Recove
 		return api.RecoverPlan{}, err
 	}
 
+	isCorrupt := source.LastIntact != nil
+	roster := rosterAfter(log, source, survivor)
 	switch {
-	case log.Last != source.Last:
+	case isCorrupt && compareLogs(log.Last, survivor.Last) <= 0:
+		return api.RecoverPlan{}, CorruptAfter(survivor.Last)
+	case !isCorrupt && log.Last != source.Last:
 		return api.RecoverPlan{}, fmt.Errorf("its log now ends at index %d in term %d", log.Last.Index, log.Last.Term)
 	case log.After.Index > survivor.Last.Index:
 		return api.RecoverPlan{}, fmt.Errorf("its log no longer has the entries up to index %d", log.After.Index)
@@ -61,16 +71,14 @@ func PlanWithLog(views []api.RecoverView, source api.RecoverView, log api.Recove
 		return api.RecoverPlan{}, fmt.Errorf("its log conflicts with %s's at index %d", survivor.Name, log.After.Index)
 	case hasRoster(source) && source.History != survivor.History:
 		return api.RecoverPlan{}, fmt.Errorf("it belongs to history %s, and %s to history %s", source.History, survivor.Name, survivor.History)
-	case hasRoster(source) && source.Roster.Version < survivor.Roster.Version:
+	case roster.Version < survivor.Roster.Version:
 		return api.RecoverPlan{}, fmt.Errorf("its log conflicts with a membership change in %s's", survivor.Name)
 	}
 
 	combined := survivor
 	combined.Last = log.Last
 	combined.CommitIndex = max(survivor.CommitIndex, source.CommitIndex)
-	if hasRoster(source) {
-		combined.Roster = source.Roster
-	}
+	combined.Roster = roster
 
 	p, err := planFrom(combined, views, nonce, at)
 	if err != nil {
@@ -88,17 +96,34 @@ func PlanWithLog(views []api.RecoverView, source api.RecoverView, log api.Recove
 	return p, nil
 }
 
+// rosterAfter returns the membership at the end of log, which was read from source and continues the log of survivor.
+func rosterAfter(log api.RecoverLog, source, survivor api.RecoverView) api.Roster {
+	switch {
+	case log.Roster != nil:
+		return *log.Roster
+	case log.After == survivor.Last || !hasRoster(source):
+		return survivor.Roster
+	}
+	return source.Roster // The entries may replace a membership change in the survivor's log.
+}
+
+// CorruptAfter returns the reason why a corrupt log cannot continue a plan that ends at end.
+func CorruptAfter(end api.EntryRef) error {
+	return fmt.Errorf("its log is corrupt, and the entry after index %d is unreadable; "+
+		"start any other member that may have that entry, and make a new plan", end.Index)
+}
+
 // Lacks describes the entries in newer's log that p lacks.
 func Lacks(p api.RecoverPlan, newer api.RecoverView) string {
-	end := p.End()
-	text := fmt.Sprintf("%s's log ends at index %d in term %d, and the survivor %s's at index %d in term %d",
-		newer.Name, newer.Last.Index, newer.Last.Term, p.Survivor.Name, end.Index, end.Term)
+	end, last := p.End(), newer.LogEnd()
+	text := fmt.Sprintf("%s's log ends at index %d in term %d, and the recovered log at index %d in term %d",
+		newer.Name, last.Index, last.Term, end.Index, end.Term)
 	if newer.CommitIndex <= end.Index {
-		return text + ", so it may have acknowledged writes that the survivor lacks"
+		return text + ", so it may have acknowledged writes that the recovery lacks"
 	}
 
 	committed := words.Quantity(float64(newer.CommitIndex-end.Index), "committed entries")
-	return text + ", so it has at least " + committed + " that the survivor lacks"
+	return text + ", so it has at least " + committed + " that the recovery lacks"
 }
 
 // UnreadLogs returns the names of the members that p gives up without having seen their logs, although they are running and
@@ -137,6 +162,10 @@ func Discard(p api.RecoverPlan, log LeftOut) api.RecoverPlan {
 	p.Survivor.Why = survivorReason(p.Survivor, fmt.Sprintf("it has a usable state, and the recovery keeps the log up to index %d in term %d", p.End().Index, p.End().Term))
 
 	const keepData = "copy its data directory, which may be the only copy of acknowledged writes"
+	if p.Survivor.Name == log.Member {
+		p.Survivor.Why += "; before you apply the plan, " + keepData
+	}
+
 	p.GivesUp = slices.Clone(p.GivesUp)
 	for i, m := range p.GivesUp {
 		if m.Name == log.Member {

@@ -103,3 +103,33 @@ func TestUnreadLogs(t *testing.T) {
 		t.Errorf("got %q, %v, want b", got, err)
 	}
 }
+
+// A member with a corrupt log reports the end of its state as its last entry, so its log can be newer than the plan even if
+// it is the survivor.
+func TestPlanWithLog_UsesACorruptLog(t *testing.T) {
+	t.Parallel()
+	for survivorName, stateEnd := range map[string]uint64{"a": 4, "b": 12} {
+		corrupt := quarantined(lostCluster(3, 2, 5, stateEnd), "log_corrupt")
+		corrupt.LastIntact = &api.EntryRef{Term: 5, Index: 20}
+		views := []api.RecoverView{lostCluster(3, 1, 5, 9), corrupt}
+
+		p, err := Plan(views, 7, time.Time{})
+		if err != nil || p.Survivor.Name != survivorName || len(NewerLogs(p, views[0], views)) != 1 {
+			t.Fatalf("survivor %s: %+v, %v", survivorName, p, err)
+		}
+		if lacks := Lacks(p, corrupt); !strings.Contains(lacks, "b's log ends at index 20") {
+			t.Errorf("survivor %s: %q", survivorName, lacks)
+		}
+
+		if _, err := PlanWithLog(views, corrupt, api.RecoverLog{After: p.Last, Last: p.Last}, 7, time.Time{}); err == nil {
+			t.Errorf("survivor %s: a log without entries was accepted", survivorName)
+		}
+		for end, wantMore := range map[uint64]bool{15: true, 20: false} {
+			log := api.RecoverLog{After: p.Last, Last: api.EntryRef{Term: 5, Index: end}}
+			withLog, err := PlanWithLog(views, corrupt, log, 7, time.Time{})
+			if err != nil || withLog.End() != log.Last || HasMore(corrupt, withLog) != wantMore {
+				t.Errorf("survivor %s, entries up to index %d: %+v, %v", survivorName, end, withLog, err)
+			}
+		}
+	}
+}

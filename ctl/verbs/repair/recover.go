@@ -69,8 +69,8 @@ recovery lifts the quarantine.
 
 A member whose state is corrupt cannot be the survivor, but its log may be the most recent.
 Start it before you make the plan, which then includes the entries that the survivor lacks.
-If it cannot include them, the command fails, unless you accept their loss with
---override=newer_log.
+The same goes for the intact entries in a corrupt log. If the plan cannot include them all,
+the command fails, unless you accept their loss with --override=newer_log.
 
 The plan also lists shards that have no replica on any remaining member. Such a shard is
 rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,29 +28,31 @@ func includeNewestLog(ctx context.Context, f *kit.Factory, p api.RecoverPlan, vi
 	survivor := survivorView(p, views)
 	newer := recovery.NewerLogs(p, survivor, views)
 
-	var failures []error // one for each of the first members in newer
-	for _, source := range newer {
+	failures := make([]error, len(newer))
+	for i, source := range newer {
+		if !recovery.HasMore(source, p) {
+			break
+		}
+
 		log, err := readLog(ctx, f, source, survivor)
 		if err != nil {
-			failures = append(failures, err)
+			failures[i] = err
 			continue
 		}
 
+		// A corrupt log may supply only some of its entries, so an older log can still be better.
 		withLog, err := recovery.PlanWithLog(views, source, log, nonce(), time.Now())
-		if err != nil {
-			failures = append(failures, err)
-			continue
+		failures[i] = err
+		if err == nil && recovery.KeepsMore(withLog, p) {
+			p = withLog
 		}
-
-		p = withLog
-		break
 	}
 
 	var leftOut []recovery.LeftOut
-	for i, err := range failures {
-		source := newer[i]
-		if source.Last != p.End() {
-			detail := fmt.Sprintf("%s; the plan cannot include them: %v", recovery.Lacks(p, source), err)
+	for i, source := range newer {
+		if recovery.HasMore(source, p) {
+			why := cmp.Or(failures[i], recovery.CorruptAfter(p.End()))
+			detail := fmt.Sprintf("%s; the plan cannot include them: %v", recovery.Lacks(p, source), why)
 			leftOut = append(leftOut, recovery.LeftOut{Member: source.Name, Detail: detail})
 		}
 	}

@@ -43,6 +43,8 @@ type Directory struct {
 	Commit  uint64        // as far as the disk knows the log to be committed
 	Applied ident.EntryID // of the state; a start applies the rest of what is committed
 	Digest  state.Digest  // of the state at Applied; version 0: none is kept
+	// LastIntact is the last entry that can still be read if the log is corrupt, and zero otherwise.
+	LastIntact ident.EntryID
 	// Roster and Conf are the membership at the end of the log, committed or not. Those of another group
 	// than 0 have no roster. If the state cannot be read, Roster is the newest one in the log, if any.
 	Roster membership.Roster
@@ -172,7 +174,10 @@ func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, er
 	}
 	if v.Damage != nil {
 		d.find(FindingLogCorrupt, fmt.Sprintf("segment %s, offset %d: %s", v.Damage.Segment, v.Damage.Offset, v.Damage.Detail))
-		return nil, nil
+		if v.Damage.Kind == DamageLog {
+			d.LastIntact, err = log.lastIntact(fs)
+		}
+		return nil, err
 	}
 	hs := v.Recovered.HardState
 	d.Log, d.Last, d.Term, d.Commit = true, v.Recovered.Last, max(hs.GetTerm(), g.Vote.Term), hs.GetCommit()
@@ -209,7 +214,7 @@ func (l Log) summarize(fs vfs.FS) (kept []*pb.Entry, lastWrite ident.Stamp, err 
 					continue
 				}
 			}
-			kept = append(kept, &pb.Entry{Type: e.Type.Enum(), Term: new(e.ID.Term), Index: new(e.ID.Index), Data: append([]byte(nil), e.Data...)})
+			kept = append(kept, cloneEntry(e))
 		}
 		return nil
 	})

@@ -30,6 +30,9 @@ func (t Tail) Last() ident.EntryID {
 	return IDOf(t.Entries[len(t.Entries)-1])
 }
 
+// Roster returns the newest roster that the entries of t record, or the zero roster if none does.
+func (t Tail) Roster() membership.Roster { return newestRoster(t.Entries) }
+
 // IDOf returns the term and index of e.
 func IDOf(e *pb.Entry) ident.EntryID { return ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()} }
 
@@ -38,6 +41,8 @@ var ErrTailTooLarge = errors.New("the entries are too large")
 
 // ReadTail returns the entries that follow the index after. If the log begins later or ends earlier, the tail follows
 // the log's base or its last entry instead. ReadTail returns ErrTailTooLarge once it holds more than maxBytes of data.
+//
+// If the log is corrupt, the tail ends before the first entry that is unreadable.
 func (l Log) ReadTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 	var entries []*pb.Entry // from the index after on, which supplies the term of Tail.After
 	size := 0
@@ -54,7 +59,7 @@ func (l Log) ReadTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 
 		for _, e := range f.Entries {
 			if e.ID.Index >= after {
-				entries = append(entries, &pb.Entry{Type: e.Type.Enum(), Term: new(e.ID.Term), Index: new(e.ID.Index), Data: bytes.Clone(e.Data)})
+				entries = append(entries, cloneEntry(e))
 				size += len(e.Data)
 			}
 		}
@@ -63,6 +68,9 @@ func (l Log) ReadTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 		}
 		return nil
 	})
+	if _, isCorrupt := errors.AsType[*wal.CorruptError](err); isCorrupt {
+		return l.salvageTail(fs, after, maxBytes)
+	}
 	if err != nil {
 		return Tail{}, fmt.Errorf("read the log after index %d: %w", after, err)
 	}
@@ -75,6 +83,56 @@ func (l Log) ReadTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 		return Tail{After: recovered.Base, Entries: entries}, nil
 	}
 	return Tail{After: IDOf(entries[0]), Entries: entries[1:]}, nil
+}
+
+// salvageTail is ReadTail for a corrupt log.
+func (l Log) salvageTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
+	var t Tail
+	size := 0
+	err := wal.Salvage(fs, l.Dir, func(previous ident.EntryID, entries []wal.EntryInfo) error {
+		for len(entries) > 0 && entries[0].ID.Index <= after {
+			previous, entries = entries[0].ID, entries[1:]
+		}
+
+		// A frame replaces any earlier entries from its first index on.
+		for len(t.Entries) > 0 && t.Last().Index > previous.Index {
+			size -= len(t.Entries[len(t.Entries)-1].Data)
+			t.Entries = t.Entries[:len(t.Entries)-1]
+		}
+		if previous.Index <= after {
+			t.After = previous
+		}
+		if t.Last() != previous {
+			return nil
+		}
+
+		for _, e := range entries {
+			t.Entries = append(t.Entries, cloneEntry(e))
+			size += len(e.Data)
+		}
+		if size > maxBytes {
+			return ErrTailTooLarge
+		}
+		return nil
+	})
+	if err != nil {
+		return Tail{}, fmt.Errorf("read the corrupt log after index %d: %w", after, err)
+	}
+	return t, nil
+}
+
+// lastIntact returns the last entry that can still be read from a corrupt log, or zero if there is none.
+func (l Log) lastIntact(fs vfs.FS) (last ident.EntryID, err error) {
+	err = wal.Salvage(fs, l.Dir, func(_ ident.EntryID, entries []wal.EntryInfo) error {
+		last = entries[len(entries)-1].ID
+		return nil
+	})
+	return last, err
+}
+
+// cloneEntry returns a copy of e that stays valid after the scan.
+func cloneEntry(e wal.EntryInfo) *pb.Entry {
+	return &pb.Entry{Type: e.Type.Enum(), Term: new(e.ID.Term), Index: new(e.ID.Index), Data: bytes.Clone(e.Data)}
 }
 
 // newestRoster returns the newest roster that any of entries records, or the zero roster if none does.

@@ -2,7 +2,8 @@
 //
 // An operator makes a plan from the Extent of each disk that is left, and one member carries it out (Recover): its whole log
 // counts as committed, and the lost members are removed as if a majority had agreed. A plan is for exactly the state for
-// which it was made. If a member with an unusable state has a newer log, the plan carries the entries that the survivor lacks.
+// which it was made. If a member with an unusable state or a corrupt log has newer entries, the plan carries those that the
+// survivor lacks.
 //
 // Callers: member, ops.
 package recovery
@@ -140,6 +141,8 @@ type Extent struct {
 	Votes bool
 	// StateUnreadable is set if only the log could be read. Such a member cannot be the survivor.
 	StateUnreadable bool
+	// LastIntact is the last readable entry of a corrupt log, and zero for any other log.
+	LastIntact ident.EntryID
 }
 
 // Options configures New. Every field is required.
@@ -187,19 +190,19 @@ func (r *Recoverer) Extent() (Extent, error) {
 }
 
 // quarantinedExtent reads the disk, whether or not the replica is open. If the log is damaged, or ends before the
-// state, the state alone counts. If the state cannot be read, the log alone does.
+// state, the state alone counts, and a plan must carry any later entries. If the state cannot be read, the log alone counts.
 func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, error) {
 	d, err := inspect.ReadDirectory(r.opts.FS, r.opts.DataDir, 0, os.Getpid())
 	if err != nil {
 		return Extent{}, err
 	}
-	if !d.State && !d.Log {
+	if !d.State && !d.Log && d.LastIntact.Index == 0 {
 		return Extent{}, q
 	}
 	s := Extent{
 		Identity: r.opts.Dir.Member(), Term: max(d.Term, d.Vote.Term, d.Applied.Term), Last: d.Last, Applied: d.Applied.Index, Commit: max(d.Commit, d.Applied.Index),
 		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Features: d.Features, Quarantine: &q.Quarantine,
-		LastWrite: d.LastWrite, StateUnreadable: !d.State,
+		LastWrite: d.LastWrite, StateUnreadable: !d.State, LastIntact: d.LastIntact,
 	}
 	if !d.Log || d.Last.Index < d.Applied.Index {
 		s.Last, s.Commit = d.Applied, d.Applied.Index

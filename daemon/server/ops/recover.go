@@ -25,6 +25,9 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 	}
 	v := status.DiskOf(s)
 	v.Running = true
+	if s.LastIntact.Index != 0 {
+		v.LastIntact = new(entryRef(s.LastIntact))
+	}
 	if r, err := o.opts.Replica(); err == nil {
 		local := o.opts.Self.Local()
 		v.Copies = slices.DeleteFunc(v.Copies, func(n int) bool { c, _ := copyIn(local, n); return c.State != api.CopyReady })
@@ -68,7 +71,12 @@ func (o Repair) RecoverLog(after uint64) (api.RecoverLog, error) {
 	if err != nil {
 		return api.RecoverLog{}, err
 	}
-	return api.RecoverLog{Member: o.name, After: entryRef(tail.After), Last: entryRef(tail.Last()), Entries: encoded}, nil
+
+	log := api.RecoverLog{Member: o.name, After: entryRef(tail.After), Last: entryRef(tail.Last()), Entries: encoded}
+	if roster := tail.Roster(); roster.Version > 0 {
+		log.Roster = new(status.RosterOf(roster))
+	}
+	return log, nil
 }
 
 func entryRef(id ident.EntryID) api.EntryRef { return api.EntryRef{Term: id.Term, Index: id.Index} }
