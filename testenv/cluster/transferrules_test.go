@@ -110,79 +110,134 @@ func TestCopy_KeepsTheTargetsOwnSettings(t *testing.T) {
 		t.Errorf("the target has the settings %+v", got)
 	}
 
+	// The log has an item ahead of the conflict, and a value that the source has since replaced.
+	p.must(p.old, http.MethodPost, "/items", `{"collection":"shop","id":"early","attrs":{}}`)
 	patch(p.old, `{"like_min_users":3}`)
-	p.exits(exitcode.OK, copyShop+" -o json", "like_min_users")
-	if got := settings().LikeMinUsers; got != 3 {
-		t.Errorf("after a change in both clusters, like_min_users is %d, want the source's 3", got)
+	patch(p.old, `{"like_min_users":4}`)
+	for _, flags := range []string{"", " --dry-run"} {
+		p.exits(exitcode.Refused, copyShop+flags, "like_min_users")
+	}
+	p.exits(exitcode.Refused, copyShop, "--again --merge")
+	if err := p.new.Get(p.new.Members[0], "/items/early?consistency=linearizable&collection=shop", new(any)); err == nil {
+		t.Error("a refused copy has written an item")
+	}
+
+	patch(p.old, `{"like_min_users":5}`)
+	p.exits(exitcode.OK, copyShop, "")
+	p.wantRules(p.new, "shop", map[string]api.Rule{"own": own})
+	if got := settings().LikeMinUsers; got != 5 {
+		t.Errorf("like_min_users is %d, want the 5 that both clusters had", got)
+	}
+
+	// The source's current value is no conflict, but the one on the way to it would replace the target's.
+	patch(p.new, `{"like_min_users":7}`)
+	patch(p.old, `{"like_min_users":6}`)
+	patch(p.old, `{"like_min_users":5}`)
+	p.exits(exitcode.Failed, copyShop, "like_min_users")
+	if got := settings().LikeMinUsers; got != 7 {
+		t.Errorf("like_min_users is %d, want the target's 7", got)
 	}
 
 	p.exits(exitcode.OK, copyShop+" --again --merge --yes", "")
 	p.wantRules(p.new, "shop", nil)
 }
 
+// A default that is spelled out in only one of the clusters must not look like a change in the target.
+func TestCopy_FindsNoConflictInAnUntouchedTarget(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	const copyAll = "-c old copy --to new"
+	p.must(p.old, http.MethodPut, "/collections/shop", `{}`)
+	p.exits(exitcode.OK, copyAll, "")
+
+	for _, settings := range []string{
+		`{"half_life":"24h","signals":{"view":{"weight":2,"means":"seen"}},"attributes":{"price":"number"},"personal_feeds":false,` +
+			`"history_retention":"100h","new_item_score":1.2345,"panel_entries":50000,"like_min_users":3,"search":{"fields":{"title":2},` +
+			`"language":"german","popularity":0.12345,"links":true,"synonyms":{"TV":["Television"]},"synonym_groups":[["Couch","sofa"]],` +
+			`"rules":{"r":{"query":"Sale","hide":["a"],"until":"2031-01-01T00:00:00+02:00"}}}}`,
+		`{"half_life":"48h","signals":{"view":{"weight":0}},"attributes":{"price":null},"personal_feeds":true,` +
+			`"history_retention":"200h","new_item_score":0,"panel_entries":60000,"like_min_users":4,"search":{"fields":{"title":3},` +
+			`"language":"english","popularity":1,"links":false,"synonyms":{"TV":["telly"]},"synonym_groups":[],"rules":{"r":{"hide":["b"]}}}}`,
+	} {
+		for _, name := range []string{"shop", api.DefaultCollection} {
+			p.must(p.old, http.MethodPatch, "/collections/"+name, settings)
+		}
+		p.exits(exitcode.OK, copyAll, "")
+	}
+
+	p.must(p.old, http.MethodPut, "/collections/shop", `{}`)
+	p.exits(exitcode.OK, copyAll, "")
+	p.must(p.old, http.MethodPatch, "/collections/shop", `{"half_life":"1h","history_retention":"300h","signals":{"like":{"weight":9}}}`)
+	p.exits(exitcode.OK, copyAll, "")
+}
+
+func TestTransfers_KeepTheSynonymsOfAnEmptyTarget(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	p.must(p.old, http.MethodPut, "/collections/shop", `{"search":{"synonyms":{"tv":["television"]}}}`)
+	p.must(p.new, http.MethodPut, "/collections/shop", `{"search":{"synonyms":{"tv":["telly"]}}}`)
+	p.exits(exitcode.OK, "-c old export DIR/shop.ndjson --collection shop", "exported")
+
+	p.exits(exitcode.Refused, "-c old copy --to new --collection shop", "search.synonyms.tv")
+	p.exits(exitcode.Refused, "-c new import export DIR/shop.ndjson --yes", "--merge")
+	p.exits(exitcode.OK, "-c old copy --to new --collection shop --merge --yes", "")
+}
+
 // tidalctl 0.8.0 stored no merge base, so this test erases it.
 func TestCopy_ContinuesWithoutAMergeBase(t *testing.T) {
 	testenv.Long(t)
 	p := startTwoClusters(t, 1)
-	target, err := client.New(client.Options{Endpoints: []string{p.new.Members[0].HTTP}})
-	if err != nil {
+	const copyShop = "-c old copy --to new --collection shop"
+	patch := func(c *Cluster, body string) { p.must(c, http.MethodPatch, "/collections/shop", body) }
+
+	p.must(p.old, http.MethodPut, "/collections/shop", `{"half_life":"72h","signals":{"view":{"weight":1}}}`)
+	p.must(p.old, http.MethodPost, "/signals", `{"collection":"shop","item":"a","signal":"view"}`)
+	p.exits(exitcode.OK, copyShop, "")
+	p.eraseMergeBase("shop")
+
+	patch(p.new, `{"like_min_users":5}`)
+	patch(p.old, `{"search":{"synonyms":{"tv":["television"]}}}`)
+	p.exits(exitcode.Refused, copyShop, "like_min_users, search.synonyms.tv")
+
+	patch(p.old, `{"like_min_users":5}`)
+	patch(p.new, `{"search":{"synonyms":{"tv":["television"]}}}`)
+	p.exits(exitcode.OK, copyShop, "")
+	p.eraseMergeBase("shop")
+
+	// A run that meets no schema line stores the base too.
+	p.exits(exitcode.OK, copyShop, "")
+	patch(p.new, `{"like_min_users":6}`)
+	patch(p.old, `{"search":{"popularity":3}}`)
+	p.exits(exitcode.OK, copyShop, "")
+
+	var got api.CollectionAnswer
+	if err := p.new.Get(p.new.Members[0], "/collections/shop?consistency=linearizable", &got); err != nil {
 		t.Fatal(err)
 	}
+	if got.LikeMinUsers != 6 || *got.Search.Popularity != 3 || len(got.Search.Synonyms) != 1 {
+		t.Errorf("the target has the settings %+v", got)
+	}
+}
+
+func (p *twoClusters) eraseMergeBase(collection string) {
+	p.t.Helper()
+	target, err := client.New(client.Options{Endpoints: []string{p.new.Members[0].HTTP}})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	var notes struct{ Sources []api.Source }
+	if err := p.new.Get(p.new.Members[0], "/sources?consistency=linearizable&collection="+collection, &notes); err != nil {
+		p.t.Fatal(err)
+	}
+
 	baseNote := regexp.MustCompile(`^copy-[0-9a-f]{32}-0000$`)
-
-	begin := func(name, ownSettings string) (command string) {
-		command = "-c old copy --to new -o json --collection " + name
-		p.must(p.old, http.MethodPut, "/collections/"+name, `{"half_life":"72h","signals":{"view":{"weight":1}}}`)
-		p.must(p.old, http.MethodPost, "/signals", `{"collection":"`+name+`","item":"a","signal":"view"}`)
-		p.exits(exitcode.OK, command, "")
-		p.must(p.new, http.MethodPatch, "/collections/"+name, ownSettings)
-
-		var notes struct{ Sources []api.Source }
-		if err := p.new.Get(p.new.Members[0], "/sources?consistency=linearizable&collection="+name, &notes); err != nil {
-			t.Fatal(err)
-		}
-		i := slices.IndexFunc(notes.Sources, func(s api.Source) bool { return baseNote.MatchString(s.Name) })
-		if i < 0 {
-			t.Fatalf("there is no merge base among %v", notes.Sources)
-		}
-		if err := target.ForgetSource(t.Context(), notes.Sources[i]); err != nil {
-			t.Fatal(err)
-		}
-		return command
+	i := slices.IndexFunc(notes.Sources, func(s api.Source) bool { return baseNote.MatchString(s.Name) })
+	if i < 0 {
+		p.t.Fatalf("there is no merge base among %v", notes.Sources)
 	}
-	const own = `{"personal_feeds":false,"history_retention":"720h","like_min_users":5,"half_life":"48h",` +
-		`"signals":{"own":{"weight":2},"view":{"weight":3}},"search":{"popularity":2,"fields":{"title":1}}}`
-	const change = `{"search":{"synonyms":{"tv":["television"]}}}`
-
-	check := func(name string, popularity float64) {
-		t.Helper()
-		var got api.CollectionAnswer
-		if err := p.new.Get(p.new.Members[0], "/collections/"+name+"?consistency=linearizable", &got); err != nil {
-			t.Fatal(err)
-		}
-
-		isPrivate := !got.PersonalFeeds && got.HistoryRetention == "720h0m0s" && got.LikeMinUsers == 5 && len(got.Search.Fields) == 1
-		hasOwnWeights := got.HalfLife == "48h0m0s" && got.Signals["own"].Weight == 2 && got.Signals["view"].Weight == 3
-		if !isPrivate || !hasOwnWeights || len(got.Search.Synonyms) != 1 || *got.Search.Popularity != popularity {
-			t.Errorf("%s: the target has the settings %+v", name, got)
-		}
+	if err := target.ForgetSource(p.t.Context(), notes.Sources[i]); err != nil {
+		p.t.Fatal(err)
 	}
-
-	command := begin("unchanged", own)
-	p.exits(exitcode.OK, command, "")
-	p.must(p.old, http.MethodPatch, "/collections/unchanged", change)
-	p.exits(exitcode.OK, command, "")
-	check("unchanged", 2)
-
-	// The source's previous settings are gone by the time that the copy continues.
-	command = begin("changed", own)
-	p.must(p.old, http.MethodPatch, "/collections/changed", change)
-	p.exits(exitcode.OK, command, "search.popularity")
-	check("changed", 1)
-
-	p.must(p.old, http.MethodPatch, "/collections/changed", `{"search":{"popularity":3}}`)
-	p.exits(exitcode.OK, command, "")
-	check("changed", 3)
 }
 
 // olderAnalyzer is a network on which the collections of one member seem to have analyzer version 1.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -100,7 +101,7 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 		if err != nil {
 			return err
 		}
-		merged, err := a.withOwnSettings(ctx, schema, current, false)
+		merged, err := a.withOwnSettings(ctx, schema, current)
 		if err != nil {
 			return err
 		}
@@ -132,8 +133,27 @@ func (a *applier) accepted(schema api.Schema) api.Schema {
 	return withoutSync(schema.Explicit())
 }
 
-// withoutSync returns the closest settings to s that a cluster accepts before it uses api.CapabilitySync. It keeps groups of
-// synonyms and rules, which nothing could replace, so that the cluster refuses them. s must have search settings.
+// checkSupported returns a *ConflictError if s has settings for which withoutSync has no substitute, and the target does not
+// use api.CapabilitySync.
+func checkSupported(collection string, s api.Schema, syncs bool) error {
+	var unsupported []string
+	search := s.Explicit().Search
+	if len(search.Rules) > 0 {
+		unsupported = append(unsupported, "merchandising rules")
+	}
+	if len(search.SynonymGroups) > 0 {
+		unsupported = append(unsupported, "synonym groups")
+	}
+	if syncs || len(unsupported) == 0 {
+		return nil
+	}
+
+	return &ConflictError{string(api.CodeCapabilityMissing), fmt.Sprintf("the collection %q has %s, which the target cannot store while it runs 0.8.0 "+
+		"or its upgrade is on hold; upgrade the target, finalize the upgrade, and rerun the command", collection, strings.Join(unsupported, " and "))}
+}
+
+// withoutSync returns the closest settings to s that a cluster accepts before it uses api.CapabilitySync. s must have search
+// settings, and have passed checkSupported.
 func withoutSync(s api.Schema) api.Schema {
 	s.PlacedAs = ""
 	s.Analysis = min(s.Analysis, text.Version4.Number())

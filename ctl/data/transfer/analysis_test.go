@@ -1,8 +1,11 @@
 package transfer
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 func TestReadExport_FindsTheAnalysis(t *testing.T) {
@@ -35,5 +38,27 @@ func TestReadExport_FindsTheAnalysis(t *testing.T) {
 		if err != nil || got != tc.want || isGuess != tc.wantGuess {
 			t.Errorf("%s: analysis %d, guessed: %t, %v; want %d, %t", name, got, isGuess, err, tc.want, tc.wantGuess)
 		}
+	}
+}
+
+func TestCheckSupported_NamesTheCauseAndTheRemedy(t *testing.T) {
+	t.Parallel()
+	for cause, search := range map[string]api.SearchSettings{
+		"merchandising rules": {Rules: map[string]api.Rule{"sale": {}}},
+		"synonym groups":      {SynonymGroups: [][]string{{"couch", "sofa"}}},
+	} {
+		schema := api.Schema{Search: &search}
+		if err := checkSupported("shop", schema, true); err != nil {
+			t.Errorf("an upgraded target is refused: %v", err)
+		}
+
+		err := checkSupported("shop", schema, false)
+		if text := fmt.Sprint(err); !strings.Contains(text, cause) || !strings.Contains(text, "finalize the upgrade") {
+			t.Errorf("%s: got %v", cause, err)
+		}
+	}
+
+	if err := checkSupported("shop", api.Schema{}, false); err != nil {
+		t.Errorf("the default settings are refused: %v", err)
 	}
 }

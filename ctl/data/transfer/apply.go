@@ -75,14 +75,9 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	a.syncs, err = p.target.uses(ctx, api.CapabilitySync)
-	if err != nil {
-		return Result{}, err
-	}
 
-	if p.Resumes {
-		a.baseless, err = a.recoverBases(ctx)
-		if err != nil {
+	for name, base := range p.missingBases {
+		if err := p.saveBase(ctx, name, base); err != nil {
 			return Result{}, err
 		}
 	}
@@ -180,12 +175,10 @@ type applier struct {
 	owned   map[string]bool // what this run has passed to setOwned
 	dated   bool            // the target accepts dated deletions
 	resends bool            // the target tracks which totals a merge has replaced
-	syncs   bool            // the target accepts the ages of items, and placed_as
 	whole   bool            // the input has sent kindWhole
 	watch   *watch          // nil once the collections are complete
 
 	keepsAges map[string]bool    // by collection, as far as it is known; see ages.go
-	baseless  map[string]bool    // the collections whose merge base is unknown; see settingsnobase.go
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
 	own      map[string]map[string]uint64 // line counts from ownPositions, by collection and name
@@ -347,7 +340,6 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		if err := a.forgetID(ctx, c.Collection); err != nil {
 			return err
 		}
-		delete(a.baseless, c.Collection)
 	}
 	var err error
 	if c.Schema != nil {

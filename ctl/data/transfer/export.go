@@ -110,7 +110,7 @@ func malformed(format string, args ...any) error { return &FormatError{fmt.Sprin
 // applied. Its name in the target is a hash of its lines, so a copy of the file is the same input.
 func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64, err error) {
 	in.sharded, in.deletes = map[string]bool{}, map[string]bool{}
-	in.rules = map[string]map[string]api.Rule{}
+	in.schemas = map[string]api.Schema{}
 	analyses := newExportAnalyses()
 	in.analysis = analyses.of
 	in.ages = true
@@ -130,7 +130,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		_, _ = sum.Write(l.text) // a hash does not fail
 		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
 			in.sharded[l.Collection] = l.Schema.Sharded
-			in.rules[l.Collection] = rulesOf(*l.Schema)
+			in.schemas[l.Collection] = *l.Schema
 		} else if !known {
 			return Input{}, 0, malformed("line %d belongs to the collection %q, but no earlier line contains its settings", lines+1, l.Collection)
 		}

@@ -26,6 +26,7 @@ const (
 	ConflictData     = "target_has_data"
 	ConflictSharding = "sharding_differs"
 	ConflictSalt     = "salt_differs"
+	ConflictSettings = "settings_conflict"
 )
 
 // CodeInexact is the code of a warning that the target may end up different from the input.
@@ -53,11 +54,13 @@ type Plan struct {
 	cursorHome string // the target collection that stores the cursor
 	stored     api.Source
 	needsSalt  bool
+	syncs      bool     // the target uses api.CapabilitySync
 	leftovers  []string // see leftovers.go
 	recordsIDs bool     // the runs that this one resumes have stored the id of each collection that they wrote to
 	checkedAt  string   // the target's log position just before Filled was computed
 
-	sweeps map[string]provenance // the collections that the merge sweeps; see sweep.go
+	sweeps       map[string]provenance   // the collections that the merge sweeps; see sweep.go
+	missingBases map[string]fingerprints // the merge bases that the run stores first; see checkResumedSettings
 }
 
 // NewPlan checks that the input in can be applied to target, and returns a *ConflictError if it cannot.
@@ -71,7 +74,11 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		return nil, err
 	}
 
-	p := &Plan{target: target, in: in, options: o, cursorHome: home, stored: stored}
+	p := &Plan{target: target, in: in, options: o, cursorHome: home, stored: stored, missingBases: map[string]fingerprints{}}
+	p.syncs, err = target.uses(ctx, api.CapabilitySync)
+	if err != nil {
+		return nil, err
+	}
 	least, err := target.committed(ctx)
 	if err != nil {
 		return nil, err
@@ -96,7 +103,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		}
 		if filled, err := target.hasData(ctx, name, least); err != nil {
 			return nil, err
-		} else if filled || hasOwnRules(rulesOf(schema), in.rules[name]) {
+		} else if filled || hasOwnRules(rulesOf(schema), rulesOf(in.schemas[name])) {
 			p.Filled = append(p.Filled, name)
 			if _, deleted := in.deletes[name]; deleted {
 				endangered = name
@@ -132,7 +139,10 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 
 	switch {
 	case p.Resumes:
-		return p, p.checkIDs(ctx)
+		if err := p.checkIDs(ctx); err != nil {
+			return nil, err
+		}
+		return p, p.checkSettings(ctx, there)
 	case otherSharding != "":
 		kinds := map[bool]string{true: "sharded", false: "replicated"}
 		return nil, &ConflictError{ConflictSharding, fmt.Sprintf("the collection %q is %s, but %s in the target, which cannot change; delete it there first",
@@ -146,6 +156,10 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		return nil, errSaltBlocked
 	case sendsHistories && salt.rejects(in.salt):
 		return nil, saltConflict(omitHistories)
+	}
+
+	if err := p.checkSettings(ctx, there); err != nil {
+		return nil, err
 	}
 
 	if len(p.Filled) > 0 && !in.unhides {

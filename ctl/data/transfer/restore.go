@@ -98,6 +98,9 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 	if err != nil {
 		return nil, err
 	}
+	if err := checkSupported(from.Collection, schema, r.syncs); err != nil {
+		return nil, err
+	}
 
 	// Each shard samples users by the items that it has, so other shards would give other recommendations.
 	r.Schema.PlacedAs = cmp.Or(schema.PlacedAs, from.Collection)

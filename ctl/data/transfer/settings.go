@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/position"
 )
 
 // A schema line contains all of a collection's settings, not just the changed ones. So that the target keeps its own
@@ -72,7 +73,11 @@ func (p *Plan) resetBase(ctx context.Context, collection string) error {
 
 // changeSettings applies the changes in the schema line c, and keeps the target's other settings.
 func (a *applier) changeSettings(ctx context.Context, c api.Change) error {
-	var err error
+	err := checkSupported(c.Collection, *c.Schema, a.syncs)
+	if err != nil {
+		return err
+	}
+
 	if c.Reweigh {
 		err = a.reweigh(ctx, c)
 	} else {
@@ -81,8 +86,6 @@ func (a *applier) changeSettings(ctx context.Context, c api.Change) error {
 	if err != nil {
 		return err
 	}
-
-	delete(a.baseless, c.Collection)
 
 	// If the run stops before this, the next one repeats the line with the old base, and gets the same settings.
 	return a.saveBase(ctx, c.Collection, fingerprintsOf(*c.Schema))
@@ -94,7 +97,7 @@ func (a *applier) reweigh(ctx context.Context, c api.Change) error {
 	if err != nil {
 		return err
 	}
-	merged, err := a.withOwnSettings(ctx, *c.Schema, current, c.Reweigh)
+	merged, err := a.withOwnSettings(ctx, *c.Schema, current)
 	if err != nil {
 		return err
 	}
@@ -108,36 +111,134 @@ func (a *applier) reweigh(ctx context.Context, c api.Change) error {
 }
 
 // withOwnSettings merges source, the input's settings, with current, the target's. current is nil if the collection does
-// not exist. reweighs is set if source comes from a line that changes the half-life or a weight.
-func (a *applier) withOwnSettings(ctx context.Context, source api.Schema, current *api.CollectionAnswer, reweighs bool) (api.Schema, error) {
+// not exist. It returns a *ConflictError if a change in the target would be lost.
+func (a *applier) withOwnSettings(ctx context.Context, source api.Schema, current *api.CollectionAnswer) (api.Schema, error) {
 	if current == nil {
 		return source, nil
 	}
-	if a.baseless[current.Name] {
-		return a.mergeWithoutBase(source, current, reweighs), nil
-	}
-
 	base, err := a.loadBase(ctx, current.Name)
 	if err != nil {
 		return source, err
 	}
 
-	// The input's first settings replace the target's defaults. Rules and synonyms are never defaults.
 	target := schemaOf(current)
-	isFirst := len(base) == 0
-	if isFirst {
-		base = fingerprintsOf(withoutRulesAndSynonyms(target))
+	m := newMerge(base, target)
+	merged := m.merge(source, target)
+	conflicts, err := a.unresolved(ctx, current, m.conflicts)
+	if err != nil {
+		return source, err
+	}
+	if len(conflicts) > 0 {
+		return source, settingsConflict(current.Name, conflicts)
 	}
 
-	m := settingsMerge{base: base}
-	merged := m.merge(source, target)
-	if len(m.replaced) > 0 {
-		a.Warn(fmt.Sprintf("the source's settings replace changes that were made in the target's collection %q: %s", current.Name, someSettings(m.replaced)))
-	}
-	if isFirst && len(m.kept) > 0 {
+	if isFirst := len(base) == 0; isFirst && len(m.kept) > 0 {
 		a.Warn(fmt.Sprintf("the target's collection %q keeps settings that the source does not have: %s", current.Name, someSettings(m.kept)))
 	}
 	return merged, nil
+}
+
+// unresolved returns those of conflicts in which the source's latest settings still differ from target. A resolved
+// conflict is still in the source's log, and must not stop the copy again.
+func (a *applier) unresolved(ctx context.Context, target *api.CollectionAnswer, conflicts []string) ([]string, error) {
+	if len(conflicts) == 0 || a.in.isFile() {
+		return conflicts, nil
+	}
+	latest, err := a.in.settings(ctx, target.Name)
+	if err != nil || latest == nil {
+		return conflicts, err
+	}
+
+	differing := differences(schemaOf(latest), schemaOf(target))
+	return slices.DeleteFunc(conflicts, func(name string) bool { return !slices.Contains(differing, name) }), nil
+}
+
+// settingsConflict returns the error for the named settings of a collection.
+func settingsConflict(collection string, names []string) error {
+	return &ConflictError{ConflictSettings, fmt.Sprintf("the source would replace the target's own settings of %q: %s; give them the same values "+
+		"on both sides and rerun the command, or pass --again --merge, which replaces all of the target's settings", collection, someSettings(names))}
+}
+
+// checkSettings returns a *ConflictError if the target does not support the input's settings, or if they would replace its own.
+// The applier repeats both checks for each schema line, because the settings can change during a run.
+func (p *Plan) checkSettings(ctx context.Context, there listing) error {
+	for _, name := range p.in.Collections() {
+		err := checkSupported(name, p.in.schemas[name], p.syncs)
+		if err != nil {
+			return err
+		}
+
+		target, exists := there.schemas[name]
+		switch {
+		case !exists:
+		case p.Resumes && !p.in.isFile():
+			err = p.checkResumedSettings(ctx, name)
+		case !p.Resumes && !p.options.Merge:
+			err = checkMerge(name, nil, p.in.schemas[name], target)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkResumedSettings compares a collection's settings in the source and in the target of a copy that resumes.
+func (p *Plan) checkResumedSettings(ctx context.Context, collection string) error {
+	at, err := parseCursor(p.stored.Mark)
+	if err != nil {
+		return err
+	}
+	source, err := p.in.settings(ctx, collection)
+	if err != nil || source == nil {
+		return err
+	}
+	target, err := p.target.settings(ctx, collection)
+	if err != nil || target == nil {
+		return err
+	}
+	base, err := p.loadBase(ctx, collection)
+	if err != nil {
+		return err
+	}
+
+	if len(base) > 0 {
+		if isUnchanged := position.Passed(at.log, source.Version); isUnchanged {
+			return nil
+		}
+		return checkMerge(collection, base, schemaOf(source), schemaOf(target))
+	}
+
+	received, err := p.received(ctx, collection)
+	if err != nil {
+		return err
+	}
+	if !received || !at.begun(collection) {
+		return checkMerge(collection, nil, schemaOf(source), schemaOf(target))
+	}
+
+	// tidalctl 0.8.0 stored no merge base. Only settings that are equal on both sides can become one.
+	sent := schemaOf(source)
+	if at.filling(collection) {
+		sent = relaxed(sent)
+	}
+	if differing := differences(sent, schemaOf(target)); len(differing) > 0 {
+		return &ConflictError{ConflictSettings, fmt.Sprintf("an earlier release began this copy, so it is unknown which side has changed these settings "+
+			"of %q: %s; give them the same values on both sides and rerun the command, or pass --again --merge, which replaces the target's settings",
+			collection, someSettings(differing))}
+	}
+	p.missingBases[collection] = fingerprintsOf(sent)
+	return nil
+}
+
+// checkMerge returns a *ConflictError if source and target have changed the same setting since base.
+func checkMerge(collection string, base fingerprints, source, target api.Schema) error {
+	m := newMerge(base, target)
+	m.merge(source, target)
+	if len(m.conflicts) > 0 {
+		return settingsConflict(collection, m.conflicts)
+	}
+	return nil
 }
 
 // someSettings lists the first few of names.

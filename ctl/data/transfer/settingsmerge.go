@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -38,14 +39,33 @@ func fingerprintsOf(s api.Schema) fingerprints {
 }
 
 // settingsMerge is a three-way merge of a collection's settings. Each signal type, attribute, synonym entry, synonym group
-// and rule counts as a separate setting. If both sides have changed a setting, the source wins.
+// and rule counts as a separate setting. A setting that both sides have changed is a conflict, and keeps the target's value.
 type settingsMerge struct {
 	base fingerprints // the source's previous settings
 
-	source   fingerprints // the source's current settings
-	kept     []string     // the entries that only the target has
-	added    []string     // the entries that the target gains, and that base lacks
-	replaced []string     // the settings whose change in the target is lost
+	source    fingerprints // the source's current settings
+	kept      []string     // the entries that only the target has
+	added     []string     // the entries that the target gains, and that base lacks
+	conflicts []string     // the settings that both sides have changed in different ways
+}
+
+// newMerge returns a merge into the settings target. base is empty for an input's first settings, which replace the
+// target's defaults. Rules and synonyms are never defaults.
+func newMerge(base fingerprints, target api.Schema) *settingsMerge {
+	if len(base) == 0 {
+		base = fingerprintsOf(withoutRulesAndSynonyms(target))
+	}
+	return &settingsMerge{base: base}
+}
+
+// differences returns the names of the settings that are not equal in source and target.
+func differences(source, target api.Schema) []string {
+	// A collection that predates this setting omits it, and its copy has the default.
+	source.HistoryRetention = cmp.Or(source.HistoryRetention, target.HistoryRetention)
+
+	var m settingsMerge
+	m.merge(source, target)
+	return slices.Concat(m.conflicts, m.added, m.kept)
 }
 
 // merge returns source with the changes that were made in target. Settings that describe the stored data, such as the
@@ -84,7 +104,8 @@ func mergeValue[T any](m *settingsMerge, name string, source, target T) T {
 	}
 
 	if ofTarget != ofSource && !m.base[ofTarget] {
-		m.replaced = append(m.replaced, name)
+		m.conflicts = append(m.conflicts, name)
+		return target
 	}
 	return source
 }
@@ -106,12 +127,12 @@ func mergeEntries[T any](m *settingsMerge, name string, source, target map[strin
 			continue // The target's removal stays.
 		}
 
-		merged[key] = value
 		if removedInTarget := m.base[nameFingerprint(entry)]; removedInTarget {
-			m.replaced = append(m.replaced, entry)
-		} else {
-			m.added = append(m.added, entry)
+			m.conflicts = append(m.conflicts, entry)
+			continue
 		}
+		merged[key] = value
+		m.added = append(m.added, entry)
 	}
 
 	for key, value := range target {
@@ -127,7 +148,8 @@ func mergeEntries[T any](m *settingsMerge, name string, source, target map[strin
 			merged[key] = value
 			m.kept = append(m.kept, entry)
 		case changedInTarget:
-			m.replaced = append(m.replaced, entry)
+			merged[key] = value
+			m.conflicts = append(m.conflicts, entry)
 		}
 	}
 	return merged

@@ -19,16 +19,16 @@ func TestSettingsMerge(t *testing.T) {
 	}
 	const a, otherA, thirdA = `"synonyms":{"a":["x"]}`, `"synonyms":{"a":["y"]}`, `"synonyms":{"a":["z"]}`
 
-	for name, tc := range map[string]struct{ base, source, target, want, replaced string }{
+	for name, tc := range map[string]struct{ base, source, target, want, conflict string }{
 		"added in the source":   {source: a, want: a},
 		"added in the target":   {target: a, want: a},
 		"removed in the source": {base: a, target: a},
 		"removed in the target": {base: a, source: a},
 		"changed in the source": {base: a, source: otherA, target: a, want: otherA},
 		"changed in the target": {base: a, source: a, target: otherA, want: otherA},
-		"changed in both":       {base: a, source: otherA, target: thirdA, want: otherA, replaced: "search.synonyms.a"},
-		"changed and removed":   {base: a, target: otherA, replaced: "search.synonyms.a"},
-		"removed and changed":   {base: a, source: otherA, want: otherA, replaced: "search.synonyms.a"},
+		"changed in both":       {base: a, source: otherA, target: thirdA, want: thirdA, conflict: "search.synonyms.a"},
+		"changed and removed":   {base: a, target: otherA, want: otherA, conflict: "search.synonyms.a"},
+		"removed and changed":   {base: a, source: otherA, conflict: "search.synonyms.a"},
 		"a repeated line":       {base: a, source: otherA, target: otherA, want: otherA},
 		"spelled-out defaults": {
 			source: `"language":"german","popularity":2`, target: `"language":"english","popularity":1`, want: `"language":"german","popularity":2`,
@@ -45,8 +45,8 @@ func TestSettingsMerge(t *testing.T) {
 
 		got, _ := json.Marshal(merged)
 		want, _ := json.Marshal(normalized(schema(tc.want)))
-		if string(got) != string(want) || strings.Join(m.replaced, " ") != tc.replaced {
-			t.Errorf("%s: got %s, replacing %q; want %s, replacing %q", name, got, m.replaced, want, tc.replaced)
+		if string(got) != string(want) || strings.Join(m.conflicts, " ") != tc.conflict {
+			t.Errorf("%s: got %s, with the conflicts %q; want %s, with the conflicts %q", name, got, m.conflicts, want, tc.conflict)
 		}
 	}
 }
@@ -69,21 +69,5 @@ func TestSettingsMerge_ComparesEverySetting(t *testing.T) {
 	const entryNames = 5 // Each entry has a second fingerprint for its name.
 	if compared := len(fingerprintsOf(oneOfEach)) - entryNames; compared != settings {
 		t.Errorf("the merge compares %d of %d settings", compared, settings)
-	}
-}
-
-func TestCommonFields(t *testing.T) {
-	t.Parallel()
-	type fields = map[string]int
-
-	for name, tc := range map[string]struct{ source, target, want fields }{
-		"all in the source": {target: fields{"title": 1}, want: fields{"title": 1}},
-		"all in the target": {source: fields{"title": 3}, want: fields{"title": 3}},
-		"overlapping":       {fields{"title": 3, "notes": 1}, fields{"title": 1, "cost": 1}, fields{"title": 3}},
-		"disjoint":          {fields{"notes": 1}, fields{"title": 1}, fields{"title": 1}},
-	} {
-		if got := commonFields(tc.source, tc.target); !reflect.DeepEqual(got, tc.want) {
-			t.Errorf("%s: got %v, want %v", name, got, tc.want)
-		}
 	}
 }

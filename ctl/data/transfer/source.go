@@ -68,8 +68,8 @@ type Input struct {
 	repeats bool            // the histories count repeated choices
 	ages    bool            // either all items have their ages, or none ever will
 	taken   time.Time       // when an export began; zero for a cluster
-	// rules holds the merchandising rules of each collection, as of the start of the input.
-	rules map[string]map[string]api.Rule
+	// schemas holds the settings of each collection, as of the start of the input.
+	schemas map[string]api.Schema
 	// deletes maps each collection that a file deletes to whether it is still absent at the end of the file.
 	// It is nil for a cluster.
 	deletes map[string]bool
@@ -145,10 +145,10 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 		number, err := s.analysis(ctx, collection)
 		return number, false, err
 	}
-	in.rules = map[string]map[string]api.Rule{}
+	in.schemas = map[string]api.Schema{}
 	for name, schema := range all.schemas {
 		if s.selects(name) {
-			in.rules[name] = rulesOf(schema)
+			in.schemas[name] = schema
 			in.sharded[name] = schema.Sharded
 		}
 	}

@@ -229,6 +229,9 @@ func (s *stream) sendCollection(ctx context.Context) error {
 		case row.Kind == api.KindSchema && filling: // a schema change that was already sent from the log
 			return nil
 		case row.Kind == api.KindSchema:
+			if err := s.spellOutRetention(ctx, name, row.Schema); err != nil {
+				return err
+			}
 			s.at.stage, s.schemas[name] = stageRows, *row.Schema
 		case !filling:
 			return fmt.Errorf("the snapshot of %q has a row before its schema, at %s", name, row.ID)
@@ -353,6 +356,9 @@ func (s *stream) change(ctx context.Context, c api.Change) error {
 	case !s.selects(name):
 	case c.Kind == api.KindSchema:
 		c.Schema.Sharded = c.Schema.Sharded || s.schemas[name].Sharded // only the first declaration has to say so
+		if err := s.spellOutRetention(ctx, name, c.Schema); err != nil {
+			return err
+		}
 		s.schemas[name] = *c.Schema
 	case c.Kind == api.KindDeleteCollection:
 		if s.at.filling(name) {
@@ -366,6 +372,20 @@ func (s *stream) change(ctx context.Context, c api.Change) error {
 		return nil
 	}
 	return s.send(c)
+}
+
+// spellOutRetention adds the source's history retention to a schema that omits it, as a snapshot does with the default and
+// a declaration may. The merge base needs the value, or the source's next change of it would look like a conflict.
+func (s *stream) spellOutRetention(ctx context.Context, collection string, schema *api.Schema) error {
+	if schema.HistoryRetention != "" {
+		return nil
+	}
+
+	latest, err := s.settings(ctx, collection)
+	if latest != nil {
+		schema.HistoryRetention = latest.HistoryRetention
+	}
+	return err
 }
 
 // sendSalt sends signal's interaction, which carries the source's salt, ahead of the signal. Otherwise, the

@@ -117,6 +117,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"rotation_unfinished", "An earlier rotation is unfinished", "run its command again to finish it, or add --abandon"},
 	{"salt_differs", "The target hashes user ids differently from the input", "use a new cluster, or pass --no-personal-feeds"},
 	{"same_cluster", "The source and target are the same cluster", "tidalctl context list"},
+	{"settings_conflict", "A copy or an import would replace a setting that was changed in the target", "give the setting the same value on both sides, or pass --again --merge"},
 	{"sharding_differs", "A collection is sharded in the input but not in the target, or vice versa", "delete the collection on the target and run the command again"},
 	{
 		"signals_in_doubt", "All data was transferred, but signals sent to the target during the transfer may not be counted exactly once",
