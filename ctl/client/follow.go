@@ -67,9 +67,26 @@ func (e *GapError) Error() string {
 	return fmt.Sprintf("the stream is incomplete: it contains %d changes after %s, %d arrived after %s", e.Sent, e.After, e.Got, e.Want)
 }
 
-// rosterEvery is the minimum interval between Follow's lookups of the current members, which it makes after a batch. It is
-// short because a member can join, and the last known one can leave, within seconds.
-const rosterEvery = time.Second
+// lookup describes Follow's latest lookup of the members. Without lookups, it would lose a cluster whose members are all replaced.
+type lookup struct {
+	at       time.Time
+	position string // of the feed at that time
+	members  int    // how many it found, or 0 if one has failed since
+}
+
+// interval returns how long l is valid if the feed is now at position. Lookups count towards the API key's rate limit, so they
+// are frequent only while one replacement could leave no known member.
+func (l lookup) interval(position string) time.Duration {
+	const severalMembers = 3
+
+	switch {
+	case position == l.position: // A new member would have added a log entry, but a paused feed does not pass it.
+		return time.Minute
+	case l.members >= severalMembers:
+		return 10 * time.Second
+	}
+	return time.Second
+}
 
 // afterRewind is how long Follow lets a member apply the rewind of a feed before it opens the stream again.
 const afterRewind = 100 * time.Millisecond
@@ -85,14 +102,15 @@ const afterRewind = 100 * time.Millisecond
 // A member that is silent or cut off from the majority counts as a lost connection. If the feed is rewound, Follow continues
 // at the new checkpoint, unless q has a position of its own and stores no checkpoint.
 func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) error) error {
-	endpoints, err := c.members(ctx)
+	places, err := c.Places(ctx)
 	if err != nil {
 		return err
 	}
+	endpoints := withPlaces(c.endpoints, places)
 	stored := checkpoint{client: c, query: q, ownPosition: q.After != "" && !q.Checkpoint}
 	defer stored.finish(ctx)
 	var pause backoff
-	listed, configured := time.Now(), c.endpoints
+	listed, configured := lookup{at: time.Now(), members: len(places)}, c.endpoints
 	failures := 0 // since the last batch
 	for try := 0; ; try++ {
 		if try == len(endpoints) { // some may have joined or moved since
@@ -128,14 +146,15 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 				pause, q.After, stored.rewound = 0, b.Position, false
 				failed = stored.reach(ctx, b.Position)
 			}
-			if failed == nil && time.Since(listed) >= rosterEvery {
-				if current, err := c.rediscover(ctx, at, configured); err == nil {
+			if failed == nil && time.Since(listed.at) >= listed.interval(b.Position) {
+				if current, members, err := c.rediscover(ctx, at, configured); err == nil {
+					listed.position, listed.members = b.Position, members
 					c = current
 					stored.client = c
 					endpoints = c.endpoints
 					try = 0 // where at is
 				}
-				listed = time.Now()
+				listed.at = time.Now()
 			}
 			return failed
 		})
@@ -166,6 +185,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		if _, refused := errors.AsType[*ProblemError](err); !refused {
 			err = unreachable("", failure{at.String(), err, time.Since(start)})
 		}
+		listed.members = 0
 		if q.Lost != nil {
 			q.Lost(err)
 		}
@@ -211,17 +231,18 @@ func withPlaces(endpoints []*url.URL, places []Place) []*url.URL {
 }
 
 // rediscover asks the member at working for the current members. It returns a client for that endpoint, those
-// members and the configured endpoints, in this order.
-func (c *Client) rediscover(ctx context.Context, working *url.URL, configured []*url.URL) (*Client, error) {
-	current, err := c.at(working).members(ctx)
+// members and the configured endpoints, in this order, and the number of members.
+func (c *Client) rediscover(ctx context.Context, working *url.URL, configured []*url.URL) (_ *Client, members int, _ error) {
+	places, err := c.at(working).Places(ctx)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 
+	current := withPlaces([]*url.URL{working}, places)
 	for _, u := range configured {
 		current = with(current, u)
 	}
-	return c.at(current...), nil
+	return c.at(current...), len(places), nil
 }
 
 // with returns all with u, once.

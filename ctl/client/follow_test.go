@@ -163,6 +163,51 @@ func TestFollow_FindsAMemberThatHasJustJoined(t *testing.T) {
 	})
 }
 
+// Each lookup counts towards the API key's rate limit.
+func TestFollow_RarelyLooksUpTheMembers(t *testing.T) {
+	t.Parallel()
+	const seconds = 125
+	for name, tc := range map[string]struct {
+		roster  []string
+		entries int // that the log gains each second
+		most    int
+	}{
+		"an idle member": {roster: []string{"a"}, most: 4},
+		"a busy cluster": {roster: []string{"a", "b", "c"}, entries: 1, most: 13},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lookups := 0
+			member := func(r *http.Request) (*http.Response, error) {
+				if r.URL.Path != "/feeds/default/events" {
+					lookups++
+					return teller{name: "a", roster: tc.roster}.answer(r)
+				}
+
+				stream := &lasting{every: time.Second}
+				for n := range seconds {
+					stream.lines = append(stream.lines, resolved(fmt.Sprint(n*tc.entries), fmt.Sprint((n+1)*tc.entries), 0))
+				}
+				resp := answer(200, http.Header{api.HeaderMember: {"a"}}, "")
+				resp.Body = stream
+				return resp, nil
+			}
+
+			batches := 0
+			errEnough := errors.New("enough")
+			err := newClient(t, network{"a": member}, "a").Follow(t.Context(), client.FeedQuery{Feed: "default", After: "h-0"}, func(client.Batch) error {
+				batches++
+				if batches == seconds {
+					return errEnough
+				}
+				return nil
+			})
+			if !errors.Is(err, errEnough) || lookups > tc.most {
+				t.Errorf("%s: %d lookups in %d seconds, want at most %d; %v", name, lookups, seconds, tc.most, err)
+			}
+		})
+	}
+}
+
 // While a consumer reads, all members of its configuration may be replaced. It continues on the others.
 func TestFollow_FindsNewMembers(t *testing.T) {
 	t.Parallel()

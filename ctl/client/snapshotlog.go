@@ -51,7 +51,7 @@ func (l *LogReader) Client() *Client { return l.current.Load() }
 // followMembership asks the member that has just responded for the current members. It follows every read, because a
 // member can join and the last known one can leave within seconds.
 func (l *LogReader) followMembership(ctx context.Context) {
-	if current, err := l.c.rediscover(ctx, l.from.at, l.configured); err == nil {
+	if current, _, err := l.c.rediscover(ctx, l.from.at, l.configured); err == nil {
 		l.c = current
 		l.current.Store(current)
 	}
