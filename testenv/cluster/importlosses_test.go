@@ -58,7 +58,8 @@ func TestImport_ProtectsVariants(t *testing.T) {
 
 	try("rows", func(s shop) {
 		s.load(0, "items", header+hat+scarf, nightlySync)
-		s.load(exitcode.Refused, "items", header+hat+"b,Scarf,S\n", nightlySync, "too_many_missing", "2 of", "6 variants", "--replace")
+		s.load(exitcode.Refused, "items", header+hat+"b,Scarf,S\n", nightlySync, "too_many_missing", "2 of", "6 variants")
+		s.load(exitcode.Refused, "items", header+"a,Hat,S\nb,Scarf,S\n", nightlySync+" --replace", "too_many_missing", "4 of")
 		s.stops("items", header+"a,Hat,S\nb,Scarf,S\n", "", "4 of", "--replace")
 		s.has("b", `{"size":"S","title":"Scarf","variants":[{"size":"S"},{"size":"M"},{"size":"L"}]}`)
 

@@ -62,3 +62,31 @@ func TestImport_DoesNotSyncAFileThatIsCutOff(t *testing.T) {
 		s.has("b", `{"brand":"y","price":99.5}`)
 	})
 }
+
+func TestImport_DoesNotSyncAFileThatIsCutInItsLastCell(t *testing.T) {
+	testenv.Slow(t)
+	try := shops(t)
+	const sync = "--delete-missing --max-missing 50% --yes"
+
+	try("number", func(s shop) {
+		const start = "sku,price\na,1.5\nb,"
+		restock := func() { s.load(0, "items", start+"249.90\nc,3\n", "--yes") }
+		restock()
+		s.load(exitcode.Refused, "items", start+"2", sync, "file_incomplete", "line 3", "249.9")
+		s.load(exitcode.Refused, "items", start+"249.", sync, "file_incomplete")
+		s.has("b", `{"price":249.9}`)
+
+		// Each of these files lacks one of the signs of a cut.
+		for _, end := range []string{"2\n", `"2"`, "249.90", "249.9", "199", "", "2\nc,3"} {
+			s.load(0, "items", start+end, sync)
+			restock()
+		}
+		s.load(0, "items", start+"2", "--yes")
+	})
+	try("variant", func(s shop) {
+		const start = "handle,title,colour\na,Hat,red\na,,"
+		s.load(0, "items", start+"green\na,,blue\n", "--yes")
+		s.load(exitcode.Refused, "items", start+"gr", sync, "file_incomplete", "green")
+		s.load(0, "items", start+"green", sync)
+	})
+}

@@ -92,6 +92,8 @@ type Catalog struct {
 	strays  map[uint64]string // reasons for rows that are rejected only because of other rows
 
 	overrides map[string][]override // by id, in row order
+
+	end openEnd
 }
 
 // head is the first row of the current item.
@@ -111,14 +113,19 @@ func (f *File) Catalog() (*Catalog, error) {
 		omissions: map[shape]Tally{}, counterIndex: map[string]int{},
 	}
 	var above head
+	var last table.Row
 	e := newEncoder(f.Mapping, Types{})
 	for {
 		row, err := f.next()
 		if errors.Is(err, io.EOF) {
 			c.checkOverwriting()
+			c.end = openEndOf(last, f.idColumn(), f.reader.OpenColumn())
 			return c, f.finish()
 		}
 		c.Rows++
+		if f.reader.OpenColumn() != "" { // The reader has reached the last row, and will reuse its memory.
+			last = row.Clone()
+		}
 		if err == nil {
 			_, err = e.line(row)
 		}
@@ -175,6 +182,10 @@ func (c *Catalog) entryOf(row table.Row, id string) entry {
 
 // parentOf returns the attribute in which row refers to a product other than id, or 0 if there is none.
 func (c *Catalog) parentOf(row table.Row, id string) rune {
+	if c.mapping.woo.isVariable(row) {
+		return 0
+	}
+
 	for _, f := range row.Fields {
 		if !c.parentColumns[f.Name] {
 			continue

@@ -167,7 +167,8 @@ type Mapping struct {
 	KeepsID bool
 
 	unrated      unratedValues
-	likelySignal bool // findLikelySignal chose the signal column
+	likelySignal bool        // findLikelySignal chose the signal column
+	woo          *wooColumns // nil unless the file is a WooCommerce export
 
 	choices Choices
 	isJSON  bool

@@ -28,6 +28,8 @@ type Comparison struct {
 	// Variants counts the stored variants of the Existing items. MissingVariants is how many fewer they have in
 	// the file.
 	Variants, MissingVariants uint64
+	// Shortened describes the file's last cell if a cut could have produced it from the stored value. Otherwise it is empty.
+	Shortened string
 
 	file  *Catalog
 	stock Stock
@@ -101,6 +103,9 @@ func (c *Comparison) Add(id string, attrs []byte) {
 		c.noteLacking(values)
 	}
 	c.noteEmptied(e, values)
+	if id == c.file.end.id {
+		c.Shortened = c.file.end.shortens(values)
+	}
 
 	loses := c.noteVariantLosses(e, values[variantsName])
 	for name := range values {

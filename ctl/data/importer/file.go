@@ -55,6 +55,9 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 
 	f := &File{Mapping: m, reader: r, detectsGuards: form.DetectGuards && r.Describe().Delimiter != ""}
 	f.keepDistinctIDs()
+	if kind == Items && r.Describe().Delimiter != "" {
+		m.woo = wooColumnsOf(r.Describe().Columns)
+	}
 	return f, nil
 }
 
@@ -121,7 +124,7 @@ func (f *File) read() (table.Row, error) {
 			f.noteFormerIDs(row)
 		}
 		if err != nil || f.Kind != Signals || !table.Repeats(f.Columns[Item]) || f.filled(row, Item) {
-			return row, err
+			return f.woo.withParent(row), err
 		}
 		f.itemless++
 	}

@@ -86,9 +86,10 @@ type delimited struct {
 	columns []*column
 	units   int // The line of a second header row, or 0.
 
-	narrowest    int // The fewest cells that any row has had, or 0 before the first row.
-	shortLastRow int // The latest row's line if it has fewer cells than every earlier row, or else 0.
-	firstMessage int // The line of the first error message since the latest complete row, or 0.
+	narrowest    int    // The fewest cells that any row has had, or 0 before the first row.
+	shortLastRow int    // The latest row's line if it has fewer cells than every earlier row, or else 0.
+	openColumn   string // See Reader.OpenColumn.
+	firstMessage int    // The line of the first error message since the latest complete row, or 0.
 }
 
 func (d *delimited) lookAhead() source {
@@ -184,6 +185,16 @@ func (d *delimited) next() (record, error) {
 			return record{}, refuse(rec.line, rec.raw, fmt.Sprintf(format, len(rec.cells), len(d.columns)))
 		}
 
+		if last := rec.cells[len(rec.cells)-1]; !last.quoted && len(rec.cells) <= len(d.columns) && d.endsWithinLine() {
+			// In TSV, split takes an unclosed quote for text.
+			opensQuote := d.quote != 0 && bytes.HasPrefix(last.text, []byte{d.quote})
+			if opensQuote && bytes.Count(last.text, []byte{d.quote})%2 == 1 {
+				const problem = "the last cell has no closing quote and no line break, so the file seems to be cut off; if it is whole, end it with a line break"
+				return record{}, refuse(rec.line, rec.raw, problem)
+			}
+			d.openColumn = d.columns[len(rec.cells)-1].Name
+		}
+
 		rec.cells = rec.cells[:min(len(rec.cells), len(d.columns))]
 		d.noteWidth(rec)
 		d.noteMessage(rec)
@@ -237,6 +248,15 @@ func (r *Reader) BrokenEnd() int {
 		return cmp.Or(d.firstMessage, d.shortLastRow)
 	}
 	return 0
+}
+
+// OpenColumn returns the column of the unquoted cell with which a delimited file ends if it has no final line break, or else "".
+// A cut may have shortened that cell. It returns "" until Next has read the last row.
+func (r *Reader) OpenColumn() string {
+	if d, ok := r.source.(*delimited); ok {
+		return d.openColumn
+	}
+	return ""
 }
 
 // endsWithinLine reports whether the row that was just read ends the file without a line break.

@@ -93,6 +93,9 @@ func TestDelimited_RefusesARowThatIsCutOff(t *testing.T) {
 		{name: "cut off", file: whole + "b,9", want: rows(first, "refused line 3: …cut off…")},
 		{name: "a final line break", file: whole + "b,9\n", want: rows(first, `id="b" price=9`)},
 		{name: "other short rows", file: whole + "b,2\nc,9", want: rows(first, `id="b" price=2`, `id="c" price=9`)},
+		{name: "an open quote", file: whole + `b,9,"Smith, Jo`, want: rows(first, "refused line 3: …")},
+		{name: "an open quote in TSV", file: "id\tnote\na\tx\nb\t\"say \"\"hi", want: rows(`id="a" note="x"`, "refused line 3: …cut off…")},
+		{name: "literal quotes in TSV", file: "id\tnote\na\t\"x\nb\t\"Al\" Y", want: rows(`id="a" note="\"x"`, `id="b" note="\"Al\" Y"`)},
 		{name: "all cells", file: whole + "b,9,", want: rows(first, `id="b" price=9`)},
 	})
 }

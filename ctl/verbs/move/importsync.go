@@ -45,17 +45,16 @@ func (s *share) String() string {
 // Type implements pflag.Value.
 func (*share) Type() string { return "percentage" }
 
-// check returns an error if missing is more than s of total. whole describes the total, as in "the collection's 20 items",
-// and advice is appended to the message.
-func (s *share) check(missing, total uint64, whole, advice string) error {
+// check returns an error if missing is more than s of total. whole describes the total, as in "the collection's 20 items".
+func (s *share) check(missing, total uint64, whole string) error {
 	if !s.isGiven || 100*float64(missing) <= s.percent*float64(total) {
 		return nil
 	}
 
-	const format = "the file lacks %s of %s (%.3g%%), and --max-missing is %s%s"
+	const format = "the file lacks %s of %s (%.3g%%), and --max-missing is %s"
 	return &cmderr.RefusedError{
 		Code:   "too_many_missing",
-		Detail: fmt.Sprintf(format, words.Count(missing), whole, 100*float64(missing)/float64(total), s, advice),
+		Detail: fmt.Sprintf(format, words.Count(missing), whole, 100*float64(missing)/float64(total), s),
 	}
 }
 
@@ -73,6 +72,10 @@ func (r *importRun) checkComplete() error {
 	case c.Len() > 0:
 		return nil
 	}
+	return incomplete(cause)
+}
+
+func incomplete(cause string) error {
 	return &cmderr.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
 }
 
@@ -81,15 +84,18 @@ func (r *importRun) checkMissing(ctx context.Context) error {
 	c := r.comparison
 	missing := uint64(len(c.Missing))
 	items := missing + c.Existing
-	if err := r.maxMissing.check(missing, items, "the collection's "+words.Plural(items, "item"), ""); err != nil {
+
+	// A shortened value alone could be an edit, as from 12 to 1, in a file that never has a final line break.
+	if lacksRows := missing+c.MissingVariants > 0; r.choices.DeleteMissing && lacksRows && c.Shortened != "" {
+		return incomplete("it seems to be cut off: " + c.Shortened + ", and has no line break; if the file is whole, end it with one")
+	}
+
+	if err := r.maxMissing.check(missing, items, "the collection's "+words.Plural(items, "item")); err != nil {
 		return err
 	}
 
-	if !r.choices.Replace {
-		whole := "its items' " + words.Plural(c.Variants, "variant")
-		if err := r.maxMissing.check(c.MissingVariants, c.Variants, whole, "; pass --replace to remove them"); err != nil {
-			return err
-		}
+	if err := r.maxMissing.check(c.MissingVariants, c.Variants, "its items' "+words.Plural(c.Variants, "variant")); err != nil {
+		return err
 	}
 	if missing == 0 {
 		return nil

@@ -1,0 +1,40 @@
+package importer
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestFile_GroupsAVariableProductWithItsVariations(t *testing.T) {
+	const header = "ID,Type,SKU,Parent\n"
+	for name, tc := range map[string]struct {
+		text string
+		want []string // each item's parent
+	}{
+		"by SKU":          {header + "1,variable,tee,\n2,variation,tee-s,tee\n3,simple,mug,\n", []string{`"tee"`, `"tee"`, ""}},
+		"by id":           {header + "1,variable,,\n2,variation,tee-s,id:1\n", []string{`"id:1"`, `"id:1"`}},
+		"numeric SKUs":    {header + "1,variable,100,\n2,variation,101,100\n", []string{"100", "100"}},
+		"its own parent":  {header + "1,variable,tee,sets\n", []string{`"sets"`}},
+		"another program": {"ID,Type,Parent\n1,variable,\n2,constant,1\n", []string{"", "1"}},
+	} {
+		lines, err := open(t, tc.text, Items, Choices{}).Preview(Types{}, len(tc.want))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var got []string
+		for _, line := range lines {
+			_, parent, _ := strings.Cut(line, `"parent":`)
+			got = append(got, strings.TrimRight(parent, "}"))
+		}
+		if !slices.Equal(got, tc.want) {
+			t.Errorf("%s: the parents are %q, want %q", name, got, tc.want)
+		}
+	}
+
+	warnings := catalog(t, header+"1,variable,tee,\n2,variation,tee-s,tee\n", Choices{}).Warnings()
+	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "1 variant ") {
+		t.Errorf("the warnings are %q, want one that counts 1 variant", warnings)
+	}
+}
