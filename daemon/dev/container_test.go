@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -24,5 +25,14 @@ func TestAnnounce_WarnsThatAContainerHidesTheAddresses(t *testing.T) {
 		if warns := strings.Contains(out.String(), "published port"); warns != inContainer {
 			t.Errorf("with InContainer = %t, announce prints\n%s", inContainer, out.String())
 		}
+	}
+}
+
+func TestRequests_NeedNoSampleInAnEmptyCluster(t *testing.T) {
+	requests := Options{Empty: true}.requests("http://member")
+
+	first, _, _ := strings.Cut(requests, "\n")
+	if !strings.Contains(first, "POST http://member/items") || regexp.MustCompile(`u7|m0001|godfahter`).MatchString(requests) {
+		t.Errorf("an empty cluster suggests\n%s", requests)
 	}
 }

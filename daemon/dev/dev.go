@@ -368,22 +368,33 @@ func (o Options) announce(ctx context.Context, c *client, dir string, members []
 	ctl := o.ctl()
 	fmt.Fprintf(&report, `
 Try these in another terminal:
-  curl -s '%[1]s/feed?limit=5'
-  curl -s '%[1]s/feed?user=u7&limit=5'        # personalized feed
-  curl -s '%[1]s/search?q=godfahter&limit=5'  # search with a typo
-  curl -s -X POST %[1]s/signals -d '{"item":"m0001","signal":"view"}'
+%[1]s
   %[7]s --endpoint %[2]s status
   %[7]s --endpoint %[2]s top
   kill -9 %[3]d          # %[4]s; %[5]s
 To add another member (Ctrl-C will not stop it):
 %[8]s
 Ctrl-C stops everything else. Logs are in %[6]s%[9]s.
-`, members[0].HTTP, members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members), o.afterStop())
+`, o.requests(members[0].HTTP), members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members), o.afterStop())
 	if o.InContainer {
 		report.WriteString(containerWarning)
 	}
 	_, err := report.WriteTo(w)
 	return err
+}
+
+// requests returns the first requests to try at the member with this URL.
+func (o Options) requests(url string) string {
+	if o.Empty {
+		return fmt.Sprintf(`  curl -s -X POST %[1]s/items -d '{"id":"kettle","title":"Copper kettle"}'
+  curl -s -X POST %[1]s/signals -d '{"item":"kettle","signal":"view"}'
+  curl -s '%[1]s/feed?limit=5'
+  curl -s '%[1]s/search?q=kettel&limit=5'  # search with a typo`, url)
+	}
+	return fmt.Sprintf(`  curl -s '%[1]s/feed?limit=5'
+  curl -s '%[1]s/feed?user=u7&limit=5'        # personalized feed
+  curl -s '%[1]s/search?q=godfahter&limit=5'  # search with a typo
+  curl -s -X POST %[1]s/signals -d '{"item":"m0001","signal":"view"}'`, url)
 }
 
 const containerWarning = `
