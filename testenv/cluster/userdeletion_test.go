@@ -24,7 +24,7 @@ func TestUsersDelete_NamesItsCollectionAndSaysWhatItFound(t *testing.T) {
 	p.exits(exitcode.Usage, "-c old users delete ada --dry-run", "--all-collections")
 	p.wantUser(p.old, "whole", "ada", "viewed f0001")
 
-	p.exits(exitcode.OK, "-c old users delete aad --all-collections --confirm=aad", "found no interactions or hidden items")
+	p.exits(exitcode.OK, "-c old users delete aad --all-collections --confirm=aad", "found no interactions or hidden items under this id, which is normal")
 	p.exits(exitcode.OK, "-c old users delete ada --collection default --confirm=ada -o json", `"found": false`)
 	p.exits(exitcode.OK, "-c old users delete ada --all-collections --confirm=ada", "found data in parts, whole")
 

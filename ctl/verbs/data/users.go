@@ -154,7 +154,7 @@ func (f findings) note() string {
 	case *f.Found:
 		return "found data in " + strings.Join(f.FoundIn, ", ")
 	}
-	return "found no interactions or hidden items; check the user's id"
+	return "found no interactions or hidden items under this id, which is normal if they were deleted before, have expired or were never stored"
 }
 
 // deletionScope is the set of collections from which "users delete" deletes a user.
