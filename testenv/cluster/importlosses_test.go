@@ -164,7 +164,7 @@ func TestImport_DoesNotTakeADuplicateForAVariant(t *testing.T) {
 		s.load(0, "items", "sku,title,price\nb,Cap,20\n", "--replace --yes")
 		s.has("b", `{"price":20,"title":"Cap","variants":[{"price":20,"title":"Cap"}]}`)
 
-		s.load(0, "items", clean, nightlySync+" --replace")
+		s.load(0, "items", clean, "--delete-missing --replace --yes")
 		s.load(0, "items", clean, nightlySync)
 		s.has("a", `{"price":10,"sale":"yes","title":"Hat"}`)
 		s.has("b", `{"price":20,"title":"Cap"}`)
