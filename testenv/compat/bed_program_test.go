@@ -33,6 +33,7 @@ var kinds = []struct {
 	{"import a file", (len(itemFiles) + 1) / 2, (*author).importFile},
 	{"import events", 1, (*author).importEvents},
 	{"run a command", (len(guides) + 1) / 2, (*author).runCommand},
+	{"meet the intended differences", 1, (*author).meetBreaks},
 }
 
 // program is what an application and its operator do with a cluster. It depends only on its seed and the chosen kinds.

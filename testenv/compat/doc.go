@@ -39,6 +39,7 @@
 //
 // Only the rows of bed_permitted_test.go permit a difference, and the fixed seeds must meet each row for drawn steps. A row applies
 // to the steps that have its trait. A new kind of step is a row of kinds in bed_program_test.go, and a function that draws it.
+// A difference that no drawn step meets needs an example in bed_breaks_test.go.
 // To play other seeds, or only some kinds:
 //
 //	go test -tags soak -timeout 0 -run ProgramsOfTheReleases ./testenv/compat -seed 100 -seeds 50
