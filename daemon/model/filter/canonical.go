@@ -27,6 +27,11 @@ func IsBlank(raw []byte) bool {
 		return false
 	}
 
+	// Grouping asks this of every value, and most begin with a visible ASCII character.
+	if first := raw[1]; '"' < first && first <= '~' && first != '\\' {
+		return false
+	}
+
 	text := bytes.TrimSpace(raw[1 : len(raw)-1])
 	return len(text) == 0 || text[0] == '\\' && strings.TrimSpace(entity.Unescaped(text)) == ""
 }

@@ -215,7 +215,8 @@ const hashBytes = 8
 
 // CountGroups returns the Groups of items.
 func CountGroups(c *corpus.Corpus, d Distinct, items text.Set) *Groups {
-	hashes := hashSet{}
+	const usualGroups = 1024 // Growing the set to this size would take a tenth of the count.
+	hashes := make(hashSet, min(items.Len(), usualGroups))
 	add := func(value []byte) uint32 {
 		hashes.add(value)
 		return columns.NoGroup + 1 // The groups need not be told apart.

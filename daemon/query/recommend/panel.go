@@ -112,10 +112,15 @@ func (p *Panel) SetNumber(alias, number uint32) {
 
 // number resolves an Interest's item to its number, or 0 if there is no such item.
 func (p *Panel) number(item uint32) uint32 {
-	if item < FirstAlias {
-		return cmp.Or(lookUp(p.successors, item), item)
+	if item >= FirstAlias {
+		return lookUp(p.numbers, item-FirstAlias)
 	}
-	return lookUp(p.numbers, item-FirstAlias)
+
+	// This runs for every candidate of a feed, where cmp.Or costs as much as the rest of the function.
+	if successor := lookUp(p.successors, item); successor != 0 {
+		return successor
+	}
+	return item
 }
 
 // Exhausted reports whether the reserve has run out after users were dropped, in which case the panel may be
