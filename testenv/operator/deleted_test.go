@@ -62,6 +62,9 @@ func TestDeletedDirectory_HandsOverItsQueue(t *testing.T) {
 		c.queueViews(m, "lamp", 7)
 
 		c.deleteDirectory(m)
+		if r := c.request(http.MethodPost, c.url(m)+"/signals?ack=local", map[string]string{"item": "lamp", "signal": "view"}); r.succeeded() {
+			c.fail("a view was accepted without a data directory")
+		}
 		pass(settleTime)
 		c.reconnect(m)
 		pass(rescueTime)
