@@ -37,6 +37,8 @@ type host struct {
 
 func (h *host) address() string { return netns.Address(h.number) }
 
+func (h *host) isOn() bool { return h.init.ProcessState == nil }
+
 func (h *host) shortName() string {
 	short, _, _ := strings.Cut(h.name, ".")
 	return short
@@ -115,11 +117,16 @@ func (l *Lab) awaitBoot(h *host) {
 	}))
 }
 
-// powerOff kills h's init process, and with it every process on the host.
+// powerOff kills h's init process, and with it every process on the host. It does nothing if h is off.
 func (l *Lab) powerOff(h *host) {
 	l.t.Helper()
+	if !h.isOn() {
+		return
+	}
+
 	must(l.t, h.init.Process.Kill())
 	_ = h.init.Wait() // Always an error, because it was killed.
+	l.bridge.Detach(h.init.Process.Pid)
 }
 
 // try runs script on the host as user, stopping at the first failing command, and returns the combined

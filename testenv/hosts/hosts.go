@@ -181,7 +181,7 @@ func (l *Lab) showLogs() {
 		return
 	}
 	for _, h := range l.hosts {
-		if h.init.ProcessState == nil {
+		if h.isOn() {
 			out, _ := h.try("root", "systemctl --failed --no-legend; journalctl --quiet --lines 15 --unit 'tidal*'") // The host may not have booted.
 			l.t.Logf("%s:\n%s", h.name, out)
 		}

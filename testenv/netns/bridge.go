@@ -59,6 +59,15 @@ func (b *Bridge) Attach(pid, number int) {
 	b.attach(strconv.Itoa(pid), fmt.Sprintf("/proc/%d/ns/net", pid), number)
 }
 
+// Detach disconnects a process that was connected by Attach, and that may have exited. Its number can be reused
+// immediately.
+//
+// A namespace can outlive its processes. Until the kernel deletes it, it would refuse connections to its successor.
+func (b *Bridge) Detach(pid int) {
+	b.t.Helper()
+	b.run(`ip link delete "port-$1" || ! ip link show "port-$1"`, strconv.Itoa(pid))
+}
+
 // attach connects the namespace at file. id is the name or PID that identifies it to the ip command.
 func (b *Bridge) attach(id, file string, number int) {
 	b.t.Helper()

@@ -71,4 +71,11 @@ func TestBridge_ConnectsMachines(t *testing.T) {
 	t.Cleanup(func() { _ = machine.Wait() }) // The context of the test has killed it.
 	bridge.Attach(machine.Process.Pid, 4)
 	expectReachable(t, 4)
+
+	// The process keeps its namespace alive, as the sockets of a machine that was killed can.
+	bridge.Detach(machine.Process.Pid)
+	if conn, err := net.DialTimeout("tcp", Address(4)+":80", 100*time.Millisecond); err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("a detached machine still responds: %v, %v", conn, err)
+	}
+	bridge.Detach(machine.Process.Pid) // The kernel may delete the port first.
 }
