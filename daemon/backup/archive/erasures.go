@@ -141,6 +141,8 @@ type StoredErasures struct {
 	Users entity.Erasures
 	// Own has those of Users that are in the erasure files of the scope's History.
 	Own entity.Erasures
+	// Histories lists the histories that were examined.
+	Histories []string
 	// Until is the time up to which the store knows of deletions.
 	Until time.Time
 	// Unreplayed is set if the store may have further deletions that only a Replay would find.
@@ -227,6 +229,7 @@ func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Re
 	stored := StoredErasures{Own: entity.MergeErasures(own...), Unread: withoutRecovered(damage, tails)}
 	for _, t := range tails {
 		sets = append(sets, t.users)
+		stored.Histories = append(stored.Histories, t.History)
 		stored.Until = later(stored.Until, t.Until)
 		stored.Unreplayed = stored.Unreplayed || t.unreplayed
 		stored.Unread = append(stored.Unread, t.unread...)

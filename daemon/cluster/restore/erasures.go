@@ -33,6 +33,7 @@ func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error 
 		b.warnings = append(b.warnings, archive.ComeBack(err))
 	}
 	b.erasedUntil = stored.Until
+	b.histories = stored.Histories
 	b.erasures = stored.Users
 	return nil
 }

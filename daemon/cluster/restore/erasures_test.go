@@ -379,3 +379,40 @@ func TestAddOldErasures_RepeatsOnlyThoseOfARelatedCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestAddOldErasures_IgnoresThoseOfAStagingCopy(t *testing.T) {
+	t.Parallel()
+	s := newUserSource(t, 3)
+	s.act(trace{"plain", "ada", "history"})
+	base := s.save()
+	before := s.remaining(base.Index)
+	ofCopy := s.openErased(base.ID)
+	ofSuccessor := s.openErased(base.ID)
+
+	// A successor that has used the store may have been restored while the old cluster was still being followed.
+	const other = "fedcba9876543210"
+	s.must(archive.PutErasures(t.Context(), s.store, archive.Segment{History: other, Last: 9, Until: base.Until}, nil))
+	ofOwner := s.openErased(base.ID)
+
+	s.delete("plain", "ada")
+	_, tombstones := s.restored(s.openErased(s.save().ID))
+	after := s.remaining(base.Index)
+
+	for name, c := range map[string]struct {
+		backup     *restore.Backup
+		restoredAt time.Time
+		want       map[trace]bool
+	}{
+		"a copy that ran beside the cluster":  {ofCopy, base.Until.Add(-time.Hour), before},
+		"a successor without backups":         {ofSuccessor, base.Until.Add(time.Hour), after},
+		"a successor that has used the store": {ofOwner, base.Until.Add(-time.Hour), after},
+	} {
+		scratch := options(vfs.NewMem(), "/scratch")
+		scratch.Logger = loggerTo(&s.logged)
+		old := restore.OldData{Cluster: other, RestoredFrom: base.ClusterID, RestoredAt: c.restoredAt, Erasures: tombstones.Encode()}
+		c.backup.AddOldErasures(t.Context(), "m2", []restore.OldData{old}, scratch)
+		if got, _ := s.restored(c.backup); !maps.Equal(got, c.want) {
+			t.Errorf("%s: the restored cluster has %v, want %v", name, got, c.want)
+		}
+	}
+}

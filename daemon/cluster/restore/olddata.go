@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -42,6 +44,8 @@ type OldData struct {
 	Cluster      string      `json:"cluster"`
 	RestoredFrom string      `json:"restored_from"`
 	Salt         entity.Salt `json:"salt"`
+	// RestoredAt is zero unless the cluster began with a restore.
+	RestoredAt time.Time `json:"restored_at,omitzero"`
 	// Erasures is an encoded entity.Erasures. It is incomplete if Failure is set.
 	Erasures []byte `json:"erasures"`
 	Failure  string `json:"failure"`
@@ -77,6 +81,7 @@ func readDirectory(dir string, scratch state.Options) (OldData, error) {
 	record, _ := datadir.BackupRecordOf(scratch.FS, dir) // Without the record, the salt decides.
 	old.Cluster = examined.Member.Cluster.String()
 	old.RestoredFrom = record.RestoredFrom.ClusterID
+	old.RestoredAt = record.RestoredAt
 
 	found, err := readTombstones(examined.Groups[0], scratch)
 	old.Salt = found.salt
@@ -113,6 +118,12 @@ func (b *Backup) addErasuresOf(ctx context.Context, member string, old OldData, 
 		return nil
 	}
 
+	log := scratch.Logger.With(slog.String("on", member), slog.String("path", old.Path))
+	if b.isCopy(old) {
+		log.Info("restore ignores the deleted users of a copy that ran beside the backed-up cluster", slog.Int("users", unknown.Users()))
+		return nil
+	}
+
 	isRelated := old.Cluster == b.ClusterID || old.RestoredFrom == b.ClusterID
 	if !isRelated && old.Salt != (entity.Salt{}) {
 		salt, err := b.salt(ctx, scratch)
@@ -123,7 +134,6 @@ func (b *Backup) addErasuresOf(ctx context.Context, member string, old OldData, 
 	}
 
 	// Erasures.For is not enough here: it would give an unrelated cluster's tombstones to a backup that has no salt yet.
-	log := scratch.Logger.With(slog.String("on", member), slog.String("path", old.Path))
 	if !isRelated {
 		log.Info("restore ignores the deleted users of an unrelated cluster")
 		return nil
@@ -132,6 +142,19 @@ func (b *Backup) addErasuresOf(ctx context.Context, member string, old OldData, 
 	log.Info("restore found deleted users in the old data", slog.Int("users", unknown.Users()))
 	b.erasures = entity.MergeErasures(b.erasures, unknown)
 	return nil
+}
+
+// isCopy reports whether old belongs to a copy, such as staging, rather than to a successor of the cluster that it was
+// restored from. A copy has never used the store, and the original went on writing there after the copy was made.
+func (b *Backup) isCopy(old OldData) bool {
+	ranBeside := !old.RestoredAt.IsZero() && b.erasedUntil.After(old.RestoredAt)
+	return ranBeside && b.storeHas(old.RestoredFrom) && !b.storeHas(old.Cluster)
+}
+
+// storeHas reports whether the store has data of a cluster.
+func (b *Backup) storeHas(cluster string) bool {
+	isOfCluster := func(history string) bool { return strings.HasPrefix(history, cluster) }
+	return cluster != "" && (cluster == b.ClusterID || slices.ContainsFunc(b.histories, isOfCluster))
 }
 
 // salt returns the salt of the data that is restored. It has to restore the replicated state into scratch.Dir for that, once.

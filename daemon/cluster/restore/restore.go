@@ -50,6 +50,7 @@ type Backup struct {
 
 	erasures    entity.Erasures // the user deletions that Create repeats
 	erasedUntil time.Time       // the store knows of deletions up to this time
+	histories   []string        // the histories that have data in the store
 	knownSalt   *entity.Salt    // nil until salt has found it
 }
 
