@@ -9,14 +9,18 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
 type oneFile string
@@ -56,7 +60,7 @@ func TestBackup_ListVerifyPrune(t *testing.T) {
 		{"verify " + dir, 0, "1 backup, all files are intact"},
 		{"verify " + dir + " ffff", 5, `there is no backup "ffff"`},
 		{"prune " + dir, 64, "--keep is 0"},
-		{"prune " + dir + " --keep 1 --dry-run", 0, "0 backups and 0 files (0 B) would be removed"},
+		{"prune " + dir + " --override=other_cluster --keep 1 --dry-run", 0, "0 backups and 0 files (0 B) would be removed"},
 		{"list " + filepath.Join(dir, "nothing"), 5, "there is no backup store"},
 		{"copy " + dir + "@01 " + t.TempDir(), 0, "3 B, 3 B of it new"},
 		{"copy " + dir + " " + dir, 0, "3 B, 0 B of it new"},
@@ -105,7 +109,7 @@ func TestBackup_NamesAndRepairsDamage(t *testing.T) {
 		{"copy " + sound + " " + dir, 0, "1 corrupt file repaired"},
 		{"copy " + sound + " " + dir, 0, "3 B by reading the store"},
 		{"verify " + dir + " 02", 0, "all files are intact"},
-		{"prune " + dir + " --keep 1 --yes", 12, "1 backup and 0 files (0 B) removed; 1 file corrupt"},
+		{"prune " + dir + " --override=other_cluster --keep 1 --yes", 12, "1 backup and 0 files (0 B) removed; 1 file corrupt"},
 	} {
 		exit, out, errs := run(t, []string{dead(t)}, append([]string{"backup"}, strings.Fields(c.args)...)...)
 		if exit != c.exit || !strings.Contains(out+errs, c.says) {
@@ -145,4 +149,123 @@ func TestBackupSave_KeepsClustersApart(t *testing.T) {
 			t.Errorf("save%s: exit %d, want %d and %s\n%s%s", tc.args, exit, tc.exit, tc.says, out, errs)
 		}
 	}
+}
+
+// storeOf returns a directory with a backup for each "cluster/id", oldest first.
+func storeOf(t *testing.T, backups ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, b := range backups {
+		cluster, id, _ := strings.Cut(b, "/")
+		s := snapshotOf(cluster, id)
+		s.History = strings.Repeat(cluster, 32)
+
+		// The id is also the day of the backup, so that it has the same time in every store.
+		day, err := strconv.Atoi(id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Until = newYear.AddDate(0, 0, day)
+		if _, err := backup.Save(t.Context(), backup.Dir{Path: dir}, s, one, s.Until, func(backup.Progress) {}); err != nil {
+			t.Fatal(err)
+		}
+		if err := archive.PutErasures(t.Context(), backup.Dir{Path: dir}, archive.Segment{History: s.History, Last: s.Index, Until: s.Until}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func backupsIn(t *testing.T, dir string) int {
+	t.Helper()
+	catalog, err := backup.Scan(t.Context(), backup.Dir{Path: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return len(catalog.All())
+}
+
+func TestBackupPrune_LeavesAnotherClustersStoreAlone(t *testing.T) {
+	t.Parallel()
+	memberOf := func(cluster string) []string {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			reply(w, http.StatusOK, api.Status{ClusterID: cluster})
+		}))
+		t.Cleanup(s.Close)
+		return []string{s.URL}
+	}
+
+	for name, c := range map[string]struct {
+		endpoints  []string
+		flags      string
+		exit, left int
+	}{
+		"the owner":                  {memberOf("c"), "", 0, 1},
+		"a staging copy":             {memberOf("d"), "", 6, 2},
+		"its dry run":                {memberOf("d"), "--dry-run", 6, 2},
+		"a cluster that is down":     {[]string{dead(t)}, "", 6, 2},
+		"an override":                {memberOf("d"), "--override=other_cluster", 0, 1},
+		"a machine with no clusters": {nil, "", 0, 1},
+	} {
+		dir := storeOf(t, "c/01", "c/02")
+		exit, out, errs := run(t, c.endpoints, strings.Fields("backup prune --keep 1 --yes "+dir+" "+c.flags)...)
+		if left := backupsIn(t, dir); exit != c.exit || left != c.left {
+			t.Errorf("%s: exit %d with %d backups left, want %d and %d\n%s%s", name, exit, left, c.exit, c.left, out, errs)
+		}
+	}
+}
+
+// A copy brings its source's deleted users along, and every later restore from the destination erases them.
+func TestBackupCopy_LeavesAnotherClustersStoreAlone(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		from, to   []string
+		isFollowed bool // cluster c is archiving its log to the destination
+		exit       int
+	}{
+		"a staging copy's newer backup":    {[]string{"d/03"}, []string{"c/02"}, false, 6},
+		"a staging copy's older backup":    {[]string{"d/01"}, []string{"c/02"}, false, 6},
+		"a store that began as a copy":     {[]string{"c/02", "d/03"}, []string{"c/02"}, true, 6},
+		"an off-site copy after a restore": {[]string{"c/02", "d/03"}, []string{"c/02"}, false, 0},
+		"a predecessor's backup":           {[]string{"b/02"}, []string{"b/01", "c/03"}, true, 0},
+		"the owner's backup":               {[]string{"c/01"}, []string{"c/02"}, true, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			from, to := storeOf(t, c.from...), storeOf(t, c.to...)
+			if c.isFollowed {
+				keepFollowing(t, to, strings.Repeat("c", 32))
+			}
+
+			exit, out, errs := run(t, nil, "backup", "copy", from, to)
+			if isCopied := backupsIn(t, to) > len(c.to); exit != c.exit || isCopied != (c.exit == 0) {
+				t.Errorf("%s: exit %d, want %d; copied: %t\n%s%s", name, exit, c.exit, isCopied, out, errs)
+			}
+		})
+	}
+}
+
+// keepFollowing stores a log segment now and every few seconds, as the follower of an idle cluster does.
+func keepFollowing(t *testing.T, dir, history string) {
+	t.Helper()
+	put := func() {
+		sum := blake3.Sum256([]byte(one))
+		s := archive.Segment{History: history, After: 48, Last: 48, Until: time.Now().UTC(), Sum: hex.EncodeToString(sum[:]), Bytes: 3}
+		if err := archive.Put(context.WithoutCancel(t.Context()), backup.Dir{Path: dir}, s, strings.NewReader(string(one))); err != nil {
+			t.Error(err)
+		}
+	}
+	put()
+
+	var following sync.WaitGroup
+	t.Cleanup(following.Wait)
+	following.Go(func() {
+		for {
+			select {
+			case <-t.Context().Done():
+				return
+			case <-time.After(4 * time.Second):
+				put()
+			}
+		}
+	})
 }

@@ -166,9 +166,9 @@ func TestBackupPrune_RespectsTheRanges(t *testing.T) {
 	first := time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -4)
 	storeLog(t, backup.Dir{Path: dir}, first)
 	day := func(n int) string { return first.AddDate(0, 0, n).Format(time.RFC3339) }
-	backupSays(t, "prune --keep 1 --dry-run "+dir, 0, "2 backups and 2 files", day(0)+" to ", "(index 100 to 299)", "would be removed: 02020202, 01010101")
-	backupSays(t, "prune --keep 3 --keep-within 1h --yes "+dir, 0, "0 backups and 0 files")
-	backupSays(t, "prune --keep-within 2d12h --yes "+dir, 0, "1 backup and 1 file", "(index 100 to 199)")
+	backupSays(t, "prune --override=other_cluster --keep 1 --dry-run "+dir, 0, "2 backups and 2 files", day(0)+" to ", "(index 100 to 299)", "would be removed: 02020202, 01010101")
+	backupSays(t, "prune --override=other_cluster --keep 3 --keep-within 1h --yes "+dir, 0, "0 backups and 0 files")
+	backupSays(t, "prune --override=other_cluster --keep-within 2d12h --yes "+dir, 0, "1 backup and 1 file", "(index 100 to 199)")
 	backupSays(t, "list "+dir, 0, day(1)+"  "+day(4))
 	backupSays(t, "verify "+dir, 0, "2 backups and 3 log segments, all files are intact")
 	for _, period := range []string{"7", "0d", "-1h", "1d-25h", "999999d", "d"} {
@@ -227,9 +227,9 @@ func TestBackupPrune_ReportsCorruption(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	backupSays(t, "prune --keep 1 --dry-run "+dir, 12, "would be removed: 01010101", "1 file corrupt or missing")
-	backupSays(t, "prune --keep 1 --yes "+dir, 12, "removed: 01010101", "(index 401 to 500)", "(index 200 to 400)")
-	backupSays(t, "prune --keep 1 --yes -o json "+dir, 12, segments[3].Name())
+	backupSays(t, "prune --override=other_cluster --keep 1 --dry-run "+dir, 12, "would be removed: 01010101", "1 file corrupt or missing")
+	backupSays(t, "prune --override=other_cluster --keep 1 --yes "+dir, 12, "removed: 01010101", "(index 401 to 500)", "(index 200 to 400)")
+	backupSays(t, "prune --override=other_cluster --keep 1 --yes -o json "+dir, 12, segments[3].Name())
 	backupSays(t, "restore "+dir+"@index=250", 0, "can be restored")
 }
 

@@ -24,7 +24,7 @@ func TestBackup_UsesTheStoreOfTheContext(t *testing.T) {
 		{"prod backup verify @0101", 0, "1 backup"},
 		{"prod backup verify ffff", 5, `there is no backup "ffff"`},
 		{"prod backup verify " + t.TempDir(), 5, "there is no backup store"},
-		{"prod backup prune --keep 1 --dry-run", 0, "using the context's backup store, " + store},
+		{"prod backup prune --keep 1 --dry-run --override=other_cluster", 0, "using the context's backup store, " + store},
 		{"prod backup copy @0101 " + t.TempDir(), 0, "3 B of it new"},
 		{"prod backup copy " + t.TempDir(), 0, "3 B of it new"},
 		{"prod backup copy --dry-run " + t.TempDir(), 0, "the backup 01010101"},

@@ -149,7 +149,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	line := map[string]string{ // what makes each command change something at once; empty: it may do so without the name
-		"backup prune":     store + " --keep 1 --yes",
+		"backup prune":     store + " --keep 1 --yes --override=other_cluster",
 		"bench":            "--for 1ms",
 		"context use":      "",
 		"context add":      "",

@@ -144,9 +144,9 @@ func TestStoreCommands_AdmitTheirWorkIfTheOutputFails(t *testing.T) {
 	t.Parallel()
 	stored := storedBackup(t)
 	for line, want := range map[string]string{
-		"backup copy " + stored + " " + t.TempDir():                "any changes that it made remain",
-		"backup copy " + stored + " " + t.TempDir() + " --dry-run": "nothing changed",
-		"backup prune " + stored + " --keep 1 --yes":               "any changes that it made remain",
+		"backup copy " + stored + " " + t.TempDir():                           "any changes that it made remain",
+		"backup copy " + stored + " " + t.TempDir() + " --dry-run":            "nothing changed",
+		"backup prune " + stored + " --keep 1 --yes --override=other_cluster": "any changes that it made remain",
 	} {
 		streams, _, stderr := iostreams.Test()
 		streams.Out = fullDisk{}

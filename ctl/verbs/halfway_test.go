@@ -60,7 +60,7 @@ func TestBackupPrune_SaysWhatItHasRemoved(t *testing.T) {
 	dir := t.TempDir()
 	storeLog(t, backup.Dir{Path: dir}, newYear)
 	ctx := untilGone{context.Background(), filepath.Join(dir, "backups", strings.Repeat("01", 16)+".json")}
-	exit, _, errs := runContext(ctx, t, []string{dead(t)}, "backup", "prune", dir, "--keep", "2", "--yes")
+	exit, _, errs := runContext(ctx, t, nil, "backup", "prune", dir, "--keep", "2", "--yes")
 	if exit == 0 || !strings.Contains(errs, "partially applied: removed 1 backup and 0 files (0 B); gone: 01010101") {
 		t.Errorf("exit %d\n%s", exit, errs)
 	}

@@ -106,6 +106,34 @@ func TestBackups_ResumeAfterARestoreWithAReboot(t *testing.T) {
 	o.RunAsRoot("db1", "tidalctl backup save "+store)
 }
 
+func TestBackups_MakeAndRefreshAStagingCopy(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db4"))
+	if o == nil {
+		return
+	}
+
+	const store = "/backups/orders"
+	o.run("tidalctl init prod db1", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl keys issue backup --roles backup", "tidalctl collections create books --yes", "tidalctl backup enable "+store)
+	o.writeBook("saved")
+	o.expectArchived("db1", store)
+
+	const restore = "tidalctl -c stage hosts restore " + store + " --confirm=stage"
+	o.run("tidalctl init stage db4", restore, "tidalctl -c stage backup disable --yes", "tidalctl -c stage keys issue gateway --roles read,write")
+	o.refused("ssh db4 sudo tidalctl backup prune "+store+" --keep 1 --yes", exitcode.Refused, "other_cluster")
+	o.run("ssh db1 sudo tidalctl backup prune " + store + " --keep 1 --yes")
+
+	o.run("tidalctl context use prod")
+	o.writeBook("followed")
+	o.expectArchived("db1", store)
+
+	refusal, _ := o.Try(restore)
+	o.run(restore+" "+againFlag.FindString(refusal), "tidalctl -c stage backup disable --yes", "tidalctl context use stage")
+	o.expectBooks("saved", "followed")
+	o.expect("tidalctl -c stage keys list", "gateway")
+}
+
 func TestBackups_AgentsGetTheirSettings(t *testing.T) {
 	o := operate(t, hosts.Enter(t, "db1"))
 	if o == nil {

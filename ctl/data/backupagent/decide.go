@@ -2,21 +2,16 @@ package backupagent
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// maxClockSkew is how far the clocks of two clusters are assumed to differ.
-const maxClockSkew = time.Minute
-
 // Findings is what an agent has found out about a store and its own cluster.
 type Findings struct {
 	Agent   string
 	Cluster string
-	Now     time.Time
 
 	// Owner is the cluster of the store's newest backup, or empty if it has none.
 	Owner string
@@ -38,8 +33,13 @@ func IsElsewhere(p api.BackupPolicy, f Findings) bool {
 	return p.IsDirectory() && p.Host != "" && p.Host != f.Agent && !f.HasDirectoryID
 }
 
+// IsOverridden reports whether an operator has told the agents to take a store over, and they have yet to do so.
+func IsOverridden(store api.BackupStore) bool {
+	return store.Policy.TakesOver && !store.Paused && store.AwaitsSave()
+}
+
 // MayServe returns an error unless an agent with these findings may write to the store. If it may and the store has
-// another owner, the next backup takes it over, so the caller must also run ConfirmStopped.
+// another owner, the next backup takes it over, so the caller must also confirm that the owner has stopped.
 func MayServe(store api.BackupStore, f Findings) error {
 	p := store.Policy
 	if IsElsewhere(p, f) {
@@ -51,24 +51,14 @@ func MayServe(store api.BackupStore, f Findings) error {
 		former = p.ClusterID
 	}
 
-	isOverridden := p.TakesOver && !store.Paused && store.AwaitsSave()
-	hasWrittenSince := f.LastWrite.After(p.SetAt.Add(maxClockSkew)) && !f.LastWrite.After(f.Now)
-
 	switch {
-	case former == "" || former == f.Cluster:
-		return nil
-	case isOverridden && hasWrittenSince:
-		// An interrupted "backup enable" leaves its override behind, which must not apply at the owner's next restart.
-		return &OtherClusterError{Owner: former}
-	case isOverridden:
+	case former == "" || former == f.Cluster, IsOverridden(store):
 		return nil
 	case f.HasOwnBackup || !slices.Contains(f.Replaced, former):
 		return &OtherClusterError{Owner: former}
 	case f.LastWrite.After(f.RestoredAt):
 		// The cluster that these hosts once belonged to lives on elsewhere, so this one is only a copy.
 		return &OtherClusterError{Owner: former}
-	case f.Now.Sub(f.LastWrite) < QuietFor:
-		return fmt.Errorf("waiting to confirm that the replaced cluster %.8s no longer writes to the store", former)
 	}
 	return nil
 }

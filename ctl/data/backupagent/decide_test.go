@@ -28,21 +28,13 @@ func TestMayServe(t *testing.T) {
 		base, change func(*api.BackupStore, *Findings)
 		may          bool
 	}{
-		"its own store":                 {nil, nil, true},
-		"a lost directory on its host":  {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "" }, true},
-		"the same path on another host": {nil, func(_ *api.BackupStore, f *Findings) { f.Agent = "db2" }, false},
-		"a shared directory":            {nil, func(_ *api.BackupStore, f *Findings) { f.Agent, f.HasDirectoryID = "db2", true }, true},
-		"another cluster's store":       {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "other" }, false},
-		"the operator takes it over":    {takesOver, nil, true},
-		"it was taken back afterwards":  {takesOver, func(s *api.BackupStore, _ *Findings) { s.Progress.SavedVersion = 1 }, false},
-		"the owner outlived an override": {takesOver, func(s *api.BackupStore, f *Findings) {
-			s.Policy.SetAt = now.Add(-time.Hour)
-			f.LastWrite = now.Add(-time.Minute)
-		}, false},
-		"the owner's clock was ahead": {takesOver, func(s *api.BackupStore, f *Findings) {
-			s.Policy.SetAt = now
-			f.LastWrite = now.Add(time.Hour)
-		}, true},
+		"its own store":                  {nil, nil, true},
+		"a lost directory on its host":   {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "" }, true},
+		"the same path on another host":  {nil, func(_ *api.BackupStore, f *Findings) { f.Agent = "db2" }, false},
+		"a shared directory":             {nil, func(_ *api.BackupStore, f *Findings) { f.Agent, f.HasDirectoryID = "db2", true }, true},
+		"another cluster's store":        {nil, func(_ *api.BackupStore, f *Findings) { f.Owner = "other" }, false},
+		"the operator takes it over":     {takesOver, nil, true},
+		"it was taken back afterwards":   {takesOver, func(s *api.BackupStore, _ *Findings) { s.Progress.SavedVersion = 1 }, false},
 		"a takeover was inherited":       {takesOver, func(s *api.BackupStore, _ *Findings) { s.Paused = true }, false},
 		"the restore replaced the owner": {restored, nil, true},
 		"and the store was lost too":     {restored, func(_ *api.BackupStore, f *Findings) { f.Owner, f.LastWrite = "", time.Time{} }, true},
@@ -51,10 +43,9 @@ func TestMayServe(t *testing.T) {
 		"production has moved on":        {restored, func(_ *api.BackupStore, f *Findings) { f.Owner = "newer" }, false},
 		"the owner has written since":    {restored, func(_ *api.BackupStore, f *Findings) { f.LastWrite = now.Add(-30 * time.Second) }, false},
 		"the owner has taken it back":    {restored, func(_ *api.BackupStore, f *Findings) { f.HasOwnBackup = true }, false},
-		"the owner may only have paused": {restored, func(_ *api.BackupStore, f *Findings) { f.Now = f.LastWrite.Add(5 * time.Second) }, false},
 	} {
 		store := api.BackupStore{Policy: api.BackupPolicy{Store: "/backups", Host: "db1", ClusterID: "own", SetBy: api.SetByOperator, Version: 1}}
-		found := Findings{Agent: "db1", Cluster: "own", Owner: "own", HasOwnBackup: true, Now: now}
+		found := Findings{Agent: "db1", Cluster: "own", Owner: "own", HasOwnBackup: true}
 		for _, change := range []func(*api.BackupStore, *Findings){c.base, c.change} {
 			if change != nil {
 				change(&store, &found)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -15,7 +16,7 @@ const (
 	// QuietFor is how long a store must have received nothing before its owner counts as stopped. A follower writes
 	// every four seconds, even if its cluster is idle.
 	QuietFor = 15 * time.Second
-	// watchEvery is how often ConfirmStopped lists the log.
+	// watchEvery is how often the log is listed during that time.
 	watchEvery = 2 * time.Second
 )
 
@@ -35,19 +36,53 @@ func (e *OtherClusterError) Error() string {
 		"and a cluster that replaces it needs backup enable with --override=other_cluster", e.Owner)
 }
 
-// ConfirmStopped returns an *OtherClusterError if the cluster owner is still archiving its log to store.
-//
-// A recent segment does not prove that, because the cluster may have been stopped a moment ago. In that case
-// ConfirmStopped watches the store for up to QuietFor, and fails only if another segment arrives.
-func ConfirmStopped(ctx context.Context, store backup.Store, owner string) error {
-	first, err := lastWrite(ctx, store, owner)
+// OwnerWatch finds out whether a store's owner has stopped. It compares no timestamps of different clusters, because
+// their clocks may differ. The zero value is ready, and is safe for concurrent use.
+type OwnerWatch struct {
+	mu    sync.Mutex
+	quiet map[string]time.Time // by owner, the last write that was followed by QuietFor of silence
+}
+
+// ConfirmStopped returns an *OtherClusterError if the cluster owner is still archiving its log to store. It watches
+// the store for QuietFor, unless owner has no log there, or has written nothing since an earlier call succeeded.
+func (w *OwnerWatch) ConfirmStopped(ctx context.Context, store backup.Store, owner string) error {
+	last, err := lastWrite(ctx, store, owner)
 	if err != nil {
 		return err
 	}
 
-	// The limit applies if the owner's clock was ahead.
-	remaining := min(QuietFor-time.Since(first), QuietFor)
-	for ; remaining > 0; remaining -= watchEvery {
+	w.mu.Lock()
+	isConfirmed := last.Equal(w.quiet[owner]) // Both are zero if the owner has no log.
+	w.mu.Unlock()
+	if isConfirmed {
+		return nil
+	}
+	if err := awaitSilence(ctx, store, owner, last, QuietFor); err != nil {
+		return err
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.quiet == nil {
+		w.quiet = map[string]time.Time{}
+	}
+	w.quiet[owner] = last
+	return nil
+}
+
+// ConfirmReplaced is like OwnerWatch.ConfirmStopped, for an owner that ran on this cluster's hosts. Its timestamps come
+// from the same clocks, so the time since its last segment counts towards QuietFor.
+func ConfirmReplaced(ctx context.Context, store backup.Store, owner string) error {
+	last, err := lastWrite(ctx, store, owner)
+	if err != nil {
+		return err
+	}
+	return awaitSilence(ctx, store, owner, last, QuietFor-min(max(time.Since(last), 0), QuietFor))
+}
+
+// awaitSilence returns an *OtherClusterError if owner stores a segment that is later than first within period.
+func awaitSilence(ctx context.Context, store backup.Store, owner string, first time.Time, period time.Duration) error {
+	for remaining := period; remaining > 0; remaining -= watchEvery {
 		beat.Sleep(ctx, min(remaining, watchEvery))
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -64,11 +99,11 @@ func ConfirmStopped(ctx context.Context, store backup.Store, owner string) error
 	return nil
 }
 
-// lastWrite returns the time of the latest log segment in any of a cluster's histories, or the Unix epoch if it has none.
+// lastWrite returns the time of the latest log segment in any of a cluster's histories, or the zero time if it has none.
 func lastWrite(ctx context.Context, store backup.Store, cluster string) (time.Time, error) {
 	segments, err := archive.List(ctx, store)
 
-	last := time.UnixMilli(0)
+	var last time.Time
 	for _, s := range segments {
 		if strings.HasPrefix(s.History, cluster) && s.Until.After(last) {
 			last = s.Until

@@ -40,16 +40,63 @@ func TestConfirmStopped(t *testing.T) {
 		isRunning     bool
 		takes         time.Duration
 	}{
-		"a running owner":                {owner, time.Hour, 0, true, 4 * time.Second},
-		"a running owner after recovery": {owner + "01", time.Hour, 0, true, 4 * time.Second},
-		"an owner that has just stopped": {owner, -time.Second, 0, false, QuietFor - time.Second},
-		"an owner that is long dead":     {owner, -time.Hour, 0, false, 0},
-		"a dead owner with a fast clock": {owner, -time.Minute, time.Hour, false, QuietFor},
-		"another cluster's log":          {"bbbbbbbb", time.Hour, 0, false, 0},
+		"a running owner":                   {owner, time.Hour, 0, true, 4 * time.Second},
+		"a running owner after recovery":    {owner + "01", time.Hour, 0, true, 4 * time.Second},
+		"a running owner with a slow clock": {owner, time.Hour, -time.Hour, true, 4 * time.Second},
+		"a running owner with a fast clock": {owner, time.Hour, time.Hour, true, 4 * time.Second},
+		"an owner that has stopped":         {owner, -time.Second, 0, false, QuietFor},
+		"a dead owner with a fast clock":    {owner, -time.Minute, time.Hour, false, QuietFor},
+		"another cluster's log":             {"bbbbbbbb", time.Hour, 0, false, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			err := ConfirmStopped(t.Context(), followedStore{history: c.history, stops: began.Add(c.stopsIn), skew: c.skew}, owner)
+			err := new(OwnerWatch).ConfirmStopped(t.Context(), followedStore{history: c.history, stops: began.Add(c.stopsIn), skew: c.skew}, owner)
+
+			_, isRefused := errors.AsType[*OtherClusterError](err)
+			if isRefused != c.isRunning || time.Since(began) != c.takes {
+				t.Errorf("%s: got %v after %s", name, err, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestConfirmStopped_WatchesAgainOnlyAfterAWrite(t *testing.T) {
+	t.Parallel()
+	const owner = "aaaaaaaa"
+
+	synctest.Test(t, func(t *testing.T) {
+		var w OwnerWatch
+		began := time.Now()
+		store := followedStore{history: owner, stops: began}
+		for range 2 {
+			if err := w.ConfirmStopped(t.Context(), store, owner); err != nil || time.Since(began) != QuietFor {
+				t.Fatalf("got %v after %s", err, time.Since(began))
+			}
+		}
+
+		store.stops = began.Add(time.Hour)
+		if err := w.ConfirmStopped(t.Context(), store, owner); err == nil {
+			t.Error("an owner that has been restarted still counts as stopped")
+		}
+	})
+}
+
+func TestConfirmReplaced(t *testing.T) {
+	t.Parallel()
+	const owner = "aaaaaaaa"
+
+	for name, c := range map[string]struct {
+		stopsIn   time.Duration
+		isRunning bool
+		takes     time.Duration
+	}{
+		"a running owner":                {time.Hour, true, 4 * time.Second},
+		"an owner that has just stopped": {-time.Second, false, QuietFor - time.Second},
+		"an owner that is long dead":     {-time.Hour, false, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			err := ConfirmReplaced(t.Context(), followedStore{history: owner, stops: began.Add(c.stopsIn)}, owner)
 
 			_, isRefused := errors.AsType[*OtherClusterError](err)
 			if isRefused != c.isRunning || time.Since(began) != c.takes {

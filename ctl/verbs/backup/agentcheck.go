@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -88,7 +87,11 @@ func (o *agentOptions) examine(ctx context.Context, s api.BackupStore) (e examin
 	}
 
 	if found.Owner != "" && found.Owner != e.cluster {
-		if err := backupagent.ConfirmStopped(ctx, e.store, found.Owner); err != nil {
+		confirm := backupagent.ConfirmReplaced
+		if backupagent.IsOverridden(s) {
+			confirm = o.owners.ConfirmStopped
+		}
+		if err := confirm(ctx, e.store, found.Owner); err != nil {
 			return e, err
 		}
 	}
@@ -136,8 +139,7 @@ func checkSharedOwner(ctx context.Context, s api.BackupStore, found backupagent.
 		return nil
 	}
 
-	isRelated := slices.ContainsFunc(catalog.All(), func(b backup.Backup) bool { return b.ClusterID == s.Policy.ClusterID })
-	if !isRelated {
+	if !hasBackupOf(catalog, s.Policy.ClusterID) {
 		return nil
 	}
 	if err := findOwner(ctx, examined{store: store, catalog: catalog, cluster: found.Cluster}, &found); err != nil {
@@ -151,7 +153,7 @@ func checkSharedOwner(ctx context.Context, s api.BackupStore, found backupagent.
 // findingsIn returns what the cluster's status tells an agent.
 func findingsIn(status api.Status, agent string) backupagent.Findings {
 	record, _ := status.BackupRecord()
-	found := backupagent.Findings{Agent: agent, Cluster: status.ClusterID, Now: status.At, RestoredAt: record.RestoredAt}
+	found := backupagent.Findings{Agent: agent, Cluster: status.ClusterID, RestoredAt: record.RestoredAt}
 	for _, r := range status.Regions {
 		if r.Upkeep != nil {
 			found.Replaced = append(found.Replaced, r.Upkeep.ReplacedClusters...)
@@ -164,7 +166,7 @@ func findingsIn(status api.Status, agent string) backupagent.Findings {
 func findOwner(ctx context.Context, e examined, found *backupagent.Findings) error {
 	owner, isOwned := e.catalog.Owner()
 	found.Owner = owner.ClusterID
-	found.HasOwnBackup = slices.ContainsFunc(e.catalog.All(), func(b backup.Backup) bool { return b.ClusterID == e.cluster })
+	found.HasOwnBackup = hasBackupOf(e.catalog, e.cluster)
 	if !isOwned || owner.ClusterID == e.cluster {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -38,6 +39,7 @@ type backupOptions struct {
 	Every        string // the interval between scheduled backups
 
 	Override []string // checks to override
+	owners   backupagent.OwnerWatch
 
 	noting sync.Mutex     // serializes notes from concurrent transfers
 	notes  *backupOptions // if set, prints the notes instead

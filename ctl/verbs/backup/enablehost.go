@@ -324,7 +324,7 @@ func checkDirectory(ctx context.Context, request hoststep.StoreRequest) (report 
 
 	hasOtherOwner := len(all) > 0 && all[0].ClusterID != request.ClusterID
 	if hasOtherOwner && request.TakesOver {
-		if err := confirmStopped(ctx, store, dir, all[0].ClusterID); err != nil {
+		if err := confirmStopped(ctx, new(backupagent.OwnerWatch), store, dir, all[0].ClusterID); err != nil {
 			return report, nil, err
 		}
 	}

@@ -80,7 +80,7 @@ func (o *backupOptions) copyErasures(ctx context.Context, to, from backup.Store,
 // or nil for all of them. A destination that has used the store already has the deletions of its predecessors, so any
 // other cluster in the store is a clone.
 func erasingClusters(catalog backup.Catalog, source, destination string) []string {
-	if slices.ContainsFunc(catalog.All(), func(b backup.Backup) bool { return b.ClusterID == destination }) {
+	if hasBackupOf(catalog, destination) {
 		return []string{source, destination}
 	}
 	return nil

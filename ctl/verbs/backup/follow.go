@@ -108,7 +108,7 @@ func (o *backupFollowOptions) preview(ctx context.Context, args []string) ([]api
 }
 
 func (o *backupFollowOptions) follow(ctx context.Context) error {
-	ctx, cancel := o.f.Within(ctx, 0)
+	ctx, cancel := o.f.Within(client.WithBackupReports(ctx), 0)
 	defer cancel()
 	c, err := o.f.Client(client.ReadTimeout)
 	if err != nil {
@@ -141,7 +141,7 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 	note := func(line string) { o.note(time.Now().UTC().Format(time.RFC3339) + " " + line) }
 
 	cluster := &followedCluster{o: &o.backupOptions, log: log, store: store, saved: savedIn(destination), note: note}
-	err = follow.Run(client.WithBackupReports(ctx), follow.Options{
+	err = follow.Run(ctx, follow.Options{
 		Cluster: cluster, Store: store, FullEvery: o.FullEvery,
 		Accept: o.acceptor(ctx, store), Watch: stores.NewWatch(o.Store, store, reached),
 		Log: note,

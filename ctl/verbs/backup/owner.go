@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/waits"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
@@ -29,11 +31,11 @@ func claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backu
 
 // confirmStopped returns a *cmderr.RefusedError if the cluster owner is still writing to store, which place names. No
 // override lifts that refusal, because a takeover would stop a running cluster's backups.
-func confirmStopped(ctx context.Context, store backup.Store, place, owner string) error {
+func confirmStopped(ctx context.Context, watch *backupagent.OwnerWatch, store backup.Store, place, owner string) error {
 	end := waits.Begin(ctx, "the store to show whether its owner is still running")
 	defer end()
 
-	err := backupagent.ConfirmStopped(ctx, store, owner)
+	err := watch.ConfirmStopped(ctx, store, owner)
 	if running, ok := errors.AsType[*backupagent.OtherClusterError](err); ok {
 		return &cmderr.RefusedError{Code: otherCluster, Detail: running.Error(), Try: ownerAdvice(place)}
 	}
@@ -45,37 +47,80 @@ func ownerAdvice(place string) []string {
 	return []string{"tidalctl backup list " + words.Quote(place), "tidalctl status"}
 }
 
-// claimForCopy checks that a copy of b does not take the store to away from another cluster, and returns the copy's
-// Saver.Supersedes. place names that store.
+// claimForCopy checks that b may be copied to the store to, which place names, and returns the copy's Saver.Supersedes.
+//
+// It is not enough that the store keeps its owner. A copy brings the deleted users of all the source's clusters, and
+// every later restore from the store erases them.
 func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store, place string, b backup.Backup) (time.Time, error) {
 	target, err := backup.Scan(ctx, to)
 	if err != nil {
 		return b.Supersedes, nil // The next step reports an unreadable store.
 	}
 	owner, isOwned := target.Owner()
-	if !isOwned || owner.ClusterID == b.ClusterID {
+	if !isOwned {
 		return b.Supersedes, nil
 	}
-
-	if slices.Contains(o.Override, otherCluster) {
-		return target.Takeover(b.Snapshot), confirmStopped(ctx, to, place, owner.ClusterID)
-	}
-	if next, _ := target.With(b).Owner(); next.ClusterID == owner.ClusterID {
-		return b.Supersedes, nil
-	}
-
-	// An off-site copy follows its source when a restored cluster has taken that over.
 	source, err := backup.Scan(ctx, from)
 	if err != nil {
 		return time.Time{}, err
 	}
-	if slices.ContainsFunc(source.All(), func(other backup.Backup) bool { return other.ClusterID == owner.ClusterID }) {
+
+	sourceOwner, _ := source.Owner()
+	nextOwner, _ := target.With(b).Owner()
+	isKnown := hasBackupOf(target, sourceOwner.ClusterID) && nextOwner.ClusterID == owner.ClusterID
+	switch {
+	case owner.ClusterID != b.ClusterID && slices.Contains(o.Override, otherCluster):
+		return target.Takeover(b.Snapshot), confirmStopped(ctx, &o.owners, to, place, owner.ClusterID)
+	case isKnown, sourceOwner.ClusterID == owner.ClusterID:
 		return b.Supersedes, nil
+	case hasBackupOf(source, owner.ClusterID):
+		// An off-site copy follows its source when a restored cluster has taken that over. It gets no log of its own, unlike
+		// the store from which a staging copy's was once filled.
+		return b.Supersedes, confirmStopped(ctx, &o.owners, to, place, owner.ClusterID)
 	}
 
 	return time.Time{}, &cmderr.RefusedError{
 		Code: otherCluster, Try: []string{"tidalctl backup list " + words.Quote(place)},
-		Detail: fmt.Sprintf("%s belongs to cluster %s, but this backup is from cluster %s and would become its newest; choose another store, or pass --override=%s",
+		Detail: fmt.Sprintf("%s belongs to cluster %s, but this backup is from cluster %s; choose another store, or pass --override=%s to make it the store's newest",
 			place, owner.ClusterID, b.ClusterID, otherCluster),
 	}
+}
+
+// checkMayPrune returns a *cmderr.RefusedError unless the selected cluster owns the store whose backups are in catalog.
+// If no cluster is selected, as on a machine that only keeps an off-site copy, any store may be pruned.
+func (o *backupOptions) checkMayPrune(ctx context.Context, catalog backup.Catalog) error {
+	owner, isOwned := catalog.Owner()
+	if !isOwned || slices.Contains(o.Override, otherCluster) {
+		return nil
+	}
+	c, err := o.f.Client(client.ReadTimeout)
+	if err != nil {
+		return err
+	}
+	if _, isConfigured := o.f.Selection().Endpoints(); !isConfigured && len(o.f.Selection().Flags().Endpoints) == 0 {
+		return nil
+	}
+
+	s, _, err := c.Status(ctx)
+	var reason string
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		reason = fmt.Sprintf("this cluster's id could not be read (%v)", err)
+	case s.ClusterID != owner.ClusterID:
+		reason = "this is cluster " + cmp.Or(s.ClusterID, "unknown")
+	default:
+		return nil
+	}
+
+	return &cmderr.RefusedError{
+		Code: otherCluster, Try: ownerAdvice(o.Store),
+		Detail: fmt.Sprintf("%s belongs to cluster %s, but %s; select the owner with -c, or pass --override=%s to prune the store anyway",
+			o.Store, owner.ClusterID, reason, otherCluster),
+	}
+}
+
+func hasBackupOf(catalog backup.Catalog, cluster string) bool {
+	return slices.ContainsFunc(catalog.All(), func(b backup.Backup) bool { return b.ClusterID == cluster })
 }

@@ -42,7 +42,10 @@ next backup, does not count, so an older one is kept as well.
 Files are kept if a running save or copy needs them, if they are less than a day old, or if
 they belong to another program.
 
-Exit 0: the policy was applied. 12: it was applied, but a file is corrupt or missing.`,
+If a context or an endpoint selects a cluster, that cluster must respond and own the store.
+
+Exit 0: the policy was applied. 6: refused; nothing changed. 12: it was applied, but a file is
+corrupt or missing.`,
 		Example:           "  tidalctl backup prune /backups/orders --keep 14 --dry-run\n  tidalctl backup prune /backups/orders --keep-within 7d",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -65,6 +68,8 @@ Exit 0: the policy was applied. 12: it was applied, but a file is corrupt or mis
 	flags.StringVar(&within, "keep-within", "", "keep everything needed to restore to any time in this `period`, such as 7d or 36h")
 	flags.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")
+	flags.StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
+	kit.FlagWords(cmd, "override", otherCluster)
 	return cmd
 }
 
@@ -94,6 +99,9 @@ type prunedBackups struct {
 func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy) (output.Document, error) {
 	store, c, err := o.scan(ctx)
 	if err != nil {
+		return output.Document{}, err
+	}
+	if err := o.checkMayPrune(ctx, c); err != nil {
 		return output.Document{}, err
 	}
 	all := len(c.All())

@@ -64,6 +64,7 @@ TidalBackupsStopped alert can report a missed backup.`,
 }
 
 func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
+	ctx = client.WithBackupReports(ctx)
 	every, err := parseEvery(o.Every)
 	if err != nil {
 		return output.Document{}, err
@@ -79,7 +80,6 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	if _, err := stores.RecipientsOf(ctx, store); err != nil { // Fail before a member wastes work on a snapshot.
 		return output.Document{}, o.explainRecipients(err)
 	}
-	ctx = client.WithBackupReports(ctx)
 	start := time.Now()
 	var b backup.Saved
 	var done int64
@@ -213,7 +213,7 @@ func (o *backupOptions) acceptsCluster(ctx context.Context, store backup.Store, 
 		return nil
 	}
 	if slices.Contains(o.Override, otherCluster) {
-		return confirmStopped(ctx, store, o.Store, all[0].ClusterID)
+		return confirmStopped(ctx, &o.owners, store, o.Store, all[0].ClusterID)
 	}
 
 	return &cmderr.RefusedError{

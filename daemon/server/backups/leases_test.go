@@ -91,3 +91,26 @@ func TestSettled_RecordsTheHostAndResumesThePolicy(t *testing.T) {
 		t.Error("renewing or taking over a lease writes to the log")
 	}
 }
+
+// An interrupted "backup enable" leaves its override behind, which must not apply at the owner's next restart.
+func TestSettled_EndsAnOverrideOnceTheOwnerWasSeenRunning(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t, directory)
+	l.all.Stores[0].TakesOver = true
+	policy := l.all.Stores[0]
+
+	for name, c := range map[string]struct {
+		offer     api.StoreOffer
+		takesOver bool
+	}{
+		"the owner is running":          {api.StoreOffer{Version: policy.Version, Failure: "still backing up", Owner: "other"}, false},
+		"a refusal before the override": {api.StoreOffer{Version: policy.Version - 1, Failure: "not ours", Owner: "other"}, true},
+		"another failure":               {api.StoreOffer{Version: policy.Version, Failure: "permission denied"}, true},
+	} {
+		c.offer.Store = directory
+		next := settled(l.all, api.BackupOffer{Agent: "db2", Stores: []api.StoreOffer{c.offer}}, nil, policy.ClusterID)
+		if isStored := next.Revision > l.all.Revision; next.Stores[0].TakesOver != c.takesOver || isStored == c.takesOver {
+			t.Errorf("%s: got %+v", name, next)
+		}
+	}
+}

@@ -206,10 +206,17 @@ func recipientBytes(policies ...api.BackupPolicy) (n int) {
 
 // settled records what it means that an agent was granted leases. A new directory is now on its host. And an agent only
 // offers to serve a paused policy once it has found that this cluster replaces the store's owner.
+//
+// It also ends a takeover once an agent has found the owner running. An interrupted "backup enable" leaves its override
+// behind, which must not apply at the owner's next restart.
 func settled(all api.BackupPolicies, offer api.BackupOffer, granted []string, cluster string) api.BackupPolicies {
 	next := api.BackupPolicies{Revision: all.Revision, Stores: slices.Clone(all.Stores)}
 	for i, p := range next.Stores {
 		checked, offered := offerFor(offer, p)
+		if isRefused := checked.Version == p.Version && checked.Owner != ""; isRefused && p.TakesOver {
+			next.Stores[i].TakesOver = false
+			next.Revision = all.Revision + 1
+		}
 		if !offered || !slices.Contains(granted, checked.Store) {
 			continue
 		}
