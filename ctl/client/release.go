@@ -86,6 +86,10 @@ func upgradedMembers(s api.Status) (names []string) {
 // running OldestRelease is holding back. The status does not list the active capabilities, so this takes a second request, but only
 // while such a member is not ready.
 func (c *Client) withUnfinalized(ctx context.Context, s api.Status) api.Status {
+	if reportsBackups(ctx) {
+		return s // The backup role does not permit the second request, and its refusal would be a security event.
+	}
+
 	var reasons []api.Reason
 	for _, r := range s.Regions {
 		if isUpgraded(r) && r.IsUnready() {
