@@ -83,6 +83,8 @@ func TestRestore_ContinuesAfterAKillAtEachStep(t *testing.T) {
 	o.RunAsRoot("db1", "systemctl stop tidal-backup && grep "+o.clusterID()+" /etc/tidal/tidal.yaml && ! ls -d /var/lib/tidal.*")
 
 	killAfter("empty", "")
+	o.expect("tidalctl hosts list", "restoring")
+	o.refused("tidalctl hosts start", exitcode.Refused, "restore_unfinished")
 	killAfter("stage", "")
 	killAfter("start", "")
 

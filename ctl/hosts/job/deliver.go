@@ -28,6 +28,7 @@ const (
 	Ahead     State = "ahead"      // its host has a change that the directory lacks
 	NotInUse  State = "not_in_use" // its host has the files, but the member was not seen to use them
 	Empty     State = "empty"      // its host has no member
+	Restoring State = "restoring"  // its host has the files, but a restore of the cluster is unfinished
 	Unreached State = "unreached"  // no command could be run on its host
 	Failed    State = "failed"     // its host is reachable, but has another member's files or rejected a command
 )

@@ -111,6 +111,18 @@ func Prepare(ctx context.Context, c Cluster, o Options) (*Restore, error) {
 	return r, r.reports.checkReleases(r.Plan)
 }
 
+// Unfinished returns the refusal for an unfinished restore on the members' hosts, or nil if they show none. It changes
+// nothing.
+func Unfinished(ctx context.Context, hosts Hosts, members []bundle.Member) *RefusedError {
+	r := &Restore{Hosts: hosts, Note: func(string) {}, reports: reports{}}
+	_ = r.inspect(ctx, members) // A host that cannot be inspected shows no restore.
+
+	if p, state := r.reports.current(); state.IsUnfinished() {
+		return unfinished(p)
+	}
+	return nil
+}
+
 // survey inspects the hosts of c. It returns the cluster to restore, and the errors of the hosts that have not responded.
 func survey(ctx context.Context, c Cluster, o Options) (*Restore, Cluster, error) {
 	r := &Restore{Options: o, reports: reports{}}

@@ -38,7 +38,7 @@ func alreadyRestored(p Plan) error {
 	return &RefusedError{Code: CodeAlreadyRestored, Detail: detail, Again: p.ID}
 }
 
-func unfinished(p Plan) error {
+func unfinished(p Plan) *RefusedError {
 	detail := fmt.Sprintf("the restore %s is unfinished, and another operator may still be running it; to continue it, restore %s", p.ID, p.Source)
 	return &RefusedError{Code: CodeUnfinished, Detail: detail, Again: p.ID, Continue: p.Source}
 }

@@ -6,7 +6,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/setup"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -35,6 +37,7 @@ func newListCmd(f *kit.Factory) *cobra.Command {
   behind     it missed a change; "tidalctl hosts sync" installs it
   ahead      it has another operator's change, which your next change will pick up
   empty      it has no member yet; "tidalctl hosts start" starts one
+  restoring  its files match, but a restore is unfinished; "tidalctl hosts restore" continues it
   failed     it is reachable, but its files are unreadable or belong to another member
   unreached  no command could be run there`,
 		Example:     "  tidalctl hosts list\n  tidalctl hosts list -o json",
@@ -65,6 +68,30 @@ func list(ctx context.Context, f *kit.Factory, d *setup.Dir, options job.Options
 	}
 
 	a := answer{Members: j.States(), showsWays: true}
+	if refused := unfinishedRestore(ctx, j); refused != nil {
+		for i, o := range a.Members {
+			if o.State == job.Current {
+				a.Members[i].State = job.Restoring
+				a.Members[i].Detail = refused.Detail
+			}
+		}
+	}
+
 	a.Done = len(a.left()) == 0
 	return f.Finish(a.document())
+}
+
+// unfinishedRestore is restoration.Unfinished for the hosts that j has reached.
+func unfinishedRestore(ctx context.Context, j *job.Job) *restoration.RefusedError {
+	if j.RosterErr == nil && len(j.Roster.Reporting()) == len(j.Roster) {
+		return nil // A restore stops all members before it moves any data.
+	}
+
+	var reached []bundle.Member
+	for _, o := range j.States() {
+		if m, isListed := j.Dir.Member(o.Member); isListed && o.State != job.Unreached && o.State != job.Empty {
+			reached = append(reached, m)
+		}
+	}
+	return restoration.Unfinished(ctx, restoration.Over(j.Runner), reached)
 }

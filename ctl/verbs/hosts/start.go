@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -37,7 +38,12 @@ func startTask(f *kit.Factory, names []string) *task {
 	}
 
 	var members []bundle.Member
-	t.change = func(_ context.Context, j *job.Job) (_ string, err error) {
+	t.change = func(ctx context.Context, j *job.Job) (_ string, err error) {
+		// Members that a restore has emptied would look like a cluster that has lost all its data.
+		if refused := unfinishedRestore(ctx, j); refused != nil {
+			rerun := commandLine([]string{"hosts", "restore", refused.Continue})
+			return "", &cmderr.RefusedError{Code: refused.Code, Detail: refused.Detail, Try: []string{rerun, abandonAdvice}}
+		}
 		if err := reinstate(f, j, names); err != nil {
 			return "", err
 		}
