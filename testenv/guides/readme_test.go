@@ -49,8 +49,13 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 	o.checkStore()
 
 	former := o.clusterID()
+	beforeDeletion := o.lastIndex()
 	o.run("tidalctl items delete kept also-kept --confirm=default")
-	o.run(section(t, restoreRunbook, "")[0] + " --confirm=prod") // Package pages follows the manual steps.
+	o.expectFollowing()
+
+	// Without a target, the restore would include the deletion. Package pages follows the manual steps.
+	restore := renamed(section(t, restoreRunbook, "")[:1], "/backups/orders", "/backups/orders@index="+beforeDeletion)
+	o.run(restore[0] + " --confirm=prod")
 	o.run("tidalctl items show kept", "tidalctl items show also-kept")
 	if o.clusterID() == former {
 		t.Error("the restored cluster has the id of the old one")
