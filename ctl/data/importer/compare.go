@@ -51,6 +51,10 @@ type Comparison struct {
 	lacking map[string]bool
 	// emptied counts, for each of the file's columns, the items whose value an empty cell or a placeholder replaces.
 	emptied map[string]uint64
+	// products counts the Existing items of a WooCommerce export that are not variations, and emptiedProducts is emptied
+	// for those alone.
+	products        uint64
+	emptiedProducts map[string]uint64
 	// shrinking counts the items that have fewer variants in the file.
 	shrinking uint64
 	// variantLosses describes, for each attribute of the stored variants, the values that the file empties.
@@ -62,7 +66,7 @@ func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
 		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{}, emptied: map[string]uint64{},
-		variantLosses: map[string]variantLoss{},
+		emptiedProducts: map[string]uint64{}, variantLosses: map[string]variantLoss{},
 	}
 }
 

@@ -42,6 +42,11 @@ func (c *Comparison) noteLacking(values map[string]json.RawMessage) {
 // item in the file.
 func (c *Comparison) noteEmptied(e entry, values map[string]json.RawMessage) {
 	m := c.file.mapping
+	isProduct := m.woo.isProduct(values)
+	if isProduct {
+		c.products++
+	}
+
 	for name, value := range values {
 		attribute := c.file.runes[name]
 		isRemoved := !m.choices.Merge && !e.shape.Value().has(attribute)
@@ -51,8 +56,13 @@ func (c *Comparison) noteEmptied(e entry, values map[string]json.RawMessage) {
 		}
 
 		// noteVariantLosses covers the variants.
-		if name != variantsName && m.isAttribute(name) && c.file.hasColumn(name) {
-			c.emptied[name]++
+		if name == variantsName || !m.isAttribute(name) || !c.file.hasColumn(name) {
+			continue
+		}
+
+		c.emptied[name]++
+		if isProduct {
+			c.emptiedProducts[name]++
 		}
 	}
 }
@@ -132,9 +142,15 @@ func (c *Comparison) noteVariantValues(attribute string, before, after, missing 
 func (c *Comparison) massLosses() (losses []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.emptied)) {
 		losing := c.emptied[name]
-		if c.stock.isUsual(name) && losing >= minMassLoss && 2*losing > c.Existing {
+		losingProducts := c.emptiedProducts[name]
+		switch {
+		case c.stock.isUsual(name) && losing >= minMassLoss && 2*losing > c.Existing:
 			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
 				words.Count(losing), words.Plural(c.Existing, "existing item"), name))
+		case losingProducts >= minMassLoss && 2*losingProducts > c.products:
+			// Variations can outnumber their products, and lack attributes such as the categories.
+			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
+				words.Count(losingProducts), words.Plural(c.products, "existing product"), name))
 		}
 	}
 

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -36,5 +37,26 @@ func TestFile_GroupsAVariableProductWithItsVariations(t *testing.T) {
 	warnings := catalog(t, header+"1,variable,tee,\n2,variation,tee-s,tee\n", Choices{}).Warnings()
 	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "1 variant ") {
 		t.Errorf("the warnings are %q, want one that counts 1 variant", warnings)
+	}
+}
+
+// Only a product's own row has its categories, and most rows are variations.
+func TestComparison_DoubtsAColumnThatMostProductsLose(t *testing.T) {
+	const variation = `{"type":"variation"}`
+	stored := []string{`{"type":"variable","categories":"Tees"}`, `{"type":"simple","categories":"Mugs"}`, variation, variation, variation}
+	const variations = "2,variation,,tee,\n3,variation,,tee,\n4,variation,,tee,\n"
+
+	for products, want := range map[string]string{
+		"0,variable,tee,,\n1,simple,,,\n":     `2 of 2 existing products would lose their value for "categories"`,
+		"0,variable,tee,,Tees\n1,simple,,,\n": "",
+	} {
+		comparison := catalog(t, "id,type,sku,parent,categories\n"+products+variations, Choices{}).Compare()
+		for id, attrs := range stored {
+			comparison.Add(strconv.Itoa(id), []byte(attrs))
+		}
+
+		if got := strings.Join(comparison.massLosses(), "; "); got != want {
+			t.Errorf("%q: the losses are %q, want %q", products, got, want)
+		}
 	}
 }
