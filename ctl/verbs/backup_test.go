@@ -226,6 +226,8 @@ func TestBackupCopy_LeavesAnotherClustersStoreAlone(t *testing.T) {
 		"a staging copy's newer backup":    {[]string{"d/03"}, []string{"c/02"}, false, 6},
 		"a staging copy's older backup":    {[]string{"d/01"}, []string{"c/02"}, false, 6},
 		"a store that began as a copy":     {[]string{"c/02", "d/03"}, []string{"c/02"}, true, 6},
+		"the same, with its owner stopped": {[]string{"c/02", "d/03"}, []string{"c/02", "c/04"}, false, 6},
+		"the same, with a later takeover":  {[]string{"c/02", "d/05"}, []string{"c/02", "c/04"}, false, 6},
 		"an off-site copy after a restore": {[]string{"c/02", "d/03"}, []string{"c/02"}, false, 0},
 		"a predecessor's backup":           {[]string{"b/02"}, []string{"b/01", "c/03"}, true, 0},
 		"the owner's backup":               {[]string{"c/01"}, []string{"c/02"}, true, 0},

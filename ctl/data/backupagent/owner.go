@@ -46,7 +46,7 @@ type OwnerWatch struct {
 // ConfirmStopped returns an *OtherClusterError if the cluster owner is still archiving its log to store. It watches
 // the store for QuietFor, unless owner has no log there, or has written nothing since an earlier call succeeded.
 func (w *OwnerWatch) ConfirmStopped(ctx context.Context, store backup.Store, owner string) error {
-	last, err := lastWrite(ctx, store, owner)
+	last, err := LastWrite(ctx, store, owner)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (w *OwnerWatch) ConfirmStopped(ctx context.Context, store backup.Store, own
 // ConfirmReplaced is like OwnerWatch.ConfirmStopped, for an owner that ran on this cluster's hosts. Its timestamps come
 // from the same clocks, so the time since its last segment counts towards QuietFor.
 func ConfirmReplaced(ctx context.Context, store backup.Store, owner string) error {
-	last, err := lastWrite(ctx, store, owner)
+	last, err := LastWrite(ctx, store, owner)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func awaitSilence(ctx context.Context, store backup.Store, owner string, first t
 			return context.Cause(ctx)
 		}
 
-		last, err := lastWrite(ctx, store, owner)
+		last, err := LastWrite(ctx, store, owner)
 		if err != nil {
 			return err
 		}
@@ -99,8 +99,8 @@ func awaitSilence(ctx context.Context, store backup.Store, owner string, first t
 	return nil
 }
 
-// lastWrite returns the time of the latest log segment in any of a cluster's histories, or the zero time if it has none.
-func lastWrite(ctx context.Context, store backup.Store, cluster string) (time.Time, error) {
+// LastWrite returns the time of the latest log segment in any of a cluster's histories, or the zero time if it has none.
+func LastWrite(ctx context.Context, store backup.Store, cluster string) (time.Time, error) {
 	segments, err := archive.List(ctx, store)
 
 	var last time.Time

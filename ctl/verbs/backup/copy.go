@@ -36,8 +36,8 @@ erases them too.
 
 Members can only restore from a directory, so copy the backup out of its bucket first.
 
-The copy is refused if the destination belongs to another cluster, unless the two stores
-have backups of a cluster in common.`,
+The copy is refused if the destination belongs to another cluster, unless the source is the
+store that it has been mirroring.`,
 		Example:           "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(2),

@@ -74,16 +74,34 @@ func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store,
 	case isKnown, sourceOwner.ClusterID == owner.ClusterID:
 		return b.Supersedes, nil
 	case hasBackupOf(source, owner.ClusterID):
-		// An off-site copy follows its source when a restored cluster has taken that over. It gets no log of its own, unlike
-		// the store from which a staging copy's was once filled.
-		return b.Supersedes, confirmStopped(ctx, &o.owners, to, place, owner.ClusterID)
+		// An off-site copy follows its source when a restored cluster has taken that over. It has nothing that its source
+		// has not had, unlike the store from which a staging copy's was once filled.
+		inSource, sourceErr := latestData(ctx, from, source, owner.ClusterID)
+		inTarget, targetErr := latestData(ctx, to, target, owner.ClusterID)
+		if err := errors.Join(sourceErr, targetErr); err != nil {
+			return time.Time{}, err
+		}
+		if !inTarget.After(inSource) {
+			return b.Supersedes, confirmStopped(ctx, &o.owners, to, place, owner.ClusterID)
+		}
 	}
 
 	return time.Time{}, &cmderr.RefusedError{
 		Code: otherCluster, Try: []string{"tidalctl backup list " + words.Quote(place)},
-		Detail: fmt.Sprintf("%s belongs to cluster %s, but this backup is from cluster %s; choose another store, or pass --override=%s to make it the store's newest",
+		Detail: fmt.Sprintf("%s belongs to cluster %s, but this backup is from cluster %s; choose another store, or pass --override=%s if that cluster replaces the owner, which a staging copy never does",
 			place, owner.ClusterID, b.ClusterID, otherCluster),
 	}
+}
+
+// latestData returns the time of a cluster's latest log segment or backup in store, whose backups are in catalog.
+func latestData(ctx context.Context, store backup.Store, catalog backup.Catalog, cluster string) (time.Time, error) {
+	latest, err := backupagent.LastWrite(ctx, store, cluster)
+	for _, b := range catalog.All() {
+		if b.ClusterID == cluster && b.Until.After(latest) {
+			latest = b.Until
+		}
+	}
+	return latest, err
 }
 
 // checkMayPrune returns a *cmderr.RefusedError unless the selected cluster owns the store whose backups are in catalog.
