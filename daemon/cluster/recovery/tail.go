@@ -27,7 +27,28 @@ func (r *Recoverer) LogTail(after uint64) (inspect.Tail, error) {
 	if err != nil {
 		return inspect.Tail{}, err
 	}
-	return log.ReadTail(r.opts.FS, after, maxTailBytes)
+
+	tail, err := log.ReadTail(r.opts.FS, after, maxTailBytes)
+	if err != nil || len(tail.Entries) == 0 {
+		return tail, err
+	}
+
+	own, err := r.Extent()
+	if err != nil {
+		return inspect.Tail{}, err
+	}
+	tail.After = own.corrected(tail.After)
+	return tail, nil
+}
+
+// corrected returns the true id of an entry whose term was inferred from a corrupt log. The inference is too high for the
+// last entry of a term, but the state knows the term of the entry that it applied last.
+func (e Extent) corrected(inferred ident.EntryID) ident.EntryID {
+	hasStateAndCorruptLog := e.LastIntact.Index != 0 && !e.StateUnreadable
+	if hasStateAndCorruptLog && inferred.Index == e.Last.Index && inferred.Term > e.Last.Term {
+		return e.Last
+	}
+	return inferred
 }
 
 // EncodeTail encodes t for a plan, as a gzipped Raft append message. The gzip checksum protects the entries while they are

@@ -85,3 +85,25 @@ func TestEncodeTail_RefusesWhatExceedsAPlan(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestExtent_CorrectsTheTermOfItsLastAppliedEntry(t *testing.T) {
+	t.Parallel()
+	applied := ident.EntryID{Term: 2, Index: 9}
+	inNextTerm := ident.EntryID{Term: 3, Index: 9}
+	later := ident.EntryID{Term: 3, Index: 10}
+	lastIntact := ident.EntryID{Term: 3, Index: 15}
+
+	for name, c := range map[string]struct {
+		extent         Extent
+		inferred, want ident.EntryID
+	}{
+		"the corrupt entry ends a term": {Extent{Last: applied, LastIntact: lastIntact}, inNextTerm, applied},
+		"another entry":                 {Extent{Last: applied, LastIntact: lastIntact}, later, later},
+		"a sound log":                   {Extent{Last: applied}, inNextTerm, inNextTerm},
+		"no state":                      {Extent{Last: applied, LastIntact: lastIntact, StateUnreadable: true}, inNextTerm, inNextTerm},
+	} {
+		if got := c.extent.corrected(c.inferred); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
