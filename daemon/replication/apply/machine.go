@@ -101,6 +101,8 @@ type Machine struct {
 
 	// recentUsers has the seen users that the store or the current batch is known to have.
 	recentUsers recentUsers
+	// tracked caches whether a collection has a set of seen users, in the store or the current batch.
+	tracked overlay[entity.CollectionID, bool]
 
 	receiptFilters map[uint32]*hashFilter // by period
 	deletedUsers   deletedUsers
@@ -342,8 +344,7 @@ type txn struct {
 
 	tombstones overlay[entity.User, entity.DeletedUser]
 
-	// tracked caches whether a collection has a set of seen users, and seenUsers has the batch's additions to these sets.
-	tracked   overlay[entity.CollectionID, bool]
+	// seenUsers has the batch's additions to the collections' sets of seen users.
 	seenUsers overlay[seenUser, struct{}]
 
 	// generations are the collections whose generations of interactions changed, in the order of their first change.

@@ -46,7 +46,7 @@ func (r *recentUsers) add(u seenUser) bool {
 func (t *txn) trackUsers(c *entity.Collection) {
 	if t.m.features.Has(ident.CapDated) {
 		t.batch.Set(entity.AppendSeenUsersKey(nil, c.ID), nil)
-		t.tracked.set(c.ID, true)
+		t.m.tracked.set(c.ID, true)
 	}
 }
 
@@ -54,7 +54,7 @@ func (t *txn) trackUsers(c *entity.Collection) {
 func (t *txn) untrackUsers(c entity.CollectionID) {
 	if t.m.features.Has(ident.CapDated) {
 		t.batch.DeleteRange(entity.SeenUsersBounds(c))
-		t.tracked.set(c, false)
+		t.m.tracked.set(c, false)
 		clear(t.m.recentUsers)
 	}
 }
@@ -73,7 +73,7 @@ func (t *txn) tracksUsers(c entity.CollectionID) (bool, error) {
 	if !t.m.features.Has(ident.CapDated) {
 		return false, nil
 	}
-	if tracked, ok := t.tracked.get(c); ok {
+	if tracked, ok := t.m.tracked.get(c); ok {
 		return tracked, nil
 	}
 
@@ -82,7 +82,7 @@ func (t *txn) tracksUsers(c entity.CollectionID) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("read the seen users of collection %d: %w", c, err)
 	}
-	t.tracked.set(c, tracked)
+	t.m.tracked.set(c, tracked)
 	return tracked, nil
 }
 
