@@ -165,9 +165,12 @@ func (r *reseeder) giveUp(o *Opening, gen datadir.Generation, withCopies, withLo
 	var at state.Position
 	var roster []byte
 	_, err := m.closeReplica(func(*wal.Log) error {
+		// The state may be a placeholder already, whose views have no position.
+		at = o.Store.Position()
+
 		view := o.Store.NewView()
 		value, _, err := view.Get(entity.RosterKey())
-		at, roster = view.Position(), bytes.Clone(value)
+		roster = bytes.Clone(value)
 		if errors.Join(err, view.Close()) != nil {
 			roster = nil
 		}
