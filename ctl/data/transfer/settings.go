@@ -138,8 +138,8 @@ func (a *applier) withOwnSettings(ctx context.Context, source api.Schema, curren
 	return merged, nil
 }
 
-// unresolved returns those of conflicts in which the source's latest settings still differ from target. A resolved
-// conflict is still in the source's log, and must not stop the copy again.
+// unresolved filters conflicts down to the settings whose latest values still differ between the source and target. A
+// resolved conflict is still in the source's log, and must not stop the copy again.
 func (a *applier) unresolved(ctx context.Context, target *api.CollectionAnswer, conflicts []string) ([]string, error) {
 	if len(conflicts) == 0 || a.in.isFile() {
 		return conflicts, nil
