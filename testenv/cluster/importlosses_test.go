@@ -91,6 +91,10 @@ func TestImport_ProtectsTheValuesOfVariants(t *testing.T) {
 		s.load(0, "items", header+bareHat+bareScarf, nightlySync+" --replace")
 		s.load(0, "items", header+bareHat+bareScarf, nightlySync)
 	})
+	try("first-rows", func(s shop) {
+		s.load(0, "items", header+"a,Hat,S,1\na,,M,2\na,,L,3\nb,Cap,S,4\nb,,M,5\nb,,L,6\n", nightlySync)
+		s.stops("items", header+"a,Hat,S,\na,,M,2\na,,L,3\nb,Cap,S,\nb,,M,5\nb,,L,6\n", nightlySync, "2 of 6 variants", `"price"`)
+	})
 	try("few-continuation-rows", func(s shop) {
 		const others = "c,Bag,S,5\nd,Belt,S,6\n"
 		s.load(0, "items", header+"a,Hat,S,1\na,,M,2\nb,Cap,S,3\nb,,M,4\n"+others, nightlySync)

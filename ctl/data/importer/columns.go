@@ -120,6 +120,8 @@ type Choices struct {
 	// Merge keeps attributes that are missing from the file, and DeleteMissing deletes items that are missing
 	// from it.
 	Merge, DeleteMissing bool
+	// MaxMissing, if set, is the largest share of the items or variants that may lose an attribute that nearly all of them have.
+	MaxMissing *float64
 	// Replace confirms that items lose the attributes and variants that the file lacks.
 	Replace bool
 

@@ -49,12 +49,9 @@ type Comparison struct {
 	uncleared map[string]uint64
 	// lacking holds the attributes that items or their variants lose because the file has no such column.
 	lacking map[string]bool
-	// emptied counts, for each of the file's columns, the items whose value an empty cell or a placeholder replaces.
-	emptied map[string]uint64
-	// products counts the Existing items of a WooCommerce export that are not variations, and emptiedProducts is emptied
-	// for those alone.
-	products        uint64
-	emptiedProducts map[string]uint64
+	// products and children divide the Existing items by whether they refer to a parent product. The two kinds have
+	// different attributes, and either can be a small minority.
+	products, children valueTally
 	// shrinking counts the items that have fewer variants in the file.
 	shrinking uint64
 	// variantLosses describes, for each attribute of the stored variants, the values that the file empties.
@@ -65,8 +62,8 @@ type Comparison struct {
 func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
-		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{}, emptied: map[string]uint64{},
-		emptiedProducts: map[string]uint64{}, variantLosses: map[string]variantLoss{},
+		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{},
+		products: newValueTally(), children: newValueTally(), variantLosses: map[string]variantLoss{},
 	}
 }
 

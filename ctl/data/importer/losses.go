@@ -38,31 +38,38 @@ func (c *Comparison) noteLacking(values map[string]json.RawMessage) {
 	}
 }
 
+// valueTally counts the values that some existing items have, and those that they lose.
+type valueTally struct {
+	items uint64
+	// filled counts the items that have each attribute, and emptied those in which an empty cell or a placeholder replaces it.
+	filled, emptied map[string]uint64
+}
+
+func newValueTally() valueTally {
+	return valueTally{filled: map[string]uint64{}, emptied: map[string]uint64{}}
+}
+
 // noteEmptied records the stored values that an item loses although the file has a column for them. e describes the
 // item in the file.
 func (c *Comparison) noteEmptied(e entry, values map[string]json.RawMessage) {
 	m := c.file.mapping
-	isProduct := m.woo.isProduct(values)
-	if isProduct {
-		c.products++
+	tally := &c.products
+	if e.parent != 0 {
+		tally = &c.children
 	}
+	tally.items++
 
 	for name, value := range values {
+		// noteVariantLosses covers the variants.
+		if isBlank(value) || name == variantsName || !m.isAttribute(name) || !c.file.hasColumn(name) {
+			continue
+		}
+		tally.filled[name]++
+
 		attribute := c.file.runes[name]
 		isRemoved := !m.choices.Merge && !e.shape.Value().has(attribute)
-		isLost := isRemoved || e.blank.Value().has(attribute)
-		if !isLost || isBlank(value) {
-			continue
-		}
-
-		// noteVariantLosses covers the variants.
-		if name == variantsName || !m.isAttribute(name) || !c.file.hasColumn(name) {
-			continue
-		}
-
-		c.emptied[name]++
-		if isProduct {
-			c.emptiedProducts[name]++
+		if isRemoved || e.blank.Value().has(attribute) {
+			tally.emptied[name]++
 		}
 	}
 }
@@ -137,20 +144,38 @@ func (c *Comparison) noteVariantValues(attribute string, before, after, missing 
 	return isLosing
 }
 
-// massLosses describes the attributes and variants that most items would lose. It disregards an attribute that only a
-// minority of the collection has, such as a sale price, even if the file lists only those items.
+// exceedsLimit reports whether Choices.MaxMissing forbids losing some of the values that filled of all items or variants
+// have. It only protects attributes that nearly all of them have, because others, such as a sale price, come and go.
+func (c *Comparison) exceedsLimit(losing, filled, all uint64) bool {
+	limit := c.file.mapping.choices.MaxMissing
+	isRequired := 10*filled >= 9*all
+	return limit != nil && isRequired && losing >= minMassLoss && float64(losing) > *limit*float64(filled)
+}
+
+// emptiedItems describes the items that would lose an attribute, or returns "" if that looks like an ordinary edit. It
+// disregards an attribute that only a minority of the collection has, even if the file lists only those items.
+func (c *Comparison) emptiedItems(name string) string {
+	describe := func(losing, all uint64, noun string) string {
+		return fmt.Sprintf("%s of %s would lose their value for %q", words.Count(losing), words.Plural(all, noun), name)
+	}
+	losesMost := func(losing, all uint64) bool { return losing >= minMassLoss && 2*losing > all }
+	exceedsLimit := func(t valueTally) bool { return c.exceedsLimit(t.emptied[name], t.filled[name], t.items) }
+
+	losing := c.products.emptied[name] + c.children.emptied[name]
+	switch {
+	case c.children.items > 0 && losesMost(c.products.emptied[name], c.products.items):
+		return describe(c.products.emptied[name], c.products.items, "existing product")
+	case c.stock.isUsual(name) && losesMost(losing, c.Existing), exceedsLimit(c.products), exceedsLimit(c.children):
+		return describe(losing, c.Existing, "existing item")
+	}
+	return ""
+}
+
+// massLosses describes the attributes and variants that too many items would lose.
 func (c *Comparison) massLosses() (losses []string) {
-	for _, name := range slices.Sorted(maps.Keys(c.emptied)) {
-		losing := c.emptied[name]
-		losingProducts := c.emptiedProducts[name]
-		switch {
-		case c.stock.isUsual(name) && losing >= minMassLoss && 2*losing > c.Existing:
-			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
-				words.Count(losing), words.Plural(c.Existing, "existing item"), name))
-		case losingProducts >= minMassLoss && 2*losingProducts > c.products:
-			// Variations can outnumber their products, and lack attributes such as the categories.
-			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
-				words.Count(losingProducts), words.Plural(c.products, "existing product"), name))
+	for _, name := range c.stock.names() {
+		if loss := c.emptiedItems(name); loss != "" {
+			losses = append(losses, loss)
 		}
 	}
 
@@ -162,7 +187,8 @@ func (c *Comparison) massLosses() (losses []string) {
 
 		// Continuation rows can be a minority of the variants, and still lose every value.
 		emptiesContinuations := loss.flattened >= minMassLoss && !loss.keepsSeveral
-		if isUsual && (affectsMost || emptiesContinuations) {
+		exceedsLimit := loss.items >= minMassLoss && c.exceedsLimit(loss.variants, all.filled[name], all.variants)
+		if isUsual && (affectsMost || emptiesContinuations) || exceedsLimit {
 			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
 				words.Count(loss.variants), words.Plural(c.Variants, "variant"), name))
 		}

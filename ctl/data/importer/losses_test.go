@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -39,6 +41,55 @@ func TestComparison_DoubtsLossesThatTheFileDoesNotState(t *testing.T) {
 		got := comparison.Doubts(nil)
 		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
 			t.Errorf("%q: the doubts are %q, want %q", c.text, got, c.want)
+		}
+	}
+}
+
+func TestComparison_DoubtsEmptiedValues(t *testing.T) {
+	const items = 40
+	limited := Choices{DeleteMissing: true, MaxMissing: new(0.05)}
+
+	for name, c := range map[string]struct {
+		childEvery, pricedEvery int // which items have a parent, and which have a price; 0 means none
+		emptied                 int // how many of the prices the file lacks
+		choices                 Choices
+		want                    string
+	}{
+		"within the limit":    {0, 1, 2, limited, ""},
+		"above the limit":     {0, 1, 3, limited, `3 of 40 existing items would lose their value for "price"`},
+		"without a limit":     {0, 1, 16, Choices{DeleteMissing: true}, ""},
+		"an optional value":   {0, 2, 20, limited, ""},
+		"only children's":     {4, 4, 2, limited, `2 of 40 existing items would lose their value for "price"`},
+		"a single child's":    {4, 4, 1, limited, ""},
+		"the children's sale": {4, 8, 5, limited, ""},
+	} {
+		text, stored, emptied := "id,parent_sku,price\n", map[string]string{}, 0
+		for i := range items {
+			parent, price := "", ""
+			attrs := map[string]any{}
+			if c.childEvery > 0 && i%c.childEvery == 0 {
+				parent, attrs["parent_sku"] = "p1", "p1"
+			}
+			if i%c.pricedEvery == 0 {
+				price, attrs["price"] = "5", 5
+			}
+			if price != "" && emptied < c.emptied {
+				price = ""
+				emptied++
+			}
+
+			id := fmt.Sprint("p", i)
+			text += id + "," + parent + "," + price + "\n"
+			encoded, _ := json.Marshal(attrs)
+			stored[id] = string(encoded)
+		}
+
+		comparison := catalog(t, text, c.choices).Compare()
+		for id, attrs := range stored {
+			comparison.Add(id, []byte(attrs))
+		}
+		if got := strings.Join(comparison.massLosses(), "; "); got != c.want {
+			t.Errorf("%s: the losses are %q, want %q", name, got, c.want)
 		}
 	}
 }

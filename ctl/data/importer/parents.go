@@ -36,11 +36,6 @@ func (w *wooColumns) isVariable(row table.Row) bool {
 	return kind != nil && bytes.HasPrefix(kind.Text, []byte("variable"))
 }
 
-// isProduct reports whether a stored item with these values is a product rather than a variation. It is false if w is nil.
-func (w *wooColumns) isProduct(values map[string]json.RawMessage) bool {
-	return w != nil && !bytes.Contains(values[w.kind.Name], []byte("variation"))
-}
-
 // withParent returns row with the parent that its variations have, if it is a variable product. w may be nil.
 func (w *wooColumns) withParent(row table.Row) table.Row {
 	if !w.isVariable(row) || row.Field(w.parent.Name) != nil {

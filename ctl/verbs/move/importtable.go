@@ -203,6 +203,9 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	if t.maxMissing.isGiven && !t.choices.DeleteMissing {
 		return kit.BadArgument("--max-missing is for --delete-missing")
 	}
+	if t.maxMissing.isGiven {
+		t.choices.MaxMissing = new(t.maxMissing.percent / 100)
+	}
 	if flags.Changed("confirm") && !t.choices.DeleteMissing {
 		return kit.BadArgument("--confirm is for --delete-missing; other imports take --yes")
 	}
