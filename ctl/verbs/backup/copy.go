@@ -34,7 +34,7 @@ backup and the part of the log needed to restore to that point. With a backup's 
 no log. It always copies the store's list of deleted users, so that a restore from the copy
 erases them too.
 
-Members can only restore from a directory, so copy the backup out of its bucket first.
+"tidald serve --restore" reads only directories, so copy a backup out of its bucket for that.
 
 The copy is refused if the destination belongs to another cluster, unless the source is the
 store that it has been mirroring.`,
