@@ -30,7 +30,7 @@ import (
 	"github.com/tidaldb/tidal/testenv/gauge"
 )
 
-// Each floor is just below the figure in docs/reference/performance.md. A change that improves a figure should raise its floor.
+// Each floor is just below the figure in README.md. A change that improves a figure should raise its floor.
 const (
 	textFloor      = 0.695
 	typoFloor      = 0.952
