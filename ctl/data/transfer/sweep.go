@@ -22,6 +22,10 @@ import (
 // There are three kinds of evidence. The source's log shows which ids it has deleted. The target's log shows who wrote
 // each part of an item, and a part disappears from the source only if the item is deleted. Finally, an item whose
 // version lies outside all visits was written by another client.
+//
+// Without the source's log, a reused id can go unnoticed if the new item has replaced all of the old one's totals and
+// its embedding. This happens only if the attributes are the same, if other clients have sent signals or an embedding
+// for the item, or if the target's log is gone too.
 
 // ConflictUnknownItems is the ConflictError reason for a merge that cannot tell whether the source has deleted some of
 // the target's items.
