@@ -77,6 +77,9 @@ type Catalog struct {
 
 	counterIndex map[string]int // the index of each attribute in entry.filled
 
+	// parents holds the ids of the rows that only describe a product whose variants are separate items. It may also hold
+	// group names that are no ids.
+	parents       map[string]bool
 	parentColumns map[string]bool // whether an attribute's name suggests that it refers to a parent product
 
 	// varying holds the variant columns: the ones that continuation rows fill, plus varied, which earlier
@@ -110,7 +113,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
 		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{}, parentColumns: map[string]bool{},
-		omissions: map[shape]Tally{}, counterIndex: map[string]int{},
+		omissions: map[shape]Tally{}, counterIndex: map[string]int{}, parents: map[string]bool{},
 	}
 	var above head
 	var last table.Row
@@ -180,9 +183,11 @@ func (c *Catalog) entryOf(row table.Row, id string) entry {
 	}
 }
 
-// parentOf returns the attribute in which row refers to a product other than id, or 0 if there is none.
+// parentOf returns the attribute in which row refers to a product other than id, or 0 if there is none. It records that
+// product in c.parents.
 func (c *Catalog) parentOf(row table.Row, id string) rune {
 	if c.mapping.woo.isVariable(row) {
+		c.parents[id] = true // Its variations may refer to it by SKU.
 		return 0
 	}
 
@@ -191,19 +196,25 @@ func (c *Catalog) parentOf(row table.Row, id string) rune {
 			continue
 		}
 
-		switch strings.TrimSpace(string(f.Text)) {
+		switch parent := strings.TrimSpace(string(f.Text)); parent {
 		case "", "0", "false", "[]", "{}", id: // Exports use these for a product without a parent.
 		default:
+			c.parents[parent] = true
 			return c.runes[f.Name]
 		}
 	}
 	return 0
 }
 
+// isParentColumn reports whether a column's name suggests that it refers to a parent product.
+func isParentColumn(name string) bool {
+	return slices.Contains([]string{"parent", "parentsku", "itemgroupid"}, bare(name))
+}
+
 func (c *Catalog) runeOf(attribute string) rune {
 	if c.runes[attribute] == 0 {
 		c.runes[attribute] = firstRune + rune(len(c.runes))
-		c.parentColumns[attribute] = slices.Contains([]string{"parent", "parentsku", "itemgroupid"}, bare(attribute))
+		c.parentColumns[attribute] = isParentColumn(attribute)
 	}
 	return c.runes[attribute]
 }
@@ -355,7 +366,7 @@ func (c *Catalog) Warnings() (warnings []string) {
 			}
 		case c.parentColumns[name]:
 			variants := c.count(func(e entry) bool { return e.parent == attribute })
-			warn(variants, "variant", "the column %q refers to another product, but each such row becomes a separate item", name)
+			warn(variants, "variant", "the column %q refers to another product, but each such row becomes a separate item; search with distinct=%s to list each product once", name, name)
 		}
 	}
 	return warnings

@@ -125,7 +125,8 @@ type Choices struct {
 	// Replace confirms that items lose the attributes and variants that the file lacks.
 	Replace bool
 
-	// ClearEmpty lists the columns in which an empty cell removes the attribute during a merge.
+	// ClearEmpty lists the columns in which an empty cell is meant to remove the attribute, even during a merge, and from
+	// any number of items.
 	ClearEmpty []string
 
 	// LiteralIDs keeps placeholders and formula guards in ids, as releases up to 0.8.0 did. It is needed to
@@ -172,12 +173,13 @@ type Mapping struct {
 	likelySignal bool        // findLikelySignal chose the signal column
 	woo          *wooColumns // nil unless the file is a WooCommerce export
 
-	choices Choices
-	isJSON  bool
-	present []string // columns seen in the look-ahead, plus nested paths in the first row
-	listing string   // present, formatted for messages
-	columns []string // set for a delimited file, where a missing value is an empty cell
-	cleared []string // Choices.ClearEmpty, as spelled in the file
+	choices  Choices
+	isJSON   bool
+	present  []string // columns seen in the look-ahead, plus nested paths in the first row
+	listing  string   // present, formatted for messages
+	columns  []string // set for a delimited file, where a missing value is an empty cell
+	optional []string // Choices.ClearEmpty, as spelled in the file
+	cleared  []string // the same in a merge, whose patches must remove these attributes explicitly
 }
 
 // Map assigns roles to r's columns and sets their types. It must be called before any rows are read. It
@@ -350,9 +352,13 @@ func (m *Mapping) findCleared(r *table.Reader, all string) error {
 		if !ok || name == m.idColumn() {
 			return columnError("--clear-empty: there is no attribute %q; the file has %s", given, all)
 		}
-		if !slices.Contains(m.cleared, name) {
-			m.cleared = append(m.cleared, name)
+		if !slices.Contains(m.optional, name) {
+			m.optional = append(m.optional, name)
 		}
+	}
+
+	if m.choices.Merge {
+		m.cleared = m.optional
 	}
 	return nil
 }

@@ -49,9 +49,9 @@ type Comparison struct {
 	uncleared map[string]uint64
 	// lacking holds the attributes that items or their variants lose because the file has no such column.
 	lacking map[string]bool
-	// products and children divide the Existing items by whether they refer to a parent product. The two kinds have
-	// different attributes, and either can be a small minority.
-	products, children valueTally
+	// offers tallies the Existing items that are not another item's parent, and products those that have no parent. If a
+	// file has rows for both, the price is typically on the offers and the category on the products.
+	offers, products valueTally
 	// shrinking counts the items that have fewer variants in the file.
 	shrinking uint64
 	// variantLosses describes, for each attribute of the stored variants, the values that the file empties.
@@ -63,7 +63,7 @@ func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
 		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{},
-		products: newValueTally(), children: newValueTally(), variantLosses: map[string]variantLoss{},
+		offers: newValueTally(), products: newValueTally(), variantLosses: map[string]variantLoss{},
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	if !choices.Merge {
 		c.noteLacking(values)
 	}
-	c.noteEmptied(e, values)
+	c.noteEmptied(id, e, values)
 	if id == c.file.end.id {
 		c.Shortened = c.file.end.shortens(values)
 	}

@@ -51,25 +51,31 @@ func newValueTally() valueTally {
 
 // noteEmptied records the stored values that an item loses although the file has a column for them. e describes the
 // item in the file.
-func (c *Comparison) noteEmptied(e entry, values map[string]json.RawMessage) {
-	m := c.file.mapping
-	tally := &c.products
-	if e.parent != 0 {
-		tally = &c.children
+func (c *Comparison) noteEmptied(id string, e entry, values map[string]json.RawMessage) {
+	if !c.file.parents[id] {
+		c.tally(&c.offers, e, values)
 	}
-	tally.items++
+	if e.parent == 0 || c.file.parents[id] {
+		c.tally(&c.products, e, values)
+	}
+}
+
+// tally adds an item with the given stored values to t.
+func (c *Comparison) tally(t *valueTally, e entry, values map[string]json.RawMessage) {
+	m := c.file.mapping
+	t.items++
 
 	for name, value := range values {
 		// noteVariantLosses covers the variants.
 		if isBlank(value) || name == variantsName || !m.isAttribute(name) || !c.file.hasColumn(name) {
 			continue
 		}
-		tally.filled[name]++
+		t.filled[name]++
 
 		attribute := c.file.runes[name]
 		isRemoved := !m.choices.Merge && !e.shape.Value().has(attribute)
 		if isRemoved || e.blank.Value().has(attribute) {
-			tally.emptied[name]++
+			t.emptied[name]++
 		}
 	}
 }
@@ -155,32 +161,46 @@ func (c *Comparison) exceedsLimit(losing, filled, all uint64) bool {
 // emptiedItems describes the items that would lose an attribute, or returns "" if that looks like an ordinary edit. It
 // disregards an attribute that only a minority of the collection has, even if the file lists only those items.
 func (c *Comparison) emptiedItems(name string) string {
+	// losesMany reports whether too many of the all items that t describes lose the attribute.
+	losesMany := func(t valueTally, all uint64, isUsual bool) bool {
+		losing := t.emptied[name]
+		losesMost := isUsual && losing >= minMassLoss && 2*losing > all
+		return losesMost || c.exceedsLimit(losing, t.filled[name], all)
+	}
 	describe := func(losing, all uint64, noun string) string {
 		return fmt.Sprintf("%s of %s would lose their value for %q", words.Count(losing), words.Plural(all, noun), name)
 	}
-	losesMost := func(losing, all uint64) bool { return losing >= minMassLoss && 2*losing > all }
-	exceedsLimit := func(t valueTally) bool { return c.exceedsLimit(t.emptied[name], t.filled[name], t.items) }
 
-	losing := c.products.emptied[name] + c.children.emptied[name]
+	hasParentRows := c.offers.items < c.Existing
 	switch {
-	case c.children.items > 0 && losesMost(c.products.emptied[name], c.products.items):
+	case isParentColumn(name):
+		// However few items are variants, they do not stop being so.
+		if all := c.offers.filled[name]; losesMany(c.offers, all, true) {
+			return describe(c.offers.emptied[name], all, "variant")
+		}
+	case losesMany(c.offers, c.offers.items, hasParentRows || c.stock.isUsual(name)):
+		return describe(c.offers.emptied[name], c.Existing, "existing item")
+	case hasParentRows && losesMany(c.products, c.products.items, true):
 		return describe(c.products.emptied[name], c.products.items, "existing product")
-	case c.stock.isUsual(name) && losesMost(losing, c.Existing), exceedsLimit(c.products), exceedsLimit(c.children):
-		return describe(losing, c.Existing, "existing item")
 	}
 	return ""
 }
 
 // massLosses describes the attributes and variants that too many items would lose.
 func (c *Comparison) massLosses() (losses []string) {
+	isOptional := func(name string) bool { return slices.Contains(c.file.mapping.optional, name) }
 	for _, name := range c.stock.names() {
-		if loss := c.emptiedItems(name); loss != "" {
+		if loss := c.emptiedItems(name); loss != "" && !isOptional(name) {
 			losses = append(losses, loss)
 		}
 	}
 
 	all := c.stock.variants
 	for _, name := range slices.Sorted(maps.Keys(c.variantLosses)) {
+		if isOptional(name) {
+			continue
+		}
+
 		loss := c.variantLosses[name]
 		isUsual := 2*all.filled[name] > all.variants
 		affectsMost := loss.items >= minMassLoss && 2*loss.variants > c.Variants
@@ -241,7 +261,7 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 	}
 
 	if losses := c.massLosses(); losses != nil {
-		doubt("%s; check that the export is complete, or pass --replace to accept that", strings.Join(losses, ", and "))
+		doubt("%s; check that the export is complete, then pass --clear-empty with the columns that may be empty, or --replace to accept all losses", strings.Join(losses, ", and "))
 	}
 
 	lacking := maps.Clone(c.lacking)

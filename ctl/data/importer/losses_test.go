@@ -45,50 +45,85 @@ func TestComparison_DoubtsLossesThatTheFileDoesNotState(t *testing.T) {
 	}
 }
 
+// rows describes alike rows of a catalogue. The first few of them lose one column's value in the file.
+type rows struct {
+	count  int
+	values map[string]string
+
+	emptied int
+	column  string
+}
+
+func (r rows) losing(column string, emptied int) rows {
+	r.column, r.emptied = column, emptied
+	return r
+}
+
+// lossesOf compares a file with the catalogue that it was made from. The first row of each group has the group's index as its id.
+func lossesOf(t *testing.T, choices Choices, groups ...rows) string {
+	t.Helper()
+	columns := []string{"parent_sku", "price", "sale", "category"}
+	text := "id," + strings.Join(columns, ",") + "\n"
+	stored := map[string][]byte{}
+	for group, r := range groups {
+		for i := range r.count {
+			id := strings.TrimSuffix(fmt.Sprintf("g%d-%d", group, i), "-0")
+			stored[id], _ = json.Marshal(r.values)
+
+			cells := []string{id}
+			for _, column := range columns {
+				cell := r.values[column]
+				if column == r.column && i < r.emptied {
+					cell = ""
+				}
+				cells = append(cells, cell)
+			}
+			text += strings.Join(cells, ",") + "\n"
+		}
+	}
+
+	comparison := catalog(t, text, choices).Compare()
+	for id, attrs := range stored {
+		comparison.Add(id, attrs)
+	}
+	return strings.Join(comparison.massLosses(), "; ")
+}
+
 func TestComparison_DoubtsEmptiedValues(t *testing.T) {
-	const items = 40
-	limited := Choices{DeleteMissing: true, MaxMissing: new(0.05)}
+	type values = map[string]string
+	var (
+		singles = rows{count: 20, values: values{"price": "x", "category": "x"}}
+		onSale  = rows{count: 3, values: values{"price": "x", "category": "x", "sale": "x"}}
+		grouped = rows{count: 60, values: values{"price": "x", "category": "x", "parent_sku": "group"}}
+
+		parent = rows{count: 1, values: values{"category": "x"}}
+		first  = rows{count: 40, values: values{"price": "x", "parent_sku": "g0"}}
+		second = rows{count: 2, values: values{"price": "x", "parent_sku": "g1"}}
+		few    = rows{count: 4, values: singles.values}
+
+		unlimited = Choices{DeleteMissing: true}
+		limited   = Choices{DeleteMissing: true, MaxMissing: new(0.05)}
+		optional  = Choices{DeleteMissing: true, MaxMissing: new(0.05), ClearEmpty: []string{"price"}}
+	)
 
 	for name, c := range map[string]struct {
-		childEvery, pricedEvery int // which items have a parent, and which have a price; 0 means none
-		emptied                 int // how many of the prices the file lacks
-		choices                 Choices
-		want                    string
+		choices Choices
+		groups  []rows
+		want    string
 	}{
-		"within the limit":    {0, 1, 2, limited, ""},
-		"above the limit":     {0, 1, 3, limited, `3 of 40 existing items would lose their value for "price"`},
-		"without a limit":     {0, 1, 16, Choices{DeleteMissing: true}, ""},
-		"an optional value":   {0, 2, 20, limited, ""},
-		"only children's":     {4, 4, 2, limited, `2 of 40 existing items would lose their value for "price"`},
-		"a single child's":    {4, 4, 1, limited, ""},
-		"the children's sale": {4, 8, 5, limited, ""},
+		"within the limit":              {limited, []rows{grouped.losing("price", 4), singles}, ""},
+		"above the limit":               {limited, []rows{grouped.losing("price", 5), singles}, "5 of 80 existing items"},
+		"without a limit":               {unlimited, []rows{grouped.losing("price", 30), singles}, ""},
+		"a column that may be empty":    {optional, []rows{grouped.losing("price", 60), singles}, ""},
+		"the end of a sale":             {limited, []rows{grouped, onSale.losing("sale", 3)}, ""},
+		"a few ungrouped items":         {limited, []rows{grouped, onSale.losing("category", 3)}, ""},
+		"a minority's groups":           {unlimited, []rows{second.losing("parent_sku", 2), singles}, "2 of 2 variants"},
+		"some of the groups":            {limited, []rows{grouped.losing("parent_sku", 15), singles, singles}, "15 of 60 variants"},
+		"prices beside many parents":    {limited, []rows{parent, parent, {count: 2, values: first.values}, second, few.losing("price", 4)}, "4 of 10 existing items"},
+		"categories beside many offers": {unlimited, []rows{parent.losing("category", 1), parent.losing("category", 1), first, second}, "2 of 2 existing products"},
 	} {
-		text, stored, emptied := "id,parent_sku,price\n", map[string]string{}, 0
-		for i := range items {
-			parent, price := "", ""
-			attrs := map[string]any{}
-			if c.childEvery > 0 && i%c.childEvery == 0 {
-				parent, attrs["parent_sku"] = "p1", "p1"
-			}
-			if i%c.pricedEvery == 0 {
-				price, attrs["price"] = "5", 5
-			}
-			if price != "" && emptied < c.emptied {
-				price = ""
-				emptied++
-			}
-
-			id := fmt.Sprint("p", i)
-			text += id + "," + parent + "," + price + "\n"
-			encoded, _ := json.Marshal(attrs)
-			stored[id] = string(encoded)
-		}
-
-		comparison := catalog(t, text, c.choices).Compare()
-		for id, attrs := range stored {
-			comparison.Add(id, []byte(attrs))
-		}
-		if got := strings.Join(comparison.massLosses(), "; "); got != c.want {
+		got := lossesOf(t, c.choices, c.groups...)
+		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: the losses are %q, want %q", name, got, c.want)
 		}
 	}

@@ -110,7 +110,7 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	case importer.Items:
 		flags.BoolVar(&t.choices.Merge, "merge", false, "update only the attributes in the file, and keep the rest")
 		flags.BoolVar(&t.choices.Replace, "replace", false, "drop the attributes and variants of existing items that the file lacks, however many there are")
-		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "with --merge, columns whose empty cells remove the attribute, separated by commas")
+		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "columns whose empty cells remove the attribute, also with --merge or from most items, separated by commas")
 		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete items that are not in the file, but keep their signals in case they return")
 		flags.Var(&t.maxMissing, "max-missing", "with --delete-missing, refuse the file if it lacks more than this share of the items or variants, such as 5%")
 		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
@@ -196,9 +196,6 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	}
 	if t.onOverlap == overlapSkip && t.again {
 		return kit.BadArgument("--again counts all events, so it cannot be combined with --overlap skip")
-	}
-	if t.choices.ClearEmpty != nil && !t.choices.Merge {
-		return kit.BadArgument("--clear-empty is for --merge; other imports remove the attribute of every empty cell")
 	}
 	if t.maxMissing.isGiven && !t.choices.DeleteMissing {
 		return kit.BadArgument("--max-missing is for --delete-missing")
