@@ -23,17 +23,21 @@ const maxTailBytes = 128 << 20
 // LogTail returns the entries after an index in the log on this member's disk, as inspect.Log.ReadTail does. It needs
 // neither an open replica nor a readable state.
 func (r *Recoverer) LogTail(after uint64) (inspect.Tail, error) {
+	own, err := r.Extent()
+	if err != nil {
+		return inspect.Tail{}, err
+	}
+	return r.tailOf(own, after)
+}
+
+// tailOf is LogTail for the disk that own describes. Unlike Extent, it works while a recovery has closed the replica.
+func (r *Recoverer) tailOf(own Extent, after uint64) (inspect.Tail, error) {
 	log, err := inspect.Find(r.opts.FS, r.opts.DataDir, 0)
 	if err != nil {
 		return inspect.Tail{}, err
 	}
 
 	tail, err := log.ReadTail(r.opts.FS, after, maxTailBytes)
-	if err != nil || len(tail.Entries) == 0 {
-		return tail, err
-	}
-
-	own, err := r.Extent()
 	if err != nil {
 		return inspect.Tail{}, err
 	}
@@ -121,7 +125,7 @@ func (r *Recoverer) continueLog(p Plan, now Extent) (continued, error) {
 
 	added := p.Tail
 	if added.After != now.Last {
-		own, err := r.LogTail(added.After.Index)
+		own, err := r.tailOf(now, added.After.Index)
 		if err != nil {
 			return continued{}, err
 		}
