@@ -391,7 +391,7 @@ stage_shapes() { # A run mostly waits for the merges of its member, and the work
 stage_crossing() {
   local blocks first failed=0
   if ! deep; then
-    soak -run "$(any_of TestCrossing_ TestTimeline_IsTrue)" ./testenv/operator -seeds 6
+    soak -run "$(any_of TestCrossing_ TestTimeline_IsTrue TestRecovery_)" ./testenv/operator -seeds 6
     return
   fi
   blocks=$(first_seeds_of_blocks)
