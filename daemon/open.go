@@ -211,7 +211,7 @@ func (d *Daemon) makeMember() error {
 		OnFatal:      func(err error) { d.fail("member", err) },
 		OnRemoved:    func() { d.http.Dismiss(member.ErrRemoved) },
 		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
-		OutboxBytes: c.Outbox.MaxBytes, OutboxRetention: c.Outbox.Retention,
+		OutboxBytes: c.Outbox.MaxBytes, OutboxRetention: c.Outbox.Retention, QuorumTimeout: c.Replication.QuorumTimeout,
 		Retention: lifecycle.Retention{
 			LogBytes: c.Replication.LogKeep, PinBytes: c.Replication.PinCap, PinAge: c.Replication.PinAge, FeedBytes: c.Feeds.RetainBytes,
 			ArtifactTTL: c.Replication.ArtifactTTL, Rate: c.Replication.SnapshotRate, EraseWithin: c.Replication.EraseWithin,

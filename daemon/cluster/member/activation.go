@@ -15,6 +15,9 @@ import (
 // activationPoll is how often a waiting request checks whether the capabilities are active.
 const activationPoll = 5 * time.Millisecond
 
+// defaultQuorumTimeout is the default of Options.QuorumTimeout.
+const defaultQuorumTimeout = 3 * time.Second
+
 // errActivating rejects a request that timed out waiting for capabilities.
 var errActivating = api.NewError(api.CodeNotReady, "the cluster has not activated its capabilities yet; try again in a moment, or see /readyz for the reason")
 

@@ -133,6 +133,9 @@ type Options struct {
 	// clock of a leader may be from those of most voters before another one leads. 0: 500 ms.
 	MaxDrift time.Duration
 
+	// QuorumTimeout is how long a write waits for a quorum. 0: 3 s.
+	QuorumTimeout time.Duration
+
 	// OutboxBytes bounds the writes that wait for the log to take them over; OutboxRetention is how long
 	// the log remembers what it took over of a member that was removed. 0: the default of package outbox,
 	// and 7 days.
@@ -350,7 +353,8 @@ func (m *Member) newCoordinator() *reconfig.Coordinator {
 			m.AddressBook.store()
 		},
 		Policy: policy, Patience: m.leadership.Patience(), Handover: 2 * time.Duration(o.ElectionTicks) * o.Tick,
-		Beat: o.Beat, Foreground: o.Foreground, Now: o.Now, Logger: m.log, Journal: o.Journal, Metrics: o.Metrics,
+		QuorumTimeout: cmp.Or(o.QuorumTimeout, defaultQuorumTimeout),
+		Beat:          o.Beat, Foreground: o.Foreground, Now: o.Now, Logger: m.log, Journal: o.Journal, Metrics: o.Metrics,
 	})
 }
 

@@ -88,7 +88,7 @@ func (m *Member) ProbeVoters(ctx context.Context, also ...string) (unconfirmed [
 	// Any entry after the current end of the log is proof enough, even if a client's write gets there first.
 	before := r.Status()
 	probe := probeEntry{term: before.Term, index: before.Last + 1}
-	if before.Leader == m.opts.Dir.Member().ID && !r.AdmitsDeletions() {
+	if before.Leader == m.opts.Dir.Member().ID && r.CheckRoomForDeletions() != nil {
 		return nil, nil // The remaining space is reserved for repairs, and the checks already count full disks.
 	}
 	proposed, err := r.BeginPropose(command.EncodeProbe(), nil)

@@ -133,7 +133,7 @@ func (m *Member) othersLackRoom() bool {
 // collections.
 func (m *Member) freesCollections(disk space.Disk) bool {
 	o := m.leadership.Leads()
-	if o == nil || o.Quarantine != nil || !o.Replica.AdmitsDeletions() {
+	if o == nil || o.Quarantine != nil || o.Replica.CheckRoomForDeletions() != nil {
 		return false
 	}
 

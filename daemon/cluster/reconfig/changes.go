@@ -23,6 +23,9 @@ const approvedFor = 10 * time.Minute
 // ErrHandOver: the leader is to be removed or demoted, but no other voter became the leader. Nothing changed.
 var ErrHandOver = api.NewError(api.CodeTransferFailed, "no other voter has become the leader")
 
+// errPrepareTimeout is the cause with which prepare gives up.
+var errPrepareTimeout = errors.New("no majority responded in time to enable this kind of write")
+
 // Admission is the result of a join.
 type Admission struct {
 	ID      ident.MemberID
@@ -137,12 +140,35 @@ func (c *Coordinator) Replace(ctx context.Context, name string, o ReplaceOptions
 }
 
 // Activate allows the log to use these features. It costs nothing if they are active already. Call it before
-// appending the first record that needs them. Error: *membership.CapabilityMissingError.
+// appending the first record that needs them. Errors: *membership.CapabilityMissingError, and those of prepare.
 func (c *Coordinator) Activate(ctx context.Context, features ident.Capabilities) error {
 	if v, ok := c.observer.view(); ok && v.Activated.Has(features) {
 		return nil
 	}
-	_, err := c.do(ctx, func() (*Request, error) { return c.BeginActivate(features) })
+	return c.prepare(ctx, func() (*Request, error) { return c.BeginActivate(features) })
+}
+
+// prepare carries out a request that must precede a write, within the limits of a write. It returns a *space.FullError
+// if too few voters can store an entry, and a *replica.NotProposedError after Options.QuorumTimeout. Even if the request's
+// own outcome is unknown, the write has not been proposed, so prepare never returns a *command.UnknownOutcomeError.
+func (c *Coordinator) prepare(ctx context.Context, begin func() (*Request, error)) error {
+	o, err := c.opts.Replica()
+	if err != nil {
+		return err
+	}
+	if s := o.Replica.Status(); s.State != raft.StateLeader {
+		return notLeader(s)
+	}
+	if err := o.Replica.CheckRoomForDeletions(); err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeoutCause(ctx, c.opts.QuorumTimeout, errPrepareTimeout)
+	defer cancel()
+	_, err = c.do(ctx, begin)
+	if unknown, ok := errors.AsType[*command.UnknownOutcomeError](err); ok {
+		return &replica.NotProposedError{Cause: unknown.Cause}
+	}
 	return err
 }
 

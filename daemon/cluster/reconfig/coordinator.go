@@ -66,6 +66,8 @@ type Options struct {
 	Policy   membership.Policy
 	Patience time.Duration // how long an append may take
 	Handover time.Duration // how long a transfer of the leadership may take
+	// QuorumTimeout limits each change that a write waits for, such as the activation of a capability.
+	QuorumTimeout time.Duration
 
 	Beat       beat.Beat
 	Foreground bool // nothing runs beside the caller, who has to call Reconcile

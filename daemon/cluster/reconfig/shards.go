@@ -42,13 +42,12 @@ type ShardOptions struct {
 	Count int // 1 to shard.MaxCount
 }
 
-// Place makes the shards of the cluster, unless it has some. Error: *membership.CapabilityMissingError.
+// Place makes the shards of the cluster, unless it has some. Its errors are those of Activate.
 func (c *Coordinator) Place(ctx context.Context, o ShardOptions) error {
 	if err := c.Activate(ctx, ident.CapShards); err != nil {
 		return err
 	}
-	_, err := c.do(ctx, func() (*Request, error) { return c.BeginPlace(o) })
-	return err
+	return c.prepare(ctx, func() (*Request, error) { return c.BeginPlace(o) })
 }
 
 // BeginPlace begins the second half of Place: the capability is active.

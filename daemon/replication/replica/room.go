@@ -130,9 +130,9 @@ func lackOfRoom(name string, e *space.FullError) string {
 	return fmt.Sprintf("%s has %d bytes free and needs %d", name, e.FreeBytes, e.NeedBytes)
 }
 
-// AdmitsDeletions reports whether this replica and a majority of the voters have enough disk space for
-// deletions.
-func (r *Replica) AdmitsDeletions() bool { return r.full(true) == nil }
+// CheckRoomForDeletions returns a *space.FullError unless this replica and a majority of the voters have enough disk
+// space for deletions.
+func (r *Replica) CheckRoomForDeletions() error { return r.full(true) }
 
 // AppliedBytes returns the size of the payloads that were applied since the replica was opened. A View shows at least those.
 func (r *Replica) AppliedBytes() uint64 { return r.appliedBytes.Load() }
