@@ -184,6 +184,9 @@ type Box struct {
 	// pending is the number of stored operations. Readers check it before they take a lock.
 	pending atomic.Int64
 
+	// ownerCheck is the state of the calls to CheckOwner that IsOwnerMissing makes.
+	ownerCheck struct{ isRunning, foundMissing atomic.Bool }
+
 	// io is held while writing to the disk. Lock order: io before mu.
 	io struct {
 		sync.Mutex
@@ -263,15 +266,24 @@ func (b *Box) fail(err error) {
 	}
 }
 
-// Close waits for calls of Take in progress and closes the file. The stored operations stay on disk.
+// Close waits for calls of Take in progress and closes the file. The stored operations stay on disk. If their file was
+// deleted, Close writes it again.
 func (b *Box) Close() error {
 	b.io.Lock()
 	defer b.io.Unlock()
 	b.mu.Lock()
+	hasFailed := b.mu.err != nil && !errors.Is(b.mu.err, ErrClosed)
 	b.mu.err = ErrClosed
 	b.mu.Unlock()
 	b.takeQueue() // refuses the operations that are still queued
 	b.metrics.unregister()
+
+	if pending := b.pending.Load(); pending > 0 && (hasFailed || b.isFileMissing()) {
+		if err := b.load(); err != nil {
+			b.log.Error("queued writes may not be on disk", slog.String("dir", b.opts.Dir), slog.Int64("operations", pending), slog.Any("err", err))
+		}
+	}
+
 	if b.io.file == nil {
 		return nil
 	}
@@ -487,7 +499,7 @@ func (b *Box) removeOthers() error {
 
 // Tidy frees disk space used by delivered operations. It rewrites a large file that consists mostly of them, and any file
 // that has had some for KeepDelivered. It removes the file when nothing is pending and no operation was written since the last
-// call. After a failure it opens the outbox again, with backoff. Call it about once a second.
+// call. It writes a deleted file again, and after a failure it reopens the outbox, with backoff. Call it about once a second.
 func (b *Box) Tidy() {
 	b.io.Lock()
 	defer b.io.Unlock()
@@ -499,6 +511,13 @@ func (b *Box) Tidy() {
 		b.reopen(failed)
 		return
 	}
+	if b.isFileMissing() {
+		if err := b.load(); err != nil {
+			b.fail(err)
+		}
+		return
+	}
+
 	idle := b.io.idle
 	b.io.idle = true
 	if f := b.io.file; f == nil || !overdue && (held != 0 || !idle) && (f.bytes < rewriteBytes || f.bytes < 2*held) {

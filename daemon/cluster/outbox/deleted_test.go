@@ -5,6 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/base/ident"
 )
@@ -77,4 +81,66 @@ func TestTake_DoesNotRecreateADeletedDataDirectory(t *testing.T) {
 			t.Errorf("with %d queued: %+v", queued, s)
 		}
 	}
+}
+
+func TestBox_RewritesADeletedFile(t *testing.T) {
+	t.Parallel()
+	closeBox := func(b *Box) { _ = b.Close() }
+	for name, rewrite := range map[string]func(*Box){
+		"in Tidy":  (*Box).Tidy,
+		"in Close": closeBox,
+		"in Close, after a failed write": func(b *Box) {
+			_, _ = b.Take(view("refused"), 0)
+			closeBox(b)
+		},
+	} {
+		dataDir := t.TempDir()
+		b := openInDataDir(t, dataDir)
+		if _, err := b.Take(view("queued"), 0); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.RemoveAll(b.opts.Dir); err != nil {
+			t.Fatal(err)
+		}
+
+		rewrite(b)
+		if s := openInDataDir(t, dataDir).Status(); s.Pending != 1 {
+			t.Errorf("%s: %d operations are on the disk, want 1", name, s.Pending)
+		}
+	}
+}
+
+// A member must report its status while its disk hangs.
+func TestIsOwnerMissing_WaitsOnlyOnceForAHungDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		checkOwner := func() error { return nil }
+		b, err := Open(Options{FS: vfs.NewMem(), Dir: "outbox", Owner: ident.Incarnation{1}, CheckOwner: func() error { return checkOwner() }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := b.Take(view("queued"), 0); err != nil {
+			t.Fatal(err)
+		}
+
+		repaired := make(chan struct{})
+		checkOwner = func() error {
+			<-repaired
+			return os.ErrNotExist
+		}
+		start := time.Now()
+		for range 3 {
+			if b.IsOwnerMissing() {
+				t.Error("a hung disk is reported as a missing directory")
+			}
+		}
+		if waited := time.Since(start); waited != ownerCheckWait {
+			t.Errorf("three calls took %s, want %s", waited, ownerCheckWait)
+		}
+
+		close(repaired)
+		synctest.Wait()
+		if !b.IsOwnerMissing() {
+			t.Error("the missing directory is not reported")
+		}
+	})
 }

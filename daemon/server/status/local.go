@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/cluster/copies"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 )
 
@@ -56,7 +57,7 @@ func (s *Self) Local() api.LocalStatus {
 		out.WaitingFor = append(out.WaitingFor, w.Name)
 	}
 	if m.Data != nil {
-		out.Groups = append(out.Groups, groupOf(*m.Data, roleOf(m), now))
+		out.Groups = append(out.Groups, groupOf(s.withLostFiles(*m.Data, now), roleOf(m), now))
 	}
 	for _, other := range s.opts.Member.Others() {
 		if other.HTTPAddr != "" && !slices.Contains(out.Others, other.HTTPAddr) { // the roster and the topology file may both name it
@@ -81,6 +82,23 @@ func (s *Self) Local() api.LocalStatus {
 		}
 	}
 	return out
+}
+
+// withLostFiles returns g, with the quarantine for lost files if the outbox finds that the data directory is gone. An idle
+// replica enters that quarantine only at its next disk test, and a safety check must not approve a restart until then.
+func (s *Self) withLostFiles(g lifecycle.Status, now time.Time) lifecycle.Status {
+	box, err := s.opts.Member.Outbox()
+	if err != nil || !box.IsOwnerMissing() {
+		return g
+	}
+
+	lost := lifecycle.Quarantine{Detail: "the data directory is missing", Since: now}
+	if g.Quarantine != nil {
+		lost = *g.Quarantine
+	}
+	lost.IsLost = true
+	g.Quarantine = &lost
+	return g
 }
 
 // roleOf returns the role of a member in its roster; empty: it is not there.
