@@ -87,7 +87,7 @@ func healthExplanations() []Explanation {
 			[]string{"tidalctl members show NAME", "repair the network between them, or the advertised peer address"}},
 		{"member_partitioned", nil, "A member has no contact with the leader", "It responds to the member that collected the status, but receives no new data. The cause is either a network partition between it and the leader, or a fault injected by a drill.",
 			[]string{"tidalctl faults list", "tidalctl members show NAME"}},
-		{"outbox_failed", nil, "A member cannot accept writes with ack=local", "Its disk has failed, or its outbox file is corrupt. Other writes continue. The member retries the file every few seconds.",
+		{"outbox_failed", nil, "A member cannot accept writes with ack=local", "Its disk has failed, or its outbox file is corrupt. Other writes continue. The member retries the file every few seconds. If its data directory was deleted or moved, see lost_group instead.",
 			[]string{"repair the disk; the member continues automatically", "if the file is corrupt: move it out of the outbox directory, which discards the writes after the corruption"}},
 	}
 	for i := range rows {

@@ -334,7 +334,20 @@ func lackOfRoom(s *situation) *found {
 	if need > 0 {
 		f.value = words.Bytes(int64(need))
 	}
+	if s.rejectsDeletions() {
+		f.action = "{member} needs {value} free disk space. Add space; even deletions are rejected"
+	}
 	return f
+}
+
+// rejectsDeletions reports whether the leader's disk is exhausted, or that of a voter which the quorum needs.
+func (s *situation) rejectsDeletions() bool {
+	isExhausted := func(_ *situation, r api.Region) bool { return r.Disk != nil && r.Disk.Exhausted }
+	hasRoom := func(s *situation, r api.Region) bool { return !isExhausted(s, r) && !r.IsDown() && !lost(s, r) }
+
+	leaderIsExhausted := s.Leader != nil && isExhausted(s, s.row(*s.Leader))
+	quorumIsExhausted := len(s.voters(isExhausted)) > 0 && len(s.voters(hasRoom)) < s.Quorum.Needed
+	return leaderIsExhausted || quorumIsExhausted
 }
 
 // failedDisks returns a finder for members whose disk failure matches p.

@@ -165,3 +165,32 @@ func TestNext_AdvisesARestoreAfterAllVolumesAreLost(t *testing.T) {
 		t.Errorf("the advice is %+v", next)
 	}
 }
+
+func TestNext_SuggestsDeletingDataOnlyIfDeletionsAreAccepted(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		exhausted []string
+		isBDown   bool
+		want      bool
+	}{
+		"one follower is exhausted":    {exhausted: []string{"c"}, want: true},
+		"the other follower is down":   {exhausted: []string{"c"}, isBDown: true},
+		"both followers are exhausted": {exhausted: []string{"b", "c"}},
+		"the leader is exhausted":      {exhausted: []string{"a"}},
+	} {
+		s := scenes.Status([]string{"a", "b", "c"}, 0)
+		for _, member := range c.exhausted {
+			scenes.Row(&s, member).Disk = &api.Disk{Full: true, Exhausted: true}
+			scenes.Because(&s, api.HealthDegraded, api.ReasonDiskFull, member, "")
+		}
+		if c.isBDown {
+			scenes.Lose(&s, "b", "refused", 0)
+		}
+
+		steps := verdict.OfStatus(s).Steps
+		i := slices.IndexFunc(steps, func(a verdict.RankedAdvice) bool { return a.Code == "no_room" })
+		if i < 0 || strings.Contains(steps[i].Text, "delete data") != c.want {
+			t.Errorf("%s: the advice is %+v", name, steps)
+		}
+	}
+}

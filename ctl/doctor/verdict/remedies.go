@@ -253,7 +253,7 @@ func repairs() []Remedy {
 		{
 			Code: "outbox_failed", Kind: Outside, Symptom: "A member is rejecting writes with `ack=local`.",
 			Action: "The outbox on {member} has failed", Lead: "Repair its disk. Steps:", Command: "tidalctl explain outbox_failed",
-			find: with(because(api.ReasonOutbox)),
+			find: with(because(api.ReasonOutbox), not(lostFiles)),
 		},
 	}
 }
