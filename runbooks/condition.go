@@ -31,6 +31,8 @@ import (
 type Condition struct {
 	text  string
 	holds func(api.Status) (ok bool, seen string)
+	// allowsEmpty is set if the status of a member with an empty data directory can satisfy the condition.
+	allowsEmpty bool
 }
 
 // String returns the condition as it was written.
@@ -195,10 +197,10 @@ func Await(ctx context.Context, read func(context.Context) (api.Status, error), 
 			if ctx.Err() == nil || seen == NoResponse {
 				seen = err.Error()
 			}
-		case s.Term < newest:
+		case s.Term < newest && !acceptsWithoutTerm(conditions, s):
 			seen = fmt.Sprintf("%s is in term %d, which is older than term %d", words.Or(s.Observer), s.Term, newest)
 		default:
-			newest = s.Term
+			newest = max(newest, s.Term)
 			var held bool
 			if held, seen = all(conditions, s); held {
 				return s, seen, nil
@@ -209,6 +211,12 @@ func Await(ctx context.Context, read func(context.Context) (api.Status, error), 
 			return s, seen, err
 		}
 	}
+}
+
+// acceptsWithoutTerm reports whether s comes from a member with an empty data directory, which has no term, and all
+// conditions allow for that.
+func acceptsWithoutTerm(conditions []Condition, s api.Status) bool {
+	return s.ClusterID == "" && !slices.ContainsFunc(conditions, func(c Condition) bool { return !c.allowsEmpty })
 }
 
 // all reports whether every condition holds in s: with what each shows, or with what the first shows that does not.

@@ -33,7 +33,7 @@ func RestartSteps(m api.Region, predicted forecast.Restart, a Args) (steps []Ste
 	restart := Step{
 		Name: "restart " + m.Name, Command: a.Restart(m),
 		Until: []string{fmt.Sprintf("member=%s:boot=%d", m.Name, boot+1)}, Within: restartWithin + a.Down,
-		restarted: memberIdentity{name: m.Name, id: m.ID},
+		restarted: identityOf(m),
 	}
 	if predicted.CanServe {
 		restart.Until = append(restart.Until, "member="+m.Name+":ready")
@@ -46,27 +46,54 @@ func RestartSteps(m api.Region, predicted forecast.Restart, a Args) (steps []Ste
 	return append(steps, restart), nil
 }
 
-// memberIdentity identifies one data directory of a member. A member that starts with an empty one gets a new id.
-type memberIdentity struct{ name, id string }
+// memberIdentity identifies one data directory of a member. A member that starts with an empty one has a new incarnation at
+// once, and gets a new id when it is admitted.
+type memberIdentity struct{ name, id, incarnation string }
 
-// orReplaced returns c, extended to hold if c waits for a boot count of m and m responds under a new id. Boot counts start
-// again at 1 in a new data directory.
-func (c Condition) orReplaced(m memberIdentity) Condition {
+func identityOf(r api.Region) memberIdentity {
+	m := memberIdentity{name: r.Name, id: r.ID}
+	if r.Incarnation != nil {
+		m.incarnation = *r.Incarnation
+	}
+	return m
+}
+
+// orEmptied returns c, which may be a condition of m's restart, extended to hold if m has come back with an empty data
+// directory. Its boot count then starts again at 1, and it cannot become ready until a quorum admits it.
+func (c Condition) orEmptied(m memberIdentity) Condition {
 	isBootCount := strings.HasPrefix(c.text, "member="+m.name+":boot=")
-	if m.id == "" || !isBootCount {
+	isReadiness := c.text == "member="+m.name+":ready"
+	if !isBootCount && !isReadiness {
 		return c
 	}
 
-	isReplacement := func(r api.Region) bool {
-		hasNewID := r.ID != "" && r.ID != m.id
-		return r.Name == m.name && r.Reachable && hasNewID
-	}
-	return Condition{text: c.text, holds: func(s api.Status) (bool, string) {
-		if slices.ContainsFunc(s.Regions, isReplacement) {
-			return true, m.name + " has joined again under a new id"
+	return Condition{text: c.text, allowsEmpty: true, holds: func(s api.Status) (bool, string) {
+		for _, r := range s.Regions {
+			if r.Name != m.name || !r.Reachable {
+				continue
+			}
+
+			now := identityOf(r)
+			hasNewID := m.id != "" && now.id != "" && now.id != m.id
+			hasNewDirectory := now.incarnation != m.incarnation
+			switch {
+			case isBootCount && hasNewID:
+				return true, m.name + " has joined again under a new id"
+			case awaitsAdmission(s, r) && (isReadiness || hasNewDirectory):
+				return true, m.name + " has an empty data directory, and waits for other voters"
+			}
 		}
 		return c.holds(s)
 	}}
+}
+
+// awaitsAdmission reports whether r runs with an empty data directory, and too few voters are up to admit it.
+func awaitsAdmission(s api.Status, r api.Region) bool {
+	// If no member with data responds, the status has no roster to compare r's directory with.
+	isEmpty := s.ClusterID == "" || slices.ContainsFunc(s.Health.Reasons, func(x api.Reason) bool {
+		return x.Code == api.ReasonEmpty && x.Member == r.Name
+	})
+	return isEmpty && s.Quorum.Up < s.Quorum.Needed
 }
 
 // transferAway returns the step that transfers leadership from a leader that is about to be stopped.

@@ -584,7 +584,7 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 		if err != nil {
 			return Inconclusive, text + ": " + err.Error()
 		}
-		conditions = append(conditions, c.orReplaced(s.restarted))
+		conditions = append(conditions, c.orEmptied(s.restarted))
 	}
 	see := func(seen string) { r.See(s, seen) }
 	seen := ""

@@ -3,6 +3,7 @@
 package operator
 
 import (
+	"fmt"
 	"net/http"
 	"path"
 	"path/filepath"
@@ -243,5 +244,117 @@ func TestRestart_AcceptsTheReplacementOfADeletedDirectory(t *testing.T) {
 		if exit, output, restarted := c.restartByCommand(m, func() {}); exit != exitcode.OK || !restarted {
 			c.fail("the restart exits with %d:\n%s", exit, output)
 		}
+	})
+}
+
+// stopMajority leaves the first member without a quorum, and with 20 queued views of the item "lamp".
+func (c *cluster) stopMajority() (survivor *machine) {
+	survivor = c.machines[0]
+	c.acknowledgesWrite(survivor, "lamp")
+	c.kill(c.machines[1])
+	c.kill(c.machines[2])
+	pass(settleTime)
+
+	c.queueViews(survivor, "lamp", 20)
+	return survivor
+}
+
+func TestDeletedOutbox_IsWrittenAgain(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		m := c.stopMajority()
+		if err := c.site.(*Simulated).machines[m.name].disk.RemoveAll(path.Join(simulatedDir, "outbox")); err != nil {
+			c.fail("%v", err)
+		}
+		pass(2 * time.Second)
+
+		c.kill(m)
+		for _, stopped := range c.machines {
+			c.mustStart(stopped)
+		}
+		pass(rescueTime)
+		c.wantHandedOver(m, c.machines[1], "lamp", 20)
+	})
+}
+
+func TestDeletedDirectory_ProtectsItsQueueAtOnce(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		c.site.Delete(c.stopMajority().name)
+
+		for range 20 {
+			c.want(exitcode.Refused, "members restart {0} --exec false --yes", "20 queued ack=local writes", "nothing changed")
+			pass(400 * time.Millisecond)
+		}
+	})
+}
+
+// The outbox fails a few seconds before the member is quarantined.
+func TestDeletedDirectory_IsNotExplainedAsAFailedOutbox(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		m := c.machines[2]
+		c.deleteDirectory(m)
+		c.request(http.MethodPost, c.url(m)+"/signals?ack=local", map[string]string{"item": "lamp", "signal": "view"})
+
+		for range 10 {
+			c.want(exitcode.OK, "status", "next: Files are missing on "+m.name)
+			c.want(exitcode.OK, "why {2}", "next: Files are missing on "+m.name)
+			pass(time.Second)
+		}
+	})
+}
+
+// An empty member cannot be admitted, or become ready, before the other voters have a quorum.
+func TestRestart_AcceptsAnEmptyMemberThatWaitsForVoters(t *testing.T) {
+	states := map[string]func(*cluster, *machine){
+		"running":     func(*cluster, *machine) {},
+		"quarantined": func(c *cluster, m *machine) { c.site.Delete(m.name) },
+		"stopped":     (*cluster).kill,
+	}
+
+	for state, prepare := range states {
+		for othersDown := 1; othersDown <= 2; othersDown++ {
+			if state == "stopped" && othersDown == 2 { // Without any response, the command needs an override.
+				continue
+			}
+
+			t.Run(fmt.Sprintf("%s, %d others down", state, othersDown), func(t *testing.T) {
+				scenario(t, Incident{Voters: 3}, func(c *cluster) {
+					m := c.machines[0]
+					m.clusterID = c.id
+					for _, other := range c.machines[1 : 1+othersDown] {
+						c.kill(other)
+					}
+					prepare(c, m)
+					pass(time.Minute)
+
+					// The second restart finds the member empty already.
+					for _, whileDown := range []func(){func() { c.site.Wipe(m.name) }, func() {}} {
+						exit, output, restarted := c.restartByCommand(m, whileDown, "--override", "quorum", "--override", "clients")
+						if exit != exitcode.OK || !restarted {
+							c.fail("the restart exits with %d:\n%s", exit, output)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// A recovery can lose writes, so the advice suggests it only once the voter has had time to restart.
+func TestCorruptLog_AndADeadVoterLeadToARecoveryAfterAMinute(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		dead, corrupt := c.machines[0], c.machines[1]
+		c.writeItems(dead, "desk", 3)
+		c.kill(corrupt)
+		c.kill(dead)
+		corruptEntryOf("desk-2")(c, c.site.(*Simulated).machines[corrupt.name].disk)
+		c.mustStart(corrupt)
+
+		pass(10 * time.Second)
+		c.want(exitcode.OK, "status", "Start tidald on {0}. To begin: tidalctl members restart {0}")
+
+		pass(time.Minute)
+		const advice = "Start tidald on {0}. If the data is gone: tidalctl recover plan"
+		c.want(exitcode.OK, "status", advice)
+		c.want(exitcode.OK, "why {0}", advice)
 	})
 }
