@@ -94,6 +94,9 @@ func quarantineDocument(s api.Status, source client.Source, name string, command
 					row.Try = append(row.Try, commands("first save its "+words.Plural(r.Outbox.Waiting(), "queued write")+": "+rescue))
 				}
 				for _, step := range api.Remedies(r.Quarantine.Cause, r.Name) {
+					if s.Leader == nil && step == "tidalctl reseed "+r.Name {
+						step = "a reseed needs a leader, so restore the quorum first: tidalctl status"
+					}
 					row.Try = append(row.Try, commands(step))
 				}
 			}

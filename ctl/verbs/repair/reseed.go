@@ -41,8 +41,8 @@ expire that feed, so it requires --override=last_copy.
 The member's shard replicas are not affected. Use --shard to replace one of them instead.
 Restarting the member cancels a shard reseed.
 
-If the whole data directory is lost, a reseed does not help; see "tidalctl members
-replace".
+A reseed needs a leader, even with --from. If the whole data directory is lost, a reseed does
+not help; see "tidalctl members replace".
 
 There is no time limit unless you pass --timeout. If there is no progress for
 --stall-timeout, the command exits with 124 and the reseed remains pending.`,

@@ -212,24 +212,55 @@ func (o Repair) reseedChecks(ctx context.Context, s lifecycle.Status, from strin
 			disk.OK, disk.Detail = false, fmt.Sprintf("%v; the disk has lost the member's identity, which a reseed does not restore: stop tidald on %s, move its data directory away, and start it again", err, o.name)
 		}
 	}
-	source := api.Check{Code: api.CheckSource, Detail: "no other member with intact data responds"}
-	if from != "" {
-		source.Detail = from + " does not respond, or is quarantined"
+	return []api.Check{heals, disk, sourceCheck(o.opts.Cluster.Reports(ctx), o.name, from)}
+}
+
+// sourceCheck checks that the member called self can fetch a snapshot, from the member called from unless that is empty.
+func sourceCheck(reports []status.Report, self, from string) api.Check {
+	leader := reportedLeader(reports)
+	sources := slices.DeleteFunc(slices.Clone(reports), func(r status.Report) bool {
+		isChosen := from == "" || r.Member.Name == from
+		return r.Member.Name == self || !isChosen || !r.Sound()
+	})
+
+	check := api.Check{Code: api.CheckSource}
+	switch {
+	case len(sources) == 0 && from != "":
+		check.Detail = from + " does not respond, or is quarantined"
+	case len(sources) == 0:
+		check.Detail = "no other member with intact data responds"
+	case leader == "":
+		check.Detail = "a reseed needs a leader, and no member that responds has one"
+	default:
+		// A reseed tries the leader first.
+		i := max(0, slices.IndexFunc(sources, func(r status.Report) bool { return r.Member.ID == leader }))
+		check.OK = true
+		check.Detail = sources[i].Member.Name + " responds and has intact data"
 	}
-	for _, r := range o.opts.Cluster.Reports(ctx) {
-		if name := r.Member.Name; name != o.name && (from == "" || name == from) && r.Sound() {
-			source.OK, source.Detail = true, name+" responds and has intact data"
-			break
+	return check
+}
+
+// reportedLeader returns the id of the leader with the highest term in reports, or "" if no member has a leader.
+func reportedLeader(reports []status.Report) (id string) {
+	var term uint64
+	for _, r := range reports {
+		if r.Local == nil {
+			continue
+		}
+		for _, g := range r.Local.Groups {
+			if g.Group == api.LogGroup && g.Leader != nil && g.Term > term {
+				id, term = *g.Leader, g.Term
+			}
 		}
 	}
-	return []api.Check{heals, disk, source}
+	return id
 }
 
 func reseedRefusal(region string, checks []api.Check, c api.Check) *api.Problem {
 	code, try := api.CodeNotHealed, "tidalctl quarantine show "+region
 	switch c.Code {
 	case api.CheckSource:
-		code = api.CodeNoSource
+		code, try = api.CodeNoSource, "tidalctl status"
 	case api.CheckLinks:
 		code, try = api.CodeBadLinks, "tidalctl status"
 	case api.CheckDrained:
