@@ -44,9 +44,13 @@ type RecoverView struct {
 	StateUnreadable bool `json:"state_unreadable,omitempty"`
 	// LastIntact is the last readable entry if the log is corrupt. Last is then the last entry in the state.
 	LastIntact *EntryRef `json:"last_intact,omitempty"`
+	// LastWritten is the last entry in a quarantined member's log, readable or not.
+	LastWritten *EntryRef `json:"last_written,omitempty"`
+	// LogEndUnknown is set instead of LastWritten if the end of the log is too corrupt to identify, or is missing.
+	LogEndUnknown bool `json:"log_end_unknown,omitempty"`
 }
 
-// LogEnd returns the last entry in the member's log, even if corruption precedes it.
+// LogEnd returns the last readable entry in the member's log, even if corruption precedes it.
 func (v RecoverView) LogEnd() EntryRef {
 	if v.LastIntact != nil {
 		return *v.LastIntact

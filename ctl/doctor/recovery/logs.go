@@ -15,7 +15,7 @@ func compareLogs(a, b api.EntryRef) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// NewerLogs returns the views of the members whose logs are more up to date than that of p's survivor, newest first. Those
+// NewerLogs returns the views of the members whose logs may be more up to date than that of p's survivor, newest first. Those
 // logs may hold acknowledged writes, but are corrupt or have no usable state. A corrupt log may be the survivor's own.
 func NewerLogs(p api.RecoverPlan, survivor api.RecoverView, views []api.RecoverView) (newer []api.RecoverView) {
 	for _, v := range views {
@@ -30,8 +30,35 @@ func NewerLogs(p api.RecoverPlan, survivor api.RecoverView, views []api.RecoverV
 	return newer
 }
 
-// HasMore reports whether v's log is more up to date than the one that p keeps.
-func HasMore(v api.RecoverView, p api.RecoverPlan) bool { return compareLogs(v.LogEnd(), p.End()) > 0 }
+// HasMore reports whether v's log, including its unreadable entries, may be more up to date than the one that p keeps.
+func HasMore(v api.RecoverView, p api.RecoverPlan) bool {
+	// No entry has a later term than its member, and a log that reaches a later term has every committed entry before it.
+	if isEndUnknown(v) && v.Term >= p.End().Term {
+		return true
+	}
+	return compareLogs(knownEnd(v), p.End()) > 0
+}
+
+// HasMoreReadable reports whether the readable entries in v's log go beyond the log that p keeps.
+func HasMoreReadable(v api.RecoverView, p api.RecoverPlan) bool {
+	return compareLogs(v.LogEnd(), p.End()) > 0
+}
+
+// knownEnd returns the newest entry that v is known to have stored, readable or not.
+func knownEnd(v api.RecoverView) api.EntryRef {
+	ends := []api.EntryRef{v.Last, v.LogEnd()}
+	if v.LastWritten != nil {
+		ends = append(ends, *v.LastWritten)
+	}
+	return slices.MaxFunc(ends, compareLogs)
+}
+
+// isEndUnknown reports whether v's log may go beyond knownEnd.
+func isEndUnknown(v api.RecoverView) bool {
+	// A member of the last release reports nothing about a corrupt log.
+	isCorrupt := v.Quarantine != nil && v.Quarantine.Cause == "log_corrupt"
+	return v.LogEndUnknown || isCorrupt && v.LastWritten == nil
+}
 
 // KeepsMore reports whether a keeps a more up-to-date log than b.
 func KeepsMore(a, b api.RecoverPlan) bool { return compareLogs(a.End(), b.End()) > 0 }
@@ -115,9 +142,13 @@ func CorruptAfter(end api.EntryRef) error {
 
 // Lacks describes the entries in newer's log that p lacks.
 func Lacks(p api.RecoverPlan, newer api.RecoverView) string {
-	end, last := p.End(), newer.LogEnd()
+	end, last := p.End(), knownEnd(newer)
 	text := fmt.Sprintf("%s's log ends at index %d in term %d, and the recovered log at index %d in term %d",
 		newer.Name, last.Index, last.Term, end.Index, end.Term)
+	if isEndUnknown(newer) {
+		text = fmt.Sprintf("the end of %s's log is unreadable or missing (its last known entry is at index %d in term %d), and the recovered log ends at index %d in term %d",
+			newer.Name, last.Index, last.Term, end.Index, end.Term)
+	}
 	if newer.CommitIndex <= end.Index {
 		return text + ", so it may have acknowledged writes that the recovery lacks"
 	}
@@ -127,19 +158,19 @@ func Lacks(p api.RecoverPlan, newer api.RecoverView) string {
 }
 
 // UnreadLogs returns the names of the members that p gives up without having seen their logs, although they are running and
-// their quarantine leaves the log intact.
+// their quarantine may leave entries in the log.
 func UnreadLogs(p api.RecoverPlan, statuses []api.LocalStatus) (names []string) {
-	hasIntactLog := func(g api.GroupStatus) bool {
+	mayHaveEntries := func(g api.GroupStatus) bool {
 		q := g.Quarantine
 		if q == nil || q.EndsWith == api.EndsWithReplacement {
 			return false
 		}
-		return slices.Contains([]string{"divergent", "state_error", "no_room", "upgrade_required"}, q.Cause)
+		return slices.Contains([]string{"divergent", "state_error", "no_room", "upgrade_required", "log_corrupt"}, q.Cause)
 	}
 
 	for _, m := range p.GivesUp {
 		isUnread := func(s api.LocalStatus) bool {
-			return s.ClusterID == p.ClusterID && s.ID == m.ID && slices.ContainsFunc(s.Groups, hasIntactLog)
+			return s.ClusterID == p.ClusterID && s.ID == m.ID && slices.ContainsFunc(s.Groups, mayHaveEntries)
 		}
 		if m.Why == whyAbsent && slices.ContainsFunc(statuses, isUnread) {
 			names = append(names, m.Name)

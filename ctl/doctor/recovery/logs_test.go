@@ -96,11 +96,12 @@ func TestUnreadLogs(t *testing.T) {
 		status("2", "state_error", api.EndsWithReseed),
 		status("3", "state_error", api.EndsWithReplacement),
 		status("4", "log_corrupt", api.EndsWithReseed),
+		status("5", "committed_missing", api.EndsWithReseed),
 	}
 
 	p, err := Plan([]api.RecoverView{lostCluster(5, 1, 5, 9)}, 7, time.Time{})
-	if got := UnreadLogs(p, statuses); err != nil || !slices.Equal(got, []string{"b"}) {
-		t.Errorf("got %q, %v, want b", got, err)
+	if got := UnreadLogs(p, statuses); err != nil || !slices.Equal(got, []string{"b", "d"}) {
+		t.Errorf("got %q, %v, want b and d", got, err)
 	}
 }
 
@@ -111,6 +112,7 @@ func TestPlanWithLog_UsesACorruptLog(t *testing.T) {
 	for survivorName, stateEnd := range map[string]uint64{"a": 4, "b": 12} {
 		corrupt := quarantined(lostCluster(3, 2, 5, stateEnd), "log_corrupt")
 		corrupt.LastIntact = &api.EntryRef{Term: 5, Index: 20}
+		corrupt.LastWritten = corrupt.LastIntact
 		views := []api.RecoverView{lostCluster(3, 1, 5, 9), corrupt}
 
 		p, err := Plan(views, 7, time.Time{})
@@ -130,6 +132,29 @@ func TestPlanWithLog_UsesACorruptLog(t *testing.T) {
 			if err != nil || withLog.End() != log.Last || HasMore(corrupt, withLog) != wantMore {
 				t.Errorf("survivor %s, entries up to index %d: %+v, %v", survivorName, end, withLog, err)
 			}
+		}
+	}
+}
+
+func TestHasMore_CountsUnreadableEntries(t *testing.T) {
+	t.Parallel()
+	entry := func(term, index uint64) *api.EntryRef { return &api.EntryRef{Term: term, Index: index} }
+	corrupt := &api.Quarantine{Cause: "log_corrupt"}
+	p := api.RecoverPlan{Last: *entry(5, 20)}
+
+	for name, tc := range map[string]struct {
+		view api.RecoverView
+		want bool
+	}{
+		"the plan lacks the corrupt entry": {api.RecoverView{Term: 5, LastIntact: entry(5, 20), LastWritten: entry(5, 21), Quarantine: corrupt}, true},
+		"the plan has the corrupt entry":   {api.RecoverView{Term: 5, LastIntact: entry(5, 19), LastWritten: entry(5, 20), Quarantine: corrupt}, false},
+		"the state is ahead of the log":    {api.RecoverView{Term: 5, Last: *entry(5, 21), LastIntact: entry(5, 19), LastWritten: entry(5, 19)}, true},
+		"an unknown end":                   {api.RecoverView{Term: 5, LastIntact: entry(5, 9), LogEndUnknown: true}, true},
+		"an unknown end in an older term":  {api.RecoverView{Term: 4, LastIntact: entry(4, 9), LogEndUnknown: true}, false},
+		"a member of the last release":     {api.RecoverView{Term: 5, Last: *entry(5, 9), Quarantine: corrupt}, true},
+	} {
+		if got := HasMore(tc.view, p); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
 		}
 	}
 }

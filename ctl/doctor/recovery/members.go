@@ -15,6 +15,16 @@ func IsRunning(p api.RecoverPlan, m api.RecoverMember, statuses []api.LocalStatu
 	return slices.ContainsFunc(statuses, func(s api.LocalStatus) bool { return s.ClusterID == p.ClusterID && s.ID == m.ID })
 }
 
+// ToStop returns the labels of the running members that p gives up. The survivor refuses p until they have been stopped.
+func ToStop(p api.RecoverPlan, statuses []api.LocalStatus) (labels []string) {
+	for _, m := range p.GivesUp {
+		if IsRunning(p, m, statuses) {
+			labels = append(labels, Label(p, m))
+		}
+	}
+	return labels
+}
+
 // UnfinishedRestore returns the id of a restore that has emptied a voter whom p gives up, and that voter's name. Its data
 // is not lost, but has been moved aside. Both results are empty if there is no such voter.
 func UnfinishedRestore(p api.RecoverPlan, statuses []api.LocalStatus) (id, voter string) {

@@ -69,8 +69,8 @@ recovery lifts the quarantine.
 
 A member whose state is corrupt cannot be the survivor, but its log may be the most recent.
 Start it before you make the plan, which then includes the entries that the survivor lacks.
-The same goes for the intact entries in a corrupt log. If the plan cannot include them all,
-the command fails, unless you accept their loss with --override=newer_log.
+The same goes for the intact entries in a corrupt log. If such a log may have entries that the
+plan cannot include, the command fails, unless you accept their loss with --override=newer_log.
 
 The plan also lists shards that have no replica on any remaining member. Such a shard is
 rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
@@ -194,11 +194,16 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err := writePlan(f.IO.Out, file, answer.Plan); err != nil {
 		return ctl.Failed(notMade, err)
 	}
+
+	var stop string
+	if members := recovery.ToStop(p, running); len(members) > 0 {
+		stop = "stop " + strings.Join(members, " and ") + ", "
+	}
 	if file == iostreams.Standard {
-		f.Note("read the plan, and then pass it to: tidalctl recover apply - --confirm=" + words.Quote(p.Survivor.Name))
+		f.Note("read the plan, " + stop + "and then pass the plan to: tidalctl recover apply - --confirm=" + words.Quote(p.Survivor.Name))
 		return f.FinishBesideFile(planDocument(answer))
 	}
-	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
+	f.Note("wrote " + file + "; read it, " + stop + "and then run: tidalctl recover apply " + words.Quote(file))
 	return f.Printer().Print(planDocument(answer))
 }
 

@@ -30,7 +30,7 @@ func includeNewestLog(ctx context.Context, f *kit.Factory, p api.RecoverPlan, vi
 
 	failures := make([]error, len(newer))
 	for i, source := range newer {
-		if !recovery.HasMore(source, p) {
+		if !recovery.HasMoreReadable(source, p) {
 			break
 		}
 

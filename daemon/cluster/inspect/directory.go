@@ -45,6 +45,8 @@ type Directory struct {
 	Digest  state.Digest  // of the state at Applied; version 0: none is kept
 	// LastIntact is the last entry that can still be read if the log is corrupt, and zero otherwise.
 	LastIntact ident.EntryID
+	// LastWritten is the log's last entry, readable or not. It is nil if corruption or an error hides where the log ends.
+	LastWritten *ident.EntryID
 	// Roster and Conf are the membership at the end of the log, committed or not. Those of another group
 	// than 0 have no roster. If the state cannot be read, Roster is the newest one in the log, if any.
 	Roster membership.Roster
@@ -174,10 +176,16 @@ func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, er
 	}
 	if v.Damage != nil {
 		d.find(FindingLogCorrupt, fmt.Sprintf("segment %s, offset %d: %s", v.Damage.Segment, v.Damage.Offset, v.Damage.Detail))
-		if v.Damage.Kind == DamageLog {
-			d.LastIntact, err = log.lastIntact(fs)
-		}
+	}
+	if v.Damage != nil && v.Damage.Kind == DamageLog {
+		remains, err := log.Remains(fs)
+		d.LastIntact, d.LastWritten = remains.LastIntact, remains.LastWritten
 		return nil, err
+	}
+
+	d.LastWritten = new(v.Recovered.Last)
+	if v.Damage != nil {
+		return nil, nil
 	}
 	hs := v.Recovered.HardState
 	d.Log, d.Last, d.Term, d.Commit = true, v.Recovered.Last, max(hs.GetTerm(), g.Vote.Term), hs.GetCommit()

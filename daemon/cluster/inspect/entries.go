@@ -89,7 +89,7 @@ func (l Log) ReadTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 func (l Log) salvageTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 	var t Tail
 	size := 0
-	err := wal.Salvage(fs, l.Dir, func(previous ident.EntryID, entries []wal.EntryInfo) error {
+	_, err := wal.Salvage(fs, l.Dir, func(previous ident.EntryID, entries []wal.EntryInfo) error {
 		for len(entries) > 0 && entries[0].ID.Index <= after {
 			previous, entries = entries[0].ID, entries[1:]
 		}
@@ -121,13 +121,9 @@ func (l Log) salvageTail(fs vfs.FS, after uint64, maxBytes int) (Tail, error) {
 	return t, nil
 }
 
-// lastIntact returns the last entry that can still be read from a corrupt log, or zero if there is none.
-func (l Log) lastIntact(fs vfs.FS) (last ident.EntryID, err error) {
-	err = wal.Salvage(fs, l.Dir, func(_ ident.EntryID, entries []wal.EntryInfo) error {
-		last = entries[len(entries)-1].ID
-		return nil
-	})
-	return last, err
+// Remains returns where the log ends, even if it is corrupt.
+func (l Log) Remains(fs vfs.FS) (wal.Remains, error) {
+	return wal.Salvage(fs, l.Dir, func(ident.EntryID, []wal.EntryInfo) error { return nil })
 }
 
 // cloneEntry returns a copy of e that stays valid after the scan.

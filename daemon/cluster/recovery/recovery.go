@@ -143,6 +143,9 @@ type Extent struct {
 	StateUnreadable bool
 	// LastIntact is the last readable entry of a corrupt log, and zero for any other log.
 	LastIntact ident.EntryID
+	// LastWritten is the last entry in a quarantined replica's log, readable or not. It is nil if that log's end is unknown,
+	// and for a sound replica.
+	LastWritten *ident.EntryID
 }
 
 // Options configures New. Every field is required.
@@ -202,7 +205,7 @@ func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, er
 	s := Extent{
 		Identity: r.opts.Dir.Member(), Term: max(d.Term, d.Vote.Term, d.Applied.Term), Last: d.Last, Applied: d.Applied.Index, Commit: max(d.Commit, d.Applied.Index),
 		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Features: d.Features, Quarantine: &q.Quarantine,
-		LastWrite: d.LastWrite, StateUnreadable: !d.State, LastIntact: d.LastIntact,
+		LastWrite: d.LastWrite, StateUnreadable: !d.State, LastIntact: d.LastIntact, LastWritten: d.LastWritten,
 	}
 	if !d.Log || d.Last.Index < d.Applied.Index {
 		s.Last, s.Commit = d.Applied, d.Applied.Index

@@ -17,8 +17,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/replication/apply"
 )
 
-// maxTailBytes bounds the uncompressed entries in a plan, which the survivor holds in memory and writes as one frame.
-const maxTailBytes = 128 << 20
+// MaxTailBytes bounds the uncompressed entries in a plan, which the survivor holds in memory and writes as one frame.
+const MaxTailBytes = 128 << 20
 
 // LogTail returns the entries after an index in the log on this member's disk, as inspect.Log.ReadTail does. It needs
 // neither an open replica nor a readable state.
@@ -37,7 +37,7 @@ func (r *Recoverer) tailOf(own Extent, after uint64) (inspect.Tail, error) {
 		return inspect.Tail{}, err
 	}
 
-	tail, err := log.ReadTail(r.opts.FS, after, maxTailBytes)
+	tail, err := log.ReadTail(r.opts.FS, after, MaxTailBytes)
 	if err != nil {
 		return inspect.Tail{}, err
 	}
@@ -62,7 +62,7 @@ func EncodeTail(t inspect.Tail) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(message) > maxTailBytes {
+	if len(message) > MaxTailBytes {
 		return nil, inspect.ErrTailTooLarge
 	}
 
@@ -84,11 +84,11 @@ func DecodeTail(data []byte) (inspect.Tail, error) {
 	if err != nil {
 		return inspect.Tail{}, err
 	}
-	encoded, err := io.ReadAll(io.LimitReader(r, maxTailBytes+1))
+	encoded, err := io.ReadAll(io.LimitReader(r, MaxTailBytes+1))
 	if err != nil {
 		return inspect.Tail{}, err
 	}
-	if len(encoded) > maxTailBytes {
+	if len(encoded) > MaxTailBytes {
 		return inspect.Tail{}, inspect.ErrTailTooLarge
 	}
 

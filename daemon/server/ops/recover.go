@@ -28,6 +28,11 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 	if s.LastIntact.Index != 0 {
 		v.LastIntact = new(entryRef(s.LastIntact))
 	}
+	if s.LastWritten != nil {
+		v.LastWritten = new(entryRef(*s.LastWritten))
+	}
+	v.LogEndUnknown = s.Quarantine != nil && s.LastWritten == nil
+
 	if r, err := o.opts.Replica(); err == nil {
 		local := o.opts.Self.Local()
 		v.Copies = slices.DeleteFunc(v.Copies, func(n int) bool { c, _ := copyIn(local, n); return c.State != api.CopyReady })
@@ -62,8 +67,9 @@ func (o Repair) RecoverLog(after uint64) (api.RecoverLog, error) {
 	}
 
 	if errors.Is(err, inspect.ErrTailTooLarge) {
-		return api.RecoverLog{}, api.BadField("after_index", "the entries after index %d do not fit in a plan, which holds %d MiB of compressed entries",
-			after, api.MaxRecoverLogBytes>>20)
+		return api.RecoverLog{}, api.BadField("after_index", "the entries after index %d do not fit in a plan, which holds %d MiB of entries and %d MiB after compression; "+
+			"start a member that is less far behind and make a new plan, or restore a backup",
+			after, recovery.MaxTailBytes>>20, api.MaxRecoverLogBytes>>20)
 	}
 	if _, isMissing := errors.AsType[*inspect.NotFoundError](err); isMissing {
 		return api.RecoverLog{}, lifecycle.ErrNoData
