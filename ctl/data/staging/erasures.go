@@ -75,6 +75,9 @@ func missingErasures(stored archive.StoredErasures, after ident.Stamp) (_ entity
 	}
 
 	included := slices.DeleteFunc(slices.Clone(stored.Own), func(e entity.Erasure) bool { return e.Stamp >= after })
+	for i := range included {
+		included[i].Private = false // Another history may have the same deletion as a public one, which erases nothing more.
+	}
 	missing := stored.Users.For(salt).Without(included)
 	if salt != (entity.Salt{}) {
 		return missing, true

@@ -60,3 +60,26 @@ func TestPlanErasures_CountsTheEarlierDeletionsOfAClone(t *testing.T) {
 		t.Errorf("got %+v, %v; want exactly the user that only the clone has deleted", got, err)
 	}
 }
+
+// A restore to a log that cannot hide deletions from limited keys repeats them as public ones.
+func TestPlanErasures_DoesNotCountADeletionThatAnotherHistoryHasMadePublic(t *testing.T) {
+	t.Parallel()
+	noon := time.Date(2026, 12, 25, 12, 0, 0, 0, time.UTC)
+	stamp := ident.MakeStamp(noon.Add(-time.Hour).UnixMilli())
+
+	const original, restored = "aaaaaaaa", "bbbbbbbb"
+	store := backup.Dir{Path: t.TempDir()}
+	for history, isPrivate := range map[string]bool{original: true, restored: false} {
+		set := entity.Erasures{{Salt: entity.Salt{1}, User: entity.User{1}, Deletion: entity.Deletion{Stamp: stamp, Private: isPrivate}}}
+		if err := archive.PutErasures(t.Context(), store, archive.Segment{History: history, Last: 9, Until: noon}, set); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	r := archive.Resolved{LastWrite: noon}
+	r.Backup.History = original
+	got, err := PlanErasures(t.Context(), store, r)
+	if err != nil || got.Users != 0 || got.hasEarlier {
+		t.Errorf("got %+v, %v; want no users", got, err)
+	}
+}
