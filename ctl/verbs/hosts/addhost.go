@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/hosts/hoststep"
 	"github.com/tidaldb/tidal/ctl/hosts/job"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
+	"github.com/tidaldb/tidal/daemon/base/aside"
 )
 
 // checkHost refuses a host that is unreachable or belongs to another member, before it gets any secret.
@@ -58,13 +60,19 @@ func (o *addOptions) checkContents(ctx context.Context, j *job.Job) error {
 	}
 
 	if _, belongs := j.Roster.Named(o.Member.Name); report.HasData && !belongs {
-		moveAway := "sudo systemctl stop tidald && sudo mv -T " + words.Quote(report.DataDir) + " " + words.Quote(report.DataDir+".old")
 		return &cmderr.RefusedError{
-			Code: "has_data", Try: []string{moveAway + "  # on that host; then rerun the command"},
+			Code: "has_data", Try: []string{moveAside(report.DataDir, time.Now()) + "  # on that host; then rerun the command"},
 			Detail: report.DataDir + " on " + o.Member.Host() + " has the data of a removed member or of another cluster",
 		}
 	}
 	return nil
+}
+
+// moveAside returns the command that moves a host's data to where its next member recognizes it as old data, and so
+// reports that it may hold deleted users.
+func moveAside(dataDir string, now time.Time) string {
+	oldData := aside.Path(dataDir, false, aside.OldDataPrefix+now.UTC().Format("20060102T150405Z"))
+	return "sudo systemctl stop tidald && sudo mv -T " + words.Quote(dataDir) + " " + words.Quote(oldData)
 }
 
 // requiredCapabilities returns what the cluster's log uses, or nil if that cannot be read.
