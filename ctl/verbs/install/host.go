@@ -244,7 +244,7 @@ func refusal(err error, b *bundle.Bundle) error {
 		refused.Detail += "; to keep the edit, refresh the cluster directory from this host; --overwrite discards it"
 		refused.Try = []string{ctl.Elsewhere(hostaccess.RefreshFrom(b.Member.Host(), b.Cluster), "the bundle was written; then repeat your change")}
 	case bundle.CodeOtherMember:
-		refused.Detail += "; --overwrite replaces the files anyway"
+		refused.Detail += "; to replace the files anyway, run tidalctl bundle install BUNDLE --overwrite on this host"
 	case bundle.CodeNoCertificate:
 		refused.Try = []string{ctl.Elsewhere("tidalctl bundle add "+b.Member.Name+"="+b.Member.Spec()+" --move", "the bundle was written; it issues one")}
 	case bundle.CodeFileElsewhere:
