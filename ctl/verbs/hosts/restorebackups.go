@@ -33,6 +33,8 @@ type resumedStore struct {
 	isTaken bool   // an agent has the lease, or is about to get it
 	agent   string // the agent that has saved the new cluster's first backup, if any has
 	failure string // why that has not happened, if an agent has said so
+
+	isForeign bool // the store's owner has not run on these hosts, so no agent will resume it
 }
 
 // awaitBackups waits until the agents have saved the restored cluster's first backups, or have had time to begin. The
@@ -76,7 +78,7 @@ func isSettled(stores []resumedStore, mayResume bool, waited time.Duration) bool
 
 	return !slices.ContainsFunc(stores, func(s resumedStore) bool {
 		switch {
-		case s.agent != "", s.paused && !mayResume:
+		case s.agent != "", s.paused && (!mayResume || s.isForeign):
 			return false
 		case s.isTaken && s.failure == "":
 			return true // The first backup is being saved.
@@ -100,6 +102,9 @@ func resumedStores(s api.Status) []resumedStore {
 				agent = b.Policy.Host
 			}
 			store.failure = agent + ": " + failures[agent]
+
+			owner := cmp.Or(backupagent.OtherOwner(s, b.Policy), b.Policy.ClusterID)
+			store.isForeign = !slices.Contains(replacedClusters(s), owner)
 		}
 		stores = append(stores, store)
 	}
@@ -144,7 +149,11 @@ func backupNotes(r *restoration.Restore, stores []resumedStore) (notes []string)
 		if len(r.Identity) > 0 { // A policy that names no recipients would trust whatever the store lists.
 			command += " --recipients-file FILE"
 		}
-		return []string{"backups are off; if no other cluster uses the store, run:", command}
+		return []string{
+			"backups are off",
+			"a copy, such as staging, needs a store of its own, and must never take over the original's",
+			"if this cluster replaces the original, run:", command,
+		}
 	}
 
 	for _, s := range stores {
