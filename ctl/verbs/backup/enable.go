@@ -153,6 +153,7 @@ func (o *enableOptions) preview(ctx context.Context, args []string) ([]api.Check
 	}
 	if p.host == nil {
 		names := kit.NamesOf(p.status.BackupAgents(), func(a api.BackupOffer) string { return a.Agent })
+		names = slices.Compact(slices.Sorted(slices.Values(names))) // A restarted agent and a former leader repeat a name.
 		agents = kit.Passed("agents", "backup agents are running on %s; they check the store only once it is enabled", strings.Join(names, ", "))
 		if len(names) == 0 {
 			agents = api.Check{Code: "agents", Detail: noAgents}
