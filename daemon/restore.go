@@ -99,7 +99,7 @@ func (d *Daemon) openBackup(ctx context.Context, oldData func() (map[string][]re
 		return nil, err
 	}
 	for _, member := range slices.Sorted(maps.Keys(byMember)) {
-		b.AddOldErasures(ctx, member, byMember[member], scratch)
+		b.AddOldData(ctx, member, byMember[member], scratch)
 	}
 
 	if len(b.MissingShards) > 0 {

@@ -3,6 +3,7 @@
 //	objects/7c/7c1f20aa…     one file of a state, named by its BLAKE3; none for an empty file
 //	backups/7c1f20aa….json   one backup: its files, by name and BLAKE3; written last
 //	locks/write-…, prune-…   one command that is changing the store
+//	policies/…               the cluster's backup policies; see PoliciesDirectory
 //
 // A store keeps every file once, whatever the number of backups that contain it. So each backup is complete, and only
 // new files are transferred: there are no increments that depend on each other.

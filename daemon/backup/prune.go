@@ -45,13 +45,13 @@ func unusedFiles(kept []Backup, has map[string]Entry, spared []string) (unused [
 	return unused
 }
 
-var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks|(log|erasures)/[0-9a-f]{8,64})/\.new-[0-9]+$`)
+var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks|policies|(log|erasures)/[0-9a-f]{8,64})/\.new-[0-9]+$`)
 
 // unfinished returns the temporary files of Put, which List hides and a killed command leaves behind.
 func (d Dir) unfinished() ([]Entry, error) {
 	root := os.DirFS(d.Path)
 	var all []Entry
-	for _, dir := range []string{objects + "/??", backups, locks, "log/*", "erasures/*"} {
+	for _, dir := range []string{objects + "/??", backups, locks, PoliciesDirectory, "log/*", "erasures/*"} {
 		names, err := fs.Glob(root, dir+"/.new-*")
 		if err != nil {
 			return nil, err

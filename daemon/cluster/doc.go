@@ -8,6 +8,7 @@
 //   - recovery recovers a cluster from quorum loss.
 //   - copies maintains the member's shard replicas.
 //   - outbox stores writes accepted without a leader (ack=local) until they reach the log.
+//   - policyitem keeps the backup policies in the replicated state.
 //   - inspect examines a data directory from outside the member.
 //
 // Start with package member, which connects these parts.

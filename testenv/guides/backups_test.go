@@ -106,6 +106,34 @@ func TestBackups_ResumeAfterARestoreWithAReboot(t *testing.T) {
 	o.RunAsRoot("db1", "tidalctl backup save "+store)
 }
 
+func TestBackups_KeepTheirLatestPoliciesInARestore(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1", "db4"))
+	if o == nil {
+		return
+	}
+
+	const store, second = "/backups/orders", "/backups/second"
+	o.run("tidalctl init prod db1", "tidalctl hosts start")
+	o.waitHealthy()
+	o.run("tidalctl keys issue backup --roles backup", "tidalctl backup enable "+store+" --keep 2")
+	o.run("ssh db1 sudo tidalctl backup list " + store + " -o name | head -1 > first")
+	o.run("tidalctl backup enable "+second, "tidalctl backup enable "+store+" --keep-within 365d")
+
+	const restore = "hosts restore " + store + "@$(cat first)"
+	const oneYear = "31536000000"
+
+	// New hosts have no old data, so the policies come from the store.
+	o.run("tidalctl init stage db4")
+	o.expect("tidalctl -c stage "+restore+" --confirm=stage", "backups to "+second+" are paused")
+	o.expect("tidalctl -c stage status -o json", oneYear)
+
+	// Only the old data has this change, because the store is no longer written to.
+	o.run("tidalctl -c prod backup disable --yes --store " + store)
+	o.expect("tidalctl -c prod "+restore+" --confirm=prod", "backups have resumed in "+second)
+	o.refused("tidalctl -c prod backup disable --yes --store "+store, exitcode.NotFound, store)
+	o.expect("tidalctl -c prod status -o json", oneYear)
+}
+
 func TestBackups_MakeAndRefreshAStagingCopy(t *testing.T) {
 	o := operate(t, hosts.Enter(t, "db1", "db4"))
 	if o == nil {

@@ -267,8 +267,8 @@ func isPlaintext(name string, content []byte) bool {
 		return true
 	}
 
-	// The file "objects" keeps older releases from creating that directory. The others are descriptions, markers and locks.
-	metadata := []string{".new-", backup.EncryptedMarker, "backups/.new-", "encrypted/backups/", "encrypted/locks/"}
+	// The file "objects" keeps older releases from creating that directory. The others are descriptions, markers, locks and policies.
+	metadata := []string{".new-", backup.EncryptedMarker, "backups/.new-", "encrypted/backups/", "encrypted/locks/", "encrypted/policies/"}
 	isMetadata := name == "objects" || slices.ContainsFunc(metadata, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 	return len(content) > 0 && !isMetadata && !bytes.HasPrefix(content, []byte(ageHeader))
 }

@@ -2,6 +2,7 @@ package backupagent
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -59,6 +60,27 @@ func MayServe(store api.BackupStore, f Findings) error {
 	case f.LastWrite.After(f.RestoredAt):
 		// The cluster that these hosts once belonged to lives on elsewhere, so this one is only a copy.
 		return &OtherClusterError{Owner: former}
+	}
+	return nil
+}
+
+// LostRetentionError means that the cluster has lost a change to a store's retention, as it can in a recovery.
+type LostRetentionError struct{ SetAt time.Time }
+
+func (e *LostRetentionError) Error() string {
+	return fmt.Sprintf("the cluster has lost the retention that was set at %s, so no backups are removed; "+
+		"set it again with backup enable and --keep or --keep-within", e.SetAt.UTC().Format(time.RFC3339))
+}
+
+// CheckRetention returns a *LostRetentionError if the policies in p's store have a later retention for it than p.
+func CheckRetention(p api.BackupPolicy, stored api.BackupPolicies) error {
+	recorded, _ := stored.Find(p.Store)
+
+	// Neither suffices alone: a recovered cluster reuses versions, and a leader's clock may have been ahead.
+	isLater := recorded.Version > p.Version && recorded.SetAt.After(p.SetAt)
+	differs := recorded.Keep != p.Keep || recorded.KeepWithinMS != p.KeepWithinMS
+	if isLater && differs {
+		return &LostRetentionError{SetAt: recorded.SetAt}
 	}
 	return nil
 }

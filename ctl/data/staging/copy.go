@@ -21,10 +21,10 @@ import (
 // cannot be checked against the store, because a replay may have produced them.
 const originFile = "origin"
 
-// Copy makes dir a verified, durable and unencrypted store for p, with the erasures of the original store and with
-// api.StagedTargetFile. It keeps the files in dir that it can use, and removes all others, so a call resumes an
-// interrupted one. If dir is complete already, Copy only refreshes its erasures, and succeeds even if the store is
-// unreadable. If store is an empty string, Copy only verifies dir.
+// Copy makes dir a verified, durable and unencrypted store for p, with the erasures and policies of the original store
+// and with api.StagedTargetFile. It keeps the files in dir that it can use, and removes all others, so a call resumes an
+// interrupted one. If dir is complete already, Copy only refreshes its erasures and policies, and succeeds even if the
+// store is unreadable. If store is an empty string, Copy only verifies dir.
 func Copy(ctx context.Context, store string, identity []string, p Point, dir string) error {
 	return Copier{Note: func(string) {}, Progress: func(backup.Progress) {}}.Copy(ctx, store, identity, p, dir)
 }
@@ -65,7 +65,7 @@ func (c Copier) Copy(ctx context.Context, store string, identity []string, p Poi
 	case err != nil:
 		return err
 	case complete && sameOrigin:
-		return c.copyErasures(ctx, to, from, p)
+		return c.copyLaterChanges(ctx, to, from, p)
 	}
 
 	l, err := archive.Locate(ctx, from, p.inStore())
@@ -88,7 +88,7 @@ func (c Copier) Copy(ctx context.Context, store string, identity []string, p Poi
 	if err != nil {
 		return err
 	}
-	if err := c.copyErasures(ctx, to, from, p); err != nil {
+	if err := c.copyLaterChanges(ctx, to, from, p); err != nil {
 		return err
 	}
 
@@ -216,7 +216,12 @@ func removeOthers(ctx context.Context, dir backup.Dir, plan archive.Plan) error 
 	return dir.Sync(ctx, removed)
 }
 
-func (c Copier) copyErasures(ctx context.Context, to backup.Dir, from backup.Store, p Point) error {
+// copyLaterChanges copies the backup policies and user deletions, which a restore keeps even if they follow p.
+func (c Copier) copyLaterChanges(ctx context.Context, to backup.Dir, from backup.Store, p Point) error {
+	if err := backup.CopyPolicies(ctx, to, from, c.Note); err != nil {
+		return err
+	}
+
 	scope := archive.Scope{History: p.History, Upto: p.Index}
 	unread, err := archive.CopyErasures(ctx, to, from, scope, Replay(from, filepath.Join(to.Path, "replay")))
 	if err != nil {

@@ -186,6 +186,20 @@ func TestCopy_RefreshesTheErasuresOfACompleteCopyIfItCan(t *testing.T) {
 	}
 }
 
+func TestCopy_HasTheLatestPoliciesOfTheStore(t *testing.T) {
+	t.Parallel()
+	s, dir := newStore(t, "a"), t.TempDir()
+	p := s.locate(t, "latest")
+
+	for _, revision := range []uint64{1, 2} { // The second copy finds the first one complete.
+		must(t, backup.SavePolicies(t.Context(), s, backup.Policies{BackupPolicies: api.BackupPolicies{Revision: revision}}))
+		must(t, Copy(t.Context(), s.Path, nil, p, dir))
+		if got, err := backup.ReadPolicies(t.Context(), backup.Dir{Path: dir}); err != nil || got.Revision != revision {
+			t.Errorf("the copy has revision %d, %v; want %d", got.Revision, err, revision)
+		}
+	}
+}
+
 func TestStaging_RefusesIfOnlyACorruptFileHasADeletion(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, "a")

@@ -47,6 +47,8 @@ type service struct {
 	logUntil   time.Time // see api.BackupReport
 	lastStored time.Time // when the store has last accepted a segment
 	lastLine   string    // the follower's last message
+
+	storedRevision uint64 // the revision of the policies that were last copied to the store
 }
 
 // serve implements backupagent.Options.Serve.
@@ -83,6 +85,7 @@ func (o *agentOptions) serve(ctx context.Context, store api.BackupStore) error {
 	work, working := errgroup.WithContext(ctx)
 	work.Go(func() error { return s.keepSchedule(working) })
 	work.Go(func() error { return s.keepReporting(working) })
+	work.Go(func() error { return s.keepPolicies(working) })
 	if s.policy.Follow {
 		work.Go(func() error { return s.follow(working) })
 	}
@@ -184,6 +187,7 @@ func (s *service) save(ctx context.Context) (backup.Backup, error) {
 	if err != nil {
 		return saved, err
 	}
+	s.savePolicies(ctx, 0) // "backup enable" returns once this backup is reported.
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -289,11 +293,18 @@ func (s *service) prune(ctx context.Context) {
 		return
 	}
 
-	pruned, err := archive.Prune(ctx, s.store, retention, time.Now(), false, nil)
-	if err != nil {
+	fail := func(err error) {
 		err = fmt.Errorf("prune: %w", err)
 		s.noteOutcome(err)
 		s.log(err.Error())
+	}
+	if err := s.checkRetention(ctx); err != nil {
+		fail(err)
+		return
+	}
+	pruned, err := archive.Prune(ctx, s.store, retention, time.Now(), false, nil)
+	if err != nil {
+		fail(err)
 		return
 	}
 	s.log(fmt.Sprintf("pruned %s and %s", words.Plural(len(pruned.Backups), "backup"), words.Bytes(pruned.Bytes)))

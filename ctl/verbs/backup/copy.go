@@ -89,8 +89,11 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 
 // copyPlan copies the backup and the log of p. start is when the command began.
 func (o *backupOptions) copyPlan(ctx context.Context, to, from backup.Store, p archive.Plan, t archive.Target, start time.Time) (output.Document, error) {
-	// The deletions go first, so that an interrupted copy never has a backup without them.
+	// The deletions and policies go first, so that an interrupted copy never has a backup without them.
 	if err := o.copyErasures(ctx, to, from, p, t); err != nil {
+		return output.Document{}, ctl.Failed(notCopied, err)
+	}
+	if err := backup.CopyPolicies(ctx, to, from, o.f.Note); err != nil {
 		return output.Document{}, ctl.Failed(notCopied, err)
 	}
 

@@ -14,7 +14,7 @@ import (
 
 // storeDirs returns the names of the directories that a store can have.
 func storeDirs() []string {
-	return []string{"backups", "encrypted", "erasures", "locks", "log", "objects"}
+	return []string{"backups", "encrypted", "erasures", "locks", "log", "objects", "policies"}
 }
 
 // foreignEntry returns the name of an entry in dir that is not part of a backup store. It returns "" if there

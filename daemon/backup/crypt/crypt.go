@@ -165,7 +165,8 @@ func (s *Store) CanRead(ctx context.Context) bool {
 
 // encrypts reports whether the file name is kept encrypted.
 func (m *mode) encrypts(name string) bool {
-	return m.recipients != nil && !strings.HasPrefix(name, "backups/") && !strings.HasPrefix(name, "locks/")
+	dir, _, _ := strings.Cut(name, "/")
+	return m.recipients != nil && dir != "backups" && dir != "locks" && dir != backup.PoliciesDirectory
 }
 
 // Prepare implements backup.Encrypting.

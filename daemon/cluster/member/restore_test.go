@@ -38,7 +38,7 @@ func requested(from *restore.Backup) bootstrap.RestoreOptions {
 		all, err := oldData()
 		b := *from
 		for member, old := range all {
-			b.AddOldErasures(ctx, member, old, state.Options{FS: vfs.NewMem(), Dir: "/scratch", Logger: slog.New(slog.DiscardHandler)})
+			b.AddOldData(ctx, member, old, state.Options{FS: vfs.NewMem(), Dir: "/scratch", Logger: slog.New(slog.DiscardHandler)})
 		}
 		return &b, err
 	}

@@ -38,10 +38,10 @@ func (b *Backup) ReadErasures(ctx context.Context, scratch state.Options) error 
 	return nil
 }
 
-// replay returns the tombstones in the data that p leads to.
-func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch state.Options) (_ tombstones, err error) {
+// replay returns the retained part of the data that p leads to.
+func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch state.Options) (_ retained, err error) {
 	if err := scratch.FS.RemoveAll(scratch.Dir); err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 	defer func() { err = errors.Join(err, scratch.FS.RemoveAll(scratch.Dir)) }()
 
@@ -52,20 +52,20 @@ func replay(ctx context.Context, from backup.Store, p archive.Plan, scratch stat
 	}
 	store, err := a.open(ctx, scratch, a.stateFiles())
 	if mismatch, ok := errors.AsType[*apply.MismatchError](err); ok {
-		return tombstones{}, &backup.DamagedError{Name: "backup " + p.Backup.Short(), Detail: mismatch.Error()}
+		return retained{}, &backup.DamagedError{Name: "backup " + p.Backup.Short(), Detail: mismatch.Error()}
 	}
 	if err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 	defer closing.Into(&err, store)
 
 	if _, err := a.advance(ctx, store, scratch.Logger); err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 
 	view := store.NewView()
 	defer closing.Into(&err, view)
-	return tombstonesIn(view)
+	return retainedIn(view)
 }
 
 // erase repeats the deletions that the replicated state lacks, and returns them for the shards.

@@ -344,7 +344,7 @@ func TestRestore_RefusesIfOnlyACorruptFileHasADeletion(t *testing.T) {
 	}
 }
 
-func TestAddOldErasures_RepeatsOnlyThoseOfARelatedCluster(t *testing.T) {
+func TestAddOldData_RepeatsOnlyThoseOfARelatedCluster(t *testing.T) {
 	t.Parallel()
 	s := newUserSource(t, 3)
 	s.live(20)
@@ -373,14 +373,14 @@ func TestAddOldErasures_RepeatsOnlyThoseOfARelatedCluster(t *testing.T) {
 		scratch := options(vfs.NewMem(), "/scratch")
 		scratch.Logger = loggerTo(&s.logged)
 		c.old.Erasures = tombstones.Encode()
-		c.backup.AddOldErasures(t.Context(), "m2", []restore.OldData{c.old}, scratch)
+		c.backup.AddOldData(t.Context(), "m2", []restore.OldData{c.old}, scratch)
 		if got, _ := s.restored(c.backup); !maps.Equal(got, c.want) {
 			t.Errorf("%s: the restored cluster has %v, want %v", name, got, c.want)
 		}
 	}
 }
 
-func TestAddOldErasures_IgnoresThoseOfAStagingCopy(t *testing.T) {
+func TestAddOldData_IgnoresThoseOfAStagingCopy(t *testing.T) {
 	t.Parallel()
 	s := newUserSource(t, 3)
 	s.act(trace{"plain", "ada", "history"})
@@ -410,7 +410,7 @@ func TestAddOldErasures_IgnoresThoseOfAStagingCopy(t *testing.T) {
 		scratch := options(vfs.NewMem(), "/scratch")
 		scratch.Logger = loggerTo(&s.logged)
 		old := restore.OldData{Cluster: other, RestoredFrom: base.ClusterID, RestoredAt: c.restoredAt, Erasures: tombstones.Encode()}
-		c.backup.AddOldErasures(t.Context(), "m2", []restore.OldData{old}, scratch)
+		c.backup.AddOldData(t.Context(), "m2", []restore.OldData{old}, scratch)
 		if got, _ := s.restored(c.backup); !maps.Equal(got, c.want) {
 			t.Errorf("%s: the restored cluster has %v, want %v", name, got, c.want)
 		}

@@ -12,9 +12,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/base/aside"
 	"github.com/tidaldb/tidal/daemon/base/closing"
+	"github.com/tidaldb/tidal/daemon/cluster/policyitem"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 	"github.com/tidaldb/tidal/daemon/replication/apply"
@@ -22,22 +24,28 @@ import (
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
-// tombstones are the user deletions in a state, with the salt that identifies the state's lineage.
-type tombstones struct {
-	salt  entity.Salt
-	users entity.Erasures
+// retained is the part of a later state that a restore keeps, with the salt that identifies the state's lineage.
+type retained struct {
+	salt     entity.Salt
+	users    entity.Erasures
+	policies api.BackupPolicies
 }
 
-func tombstonesIn(view *state.View) (t tombstones, err error) {
-	t.salt, _, err = apply.Salt(view)
+func retainedIn(view *state.View) (r retained, err error) {
+	r.salt, _, err = apply.Salt(view)
 	if err != nil {
-		return t, err
+		return r, err
 	}
-	t.users, err = apply.Erasures(view, 0)
-	return t, err
+	r.users, err = apply.Erasures(view, 0)
+	if err != nil {
+		return r, err
+	}
+	r.policies, err = policyitem.Read(view)
+	return r, err
 }
 
-// OldData describes a data directory that a restore has set aside. It may have user deletions that never reached the store.
+// OldData describes a data directory that a restore has set aside. It may have user deletions and backup policies that
+// never reached the store.
 type OldData struct {
 	Path string `json:"path"`
 	// Cluster, RestoredFrom and Salt show whether the data is related to a backup.
@@ -47,8 +55,9 @@ type OldData struct {
 	// RestoredAt is zero unless the cluster began with a restore.
 	RestoredAt time.Time `json:"restored_at,omitzero"`
 	// Erasures is an encoded entity.Erasures. It is incomplete if Failure is set.
-	Erasures []byte `json:"erasures"`
-	Failure  string `json:"failure"`
+	Erasures []byte             `json:"erasures"`
+	Policies api.BackupPolicies `json:"policies,omitzero"`
+	Failure  string             `json:"failure"`
 }
 
 // ReadOldData reads the old data among dirs, without changing it. It uses scratch.Dir, which it removes again.
@@ -83,17 +92,19 @@ func readDirectory(dir string, scratch state.Options) (OldData, error) {
 	old.RestoredFrom = record.RestoredFrom.ClusterID
 	old.RestoredAt = record.RestoredAt
 
-	found, err := readTombstones(examined.Groups[0], scratch)
+	found, err := readRetained(examined.Groups[0], scratch)
 	old.Salt = found.salt
 	old.Erasures = found.users.Encode()
+	old.Policies = found.policies
 	return old, err
 }
 
-// AddOldErasures adds the user deletions in a member's old data. It must follow ReadErasures, and uses scratch.Dir in the
-// same way.
+// AddOldData adds the user deletions and backup policies in a member's old data. It must follow ReadErasures, and uses
+// scratch.Dir in the same way.
 //
 // Old data that cannot be read causes only a warning, because it may be the reason for the restore.
-func (b *Backup) AddOldErasures(ctx context.Context, member string, all []OldData, scratch state.Options) {
+func (b *Backup) AddOldData(ctx context.Context, member string, all []OldData, scratch state.Options) {
+	b.oldData = append(b.oldData, all...)
 	for _, old := range all {
 		err := b.addErasuresOf(ctx, member, old, scratch)
 		if old.Failure != "" {
@@ -178,18 +189,18 @@ func (b *Backup) salt(ctx context.Context, scratch state.Options) (entity.Salt, 
 	return entity.Salt{}, errors.Join(failures...)
 }
 
-// readTombstones returns the tombstones in a stopped member's state and log, without changing either. Along with an error,
-// it returns those that it could read.
-func readTombstones(g datadir.GroupContents, scratch state.Options) (tombstones, error) {
-	var flushed tombstones
+// readRetained reads a stopped member's state and log, without changing either. Along with an error, it returns as much
+// as it could read.
+func readRetained(g datadir.GroupContents, scratch state.Options) (retained, error) {
+	var flushed retained
 	var applied uint64
 	err := state.Inspect(scratch.FS, g.StateDir, func(view *state.View) (err error) {
 		applied = view.Position().Applied.Index
-		flushed, err = tombstonesIn(view)
+		flushed, err = retainedIn(view)
 		return err
 	})
 	if err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 
 	entries, logErr := entriesAfter(scratch.FS, g, applied)
@@ -227,32 +238,32 @@ func entriesAfter(fs vfs.FS, g datadir.GroupContents, applied uint64) (entries [
 	return entries, err
 }
 
-// applyToCopy returns the tombstones that the state in dir has after entries. An entry is only a request, which may
+// applyToCopy reads the state in dir as it is after entries. An entry is only a request, which may
 // have been refused, so the entries are applied to a copy in scratch.Dir.
-func applyToCopy(dir string, entries []*pb.Entry, scratch state.Options) (_ tombstones, err error) {
+func applyToCopy(dir string, entries []*pb.Entry, scratch state.Options) (_ retained, err error) {
 	if err := scratch.FS.RemoveAll(scratch.Dir); err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 	defer func() { err = errors.Join(err, scratch.FS.RemoveAll(scratch.Dir)) }()
 
 	if _, err := vfs.Clone(scratch.FS, scratch.FS, dir, scratch.Dir); err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 	store, err := state.Open(scratch)
 	if err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 	defer closing.Into(&err, store)
 
 	m, err := apply.New(store)
 	if err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 	if err := m.Apply([]*apply.Run{{Entries: entries}}); err != nil {
-		return tombstones{}, err
+		return retained{}, err
 	}
 
 	view := store.NewView()
 	defer closing.Into(&err, view)
-	return tombstonesIn(view)
+	return retainedIn(view)
 }

@@ -52,6 +52,9 @@ type Backup struct {
 	erasedUntil time.Time       // the store knows of deletions up to this time
 	histories   []string        // the histories that have data in the store
 	knownSalt   *entity.Salt    // nil until salt has found it
+
+	storedPolicies backup.Policies
+	oldData        []OldData // of all voters
 }
 
 // Point returns the last log entry that the restore includes.
@@ -148,17 +151,22 @@ func (b attempt) create(ctx context.Context, o state.Options, g membership.Genes
 	if err != nil {
 		return at, err
 	}
-	view := store.NewView()
-	defer closing.Into(&err, view)
-	was := view.Position()
+	was := store.Position()
 	at = state.Position{Applied: ident.EntryID{Term: 1, Index: was.Applied.Index + Gap}, Stamp: was.Stamp, Conf: g.ConfState()}
-	p, err := placeEverywhere(view, g)
+	atTarget := store.NewView()
+	defer closing.Into(&err, atTarget)
+	p, err := placeEverywhere(atTarget, g)
 	if err != nil {
 		return at, err
 	}
-	if err := (shards{from: b, replicated: view, saved: saved, placement: p, erase: erase, at: at}).create(ctx, o, shardsDir); err != nil {
+	if err := (shards{from: b, replicated: atTarget, saved: saved, placement: p, erase: erase, at: at}).create(ctx, o, shardsDir); err != nil {
 		return at, err
 	}
+	if err := b.of.keepPolicies(store, o.Logger); err != nil {
+		return at, err
+	}
+	view := store.NewView()
+	defer closing.Into(&err, view)
 	batch := store.NewBatch()
 	defer closing.Into(&err, batch)
 	if at.Digest, err = replaceCluster(view, batch, g.Roster(), p); err != nil {

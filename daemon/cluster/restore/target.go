@@ -40,6 +40,9 @@ func OpenIn(ctx context.Context, store backup.Store, target archive.Target) (*Ba
 	if ambiguity := l.Ambiguity(); ambiguity != "" {
 		b.warnings = append(b.warnings, ambiguity)
 	}
+	if err := b.readPolicies(ctx); err != nil {
+		return nil, err
+	}
 	if !l.Target.NeedsLog() {
 		return b, nil
 	}

@@ -1,29 +1,20 @@
 // Package backups keeps a cluster's backup policies, and gives its backup agents leases on their stores.
 //
-// The policies are one item in a reserved collection, so that a change is one log entry and backups include them. The
-// leases only avoid duplicate work, so the leader keeps them in memory. The agents are in tidalctl.
+// The policies are replicated; see package policyitem. The leases only avoid duplicate work, so the leader keeps them in
+// memory. The agents are in tidalctl.
 package backups
 
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/closing"
-	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/model/entity"
+	"github.com/tidaldb/tidal/daemon/cluster/policyitem"
 	"github.com/tidaldb/tidal/daemon/state"
-)
-
-// The item that holds the policies.
-const (
-	collection = api.ReservedPrefix + "backups"
-	itemID     = "policies"
 )
 
 // Options configures New. Every field is required.
@@ -63,25 +54,7 @@ func (s *Service) Policies() (all api.BackupPolicies, err error) {
 		return all, err
 	}
 	defer closing.Into(&err, view)
-
-	record, ok, err := view.Get(entity.CollectionKey(collection))
-	if err != nil || !ok {
-		return all, err
-	}
-	c, err := entity.DecodeCollection(collection, record)
-	if err != nil {
-		return all, err
-	}
-
-	record, ok, err = view.Get(entity.AppendItemKey(nil, c.ID, itemID))
-	if err != nil || !ok {
-		return all, err
-	}
-	item, err := entity.DecodeItem(record)
-	if err != nil {
-		return all, err
-	}
-	return all, json.Unmarshal(item.Attrs, &all)
+	return policyitem.Read(view)
 }
 
 // Recent is like Policies, but returns the previous result if the state cannot be read promptly. A member whose disk
@@ -178,12 +151,9 @@ func (s *Service) update(ctx context.Context, edit func(api.BackupPolicies) (api
 		return before, err
 	}
 
-	attrs, err := json.Marshal(after)
+	write, err := policyitem.Encode(after)
 	if err != nil {
-		return before, fmt.Errorf("encode the backup policies: %w", err)
+		return before, err
 	}
-	var b command.Builder
-	b.Add(command.Collection{Name: collection, Schema: entity.DefaultCollection().Schema})
-	b.Item(command.Item{Collection: collection, ID: itemID, Attrs: attrs})
-	return after, s.opts.Write(ctx, b.Bytes())
+	return after, s.opts.Write(ctx, write)
 }
