@@ -91,6 +91,17 @@ func TestImport_ProtectsTheValuesOfVariants(t *testing.T) {
 		s.load(0, "items", header+bareHat+bareScarf, nightlySync+" --replace")
 		s.load(0, "items", header+bareHat+bareScarf, nightlySync)
 	})
+	try("a-sale-in-arrays", func(s shop) {
+		const sale, regular = `"variants":[{"price":1,"was":2},{"price":1,"was":2}]}` + "\n", `"variants":[{"price":2},{"price":2}]}` + "\n"
+		s.load(0, "items", `{"id":"a",`+sale+`{"id":"b",`+sale, nightlySync)
+		s.stops("items", `{"id":"a",`+regular+`{"id":"b",`+regular, nightlySync, "--clear-empty")
+		s.load(0, "items", `{"id":"a",`+regular+`{"id":"b",`+regular, nightlySync+" --clear-empty variants.was")
+		s.has("a", `{"variants":[{"price":2},{"price":2}]}`)
+	})
+	try("a-sale-on-first-rows", func(s shop) {
+		s.load(0, "items", "handle,title,size,variant was\na,Hat,S,9\na,,M,\n", nightlySync)
+		s.has("a", `{"size":"S","title":"Hat","variant was":9,"variants":[{"size":"S","variant was":9},{"size":"M"}]}`)
+	})
 	try("first-rows", func(s shop) {
 		s.load(0, "items", header+"a,Hat,S,1\na,,M,2\na,,L,3\nb,Cap,S,4\nb,,M,5\nb,,L,6\n", nightlySync)
 		s.stops("items", header+"a,Hat,S,\na,,M,2\na,,L,3\nb,Cap,S,\nb,,M,5\nb,,L,6\n", nightlySync, "2 of 6 variants", `"price"`)

@@ -122,6 +122,7 @@ func (f *File) Catalog() (*Catalog, error) {
 		row, err := f.next()
 		if errors.Is(err, io.EOF) {
 			c.checkOverwriting()
+			c.addNamedVariantColumns()
 			c.end = openEndOf(last, f.idColumn(), f.reader.OpenColumn())
 			return c, f.finish()
 		}

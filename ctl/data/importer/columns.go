@@ -173,13 +173,12 @@ type Mapping struct {
 	likelySignal bool        // findLikelySignal chose the signal column
 	woo          *wooColumns // nil unless the file is a WooCommerce export
 
-	choices  Choices
-	isJSON   bool
-	present  []string // columns seen in the look-ahead, plus nested paths in the first row
-	listing  string   // present, formatted for messages
-	columns  []string // set for a delimited file, where a missing value is an empty cell
-	optional []string // Choices.ClearEmpty, as spelled in the file
-	cleared  []string // the same in a merge, whose patches must remove these attributes explicitly
+	choices Choices
+	isJSON  bool
+	present []string // columns seen in the look-ahead, plus nested paths in the first row
+	listing string   // present, formatted for messages
+	columns []string // set for a delimited file, where a missing value is an empty cell
+	cleared []string // in a merge, Choices.ClearEmpty as spelled in the file
 }
 
 // Map assigns roles to r's columns and sets their types. It must be called before any rows are read. It
@@ -347,20 +346,28 @@ func (m *Mapping) findCleared(r *table.Reader, all string) error {
 		}
 	}
 
+	if !m.choices.Merge {
+		return nil // See isOptional.
+	}
+
 	for _, given := range m.choices.ClearEmpty {
 		name, ok := r.Find(given)
 		if !ok || name == m.idColumn() {
 			return columnError("--clear-empty: there is no attribute %q; the file has %s", given, all)
 		}
-		if !slices.Contains(m.optional, name) {
-			m.optional = append(m.optional, name)
+		if !slices.Contains(m.cleared, name) {
+			m.cleared = append(m.cleared, name)
 		}
 	}
-
-	if m.choices.Merge {
-		m.cleared = m.optional
-	}
 	return nil
+}
+
+// isOptional reports whether any number of items or variants may lose an attribute. The file need not have it, because JSON
+// exports omit empty fields.
+func (m *Mapping) isOptional(attribute string) bool {
+	return slices.ContainsFunc(m.choices.ClearEmpty, func(given string) bool {
+		return bare(strings.TrimPrefix(given, variantsName+".")) == bare(attribute)
+	})
 }
 
 // anonymousColumn returns an unused column that holds an anonymous visitor id from an analytics tool, or "".

@@ -49,9 +49,9 @@ type Comparison struct {
 	uncleared map[string]uint64
 	// lacking holds the attributes that items or their variants lose because the file has no such column.
 	lacking map[string]bool
-	// offers tallies the Existing items that are not another item's parent, and products those that have no parent. If a
-	// file has rows for both, the price is typically on the offers and the category on the products.
-	offers, products valueTally
+	// offers tallies the Existing items that are not another item's parent, products those that have no parent, and children
+	// the rest. Typically, only offers have a price, only products a category, and only children a size.
+	offers, products, children valueTally
 	// shrinking counts the items that have fewer variants in the file.
 	shrinking uint64
 	// variantLosses describes, for each attribute of the stored variants, the values that the file empties.
@@ -63,7 +63,7 @@ func (c *Catalog) Compare() *Comparison {
 	return &Comparison{
 		file: c, stored: newFingerprints(), Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
 		stale: map[string]bool{}, lacking: map[string]bool{}, unvaried: map[string]bool{},
-		offers: newValueTally(), products: newValueTally(), variantLosses: map[string]variantLoss{},
+		offers: newValueTally(), products: newValueTally(), children: newValueTally(), variantLosses: map[string]variantLoss{},
 	}
 }
 

@@ -57,6 +57,8 @@ func (c *Comparison) noteEmptied(id string, e entry, values map[string]json.RawM
 	}
 	if e.parent == 0 || c.file.parents[id] {
 		c.tally(&c.products, e, values)
+	} else {
+		c.tally(&c.children, e, values)
 	}
 }
 
@@ -182,13 +184,15 @@ func (c *Comparison) emptiedItems(name string) string {
 		return describe(c.offers.emptied[name], c.Existing, "existing item")
 	case hasParentRows && losesMany(c.products, c.products.items, true):
 		return describe(c.products.emptied[name], c.products.items, "existing product")
+	case losesMany(c.children, c.children.items, false):
+		return describe(c.children.emptied[name], c.children.items, "variant")
 	}
 	return ""
 }
 
 // massLosses describes the attributes and variants that too many items would lose.
 func (c *Comparison) massLosses() (losses []string) {
-	isOptional := func(name string) bool { return slices.Contains(c.file.mapping.optional, name) }
+	isOptional := c.file.mapping.isOptional
 	for _, name := range c.stock.names() {
 		if loss := c.emptiedItems(name); loss != "" && !isOptional(name) {
 			losses = append(losses, loss)
@@ -283,8 +287,8 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 		delete(lacking, id)
 	}
 
-	if c.file.mapping.isJSON && !choices.Merge {
-		maps.DeleteFunc(lacking, func(name string, _ bool) bool { return !c.stock.isUsual(name) })
+	if m := c.file.mapping; m.isJSON && !choices.Merge {
+		maps.DeleteFunc(lacking, func(name string, _ bool) bool { return !c.stock.isUsual(name) || m.isOptional(name) })
 	}
 
 	switch names := quoted(slices.Sorted(maps.Keys(lacking))); {

@@ -20,6 +20,7 @@ func TestComparison_DoubtsLossesThatTheFileDoesNotState(t *testing.T) {
 		{plain, "id,price\na,1\n", Choices{Merge: true}, ""},
 		{plain, "id,price\na,1\n", Choices{Replace: true}, ""},
 		{plain, "id,price\nb,1\n", Choices{}, ""},
+		{plain, `{"id":"a","price":1}`, Choices{ClearEmpty: []string{"Title"}}, ""},
 		{plain, "id,title,price\na,A,\n", Choices{}, ""},
 		{plain, `{"id":"a","title":"A","price":null}`, Choices{}, ""},
 		{plain, `[{"id":"a","title":"A"},{"id":"b","price":1}]`, Choices{}, ""},
@@ -111,12 +112,13 @@ func TestComparison_DoubtsEmptiedValues(t *testing.T) {
 		groups  []rows
 		want    string
 	}{
-		"within the limit":              {limited, []rows{grouped.losing("price", 4), singles}, ""},
+		"within the limit":              {limited, []rows{grouped.losing("price", 3), singles}, ""},
 		"above the limit":               {limited, []rows{grouped.losing("price", 5), singles}, "5 of 80 existing items"},
 		"without a limit":               {unlimited, []rows{grouped.losing("price", 30), singles}, ""},
 		"a column that may be empty":    {optional, []rows{grouped.losing("price", 60), singles}, ""},
 		"the end of a sale":             {limited, []rows{grouped, onSale.losing("sale", 3)}, ""},
 		"a few ungrouped items":         {limited, []rows{grouped, onSale.losing("category", 3)}, ""},
+		"only the variants have it":     {limited, []rows{grouped.losing("price", 24), {count: 20, values: parent.values}}, "24 of 60 variants"},
 		"a minority's groups":           {unlimited, []rows{second.losing("parent_sku", 2), singles}, "2 of 2 variants"},
 		"some of the groups":            {limited, []rows{grouped.losing("parent_sku", 15), singles, singles}, "15 of 60 variants"},
 		"prices beside many parents":    {limited, []rows{parent, parent, {count: 2, values: first.values}, second, few.losing("price", 4)}, "4 of 10 existing items"},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/data/table"
 )
@@ -66,6 +67,20 @@ func (c *Catalog) fold(rows []table.Row) table.Row {
 		}
 	}
 	return item
+}
+
+// addNamedVariantColumns makes every column with a name such as "Variant Compare At Price" a variant column, if the file has
+// variants. Otherwise a sale on first variants alone would be missing from the variants attribute.
+func (c *Catalog) addNamedVariantColumns() {
+	if len(c.varying) == 0 {
+		return
+	}
+
+	for name := range c.runes {
+		if strings.HasPrefix(strings.ToLower(name), "variant ") && name != c.mapping.idColumn() {
+			c.varying[name] = true
+		}
+	}
 }
 
 // hasVariants reports whether an item with the given attributes gets a variants attribute.
