@@ -124,8 +124,8 @@ func blockers() []Remedy {
 			find: silentMajority,
 		},
 		{
-			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "A majority of the voters has lost its data.",
-			Action: "The data on {members} is lost, so manual recovery is needed", Command: planRecovery,
+			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "The data on a majority of the voters is missing or corrupt.",
+			Action: "Data on {members} is missing or corrupt. Keep every disk as it is", Lead: "To recover:", Command: planRecovery,
 			find: lostMajority,
 		},
 		{
