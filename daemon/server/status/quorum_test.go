@@ -54,6 +54,18 @@ func TestAggregate_UpMeansAbleToTakeAWrite(t *testing.T) {
 	}
 }
 
+// An exhausted member asks for a snapshot even if it is only a few entries behind.
+func TestAggregate_ExhaustedMemberWaitsForSpace(t *testing.T) {
+	rows := []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, time.Second), says("3", "c", "1", 7, 7, time.Second)}
+	rows[2].Local.Groups[0].Reseed = &api.Reseed{Reason: api.ReseedCompacted}
+	rows[2].Local.Disk = &api.Disk{Full: true, Exhausted: true}
+
+	want := api.Reason{Code: api.ReasonBehind, Member: "c", Detail: "it has no disk space for the entries that it lacks"}
+	if reasons := aggregate("a", rows, testNow).Health.Reasons; !slices.Contains(reasons, want) {
+		t.Errorf("the reasons are %+v, want %+v", reasons, want)
+	}
+}
+
 // A voter whose state has failed goes on storing entries, but applies no roster. Its link has the name of the replaced member.
 func TestAggregate_VoterWithAnOldRosterReachesNoNewMember(t *testing.T) {
 	for _, links := range [][]api.Link{nil, {{Peer: "c"}}} {

@@ -167,6 +167,9 @@ func (e evidence) laggingMembers() (reasons []api.Reason) {
 // logLag describes how far r is behind the leader's log, or returns "" if it has caught up.
 func (e evidence) logLag(r *api.Region) string {
 	switch {
+	case r.NeedsSnapshot() && r.Disk != nil && r.Disk.Exhausted:
+		// An exhausted member asks for a snapshot even if the leader's log has the entries, but it may only need space.
+		return "it has no disk space for the entries that it lacks"
 	case r.NeedsSnapshot():
 		return "it is waiting for a snapshot"
 	case r.HasPosition() && r.LagEvents != nil && *r.LagEvents > behindEvents:
