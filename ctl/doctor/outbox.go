@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
 // queuedTooLong is how long ack=local writes may wait before they are reported. It allows for an election.
@@ -44,10 +45,10 @@ func queuedWrites(s Input) measured {
 	return found.measured()
 }
 
-// RescueStep returns the command that copies r's queued writes to another member, or "" if it has none. Any advice to empty
-// a data directory must begin with it.
-func RescueStep(r api.Region) string {
-	if r.Outbox == nil || r.Outbox.Waiting() == 0 {
+// RescueStep returns the command that copies r's queued writes to another member, or "" if none needs a copy. Any advice
+// to empty a data directory must begin with it.
+func RescueStep(s api.Status, r api.Region) string {
+	if forecast.UncopiedWrites(s, r) == 0 {
 		return ""
 	}
 	return "tidalctl reconcile " + words.Quote(r.Name)

@@ -117,6 +117,79 @@ func TestDeletedDirectory_IsNotStoppedWhileItHasTheOnlyCopyOfItsQueue(t *testing
 	}
 }
 
+// The outbox fails along with the directory, but it still has the queue in memory.
+func TestDeletedDirectory_IsRescuedByAReconcile(t *testing.T) {
+	commands := map[string]string{"as the named member": "reconcile {2} --with {1}", "as the observer": "reconcile {1} --with {2}"}
+	for name, reconcile := range commands {
+		for _, partnerViews := range []int{0, 2} {
+			t.Run(fmt.Sprintf("%s, %d views on the partner", name, partnerViews), func(t *testing.T) {
+				scenario(t, Incident{Voters: 3}, func(c *cluster) {
+					stopped, partner, m := c.machines[0], c.machines[1], c.machines[2]
+					c.acknowledgesWrite(stopped, "lamp")
+					c.kill(stopped)
+					c.kill(partner)
+					pass(settleTime)
+					c.queueViews(m, "lamp", 7)
+					c.site.Delete(m.name)
+					pass(settleTime)
+					c.mustStart(partner)
+					pass(settleTime)
+					c.queueViews(partner, "lamp", partnerViews)
+
+					const restart = "members restart {2} --exec false --dry-run"
+					c.want(exitcode.Refused, restart, "7 queued ack=local writes", "tidalctl reconcile {2}")
+					if partnerViews == 0 {
+						c.want(exitcode.OK, reconcile, "{1} received 7 writes")
+					} else {
+						c.want(exitcode.OK, reconcile, "{1} received 7 writes", "{2} cannot store")
+					}
+					c.want(exitcode.OK, reconcile)
+					c.want(exitcode.OK, restart)
+					if _, output := c.tidalctl("quarantine", "show", m.name); strings.Contains(output, "tidalctl reconcile") {
+						c.fail("the advice is still to reconcile:\n%s", output)
+					}
+
+					c.kill(m)
+					c.kill(partner)
+					c.mustStart(partner)
+					c.mustStart(stopped)
+					pass(rescueTime)
+					c.wantHandedOver(partner, stopped, "lamp", uint64(7+partnerViews))
+				})
+			})
+		}
+	}
+}
+
+// An exchange that protects no write must not look like a success.
+func TestDeletedDirectory_CannotReceiveAQueue(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		m := c.machines[2]
+		c.acknowledgesWrite(c.machines[0], "lamp")
+		c.kill(c.machines[1])
+		c.site.Delete(m.name)
+		pass(time.Minute)
+		c.queueViews(c.machines[0], "lamp", 3)
+
+		for _, reconcile := range []string{"reconcile {2} --with {0}", "reconcile {0} --with {2}"} {
+			c.want(exitcode.Failed, reconcile, "{2} cannot store")
+		}
+	})
+}
+
+// The queue is still on disk, but no process can start from that directory to deliver it.
+func TestDeletedReplica_ProtectsItsIntactQueue(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		m := c.stopMajority()
+		if err := c.site.(*Simulated).machines[m.name].disk.RemoveAll(path.Join(simulatedDir, "groups")); err != nil {
+			c.fail("%v", err)
+		}
+		pass(time.Minute)
+
+		c.want(exitcode.Refused, "members restart {0} --exec false --yes", "could not deliver its 20 queued ack=local writes")
+	})
+}
+
 // The status lists no links for a closed replica, and it still collects that member's report during a drill.
 func TestDeletedDirectory_CannotHandOverItsQueueDuringADrill(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
@@ -356,5 +429,23 @@ func TestCorruptLog_AndADeadVoterLeadToARecoveryAfterAMinute(t *testing.T) {
 		const advice = "Start tidald on {0}. If the data is gone: tidalctl recover plan"
 		c.want(exitcode.OK, "status", advice)
 		c.want(exitcode.OK, "why {0}", advice)
+	})
+}
+
+// The recovery needs the corrupt member's disk, so the advice must not call its data lost.
+func TestCorruptLog_AndALostDiskKeepEveryDisk(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		lost, corrupt := c.machines[0], c.machines[1]
+		c.writeItems(lost, "desk", 3)
+		c.kill(corrupt)
+		c.kill(lost)
+		corruptEntryOf("desk-2")(c, c.site.(*Simulated).machines[corrupt.name].disk)
+		c.mustStart(corrupt)
+		c.site.Wipe(lost.name)
+		lost.clusterID = c.id
+		c.mustStart(lost)
+		pass(time.Minute)
+
+		c.want(exitcode.OK, "status", "Data on {0}, {1} is missing or corrupt. Keep every disk", "tidalctl recover plan")
 	})
 }

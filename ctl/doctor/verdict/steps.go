@@ -207,7 +207,7 @@ func (s *situation) withRescue(a Advice) Advice {
 	}
 
 	r := s.row(a.Members[0])
-	rescue := doctor.RescueStep(r)
+	rescue := doctor.RescueStep(s.Status, r)
 	if rescue == "" {
 		return a
 	}

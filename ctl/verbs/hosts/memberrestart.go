@@ -62,7 +62,8 @@ checks that it can spare the member, drains the member, and moves leadership awa
 necessary. It refuses to restart a member that someone else has drained, except during an outage.
 If a majority of the voters is silent, it may be working beyond a partition, so restarting one of
 them needs --override quorum. If the member's files were deleted while it has queued ack=local
-writes, the restart would lose them, and needs --override last_copy.
+writes, run "tidalctl reconcile" first, or lose them with --override last_copy. That check needs a
+response from the member, so it does not protect one that hangs.
 
 In a cluster created by "tidalctl init", the command connects to the host as configured with
 "tidalctl hosts set". Otherwise it needs --exec, a shell command that runs on this machine. {name} is

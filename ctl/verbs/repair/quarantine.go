@@ -90,7 +90,7 @@ func quarantineDocument(s api.Status, source client.Source, name string, command
 		if name == "" || name == r.Name {
 			row := quarantineRow{Name: r.Name, Reachable: r.Reachable, Quarantine: r.Quarantine, Reseed: r.Reseed, Kept: r.Kept, Try: []string{}}
 			if r.Quarantine != nil {
-				if rescue := doctor.RescueStep(r); rescue != "" && r.Quarantine.EndsWith == api.EndsWithReplacement {
+				if rescue := doctor.RescueStep(s, r); rescue != "" && r.Quarantine.EndsWith == api.EndsWithReplacement {
 					row.Try = append(row.Try, commands("first save its "+words.Plural(r.Outbox.Waiting(), "queued write")+": "+rescue))
 				}
 				for _, step := range api.Remedies(r.Quarantine.Cause, r.Name) {

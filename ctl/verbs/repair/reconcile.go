@@ -35,10 +35,11 @@ func NewReconcileCmd(f *kit.Factory) *cobra.Command {
 The other is given by --with. It defaults to the first other member that responds or, if that
 one cannot reach NAME, to one that can. Afterwards both hold all of these writes, so they
 survive the loss of either member. Each write is still applied only once. The command works
-without a leader, and is safe to run again.
+without a leader, and is safe to run again. A member whose outbox has failed, for example
+because its files were deleted, sends its writes but receives none.
 
-Members deliver queued writes automatically as soon as they reach a leader. So does a member
-that has been removed, replaced or left out of a recovery. Use this command to protect the
+Members deliver queued writes automatically once they reach a leader. So does a member that
+has been removed, replaced or left out of a recovery. Use this command to protect the
 writes until then. To run it on such a former member, make that member the only --endpoint.
 
 Exit 0: done, or --dry-run found no differences. 12: --dry-run found differences. 1: the
@@ -181,7 +182,10 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 	return output.Document{Kind: "reconcile", Value: a, Names: []string{r.Region}, View: func(bool) output.View {
 		v := kit.OptionalHead(s) // A removed member, whose writes are being rescued, has no status.
 		observer := words.Or(a.Observer)
+		failure := slices.IndexFunc(r.Checks, func(c api.Check) bool { return c.Code == string(api.CodeOutboxFailed) })
 		switch {
+		case failure >= 0 && r.OpsApplied == 0:
+			v.Notes = append(v.Notes, "no writes were copied, because the member that can store them already has them all")
 		case r.DryRun && r.OpsApplied > 0:
 			v.Notes = append(v.Notes, fmt.Sprintf("dry run: %s is missing %s from %s, which is missing %s; nothing changed",
 				observer, words.Plural(r.LocalOpsApplied, "write"), r.Region, words.Plural(r.RemoteOpsApplied, "write")))
@@ -192,6 +196,9 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 		default:
 			v.Notes = append(v.Notes, fmt.Sprintf("%s received %s in %d ms, and %s received %s in %d ms",
 				observer, words.Plural(r.LocalOpsApplied, "write"), r.LocalElapsedMS, r.Region, words.Plural(r.RemoteOpsApplied, "write"), r.RemoteElapsedMS))
+		}
+		if failure >= 0 {
+			v.Notes = append(v.Notes, r.Checks[failure].Detail)
 		}
 		if len(r.Forked) > 0 {
 			v.Notes = append(v.Notes, "not exchanged, because they have expired or the two members' writes conflict: origins "+strings.Join(r.Forked, ", "))

@@ -18,10 +18,40 @@ type Queue struct {
 	Unknown bool
 	// Fetchable is set if the leader can take over the queue before the member leaves.
 	Fetchable bool
-	// Volatile is set if the member's files were deleted, so that the queue lasts only as long as its process.
-	Volatile bool
+	// Volatile is the number of writes that only the member's current process can deliver, because its files were deleted
+	// and no other member has a copy.
+	Volatile int
 	// URL is the member's HTTP endpoint.
 	URL string
+}
+
+// UncopiedWrites returns how many of r's queued writes are neither in the log nor in the outbox of another member of s
+// that keeps its data directory.
+func UncopiedWrites(s api.Status, r api.Region) int {
+	if r.Outbox == nil {
+		return 0
+	}
+
+	// An outbox only lacks an operation before its last one of the same chain if that operation has been delivered.
+	copiedUpTo := map[string]uint64{}
+	for _, other := range s.Regions {
+		keepsDisk := other.Quarantine == nil || other.Quarantine.EndsWith != api.EndsWithReplacement
+		if other.Name == r.Name || !keepsDisk || other.Outbox == nil || other.Outbox.Error != nil {
+			continue
+		}
+		for _, chain := range other.Outbox.Chains {
+			copiedUpTo[chain.Origin] = max(copiedUpTo[chain.Origin], chain.Last)
+		}
+	}
+
+	uncopied := r.Outbox.Pending
+	for _, chain := range r.Outbox.Chains {
+		later := chain.Last - min(chain.Last, copiedUpTo[chain.Origin])
+		if later < uint64(chain.Pending) {
+			uncopied -= chain.Pending - int(later)
+		}
+	}
+	return min(uncopied, r.Outbox.Waiting())
 }
 
 // Feed is a named change feed.
@@ -140,15 +170,16 @@ func (p Picture) queueOf(m Member) []finding {
 	return []finding{{text: text, lost: true, count: q.Writes, unit: "writes"}}
 }
 
-// volatileQueueOf finds the queued writes that would be lost when m stops.
+// volatileQueueOf finds the queued writes that no member could deliver once m stops. They may still be on m's disk, but
+// tidald does not start from a directory that has lost only some of its files.
 func (p Picture) volatileQueueOf(m Member) []finding {
-	if !m.Queue.Volatile || m.Queue.Writes == 0 {
+	if m.Queue.Volatile == 0 {
 		return nil
 	}
 
-	text := "the files of " + m.Name + " are gone, so stopping it would lose its " + quantity(m.Queue.Writes, "queued ack=local write") +
-		", unless you have moved the files back; it hands its queue over as soon as it reaches a member that has a leader"
-	return []finding{{text: text, lost: true, count: m.Queue.Writes, unit: "writes"}}
+	text := "files are missing on " + m.Name + ", so once stopped it could not deliver its " + quantity(m.Queue.Volatile, "queued ack=local write") +
+		", unless you have moved the files back; first copy its queue to another member with: tidalctl reconcile " + m.Name
+	return []finding{{text: text, lost: true, count: m.Queue.Volatile, unit: "writes"}}
 }
 
 // rescue returns the advice for copying m's queued writes to another member. The command also works after m's removal.

@@ -59,8 +59,7 @@ func TestOf_NamesWhatOnlyTheMemberHas(t *testing.T) {
 		"a queue in a replacement":    {withQueue(Queue{Writes: 1}), Replacement("c"), "fails", "1 queued ack=local write,"},
 		"a queue survives a reseed":   {withQueue(Queue{Writes: 3}), Reseed("c"), "", ""},
 		"a queue survives a drain":    {withQueue(Queue{Writes: 3}), Drain("c"), "", ""},
-		"a volatile queue in a drain": {withQueue(Queue{Writes: 3, Volatile: true, Fetchable: true}), Drain("c"), "fails", "would lose its 3 queued"},
-		"an empty volatile queue":     {withQueue(Queue{Volatile: true}), Drain("c"), "", ""},
+		"a volatile queue in a drain": {withQueue(Queue{Writes: 3, Volatile: 3, Fetchable: true}), Drain("c"), "fails", "could not deliver its 3 queued"},
 
 		"a feed that others have":        {withFeed("bc", "a"), remove, "", ""},
 		"a feed that has expired":        {withFeed("", "abc"), remove, "", ""},
@@ -77,6 +76,33 @@ func TestOf_NamesWhatOnlyTheMemberHas(t *testing.T) {
 		outcome, detail := lastCopy(c.picture, c.change)
 		if outcome != c.outcome || !strings.Contains(detail, c.says) {
 			t.Errorf("%s: the check %s with %q, want that it %s with %q", name, outcome, detail, c.outcome, c.says)
+		}
+	}
+}
+
+func TestUncopiedWrites(t *testing.T) {
+	holding := func(origin string, last uint64) *api.Outbox {
+		return &api.Outbox{Pending: int(last), Chains: []api.OutboxChain{{Origin: origin, Last: last, Pending: int(last)}}}
+	}
+	failed := holding("x", 5)
+	failed.Error = new("input/output error")
+
+	for name, c := range map[string]struct {
+		other api.Region
+		want  int
+	}{
+		"no report":                 {api.Region{}, 5},
+		"another chain":             {api.Region{Outbox: holding("y", 5)}, 5},
+		"an earlier copy":           {api.Region{Outbox: holding("x", 3)}, 2},
+		"a complete copy":           {api.Region{Outbox: holding("x", 5)}, 0},
+		"a copy in a failed outbox": {api.Region{Outbox: failed}, 5},
+		"a copy on a disk that must be emptied": {
+			api.Region{Outbox: holding("x", 5), Quarantine: &api.Quarantine{EndsWith: api.EndsWithReplacement}}, 5,
+		},
+	} {
+		r := api.Region{Name: "c", Outbox: holding("x", 5)}
+		if got := UncopiedWrites(api.Status{Regions: []api.Region{c.other, r}}, r); got != c.want {
+			t.Errorf("%s: %d writes have no copy, want %d", name, got, c.want)
 		}
 	}
 }

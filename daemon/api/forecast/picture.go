@@ -138,9 +138,11 @@ func reportedQueue(r api.Region, s api.Status) Queue {
 		}
 	}
 
-	return Queue{
-		Writes: r.Outbox.Waiting(), Fetchable: !drilled.Apart(r.Name, s.Observer), Volatile: r.HasLostFiles(), URL: scheme + r.HTTPAddr,
+	q := Queue{Writes: r.Outbox.Waiting(), Fetchable: !drilled.Apart(r.Name, s.Observer), URL: scheme + r.HTTPAddr}
+	if r.HasLostFiles() {
+		q.Volatile = UncopiedWrites(s, r)
 	}
+	return q
 }
 
 // DrillLinks returns the links that the faults of a member cut or delay.

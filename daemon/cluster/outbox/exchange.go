@@ -34,6 +34,7 @@ type Merged struct {
 
 // Merge adds the operations of another member to the stored ones. They are durable when Merge returns. With dry,
 // Merge only returns what it would do. If it returns *FullError, *FailedError or ErrClosed, nothing was merged.
+// An outbox that has failed or is closed returns an error only if it would have to store something.
 func (b *Box) Merge(runs []command.Outbox, dry bool) (Merged, error) {
 	b.io.Lock()
 	defer b.io.Unlock()
@@ -72,9 +73,6 @@ func (b *Box) Merge(runs []command.Outbox, dry bool) (Merged, error) {
 func (b *Box) novel(runs []command.Outbox) (fresh []chain, out Merged, err error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	if b.mu.err != nil {
-		return nil, out, b.mu.err
-	}
 	var size int64
 	for _, in := range gather(runs) {
 		var have []op
@@ -95,6 +93,9 @@ func (b *Box) novel(runs []command.Outbox) (fresh []chain, out Merged, err error
 		}
 		out.Ops += len(ops)
 		fresh = append(fresh, chain{origin: in.origin, owner: in.owner, ops: ops})
+	}
+	if b.mu.err != nil && out.Ops > 0 {
+		return nil, Merged{}, b.mu.err
 	}
 	if limit := 2 * b.opts.MaxBytes; b.mu.bytes+size > limit {
 		b.metrics.full.Inc()

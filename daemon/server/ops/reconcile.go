@@ -30,7 +30,8 @@ const PathExchange = "/internal/outbox"
 type Outboxes struct{ *shared }
 
 // Reconcile exchanges outboxes with another member, without a leader: afterwards both hold what either
-// held. It returns the operation. Errors: *api.NotFoundError, *api.Problem, those of an operation's id.
+// held. A member whose outbox has failed only sends. Reconcile returns the operation.
+// Errors: *api.NotFoundError, *api.Problem, those of an operation's id.
 func (o Outboxes) Reconcile(ctx context.Context, req api.ReconcileRequest) (*Started, error) {
 	addr, self, err := o.opts.Self.Find(req.Region)
 	if err != nil {
@@ -55,14 +56,33 @@ func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, o
 	if err := o.opts.Cluster.Awake(ctx, out.Region, addr); err != nil {
 		return outcome{}, err
 	}
-	there, err := o.exchange(ctx, addr, out.DryRun, box.Snapshot(), box.SnapshotLimit())
+
+	// A failed outbox cannot store writes, but those in its memory are the ones most in need of a copy.
+	var failure *api.Problem
+	held := box.Snapshot()
+	there, err := o.exchange(ctx, addr, out.DryRun, held, box.SnapshotLimit())
+	if isOutboxFailure(err) {
+		failure = cannotStore(out.Region, err)
+		there, err = o.exchange(ctx, addr, out.DryRun, nil, box.SnapshotLimit())
+		if isOutboxFailure(err) || err == nil && len(there.held) == 0 {
+			return outcome{}, failure
+		}
+	}
 	if err != nil {
 		return outcome{}, err
 	}
+
 	here, took, err := o.Merge(there.held, out.DryRun)
-	if err != nil {
+	if isOutboxFailure(err) {
+		hasSent := failure == nil && len(held) > 0
+		failure = cannotStore(o.opts.Member.Status().Name, err)
+		if !hasSent {
+			return outcome{}, failure
+		}
+	} else if err != nil {
 		return outcome{}, err
 	}
+
 	out.LocalElapsedMS, out.RemoteElapsedMS = api.CeilMS(took), api.CeilMS(there.took)
 	out.LocalOpsApplied, out.RemoteOpsApplied = here.Ops, there.ops
 	out.OpsApplied = here.Ops + there.ops
@@ -76,10 +96,23 @@ func (o Outboxes) reconcile(ctx context.Context, box *outbox.Box, addr string, o
 		Detail: fmt.Sprintf("%d origins have writes that contradict each other or have expired", len(out.Forked)),
 	}
 	out.Checks = []api.Check{agree}
+	if failure != nil {
+		out.Checks = append(out.Checks, api.Check{Code: string(failure.Code), OK: true, Warning: true, Detail: failure.Detail})
+	}
 	if out.OK = agree.OK; !out.DryRun {
 		o.opts.Journal.AddFor(auth.KeyName(ctx), journal.Reconciled{Name: out.Region, Here: here.Ops, There: there.ops})
 	}
 	return outcome{result: out, unchanged: out.OpsApplied == 0}, nil
+}
+
+// isOutboxFailure reports whether err comes from a failed outbox, on this member or on another.
+func isOutboxFailure(err error) bool {
+	return err != nil && api.ProblemOf(err).Code == api.CodeOutboxFailed
+}
+
+// cannotStore returns the outbox failure err with its member's name, because the member that responds may be the healthy one.
+func cannotStore(name string, err error) *api.Problem {
+	return api.NewProblem(api.CodeOutboxFailed, name+" cannot store the other member's writes: "+api.ProblemOf(err).Detail)
 }
 
 // Held returns what this member holds, and how many bytes of it another one may send.
