@@ -29,7 +29,7 @@ func TestNext_WithoutALeader(t *testing.T) {
 		"two disks fail":           {[]func(*api.Region){failed, failed}, "Repair the disk on b, c; no restart", show},
 		"one fails, one is lost":   {[]func(*api.Region){failed, corrupt}, "Repair the disk on b;", show},
 		"one is down, one is lost": {[]func(*api.Region){down("refused"), corrupt}, "Start tidald on b.", "tidalctl members restart b"},
-		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "manual recovery is needed", recover},
+		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "missing or corrupt. Keep every disk", recover},
 		"another peer key":         {[]func(*api.Region){down("unauthenticated"), down("unauthenticated")}, "peer key", "tidalctl why b"},
 	} {
 		s := scenes.Status([]string{"a", "b", "c"}, 0)
