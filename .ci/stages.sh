@@ -332,6 +332,7 @@ stage_scenarios() {
       ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./testenv/shapes | ./daemon/stream/eventhub/mysql) ;;
       ./testenv/guides | ./testenv/pages) ;; # the stage "hosts"
       ./testenv/clients) ;; # the stage "libraries"
+      ./testenv/kubelet | ./testenv/files) ;; # the stages with these names
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac
