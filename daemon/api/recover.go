@@ -66,7 +66,8 @@ type RecoverLog struct {
 	Last  EntryRef `json:"last"`
 	// Roster is the newest roster that Entries record, if any.
 	Roster *Roster `json:"roster,omitempty"`
-	// Entries is opaque to clients.
+	// Entries is opaque to clients. A plan may concatenate those of several responses, if each follows the last entry of the
+	// previous one.
 	Entries []byte `json:"entries"`
 }
 

@@ -53,7 +53,7 @@ type Directory struct {
 	Conf   *pb.ConfState
 	// Placement of the shards, at Applied.
 	Placement shard.Placement
-	// Features are those that the log uses, at Applied.
+	// Features are those that the log uses at its end, committed or not.
 	Features ident.Capabilities
 	// LastWrite is the latest stamp of any write in the state or the log.
 	LastWrite ident.Stamp
@@ -132,6 +132,7 @@ func (d *Directory) readGroup(fs vfs.FS, g datadir.GroupContents) {
 	}
 
 	d.Commit = max(d.Commit, d.Applied.Index)
+	d.Features |= FeaturesOf(after)
 	if d.Conf, d.Roster, err = apply.Foresee(d.Conf, d.Roster, after); err != nil {
 		d.find(FindingLogCorrupt, err.Error())
 	}
@@ -167,7 +168,7 @@ func (d *Directory) readState(fs vfs.FS, dir string) error {
 	})
 }
 
-// readLog reads the log, and returns the changes of membership in it that the state does not reflect.
+// readLog reads the log, and returns the changes of membership and features in it that the state does not reflect.
 func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, error) {
 	log := Log{Group: g.Group, Dir: g.LogDir}
 	v, err := log.Verify(fs)
@@ -180,6 +181,11 @@ func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, er
 	if v.Damage != nil && v.Damage.Kind == DamageLog {
 		remains, err := log.Remains(fs)
 		d.LastIntact, d.LastWritten = remains.LastIntact, remains.LastWritten
+		if d.LastWritten != nil {
+			// The term may be from a corrupt frame. A member stores its vote before any entry of that term.
+			highestTerm := max(g.Vote.Term, d.LastIntact.Term, d.Applied.Term)
+			d.LastWritten.Term = min(d.LastWritten.Term, highestTerm)
+		}
 		return nil, err
 	}
 
@@ -204,7 +210,7 @@ func (d *Directory) readLog(fs vfs.FS, g datadir.GroupContents) ([]*pb.Entry, er
 	return after, nil
 }
 
-// summarize returns the entries of the log that change the membership, without those that a later frame
+// summarize returns the entries of the log that change the membership or the features, without those that a later frame
 // overwrote, and the latest stamp of any write.
 func (l Log) summarize(fs vfs.FS) (kept []*pb.Entry, lastWrite ident.Stamp, err error) {
 	_, err = wal.Scan(fs, l.Dir, l.Group, func(f wal.FrameInfo) error {
@@ -218,7 +224,8 @@ func (l Log) summarize(fs vfs.FS) (kept []*pb.Entry, lastWrite ident.Stamp, err 
 			if e.Type == pb.EntryNormal {
 				entry, err := command.Decode(e.Data)
 				lastWrite = max(lastWrite, entry.Stamp)
-				if err != nil || entry.Kind != command.KindRoster {
+				isChange := entry.Kind == command.KindRoster || entry.Features != 0
+				if err != nil || !isChange {
 					continue
 				}
 			}

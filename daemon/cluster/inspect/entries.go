@@ -163,3 +163,16 @@ func rosterRecord(e *pb.Entry) []byte {
 func ChangesMembership(e *pb.Entry) bool {
 	return e.GetType() != pb.EntryNormal || rosterRecord(e) != nil
 }
+
+// FeaturesOf returns the capabilities that entries activate.
+func FeaturesOf(entries []*pb.Entry) (features ident.Capabilities) {
+	for _, e := range entries {
+		if e.GetType() != pb.EntryNormal {
+			continue
+		}
+		if entry, err := command.Decode(e.GetData()); err == nil {
+			features |= entry.Features
+		}
+	}
+	return features
+}

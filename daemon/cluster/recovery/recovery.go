@@ -131,7 +131,7 @@ type Extent struct {
 	Conf   *pb.ConfState
 	// Placement of the shards, at Applied.
 	Placement shard.Placement
-	// Features are those that the log uses, at Applied.
+	// Features are those that the log uses at its end, committed or not.
 	Features ident.Capabilities
 	// LastWrite is the latest stamp of any write in the state or the log, committed or not.
 	LastWrite ident.Stamp
@@ -267,6 +267,7 @@ func (r *Recoverer) extent(o lifecycle.Opening) (Extent, error) {
 		if err != nil {
 			return s, err
 		}
+		s.Features |= inspect.FeaturesOf(entries)
 		s.LastWrite = max(s.LastWrite, lastWrite(entries))
 		i += uint64(len(entries))
 	}

@@ -78,20 +78,50 @@ func EncodeTail(t inspect.Tail) ([]byte, error) {
 	return compressed.Bytes(), nil
 }
 
-// DecodeTail reverses EncodeTail, and checks that the entries are consecutive and that their terms never decrease.
+// DecodeTail reverses EncodeTail, and checks that the entries are consecutive and that their terms never decrease. data may
+// be the concatenation of several tails, each of which follows the last entry of the previous one.
 func DecodeTail(data []byte) (inspect.Tail, error) {
-	r, err := gzip.NewReader(bytes.NewReader(data))
-	if err != nil {
-		return inspect.Tail{}, err
-	}
-	encoded, err := io.ReadAll(io.LimitReader(r, MaxTailBytes+1))
-	if err != nil {
-		return inspect.Tail{}, err
-	}
-	if len(encoded) > MaxTailBytes {
-		return inspect.Tail{}, inspect.ErrTailTooLarge
-	}
+	var whole inspect.Tail
+	room := MaxTailBytes
+	for rest, isFirst := bytes.NewReader(data), true; isFirst || rest.Len() > 0; isFirst = false {
+		encoded, err := decompressOne(rest, room)
+		if err != nil {
+			return inspect.Tail{}, err
+		}
+		room -= len(encoded)
 
+		part, err := unmarshalTail(encoded)
+		if err != nil {
+			return inspect.Tail{}, err
+		}
+		if isFirst {
+			whole.After = part.After
+		}
+		if part.After != whole.Last() {
+			return inspect.Tail{}, fmt.Errorf("the entries after %s cannot follow entry %s", part.After, whole.Last())
+		}
+		whole.Entries = append(whole.Entries, part.Entries...)
+	}
+	return whole, nil
+}
+
+// decompressOne reads one gzip stream from compressed. It returns inspect.ErrTailTooLarge if that has more than limit bytes.
+func decompressOne(compressed *bytes.Reader, limit int) ([]byte, error) {
+	r, err := gzip.NewReader(compressed)
+	if err != nil {
+		return nil, err
+	}
+	r.Multistream(false)
+
+	data, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	if len(data) > limit {
+		return nil, inspect.ErrTailTooLarge
+	}
+	return data, err
+}
+
+// unmarshalTail decodes and validates one Raft append message.
+func unmarshalTail(encoded []byte) (inspect.Tail, error) {
 	var message pb.Message
 	if err := proto.Unmarshal(encoded, &message); err != nil {
 		return inspect.Tail{}, err
@@ -111,7 +141,7 @@ func DecodeTail(data []byte) (inspect.Tail, error) {
 
 // continued is the survivor's log once a plan's entries from another member have been added to it.
 type continued struct {
-	// Extent has the last entry, the membership and the last write at the end of the combined log.
+	// Extent has the last entry, the membership, the features and the last write at the end of the combined log.
 	Extent
 	// added are the entries that the survivor lacks. They replace its own entries after added.After.
 	added inspect.Tail
@@ -146,6 +176,7 @@ func (r *Recoverer) continueLog(p Plan, now Extent) (continued, error) {
 	now.Conf = conf
 	now.Roster = roster
 	now.Last = added.Last()
+	now.Features |= inspect.FeaturesOf(added.Entries)
 	now.LastWrite = max(now.LastWrite, lastWrite(added.Entries))
 	return continued{Extent: now, added: added}, nil
 }

@@ -68,7 +68,10 @@ func TestDecodeTail_RejectsBadEntries(t *testing.T) {
 	corrupt := encode(tailOf(2, 2, 2))
 	corrupt[len(corrupt)/2] ^= 1
 
-	for name, data := range map[string][]byte{"a gap": encode(gap), "a falling term": encode(tailOf(2, 3, 2)), "corrupt": corrupt, "empty": nil} {
+	for name, data := range map[string][]byte{
+		"a gap": encode(gap), "a falling term": encode(tailOf(2, 3, 2)), "corrupt": corrupt, "empty": nil,
+		"overlapping parts": append(encode(tailOf(2, 2)), encode(tailOf(2, 2, 2))...),
+	} {
 		if _, err := DecodeTail(data); err == nil {
 			t.Errorf("%s: no error", name)
 		}
