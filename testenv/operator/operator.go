@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -403,11 +404,37 @@ func lastPromised(plan api.RecoverPlan) uint64 {
 	return plan.Last.Index
 }
 
+// makePlan writes a recovery plan to file. It follows the advice of a refusal to rescue queued writes, and accepts the loss of a
+// log whose files have been deleted.
+func (c *cluster) makePlan(file string) {
+	args := append([]string{"recover", "plan", "--out", file}, c.planFlags...)
+	c.note("tidalctl %s", strings.Join(args, " "))
+	exit, output := c.tidalctl(args...)
+
+	if rescues := queueRescue.FindAllString(output, -1); exit == exitcode.Refused && len(rescues) > 0 {
+		for _, rescue := range rescues {
+			c.mustRun(strings.Fields(rescue)...)
+		}
+		exit, output = c.tidalctl(args...)
+	}
+
+	hasDeletedLog := strings.Contains(strings.Join(strings.Fields(output), " "), "its files are missing")
+	if exit == exitcode.Refused && hasDeletedLog {
+		exit, output = c.tidalctl(append(args, "--override=newer_log")...)
+	}
+	if exit != exitcode.OK {
+		c.fail("tidalctl %s exits with %d:\n%s", strings.Join(args, " "), exit, output)
+	}
+}
+
+// queueRescue matches the command with which a refused plan advises copying a member's queue.
+var queueRescue = regexp.MustCompile(`reconcile \S+ --with \S+`)
+
 // recover makes a plan and applies it, as the output of the plan says.
 func (c *cluster) recover(s kit.Judged) {
 	c.requireDestroyed("the cluster is recovered", s.Quorum.Voters-s.Quorum.Needed+1)
 	file := filepath.Join(c.dir, fmt.Sprintf("plan-%d.json", time.Since(c.began)))
-	c.mustRun(append([]string{"recover", "plan", "--out", file}, c.planFlags...)...)
+	c.makePlan(file)
 	text, err := os.ReadFile(file)
 	var plan api.RecoverPlan
 	if err == nil {

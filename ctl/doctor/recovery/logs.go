@@ -123,6 +123,21 @@ func PlanWithLog(views []api.RecoverView, source api.RecoverView, log api.Recove
 	return p, nil
 }
 
+// Join returns log, continued with next, which was read from another member's log or after a gap in the same one.
+func Join(log, next api.RecoverLog) (api.RecoverLog, error) {
+	if next.After != log.Last || next.Last == log.Last {
+		return api.RecoverLog{}, CorruptAfter(log.Last)
+	}
+	if len(log.Entries)+len(next.Entries) > api.MaxRecoverLogBytes {
+		return api.RecoverLog{}, fmt.Errorf("the entries after index %d do not fit in the plan", log.Last.Index)
+	}
+
+	next.After = log.After
+	next.Roster = cmp.Or(next.Roster, log.Roster)
+	next.Entries = slices.Concat(log.Entries, next.Entries)
+	return next, nil
+}
+
 // rosterAfter returns the membership at the end of log, which was read from source and continues the log of survivor.
 func rosterAfter(log api.RecoverLog, source, survivor api.RecoverView) api.Roster {
 	switch {
@@ -149,12 +164,17 @@ func Lacks(p api.RecoverPlan, newer api.RecoverView) string {
 		text = fmt.Sprintf("the end of %s's log is unreadable or missing (its last known entry is at index %d in term %d), and the recovered log ends at index %d in term %d",
 			newer.Name, last.Index, last.Term, end.Index, end.Term)
 	}
-	if newer.CommitIndex <= end.Index {
-		return text + ", so it may have acknowledged writes that the recovery lacks"
+	return text + consequence(newer.CommitIndex, end)
+}
+
+// consequence says what a recovery that ends at end lacks of a newer log with the given commit index.
+func consequence(commit uint64, end api.EntryRef) string {
+	if commit <= end.Index {
+		return ", so it may have acknowledged writes that the recovery lacks"
 	}
 
-	committed := words.Quantity(float64(newer.CommitIndex-end.Index), "committed entries")
-	return text + ", so it has at least " + committed + " that the recovery lacks"
+	committed := words.Plural(commit-end.Index, "committed entry")
+	return ", so it has at least " + committed + " that the recovery lacks"
 }
 
 // UnreadLogs returns the names of the members that p gives up without having seen their logs, although they are running and
@@ -177,6 +197,32 @@ func UnreadLogs(p api.RecoverPlan, statuses []api.LocalStatus) (names []string) 
 		}
 	}
 	return names
+}
+
+// MissingLogs describes the logs that went beyond p before their files were deleted or moved. Their members have no view, but
+// still report their last positions while they run.
+func MissingLogs(p api.RecoverPlan, views []api.RecoverView, statuses []api.LocalStatus) (leftOut []LeftOut) {
+	end := p.End()
+	for _, m := range p.GivesUp {
+		s, _ := statusOf(p, m, statuses)
+		hasView := slices.ContainsFunc(views, func(v api.RecoverView) bool { return v.ID == m.ID && v.Running })
+		if hasView || len(s.Groups) == 0 || slices.Contains(UnreadLogs(p, statuses), m.Name) {
+			continue
+		}
+
+		// A log that reaches a later term has every committed entry before it.
+		g := s.Groups[0]
+		last := max(g.DurableIndex, g.CommitIndex)
+		if last <= end.Index || g.Term < end.Term {
+			continue
+		}
+
+		detail := fmt.Sprintf("%s's log reached index %d, and the recovered log ends at index %d%s; the plan cannot include them: "+
+			"its files are missing or unreadable; if they were moved, move them back, restart it, and make a new plan",
+			m.Name, last, end.Index, consequence(g.CommitIndex, end))
+		leftOut = append(leftOut, LeftOut{Member: m.Name, Detail: detail})
+	}
+	return leftOut
 }
 
 // LeftOut is a member's log that may have acknowledged writes, but that a plan cannot include.

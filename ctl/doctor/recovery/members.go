@@ -12,7 +12,17 @@ const whyAbsent = "it does not respond with its data, and there is no inspection
 // IsRunning reports whether one of the statuses is that of m, a member of p. The survivor refuses to give up such a member. A process
 // that has m's name but an empty data directory does not count, because it has no id.
 func IsRunning(p api.RecoverPlan, m api.RecoverMember, statuses []api.LocalStatus) bool {
-	return slices.ContainsFunc(statuses, func(s api.LocalStatus) bool { return s.ClusterID == p.ClusterID && s.ID == m.ID })
+	_, isRunning := statusOf(p, m, statuses)
+	return isRunning
+}
+
+// statusOf returns the status of m, a member of p, or the zero status if m is not running.
+func statusOf(p api.RecoverPlan, m api.RecoverMember, statuses []api.LocalStatus) (status api.LocalStatus, isRunning bool) {
+	i := slices.IndexFunc(statuses, func(s api.LocalStatus) bool { return s.ClusterID == p.ClusterID && s.ID == m.ID })
+	if i < 0 {
+		return api.LocalStatus{}, false
+	}
+	return statuses[i], true
 }
 
 // ToStop returns the labels of the running members that p gives up. The survivor refuses p until they have been stopped.

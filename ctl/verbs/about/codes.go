@@ -80,7 +80,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"last_copy", "No other replica of a shard is reachable, so its items would be lost with the member", "tidalctl shards"},
 	{"members_differ", "A member is unreachable, or its credentials do not match the cluster directory's latest bundles", "install those bundles; if the directory is an old copy, refresh it: tidalctl init NAME --from DIR"},
 	{"missing_command", "The command requires a subcommand", "tidalctl help COMMAND"},
-	{"newer_log", "A recovery plan would discard log entries that only a member with an unusable state has", "start that member and make a new plan, or accept the loss with --override=newer_log"},
+	{"newer_log", "A recovery plan would discard log entries that only a member with corrupt or missing files has", "start that member with its files and make a new plan, or accept the loss with --override=newer_log"},
 	{"no_certificate", "Neither the host nor the cluster directory that produced the bundle has this member's certificate", "issue one: tidalctl bundle add NAME=HOST --move"},
 	{"no_endpoint", "No endpoint responded, or a required member is unreachable", "check the addresses: tidalctl context show"},
 	{"no_file", "The drill cannot be shown as a file", "tidalctl drill list"},

@@ -72,6 +72,9 @@ Start it before you make the plan, which then includes the entries that the surv
 The same goes for the intact entries in a corrupt log. If such a log may have entries that the
 plan cannot include, the command fails, unless you accept their loss with --override=newer_log.
 
+The command also fails if it would give up a running member that has the only copy of queued
+ack=local writes. Copy them with "tidalctl reconcile", or pass --override=last_copy.
+
 The plan also lists shards that have no replica on any remaining member. Such a shard is
 rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
 until you restore it from a backup with "tidald restore-shard", or run "tidalctl shards
@@ -88,7 +91,7 @@ and its summary to standard error. "--inspection -" reads any number of inspecti
 standard input.
 
 Exit 0: the plan was written. 6: there is nothing to recover or to recover from, or the plan
-would discard a newer log. 7: no member with a log responded.`,
+would discard a newer log or queued writes. 7: no member with a log responded.`,
 		Example: `  tidalctl recover plan --out plan.json
   tidalctl recover plan --out plan.json --inspection us-west.json
   tidalctl recover plan --out plan.json --store /mnt/backups/orders --identity key.txt
@@ -104,7 +107,7 @@ would discard a newer log. 7: no member with a log responded.`,
 	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist; - is standard output")
 	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
 	cmd.Flags().StringArrayVar(&search.extra, "store", nil, "also read user deletions from this backup `store` (repeatable)")
-	kit.OverrideFlag(cmd, &override, checkNewerLog)
+	kit.OverrideFlag(cmd, &override, checkNewerLog, api.CheckLastCopy)
 	kit.FlagFiles(cmd, "inspection", "out", "store")
 	return search.keys.AddIdentity(cmd)
 }
@@ -180,7 +183,13 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err := refuseDuringRestore(p, running); err != nil {
 		return ctl.Failed(notMade, err)
 	}
-	p, err = discardLogs(p, append(leftOut, unreadLogs(p, running)...), override)
+
+	// The queues come first, because the remedy for a log may be to stop its member.
+	p, err = discardQueues(p, loneQueues(ctx, c, p, running), override)
+	if err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	p, err = discardLogs(p, slices.Concat(leftOut, unreadLogs(p, running), recovery.MissingLogs(p, views, running)), override)
 	if err != nil {
 		return ctl.Failed(notMade, err)
 	}

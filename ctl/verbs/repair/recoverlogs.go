@@ -48,6 +48,25 @@ func includeNewestLog(ctx context.Context, f *kit.Factory, p api.RecoverPlan, vi
 		}
 	}
 
+	// Logs that are corrupt in different places fill each other's gaps.
+	for hasGrown := p.Log != nil; hasGrown; {
+		hasGrown = false
+		for i, source := range newer {
+			if !source.Running || !recovery.HasMoreReadable(source, p) {
+				continue
+			}
+
+			longer, err := extendPlan(ctx, f, p, source, views)
+			if err == nil {
+				p = longer
+				hasGrown = true
+			}
+			if isCorrupt := source.LastIntact != nil; isCorrupt {
+				failures[i] = err
+			}
+		}
+	}
+
 	var leftOut []recovery.LeftOut
 	for i, source := range newer {
 		if recovery.HasMore(source, p) {
@@ -57,6 +76,24 @@ func includeNewestLog(ctx context.Context, f *kit.Factory, p api.RecoverPlan, vi
 		}
 	}
 	return p, leftOut
+}
+
+// extendPlan returns p, remade with the entries of source's log that follow those in p.Log.
+func extendPlan(ctx context.Context, f *kit.Factory, p api.RecoverPlan, source api.RecoverView, views []api.RecoverView) (api.RecoverPlan, error) {
+	c, err := f.Client(f.Timeout(logTimeout))
+	if err != nil {
+		return p, err
+	}
+	next, err := c.RecoverLog(ctx, source.Name, p.End().Index)
+	if err != nil {
+		return p, err
+	}
+
+	log, err := recovery.Join(*p.Log, next)
+	if err != nil {
+		return p, err
+	}
+	return recovery.PlanWithLog(views, source, log, nonce(), time.Now())
 }
 
 // readLog returns the entries of source's log that survivor lacks.
