@@ -48,7 +48,7 @@ func BenchmarkShapes(b *testing.B) {
 				report := Run(b, build, p)
 				report.Operations = append(report.Operations, "convert")
 				report.Work["convert"] = report.Work["write"]
-				if build != cheapest {
+				if build.Name != cheapest.Name {
 					report.Work["convert"] = Upgrade(b, cheapest, build, p)
 				}
 				return report

@@ -20,10 +20,26 @@ const (
 func thisVersion(t testing.TB) Build {
 	t.Helper()
 	testenv.NeedsLinux(t, "/proc")
-	return Build{Name: "this version", Daemon: cluster.Binary(t), Ctl: cluster.Ctl(t)}
+	return Build{
+		Name:              "this version",
+		Daemon:            cluster.Binary(t),
+		Ctl:               cluster.Ctl(t),
+		descending:        highestFirst,
+		longestFacetValue: 1024,
+	}
 }
 
 func release(t testing.TB, commit string) Build {
 	t.Helper()
-	return Build{Name: commit, IsRelease: true, Daemon: compat.Program(t, commit, "tidald"), Ctl: compat.Program(t, commit, "tidalctl")}
+	b := Build{
+		Name:              commit,
+		Daemon:            compat.Program(t, commit, "tidald"),
+		Ctl:               compat.Program(t, commit, "tidalctl"),
+		descending:        reversed,
+		longestFacetValue: 128,
+	}
+	if compat.AtLeast(commit, compat.Release050) {
+		b.descending = highestFirst
+	}
+	return b
 }

@@ -36,15 +36,9 @@ forward: {request: 60s}
 // Build identifies one version's binaries.
 type Build struct {
 	Name, Daemon, Ctl string
-	IsRelease         bool
-}
 
-// descending returns this build's descending sort order for attributes other than titles.
-func (b Build) descending() order {
-	if b.IsRelease {
-		return reversed
-	}
-	return highestFirst
+	descending        order // the descending sort order for attributes other than titles
+	longestFacetValue int   // in bytes; a facet leaves out longer values
 }
 
 // member is a single-member cluster. Methods that do not return an error fail the test instead.

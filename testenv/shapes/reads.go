@@ -47,13 +47,13 @@ func readsOf(b Build, t table, path string) []read {
 	sortByValue(ascending, value.compare)
 
 	descending := t.where(anyRow)
-	sortByValue(descending, b.descending())
+	sortByValue(descending, b.descending)
 
 	byBatch := slices.Clone(descending)
 	slices.SortStableFunc(byBatch, func(a, b row) int { return cmp.Compare(a.batch, b.batch) })
 
 	cheap := t.where(func(r row) bool { return r.price < 500 })
-	counted := read{kind: "facet", route: "/search", rows: cheap, facet: facet(cheap, facetLimit), bounds: spanOf(cheap)}
+	counted := read{kind: "facet", route: "/search", rows: cheap, facet: facet(cheap, facetLimit, b.longestFacetValue), bounds: spanOf(cheap)}
 	counted.query = url.Values{
 		"filter": {"price<500"}, "sort": {"id:asc"}, "facets": {path}, "facet_limit": {strconv.Itoa(facetLimit)}, "bounds": {path},
 	}

@@ -114,7 +114,7 @@ func (r row) atMost(bound value) bool {
 // order returns a negative number if a comes before b.
 type order = func(a, b value) int
 
-// reversed is the descending order in older releases: the exact reverse of ascending.
+// reversed is the descending order before 0.5.0: the exact reverse of ascending.
 func reversed(a, b value) int { return b.compare(a) }
 
 // highestFirst is like reversed, but sorts numbers before all other values.
@@ -133,12 +133,12 @@ func sortByValue(rows []row, by order) {
 	})
 }
 
-// facet returns the counts of the most frequent values. A facet leaves out values above 128 bytes.
-func facet(rows []row, limit int) map[string]int {
+// facet returns the counts of the most frequent values. It leaves out values of more than longest bytes.
+func facet(rows []row, limit, longest int) map[string]int {
 	counts := map[string]int{}
 	for _, r := range rows {
 		for _, v := range r.values {
-			if len(v.text) <= 128 {
+			if len(v.text) <= longest {
 				counts[v.text]++
 			}
 		}
