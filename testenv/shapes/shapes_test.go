@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv/compat"
 )
 
 var items = flag.Int("items", 0, "the number of items in each run; 0: as few as each test needs")
@@ -122,10 +123,9 @@ func TestSoak_NoSizeIsACliff(t *testing.T) {
 	}
 }
 
-// The release has a column for every path, so it must not trust columns that lack some. Each version then changes what the other one
-// has stored.
+// A held upgrade can be rolled back to the last release. Each version then reads and changes the columns that the other one has stored.
 func TestSoak_ResultsStayExactOnTheWayBack(t *testing.T) {
-	current, previous := thisVersion(t), release(t, withAllColumns)
+	current, previous := thisVersion(t), release(t, compat.Latest)
 	for _, name := range []string{"user_maps", "similar_texts"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
