@@ -198,8 +198,9 @@ func (c Change[T]) run(ctx context.Context, members Cluster, out *output.Printer
 			return out.Print(OperationDocument(op))
 		}
 		if done, err = c.Watch(ctx, op); err != nil {
-			if _, ended := errors.AsType[*client.ProblemError](err); ended {
-				return c.failed(err)
+			// The request only began the operation, so its acceptance says nothing about what has changed.
+			if ended, ok := errors.AsType[*client.ProblemError](err); ok {
+				return &ctl.ActionError{What: c.NotDone, Err: err, Effect: ended.Problem.Effect}
 			}
 			return c.doubtful(err)
 		}
