@@ -67,6 +67,8 @@ type Monitor struct {
 	gaining  atomic.Bool
 	catchUp  atomic.Pointer[api.CatchUp]
 
+	installStallMS atomic.Int64
+
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
 	hearsay   hearsay
@@ -125,6 +127,10 @@ func (m *Monitor) SetGaining(gaining bool) { m.gaining.Store(gaining) }
 // SetCatchUp sets the catch-up progress for this member's future reports. c may be nil, and must not be
 // modified afterwards.
 func (m *Monitor) SetCatchUp(c *api.CatchUp) { m.catchUp.Store(c) }
+
+// SetInstallStall records for how long this member has been stalled while installing a snapshot, or 0 if it is not. Its
+// replica is closed during an install, so no measurement would reveal a disk that hangs.
+func (m *Monitor) SetInstallStall(ms int64) { m.installStallMS.Store(ms) }
 
 // Run judges the members and probes the links until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
@@ -238,6 +244,9 @@ func (m *Monitor) Judge() *Judgement {
 	assessed := Judge(members)
 	for i, p := range assessed.Progress {
 		j.progress[roster.Members[i].ID] = p
+	}
+	if ms := m.installStallMS.Load(); ms > 0 {
+		j.progress[self] = api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageApply, Apply: api.Timing{WaitingMS: float64(ms)}}
 	}
 	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
 

@@ -134,7 +134,11 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 			if now.Detail == "" && s.Reseed == nil {
 				now.Detail = "no reseed is pending; see the log of " + o.name
 			}
-			p := api.NewProblem(api.CodeReseedStalled, fmt.Sprintf("%s has been in phase %s for %s without progress: %s", out.Region, now.Phase, stall, now.Detail))
+			detail := fmt.Sprintf("%s has been in phase %s for %s without progress", out.Region, now.Phase, stall)
+			if now.Detail != "" {
+				detail += ": " + now.Detail
+			}
+			p := api.NewProblem(api.CodeReseedStalled, detail)
 			p.Try = "tidalctl status"
 			return outcome{}, p
 		}

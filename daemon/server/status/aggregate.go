@@ -403,7 +403,7 @@ func (v *view) region(r *Report) api.Region {
 		CatchUp:     v.catchUpOf(r),
 		Takes:       &api.Takes{Part: v.takesPart(r), Entries: v.takesEntries(r)},
 	}
-	if _, measured := v.progress[r]; measured {
+	if _, measured := v.progress[r]; measured || r.isStuckInstalling() {
 		out.Progress = new(v.progressOf(r))
 	}
 	if off, ok := v.skews[m.ID]; ok {

@@ -33,6 +33,8 @@ func (s *Self) Local() api.LocalStatus {
 		judged := s.opts.Progress.Judge()
 		if measured := judged.Measured(m.ID); m.Data != nil && !measured.Closed {
 			out.Measurements, out.Progress = &measured, new(judged.Own())
+		} else if isReplacingData(m.Data) && judged.Own().Condition == api.ConditionStuck {
+			out.Progress = new(judged.Own())
 		}
 	}
 	out.Timeouts = s.failures.Ongoing()

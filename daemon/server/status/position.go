@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/cluster/member"
 	"github.com/tidaldb/tidal/daemon/replication/progress"
 )
@@ -89,7 +90,21 @@ func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
 	}
 	s.opts.Progress.SetGaining(report.Gains())
 	s.opts.Progress.SetCatchUp(report)
+	s.opts.Progress.SetInstallStall(installStallMS(m.Data, report))
 	return report, growth
+}
+
+// isReplacingData reports whether a reseed has closed the replica to install its snapshot. That step depends on no other member.
+func isReplacingData(data *lifecycle.Status) bool {
+	return data != nil && data.Closed && data.Reseed != nil && data.Reseed.Phase == lifecycle.PhaseInstall
+}
+
+// installStallMS returns for how long the replacement of data has made no progress, or 0 unless c has stalled at that step.
+func installStallMS(data *lifecycle.Status, c *api.CatchUp) int64 {
+	if !isReplacingData(data) || c == nil || c.Condition != api.CatchUpStalled {
+		return 0
+	}
+	return c.IdleMS
 }
 
 // positionOf returns m's catch-up position. own is its health self-assessment, and before is its previous
@@ -111,6 +126,9 @@ func positionOf(m member.Status, own api.MemberProgress, before string, now time
 		default:
 			p.Phase = api.CatchUpInstall
 			p.At = data.Install.Entries
+			if isReplacingData(data) { // This counts as a step, because the wait for the leader's permit may have been long.
+				p.At++
+			}
 		}
 	case data != nil && data.Installing && (before == api.CatchUpSnapshot || before == api.CatchUpInstall):
 		p.Phase = api.CatchUpInstall

@@ -18,6 +18,10 @@ func (s *Self) Progress() api.MemberProgress {
 
 // progressOf returns r's health assessment. A long wait for the disk makes a member stuck even before it has been judged.
 func (v *view) progressOf(r *Report) api.MemberProgress {
+	if r.isStuckInstalling() {
+		return *r.Local.Progress
+	}
+
 	p, ok := v.progress[r]
 	if !ok {
 		p = progress.Well()
@@ -28,6 +32,11 @@ func (v *view) progressOf(r *Report) api.MemberProgress {
 		p.Sync.WaitingMS = float64(g.UnsyncedMS)
 	}
 	return p
+}
+
+// isStuckInstalling reports whether r's member is stuck although its replica is closed, which only a stalled install causes.
+func (r *Report) isStuckInstalling() bool {
+	return r.Local != nil && r.closed() && r.Local.Progress != nil && r.Local.Progress.Condition == api.ConditionStuck
 }
 
 // leaderOutOfReach reports whether the leader does not respond, and no member that measures its progress can forward to it.
@@ -73,6 +82,11 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 	}
 	if reason.Code == api.ReasonStuck && p.Stage == api.StageSync {
 		reason.Code, reason.Detail = api.ReasonDiskHangs, fmt.Sprintf("an append has waited for %d s", int(p.Sync.WaitingMS)/1000)
+		return reason, true
+	}
+
+	if r.isStuckInstalling() {
+		reason.Detail = fmt.Sprintf("stuck: installing a snapshot has made no progress for %.0f s", p.Apply.WaitingMS/1000)
 		return reason, true
 	}
 
