@@ -47,7 +47,7 @@ func newMetrics(reg prometheus.Registerer, group ident.GroupID, r *Replica) *met
 		func(s Status) float64 { return float64(s.QueueBytes) })
 	gauge("tidal_replica_term", "Raft term.", func(s Status) float64 { return float64(s.Term) })
 	gauge("tidal_replica_is_leader", "1 while this replica leads its group.",
-		func(s Status) float64 { return metric.Truth(s.State == raft.StateLeader) })
+		func(s Status) float64 { return metric.Truth(s.State == raft.StateLeader && s.Failed == nil) }) // A failed replica keeps its last state.
 	gauge("tidal_replica_durable_index", "Highest index durable in the log.",
 		func(s Status) float64 { return float64(s.Durable) })
 	gauge("tidal_replica_commit_index", "Highest index known to be committed.",
