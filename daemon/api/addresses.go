@@ -1,6 +1,6 @@
 package api
 
-// CheckClients fails if a change would stop the only member that responds at the client's endpoints.
+// CheckClients fails if a change would stop the only working member that responds at the client's endpoints.
 const CheckClients = "clients"
 
 // AddressTest is the result of a client's attempt to reach the cluster at one address. It says nothing about other

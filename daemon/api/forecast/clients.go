@@ -71,18 +71,26 @@ func (p Picture) ClientChecks(member string) []api.Check {
 		return nil
 	}
 
+	// A member that is cut off or quarantined may respond, but cannot take over the clients of one that accepts writes.
+	writers := p.settle(p.Leader, false).writing()
+	isUnfit := func(name string) bool {
+		isKnown := slices.Contains(names(p.Members), name)
+		return isKnown && slices.Contains(writers, member) && !slices.Contains(writers, name)
+	}
+
 	var responders []string
 	for _, t := range p.Addresses {
-		if t.Endpoint && t.Error == "" {
+		if t.Endpoint && t.Error == "" && !isUnfit(t.Responder) {
 			responders = append(responders, t.Responder)
 		}
 	}
 	isOnlyResponder := slices.Equal(slices.Compact(responders), []string{member})
 
 	// An endpoint that works may be a load balancer, which could also lead to any voter without a failed endpoint.
-	others := count(p.voters(), func(m Member) bool { return m.Runs && m.Name != member })
-	if isOnlyResponder && len(endpoints) >= max(others, 1) {
-		detail := member + " is the only member that responds at the endpoints; " + DescribeAddresses(endpoints)
+	others := count(p.voters(), func(m Member) bool { return m.Runs && m.Name != member && !isUnfit(m.Name) })
+	closed := slices.DeleteFunc(slices.Clone(endpoints), func(t api.AddressTest) bool { return isUnfit(t.AdvertisedBy) })
+	if isOnlyResponder && len(closed) >= max(others, 1) {
+		detail := member + " is the only working member that responds at the endpoints; " + DescribeAddresses(endpoints)
 		return []api.Check{{Code: api.CheckClients, Detail: detail, Overridable: true}}
 	}
 

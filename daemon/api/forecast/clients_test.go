@@ -22,6 +22,7 @@ func TestClientChecks(t *testing.T) {
 	for name, c := range map[string]struct {
 		addresses tests
 		down      string
+		unfit     string
 		want      string
 	}{
 		"not tested":                  {want: "passes"},
@@ -34,12 +35,17 @@ func TestClientChecks(t *testing.T) {
 		"a gateway, a stale endpoint": {addresses: tests{works("", "a"), fails("")}, want: "warns"},
 		"a network policy":            {addresses: tests{works("a", "a"), unused(fails("b")), unused(fails("c"))}, want: "warns"},
 		"a stopped member":            {addresses: tests{works("a", "a"), works("b", "b"), fails("c")}, down: "c", want: "passes"},
+		"a stranded member responds":  {addresses: tests{works("a", "a"), fails("b"), works("c", "c")}, down: "c", want: "refuses"},
+		"an unfit member responds":    {addresses: tests{works("a", "a"), fails("b"), works("c", "c")}, unfit: "c", want: "refuses"},
+		"a gateway, an unfit member":  {addresses: tests{works("", "a"), fails("c")}, unfit: "c", want: "warns"},
+		"it is unfit itself":          {addresses: tests{works("a", "a"), fails("b"), works("c", "c")}, unfit: "a", want: "warns"},
 		"a stopped member's alias":    {addresses: tests{works("", "a"), works("", "b"), fails(""), unused(fails("c"))}, down: "c", want: "passes"},
 	} {
 		p := Picture{Leader: "b", Addresses: c.addresses}
 		for _, member := range []string{"a", "b", "c"} {
 			m := Sound(member, true)
 			m.Runs = member != c.down
+			m.Serves = m.Runs && member != c.unfit
 			p.Members = append(p.Members, m)
 		}
 
