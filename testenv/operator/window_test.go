@@ -15,6 +15,7 @@ import (
 // reportedWindows are windows that once failed. They are written out, so that a change to DrawWindow does not affect them.
 func reportedWindows() map[string]Window {
 	const drain, remove = "members drain {} --yes", "members remove {} --confirm={}"
+	const reseed = "reseed {} --confirm={} --stall-timeout 30s"
 	return map[string]Window{
 		"DrainBesideAHungDisk": {
 			Incident: Incident{Seed: 38, Voters: 3, Faults: []Fault{{DiskHangs, 2}}},
@@ -59,6 +60,22 @@ func reportedWindows() map[string]Window {
 		"ClosedPortsInADegradedCluster": {
 			Incident: Incident{Seed: 1043, Voters: 5, Faults: []Fault{{NoRoute, 4}, {NoRoute, 2}, {Stranded, 1}, {Stranded, 3}}},
 			Lull:     clientPortGoal, Change: restartCommand + " {}", Target: 0,
+		},
+		"RestartOfTheLastOpenPortBesideAStrandedMember": {
+			Incident: Incident{Seed: 3117017288, Voters: 3, NonVoters: 1, Secure: true, Faults: []Fault{{PortClosed, 2}, {Stranded, 1}, {NoRoute, 0}}},
+			Lull:     10 * time.Second, Change: restartCommand + " {}", Target: 3,
+		},
+		"FailedDiskOfTheLeader": {
+			Incident: Incident{Seed: 3117017293, Voters: 5, NonVoters: 1, Shards: true, Faults: []Fault{{DiskFails, 5}, {DiskFails, 0}}},
+			Lull:     time.Second, Change: remove, Target: 3,
+		},
+		"ReseedOfAStrandedMember": {
+			Incident: Incident{Seed: 3117017307, Voters: 3, Faults: []Fault{{Stranded, 2}}},
+			Separate: true, Lull: 10 * time.Second, Change: reseed, Target: 2,
+		},
+		"ReseedOnAHungDisk": {
+			Incident: Incident{Seed: 3117017319, Voters: 3, Faults: []Fault{{DiskHangs, 2}}},
+			Lull:     10 * time.Second, Change: reseed, Target: 2,
 		},
 		"ReplacementOfAStrandedFollower": {
 			Incident: Incident{Seed: 2, Voters: 3, Shards: true, Spare: true, Faults: []Fault{{Stranded, 2}}},
