@@ -38,6 +38,35 @@ type Report struct {
 	Work       map[string]Work
 }
 
+// chargedTo returns the operations whose work may have been measured as that of operation, in execution order.
+//
+// A member flushes its store every 30 seconds, so the machine's load decides during which operation that happens. The flush, and any
+// compaction that follows it, writes the commits of earlier operations too. Its cost can therefore only be compared with their total.
+func (r Report) chargedTo(operation string) []string {
+	if r.Work[operation].Flushes == 0 {
+		return []string{operation}
+	}
+
+	var writers []string
+	for _, earlier := range r.Operations[:slices.Index(r.Operations, operation)+1] {
+		if earlier == "restore" {
+			writers = nil // A restore begins with an empty store.
+		}
+		if earlier == operation || r.Work[earlier].Committed > 0 {
+			writers = append(writers, earlier)
+		}
+	}
+	return writers
+}
+
+// total returns the combined work of operations.
+func (r Report) total(operations []string) (sum Work) {
+	for _, operation := range operations {
+		sum = sum.plus(Work{}, r.Work[operation])
+	}
+	return sum
+}
+
 // run is the state of an executing Plan.
 type run struct {
 	Plan

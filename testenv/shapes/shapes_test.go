@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -21,7 +22,7 @@ var items = flag.Int("items", 0, "the number of items in each run; 0: as few as 
 
 const (
 	mib = 1 << 20
-	// slack is the counted work that says nothing about a shape: scrapes, polls, and a flush that falls into one operation or the next.
+	// slack is the counted work that says nothing about a shape: scrapes and polls.
 	slack = 8 * mib
 )
 
@@ -40,6 +41,15 @@ func atMost(t *testing.T, operation string, work Work, factor float64, reference
 	if work.Counted() > factor*reference.Counted()+slack {
 		t.Errorf("%s allocates %.1f MiB and commits %.1f MiB, which is more than %v times the %.1f and %.1f MiB %s",
 			operation, work.Allocated/mib, work.Committed/mib, factor, reference.Allocated/mib, reference.Committed/mib, what)
+	}
+}
+
+// eachAtMostTwice fails the test if an operation takes more than twice as much work as in reference.
+func eachAtMostTwice(t *testing.T, report, reference Report, what string) {
+	t.Helper()
+	for _, operation := range report.Operations {
+		charged := report.chargedTo(operation)
+		atMost(t, strings.Join(charged, "+"), report.total(charged), 2, reference.total(charged), what)
 	}
 }
 
@@ -73,9 +83,7 @@ func TestSoak_WorkFollowsTheBytesOfTheItems(t *testing.T) {
 			largePlan.Settings = "state: {cache: 320MiB}\n"
 			large := Run(t, current, largePlan)
 
-			for _, operation := range small.Operations {
-				atMost(t, operation, small.Work[operation], 2, released.Work[operation], "of "+cheapest.Name)
-			}
+			eachAtMostTwice(t, small, released, "of "+cheapest.Name)
 			smallByKind, largeByKind := byKind(small), byKind(large)
 			for kind, work := range largeByKind {
 				// This shape has so many terms that merging them is most of the work, which grows a little faster than their number.
@@ -116,9 +124,7 @@ func TestSoak_NoSizeIsACliff(t *testing.T) {
 			below := Run(t, current, plan)
 			plan.Size = threshold.above
 			above := Run(t, current, plan)
-			for _, operation := range below.Operations {
-				atMost(t, operation, above.Work[operation], 2, below.Work[operation], "just below the threshold")
-			}
+			eachAtMostTwice(t, above, below, "just below the threshold")
 		})
 	}
 }

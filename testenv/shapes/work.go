@@ -19,6 +19,8 @@ import (
 type Work struct {
 	// Allocated is the bytes allocated on the heap, and Committed is the bytes committed to the store.
 	Allocated, Committed float64
+	// Flushes is the number of times that the store wrote its recent commits to disk.
+	Flushes float64
 	// Processor is the CPU time across all threads. It is machine-dependent, so only the benchmark uses it.
 	Processor time.Duration
 	// Peak is the process's peak resident set size in bytes.
@@ -32,6 +34,7 @@ func (w Work) Counted() float64 { return w.Allocated + w.Committed }
 func (w Work) plus(before, after Work) Work {
 	w.Allocated += after.Allocated - before.Allocated
 	w.Committed += after.Committed - before.Committed
+	w.Flushes += after.Flushes - before.Flushes
 	w.Processor += after.Processor - before.Processor
 	w.Peak = max(w.Peak, after.Peak)
 	return w
@@ -59,6 +62,7 @@ func (m *member) work() Work {
 	return Work{
 		Allocated: m.figure(metrics, "go_memstats_alloc_bytes_total"),
 		Committed: m.figure(metrics, "tidal_state_committed_bytes_total"),
+		Flushes:   m.figure(metrics, "tidal_state_flush_seconds_count"),
 		Processor: processor,
 		Peak:      float64(peak),
 	}
@@ -101,6 +105,7 @@ func (m *member) awaitMerges(latest Work) Work {
 
 		next := m.work()
 		if next.Committed == latest.Committed {
+			latest.Flushes = next.Flushes // A flush is counted when it ends, so latest may already include some of its work.
 			return latest
 		}
 		latest = next
@@ -118,7 +123,7 @@ func (m *member) awaitQuiet() {
 	m.poll(func() error {
 		now := m.processorTime()
 		quiet++
-		if now-last > idle || m.awaitsProcessor() {
+		if now-last > idle || m.isStalled() {
 			quiet = 0
 		}
 		last = now
@@ -129,12 +134,15 @@ func (m *member) awaitQuiet() {
 	})
 }
 
-// awaitsProcessor reports whether a thread of the member is ready to run. On a busy machine, such a member uses no CPU time although
-// it has work. Without /proc, the result is false.
-func (m *member) awaitsProcessor() bool {
+// isStalled reports whether a thread of the member is ready to run or is waiting for the disk. On a busy machine, such a member uses
+// no CPU time although it has work. Without /proc, the result is false.
+func (m *member) isStalled() bool {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", m.process.PID())) // The pattern is valid.
 	return slices.ContainsFunc(threads, func(path string) bool {
 		stat, err := os.ReadFile(path)
-		return err == nil && bytes.Contains(stat, []byte(") R "))
+		if err != nil {
+			return false // The thread has exited.
+		}
+		return bytes.Contains(stat, []byte(") R ")) || bytes.Contains(stat, []byte(") D "))
 	})
 }
