@@ -21,7 +21,7 @@ const (
 const (
 	CatchUpAdvancing     = "advancing"      // it will finish without intervention at this rate
 	CatchUpFollowing     = "following"      // the member is within BehindEntries of the leader, and does not get closer
-	CatchUpFallingBehind = "falling_behind" // it is further behind, and applies entries no faster than they are written
+	CatchUpFallingBehind = "falling_behind" // it is further behind, and receives data no faster than it is written
 	CatchUpStalled       = "stalled"        // it has made no progress for much longer than usual
 )
 

@@ -77,6 +77,8 @@ type Measurements struct {
 	NextID uint64 `json:"next_id,omitempty"`
 	// BytesPerSecond is the highest payload volume that the member applied in any of the last twelve seconds.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
+	// MedianBytesPerSecond is the median of the same twelve volumes, which a short burst does not raise.
+	MedianBytesPerSecond float64 `json:"median_bytes_per_second,omitempty"`
 	// Acks is set by the leader, and holds the acknowledgement latency of each other voter and of each
 	// non-voter in Behind, by id. It omits members whose disk is full or that have not responded for five
 	// seconds.

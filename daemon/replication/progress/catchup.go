@@ -36,6 +36,10 @@ const (
 	// leastLead is how many times faster than the leader a member must apply entries to count as gaining.
 	leastLead = 1.05
 
+	// outrunFactor is how many times faster than a snapshot the writes must arrive for its download to count as falling
+	// behind. The margin allows for a download that is throttled, or shares the leader's link.
+	outrunFactor = 2
+
 	// After mostSetbacks setbacks, such as a restarted snapshot, only getting further than all earlier
 	// attempts counts as progress.
 	mostSetbacks = 3
@@ -265,10 +269,19 @@ func Against(c api.CatchUp, lag uint64, growth float64) api.CatchUp {
 	return c
 }
 
-// ByVolume corrects c if the backlog's entries are much larger than the new ones, as after an import. The
-// member then gains on the leader even if it applies fewer entries than are written. own and leader are the
-// two members' measurements.
+// ByVolume corrects c with the bytes that the leader writes. own and leader are the two members' measurements.
+//
+// If the backlog's entries are much larger than the new ones, as after an import, the member gains on the leader even if it
+// applies fewer entries than are written. If its snapshot arrives much more slowly than new writes, it falls behind although
+// the download will end.
 func ByVolume(c api.CatchUp, own, leader api.Measurements) api.CatchUp {
+	isDownloading := c.Phase == api.CatchUpSnapshot && c.Advances() && c.Rate > 0
+	if isDownloading && leader.MedianBytesPerSecond > outrunFactor*c.Rate {
+		c.Condition = api.CatchUpFallingBehind
+		c.ETAMS = nil
+		return c
+	}
+
 	// BytesPerSecond is the peak of this many seconds, which gives a lower bound for the average.
 	const peakWindow = 12
 	leastAverage := own.BytesPerSecond / peakWindow

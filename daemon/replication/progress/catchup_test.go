@@ -133,6 +133,23 @@ func TestByVolume_DoesNotMistakeOneBatchForAGain(t *testing.T) {
 	}
 }
 
+func TestByVolume_FindsThatWritesOutrunASnapshot(t *testing.T) {
+	c := api.CatchUp{Phase: api.CatchUpSnapshot, Condition: api.CatchUpAdvancing, Total: 20 << 20, Rate: 16 << 10, ETAMS: new(int64(1000))}
+	for name, tc := range map[string]struct {
+		leader api.Measurements
+		want   string
+	}{
+		"steady heavy writes": {api.Measurements{BytesPerSecond: 80 << 10, MedianBytesPerSecond: 80 << 10}, api.CatchUpFallingBehind},
+		"steady light writes": {api.Measurements{BytesPerSecond: 8 << 10, MedianBytesPerSecond: 8 << 10}, api.CatchUpAdvancing},
+		"a burst":             {api.Measurements{BytesPerSecond: batchBytes}, api.CatchUpAdvancing},
+	} {
+		got := ByVolume(c, api.Measurements{}, tc.leader)
+		if got.Condition != tc.want || (got.ETAMS != nil) != got.Advances() {
+			t.Errorf("%s: it is %s with the estimate %v, want %s", name, got.Condition, got.ETAMS, tc.want)
+		}
+	}
+}
+
 // After a partition, a heartbeat or the first batch can arrive before the member learns what it has missed.
 func TestCatchUp_RateExcludesAPartition(t *testing.T) {
 	for name, first := range map[string]Position{

@@ -130,7 +130,10 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 	m.ticked, m.appliedBytes = now, appliedBytes
 
 	r := &reading{at: time.Now()}
-	r.BytesPerSecond = float64(slices.Max(m.recentBytes[:]))
+	volumes := m.recentBytes
+	slices.Sort(volumes[:])
+	r.BytesPerSecond = float64(volumes[seconds-1])
+	r.MedianBytesPerSecond = float64(volumes[seconds/2])
 	r.Tick, r.Sync, r.Apply = m.tick.Timing(now), m.sync.Timing(now), m.apply.Timing(now)
 
 	// Frames that need no sync are quick on any disk, so they alone must not look like a recovery.

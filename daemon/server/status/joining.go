@@ -136,6 +136,9 @@ func reconciled(p api.Pending, name string, c *api.CatchUp) api.Pending {
 	case c.Advances():
 		p.Reason = api.PendingInstalling
 		p.Detail = name + " cannot accept entries until it has installed its snapshot"
+	case c.Condition == api.CatchUpFallingBehind && c.Phase == api.CatchUpSnapshot:
+		p.Reason = api.PendingFallingBehind
+		p.Detail = name + " is receiving its snapshot more slowly than new entries are written"
 	case c.Condition == api.CatchUpFallingBehind:
 		p.Reason = api.PendingFallingBehind
 		p.Detail = fmt.Sprintf("%s is %d entries behind the leader, and applies them no faster than they are written", name, c.Left())
