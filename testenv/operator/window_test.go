@@ -77,6 +77,10 @@ func reportedWindows() map[string]Window {
 			Incident: Incident{Seed: 3117017319, Voters: 3, Faults: []Fault{{DiskHangs, 2}}},
 			Lull:     10 * time.Second, Change: reseed, Target: 2,
 		},
+		"ReseedBeforeAHungDiskIsNoticed": {
+			Incident: Incident{Seed: 700286, Voters: 3, Faults: []Fault{{DiskHangs, 2}}},
+			Lull:     time.Second, Change: reseed, Target: 2,
+		},
 		"ReplacementOfAStrandedFollower": {
 			Incident: Incident{Seed: 2, Voters: 3, Shards: true, Spare: true, Faults: []Fault{{Stranded, 2}}},
 			Lull:     10 * time.Second, Change: newMachine, Target: 2,

@@ -246,7 +246,7 @@ func (m *Monitor) Judge() *Judgement {
 		j.progress[roster.Members[i].ID] = p
 	}
 	if ms := m.installStallMS.Load(); ms > 0 {
-		j.progress[self] = api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageApply, Apply: api.Timing{WaitingMS: float64(ms)}}
+		j.progress[self] = api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageSync, Sync: api.Timing{WaitingMS: float64(ms)}}
 	}
 	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
 

@@ -86,7 +86,7 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 	}
 
 	if r.isStuckInstalling() {
-		reason.Detail = fmt.Sprintf("stuck: installing a snapshot has made no progress for %.0f s", p.Apply.WaitingMS/1000)
+		reason.Detail = fmt.Sprintf("stuck: installing a snapshot has made no progress for %.0f s", p.Sync.WaitingMS/1000)
 		return reason, true
 	}
 
