@@ -251,7 +251,7 @@ func (m *Monitor) Judge() *Judgement {
 	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
 
 	j.withdrawn = j.chooseWithdrawn(names)
-	j.isHearsay = m.hearsay.follow(time.Now(), own, j.isChosen())
+	j.isHearsay = m.hearsay.follow(time.Now(), own, j.isChosen(), j.withdrawn == self.String())
 	m.judged.Store(j)
 
 	// A stall ends only when the wait is well below the limit, so that one that hovers around it counts once.

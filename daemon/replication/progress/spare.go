@@ -38,17 +38,23 @@ type hearsay struct {
 	since     time.Time // when the member was chosen, or its links were last repaired
 	linked    bool      // whether all its links with voters worked in the last round
 	wasLinked bool      // whether linked has ever been true
+	agreed    bool      // whether the member chose itself in the last round
 }
 
-// follow records one round, and reports whether a chosen member should wait before withdrawing.
-func (h *hearsay) follow(now time.Time, own api.Measurements, isChosen bool) bool {
+// follow records one round, and reports whether a chosen member should wait before withdrawing. agrees is set if the member
+// has chosen itself, and does not only have the leader's word for it.
+func (h *hearsay) follow(now time.Time, own api.Measurements, isChosen, agrees bool) bool {
 	// If only outgoing packets are lost, the streams stay open, and only the probes reveal the fault and its
 	// repair.
 	fails := func(l api.LinkMeasurements) bool { return l.Closed || l.Forward.WaitingMS >= milliseconds(silentAfter) }
 	linked := len(own.Links) > 0 && len(own.Unheard) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(own.Links)), fails)
-	if isRepaired := linked && !h.linked; isRepaired || !isChosen {
+
+	// News of a repair reaches this member first from its own links, then from its peers, and last through the leader.
+	isRepaired := linked && !h.linked || h.agreed && !agrees
+	if isRepaired || !isChosen {
 		h.since = now
 	}
+	h.agreed = agrees
 	h.linked, h.wasLinked = linked, h.wasLinked || linked
 
 	// A member that has not reached all others since its start does not wait, or it would be ready for a moment and permit an eviction.

@@ -69,21 +69,23 @@ func TestWithdrawn_WaitsForCurrentReportsUnlessItHasJustStarted(t *testing.T) {
 	}
 
 	// Each letter is a second, in which the member's own link is open, closed, unheard, or has an empty write waiting.
-	// An x marks one in which it is chosen, or withdraws.
+	// An x marks one in which it is chosen, or withdraws, and an l one in which only the leader has chosen it.
 	for name, c := range map[string]struct{ own, chosen, withdraws string }{
 		"only a report says so":        {"oooo", ".xx.", "...."},
 		"the reports go on":            {"ooooo", ".xxxx", "...xx"},
 		"the peer has crashed":         {"occc", ".xx.", "...."},
 		"the others still reach it":    {"ouuuu", ".xxxx", "...xx"},
 		"the reports outlast a repair": {"occooo", ".xxxx.", "......"},
+		"the leader's word is stale":   {"occooooo", ".xxxxll.", "........"},
+		"only the leader sees a fault": {"ooooo", ".llll", "...xx"},
 		"only its messages were lost":  {"owwooo", ".xxxx.", "......"},
 		"its stream has never been up": {"ccoo", "xxx.", "xx.."},
 	} {
 		var h hearsay
 		got := []byte(strings.Repeat(".", len(c.own)))
 		for i := range got {
-			isChosen := c.chosen[i] == 'x'
-			if waits := h.follow(time.Unix(int64(i), 0), links[c.own[i]], isChosen); isChosen && !waits {
+			isChosen, agrees := c.chosen[i] != '.', c.chosen[i] == 'x'
+			if waits := h.follow(time.Unix(int64(i), 0), links[c.own[i]], isChosen, agrees); isChosen && !waits {
 				got[i] = 'x'
 			}
 		}
