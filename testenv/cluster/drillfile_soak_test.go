@@ -46,12 +46,12 @@ func TestSoak_DrillFilePassesAndFailsWithALowerLimit(t *testing.T) {
 	const file = `
 limits: {pause: LIMIT}
 steps:
-  - run: tidalctl faults kill {leader}
+  - run: tidalctl faults pause {leader}
     until: ["leader!={leader}"]
     writes: 20
 `
 	runDrillFile(t, t.TempDir(), strings.Replace(file, "LIMIT", "1m", 1), 0, []string{"ok    limit: the longest pause"})
-	// No election is shorter than its timeout.
+	// A paused leader's port stays open, so its followers wait for the election timeout.
 	runDrillFile(t, t.TempDir(), strings.Replace(file, "LIMIT", "50ms", 1), 20, []string{"FAIL  limit: the longest pause", " 0 lost"})
 }
 
