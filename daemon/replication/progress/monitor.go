@@ -419,15 +419,23 @@ func (m *Monitor) take(from ident.MemberID, measured *api.Measurements, roundTri
 	p := m.record(from)
 
 	// On a congested link, a process's last reports can be interleaved with its successor's.
-	restarted := measured != nil && measured.Boot > p.boot
-	if restarted {
+	var restarts uint64
+	if measured != nil && measured.Boot > p.boot {
+		restarts = measured.Boot - p.boot
 		p.boot = measured.Boot
 	}
 
 	interrupted := (p.interrupted || breaks > p.breaks) && !m.excuses(measured)
 	announced := p.measured == nil || p.measured.Stopping
-	if (restarted || interrupted) && !announced {
-		p.failures.add(restarted)
+	switch {
+	case announced:
+	case restarts > 0:
+		// A peer that is partitioned, or that crashes before it connects, restarts several times between two reports.
+		for range recentRestarts(restarts, time.Since(p.reportedAt)) {
+			p.failures.add(true)
+		}
+	case interrupted:
+		p.failures.add(false)
 	}
 
 	p.interrupted, p.breaks = false, breaks

@@ -217,6 +217,40 @@ func TestMonitor_CountsCrashesAndNotStops(t *testing.T) {
 	})
 }
 
+func TestMonitor_CountsTheCrashesBetweenTwoReports(t *testing.T) {
+	for name, c := range map[string]struct {
+		stopping bool // whether the first report announces a shutdown
+		gap      time.Duration
+		restarts uint64
+		want     int
+	}{
+		"a crash loop behind a partition":  {gap: 2 * time.Minute, restarts: 8, want: 8},
+		"too few crashes":                  {gap: 2 * time.Minute, restarts: relapseCount - 1},
+		"an hour in a crash loop":          {gap: time.Hour, restarts: 360, want: 30},
+		"an hour with occasional restarts": {gap: time.Hour, restarts: 8},
+		"failed starts during maintenance": {stopping: true, gap: 2 * time.Minute, restarts: 8},
+		"an implausible boot epoch":        {gap: time.Second, restarts: 1 << 63, want: mostRelapses},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := watch(t)
+				w.hear(t, 2, api.Measurements{Boot: 1, Stopping: c.stopping})
+				pass(c.gap)
+				w.hear(t, 2, api.Measurements{Boot: 1 + c.restarts})
+				if got := w.Judge().Of(2).Restarts; got != c.want {
+					t.Errorf("%d crashes count, want %d", got, c.want)
+				}
+
+				pass(recoverAfter)
+				w.hear(t, 2, api.Measurements{Boot: 1 + c.restarts})
+				if got := w.Judge().Of(2); got != Well() {
+					t.Errorf("a minute later, the member is %+v", got)
+				}
+			})
+		})
+	}
+}
+
 func TestMonitor_RecoversAfterItHasBeenWellForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)

@@ -34,6 +34,16 @@ func (r *relapses) add(crash bool) {
 	*r = append(recent[max(len(recent)-mostRelapses+1, 0):], relapse{time.Now(), crash})
 }
 
+// recentRestarts estimates how many of a peer's restarts during gap were within relapseWindow. Their times are unknown, so
+// it assumes that they were evenly spaced. The result is between 1 and mostRelapses.
+func recentRestarts(restarts uint64, gap time.Duration) int {
+	recent := float64(restarts)
+	if gap > relapseWindow {
+		recent = recent * relapseWindow.Seconds() / gap.Seconds()
+	}
+	return int(min(max(recent, 1), mostRelapses))
+}
+
 // recent returns the number of failures, or 0 if there has been none for recoverAfter.
 func (r relapses) recent() int {
 	if len(r) == 0 || time.Since(r[len(r)-1].at) >= recoverAfter {
