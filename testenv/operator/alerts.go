@@ -36,14 +36,16 @@ var broaderChecks = map[string]string{
 // combines the reports of all members, whereas a member's metrics have only its own view. The check's alert may fire if a
 // related check fails, and the alert of a related check may stand in for it.
 var relatedChecks = map[string][]string{
-	"unreachable":       {"non_voter_reads", "slow_link", "slow_member", "stuck_member", "keeps_failing"},
-	"keeps_failing":     {"restarts_often", "non_voter_reads"},
-	"stuck_member":      {"slow_member", "unreachable"},
-	"slow_member":       {"stuck_member", "unreachable"},
-	"writes_slow":       {"stuck_member", "slow_member"},
-	"behind":            {"non_voter_reads"},
-	"shard_short":       {"unreachable"},
-	"shard_unavailable": {"no_leader", "not_scraped"}, // Only the leader counts shards.
+	"unreachable":   {"non_voter_reads", "slow_link", "slow_member", "stuck_member", "keeps_failing"},
+	"keeps_failing": {"restarts_often", "non_voter_reads"},
+	"stuck_member":  {"slow_member", "unreachable"},
+	"slow_member":   {"stuck_member", "unreachable"},
+	"writes_slow":   {"stuck_member", "slow_member"},
+	"behind":        {"non_voter_reads"},
+
+	// Only the leader counts shards.
+	"shard_short":       {"no_leader", "not_scraped", "unreachable"},
+	"shard_unavailable": {"no_leader", "not_scraped"},
 }
 
 // An observation is a scrape, and what the alerts have to conclude from it.

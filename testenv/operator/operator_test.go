@@ -51,6 +51,12 @@ var reported = map[string]struct {
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
 	"TwoDeletedDirectories":  {Incident{Seed: 1, Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "majority_lost"},
 	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "new_disk"},
+	"CrashLoopBehindAPartition": {
+		Incident{Seed: 700024, Voters: 3, Faults: []Fault{{Isolated, 0}, {CrashLoop, 0}}}, "restarts_often",
+	},
+	"ShortShardsWithoutALeader": {
+		Incident{Seed: 700045, Voters: 3, Shards: true, Faults: []Fault{{DiskHalfFull, 2}, {DiskHalfFull, 0}, {DiskHalfFull, 2}}}, "no_room",
+	},
 	"DeletedOnlyVoter": {
 		Incident{Seed: 371525, Voters: 1, NonVoters: 1, Faults: []Fault{{LossyLink, 0}, {DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "majority_lost",
 	},
