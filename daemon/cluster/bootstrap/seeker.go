@@ -15,7 +15,9 @@ package bootstrap
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -200,6 +202,14 @@ func (s *Seeker) run(ctx context.Context) {
 // again, can continue.
 func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 	waits := func(why string) { s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: why}}) }
+
+	// Every attempt would fail without the directory, and only a new process creates another one.
+	if err := s.opts.Dir.CheckPresent(); errors.Is(err, fs.ErrNotExist) {
+		const cause = "the data directory was deleted or moved before this member had any data; start tidald again"
+		waits(cause)
+		return false, fmt.Errorf("%s: %w", cause, err)
+	}
+
 	if err := s.storeSeeds(); err != nil {
 		waits(err.Error())
 		return false, nil
