@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/closing"
 	"github.com/tidaldb/tidal/daemon/base/ident"
+	"github.com/tidaldb/tidal/daemon/cluster/inspect"
 	"github.com/tidaldb/tidal/daemon/cluster/lifecycle"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir"
@@ -83,6 +84,9 @@ func (r *Recoverer) readState(read func(*state.View) error) (err error) {
 		return lifecycle.ErrInstalling
 	}
 	contents, err := datadir.Examine(r.opts.FS, r.opts.DataDir)
+	if inspect.IsNone(err) {
+		return errFilesMissing
+	}
 	if err != nil {
 		return err
 	}

@@ -192,10 +192,17 @@ func (r *Recoverer) Extent() (Extent, error) {
 	return Extent{}, lifecycle.ErrInstalling
 }
 
+// errFilesMissing refuses a request to a running member whose data directory is gone.
+var errFilesMissing = api.NewError(api.CodeQuarantined,
+	"the data directory was deleted or moved ("+api.CauseLostGroup+"), so this member has no data to recover from")
+
 // quarantinedExtent reads the disk, whether or not the replica is open. If the log is damaged, or ends before the
 // state, the state alone counts, and a plan must carry any later entries. If the state cannot be read, the log alone counts.
 func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, error) {
 	d, err := inspect.ReadDirectory(r.opts.FS, r.opts.DataDir, 0, os.Getpid())
+	if inspect.IsNone(err) {
+		return Extent{}, errFilesMissing
+	}
 	if err != nil {
 		return Extent{}, err
 	}
