@@ -31,6 +31,11 @@ func Impeded(s *api.Status, r api.Region) bool {
 	})
 }
 
+// IsStuckLocally reports whether p, which may be nil, shows a member stuck at a stage that depends on no other member.
+func IsStuckLocally(p *api.MemberProgress) bool {
+	return p != nil && p.Condition == api.ConditionStuck && (p.Stage == api.StageSync || p.Stage == api.StageApply)
+}
+
 // Hindrance describes a member's condition and stage, such as "slow to sync" or "stuck at apply".
 func Hindrance(p api.MemberProgress) string {
 	if p.Condition == api.ConditionSlow {

@@ -3,7 +3,9 @@
 package operator
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"path"
 	"path/filepath"
@@ -448,4 +450,56 @@ func TestCorruptLog_AndALostDiskKeepEveryDisk(t *testing.T) {
 
 		c.want(exitcode.OK, "status", "Data on {0}, {1} is missing or corrupt. Keep every disk", "tidalctl recover plan")
 	})
+}
+
+// A member cannot join without its directory, and only a new process creates another one.
+func TestDeletedDirectory_EndsAMemberThatWaitsToJoin(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		m := c.machines[0]
+		for _, stopped := range c.machines {
+			c.kill(stopped)
+		}
+		c.site.Wipe(m.name)
+		m.clusterID = c.id
+		c.mustStart(m)
+		pass(settleTime)
+
+		c.site.Delete(m.name)
+		m.deleted = true
+		pass(settleTime)
+		if err := c.site.Ended(m.name); !errors.Is(err, fs.ErrNotExist) {
+			c.fail("the member ended with %v, want an error about its missing directory", err)
+		}
+	})
+}
+
+func TestDeletedDirectory_IsNamedInTheResponseToARecovery(t *testing.T) {
+	scenario(t, Incident{Voters: 1}, func(c *cluster) {
+		m := c.machines[0]
+		c.site.Delete(m.name)
+		m.deleted = true
+		pass(settleTime)
+
+		c.want(exitcode.Unreachable, "recover plan --out "+filepath.Join(c.dir, "plan.json"), "lost_group", "deleted or moved")
+		for _, route := range []string{"/cluster/recover", "/cluster/recover/erasures", "/cluster/recover/log"} {
+			if r := c.get(m, route); r.status != http.StatusServiceUnavailable {
+				c.fail("GET %s returns status %d, want 503", route, r.status)
+			}
+		}
+	})
+}
+
+// The stuck member has its data, so a plan must not give it up, even if another member could be the survivor.
+func TestRecoverPlan_RefusesWhileASurvivorIsStuck(t *testing.T) {
+	for _, nonVoters := range []int{0, 1} {
+		t.Run(fmt.Sprintf("%d non-voters", nonVoters), func(t *testing.T) {
+			scenario(t, Incident{Voters: 3, NonVoters: nonVoters}, func(c *cluster) {
+				c.Faults = []Fault{{ReadsHang, 0}, {DirectoryDeleted, 2}, {DirectoryDeleted, 1}}
+				c.suffer()
+				pass(time.Minute)
+
+				c.want(exitcode.Refused, "recover plan --out "+filepath.Join(c.dir, "plan.json"), "{0} is stuck", "tidalctl why {0}")
+			})
+		})
+	}
 }

@@ -57,6 +57,15 @@ var reported = map[string]struct {
 	"ShortShardsWithoutALeader": {
 		Incident{Seed: 700045, Voters: 3, Shards: true, Faults: []Fault{{DiskHalfFull, 2}, {DiskHalfFull, 0}, {DiskHalfFull, 2}}}, "no_room",
 	},
+	"DeletedWhileJoining": {
+		Incident{Seed: 700116, Voters: 1, NonVoters: 1, Faults: []Fault{{Removed, 0}, {DiskLost, 1}, {DirectoryDeleted, 1}}}, "down",
+	},
+	"StuckSurvivor": {
+		Incident{Seed: 700063, Voters: 3, Faults: []Fault{{ReadsHang, 0}, {DirectoryDeleted, 2}, {DirectoryDeleted, 1}}}, "stuck_before_recovery",
+	},
+	"StuckSurvivorOfGoneVoters": {
+		Incident{Seed: 700063, Voters: 3, Faults: []Fault{{ReadsHang, 0}, {Gone, 2}, {Gone, 1}}}, "majority_down",
+	},
 	"DeletedOnlyVoter": {
 		Incident{Seed: 371525, Voters: 1, NonVoters: 1, Faults: []Fault{{LossyLink, 0}, {DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "majority_lost",
 	},

@@ -12,28 +12,29 @@ import (
 // the advice mentions, and reports whether there was anything to do.
 func (c *cluster) act(next verdict.Advice) (acted bool) {
 	repair, known := map[string]func(*machine) bool{
-		"down":                 c.startAgain,
-		"first_start":          c.revive,
-		"majority_down":        c.revive,
-		"down_before_recovery": c.revive,
-		"shard_down":           c.revive,
-		"no_response":          c.revive,
-		"cut_off":              c.reconnect,
-		"client_access":        c.openClientPort,
-		"learner_links":        c.reconnect,
-		"no_room":              c.makeRoom,
-		"disk_failed":          c.repairFailedDisk,
-		"disk_hangs":           c.repairDisk,
-		"wrong_key":            c.correctKey,
-		"reload_failed":        c.correctKey,
-		"wrong_clock":          c.correctClock,
-		"other_cluster":        c.startEmpty,
-		"given_up":             c.rejoin,
-		"new_disk":             c.startEmpty,
-		"slow_member":          c.speedUp,
-		"slow_link":            c.speedUp,
-		"connections_fail":     c.allowConnections,
-		"overdue":              c.repairAnything,
+		"down":                  c.startAgain,
+		"first_start":           c.revive,
+		"majority_down":         c.revive,
+		"down_before_recovery":  c.revive,
+		"stuck_before_recovery": c.unstick,
+		"shard_down":            c.revive,
+		"no_response":           c.revive,
+		"cut_off":               c.reconnect,
+		"client_access":         c.openClientPort,
+		"learner_links":         c.reconnect,
+		"no_room":               c.makeRoom,
+		"disk_failed":           c.repairFailedDisk,
+		"disk_hangs":            c.repairDisk,
+		"wrong_key":             c.correctKey,
+		"reload_failed":         c.correctKey,
+		"wrong_clock":           c.correctClock,
+		"other_cluster":         c.startEmpty,
+		"given_up":              c.rejoin,
+		"new_disk":              c.startEmpty,
+		"slow_member":           c.speedUp,
+		"slow_link":             c.speedUp,
+		"connections_fail":      c.allowConnections,
+		"overdue":               c.repairAnything,
 	}[next.Code]
 	switch next.Code {
 	case "restarts_often":
@@ -106,6 +107,9 @@ func (c *cluster) revive(m *machine) bool {
 func (c *cluster) speedUp(m *machine) bool {
 	return m.slowed() && (c.repairDisk(m) || c.cure(m))
 }
+
+// unstick repairs whatever keeps a running member from completing its writes.
+func (c *cluster) unstick(m *machine) bool { return c.repairDisk(m) || c.speedUp(m) }
 
 // repairAnything handles advice that identifies a member but not a cause. Such advice includes a restart.
 func (c *cluster) repairAnything(m *machine) bool {

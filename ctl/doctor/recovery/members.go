@@ -3,6 +3,7 @@ package recovery
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -46,6 +47,20 @@ func UnfinishedRestore(p api.RecoverPlan, statuses []api.LocalStatus) (id, voter
 		}
 	}
 	return "", ""
+}
+
+// StuckMembers returns the names of the members that have no view because they are stuck on their own disks. A plan would give
+// them up, although their data may be intact.
+func StuckMembers(views []api.RecoverView, statuses []api.LocalStatus) (names []string) {
+	hasLostFiles := func(g api.GroupStatus) bool { return g.Quarantine != nil && g.Quarantine.Cause == api.CauseLostGroup }
+
+	for _, s := range statuses {
+		hasView := slices.ContainsFunc(views, func(v api.RecoverView) bool { return v.ClusterID == s.ClusterID && v.ID == s.ID })
+		if doctor.IsStuckLocally(s.Progress) && !hasView && !slices.ContainsFunc(s.Groups, hasLostFiles) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 // NoneHasLog reports whether there are statuses, and each is that of a member without log entries.

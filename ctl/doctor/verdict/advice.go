@@ -124,6 +124,11 @@ func (s *situation) adviceFor(r Remedy, f found) Advice {
 		f.late = f.late && r.IfGone != ""
 	}
 
+	if r.IfGone == planRecovery && stuckSurvivorRemedy().find(s) != nil {
+		r.IfGone = ""
+		f.late = false
+	}
+
 	advice := s.withRescue(r.apply(f))
 	if r.Kind != Wait || r.timed {
 		return advice

@@ -23,6 +23,12 @@ func local(s *situation, r api.Region) bool {
 	return doctor.Impeded(&s.Status, r) && (r.Progress.Stage == api.StageSync || r.Progress.Stage == api.StageApply)
 }
 
+// stuckWithData reports whether r has its data, but can neither report it for a recovery plan nor apply one. A full disk has
+// its own advice.
+func stuckWithData(s *situation, r api.Region) bool {
+	return doctor.IsStuckLocally(r.Progress) && !lost(s, r) && !full(s, r)
+}
+
 // remote reports whether a member is slow or stuck at a stage between members, and no other advice explains that.
 func remote(s *situation, r api.Region) bool {
 	if !doctor.Impeded(&s.Status, r) || s.Leader == nil || silent(s, s.row(*s.Leader)) {

@@ -123,6 +123,7 @@ func blockers() []Remedy {
 			LaterLead: "If the data is gone:", Runbook: recoverMajority,
 			find: silentMajority,
 		},
+		stuckSurvivorRemedy(),
 		{
 			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "The data on a majority of the voters is missing or corrupt.",
 			Action: "Data on {members} is missing or corrupt. Keep every disk as it is", Lead: "To recover:", Command: planRecovery,
@@ -136,6 +137,16 @@ func blockers() []Remedy {
 				return when(s.Health.Has(api.ReasonNoLeader) && possible && len(s.voters(local)) == 0, &found{})
 			},
 		},
+	}
+}
+
+// stuckSurvivorRemedy returns the remedy that precedes a recovery while a member with data is stuck.
+func stuckSurvivorRemedy() Remedy {
+	return Remedy{
+		Code: "stuck_before_recovery", Kind: Outside, Runbook: recoverMajority,
+		Symptom: "A majority is down or has lost its data, and a member that still has the data is stuck.",
+		Action:  "{member} is stuck. Repair its disk or restart it before a recovery", Lead: "Details:", Command: "tidalctl why {member}",
+		find: func(s *situation) *found { return when(s.outvoted(silent, lost), among(s.members(stuckWithData))) },
 	}
 }
 

@@ -145,7 +145,7 @@ func (s *situation) candidates() (all []candidate) {
 
 			c := candidate{Advice: s.adviceFor(r, *f), part: partOf(r.Code)}
 			if isBlocker := i == 0 && c.part != drill; isBlocker && isFirst {
-				return []candidate{c}
+				return append([]candidate{c}, s.beforeRecovery(r)...)
 			}
 			if isFirst || !s.isCovered(c, all) {
 				all = append(all, c)
@@ -153,6 +153,20 @@ func (s *situation) candidates() (all []candidate) {
 		}
 	}
 	return all
+}
+
+// beforeRecovery returns the advice to follow if blocker fails because its members are gone, and a recovery cannot start yet.
+func (s *situation) beforeRecovery(blocker Remedy) []candidate {
+	if blocker.IfGone != planRecovery {
+		return nil
+	}
+
+	r := stuckSurvivorRemedy()
+	f := r.find(s)
+	if f == nil {
+		return nil
+	}
+	return []candidate{{Advice: s.adviceFor(r, *f)}}
 }
 
 // isCovered reports whether c only treats symptoms of problems that the earlier candidates repair.

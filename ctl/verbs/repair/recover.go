@@ -163,6 +163,9 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 		return ctl.Failed(notMade, err)
 	}
 	found, running, err := askMembers(ctx, c)
+	if stuck := recovery.StuckMembers(slices.Concat(views, found), running); len(stuck) > 0 {
+		return ctl.Failed(notMade, stuckRefusal(stuck[0]))
+	}
 	if err != nil && len(views)+len(found) == 0 && recovery.NoneHasLog(running) {
 		return &ctl.ActionError{What: notMade + ", because no member that responds has a log", Err: err, Try: []string{
 			"tidalctl status  # first start the members that still have their data",
@@ -214,6 +217,16 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	}
 	f.Note("wrote " + file + "; read it, " + stop + "and then run: tidalctl recover apply " + words.Quote(file))
 	return f.Printer().Print(planDocument(answer))
+}
+
+// stuckRefusal returns the refusal of a plan that would give up a member only because it is stuck.
+func stuckRefusal(member string) error {
+	return &cmderr.RefusedError{
+		Code: "no_plan",
+		Detail: member + " is stuck and did not report its log, but it may have the newest data; " +
+			"repair its disk or restart it, or stop it if its data is lost",
+		Try: []string{"tidalctl why " + words.Quote(member)},
+	}
 }
 
 // refuseDuringRestore returns a refusal if p gives up a voter whose data an unfinished restore has only moved aside.
