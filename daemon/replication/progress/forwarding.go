@@ -41,6 +41,7 @@ type forwardProber struct {
 	wasCut bool      // a probe has failed since the last success, while the link was down
 	lateAt time.Time // when a probe last took much longer than the base round trip
 
+	smallFailed bool      // whether the last small probe failed
 	largeAt     time.Time // when the last successful large probe was sent
 	largeFailed bool      // whether a large probe has failed since largeAt
 }
@@ -85,18 +86,33 @@ func (p *forwardProber) probe(ctx context.Context, largePeriod time.Duration) {
 	p.next = time.Time{}
 	p.begin(began)
 	if p.send(ctx, 0) != nil {
+		p.smallFailed = true
 		return
 	}
 
 	took := time.Since(began)
-	if !p.largeFailed {
-		p.finish(took)
+	largeIsDue := time.Since(p.largeAt) >= largePeriod-judgeEvery && !p.m.Judged().saturated
+
+	// On a link that drops large packets, a client's write blocks the connection that the small probes use. They succeed
+	// again on the next connection, so only a large probe can show that the link works.
+	mayHaveBeenBlocked := p.smallFailed && !p.wasCut
+	p.smallFailed = false
+
+	switch {
+	case p.largeFailed:
+		p.probeLarge(ctx, took)
+	case largeIsDue && mayHaveBeenBlocked:
+		p.probeLarge(ctx, took)
+		if !p.largeFailed {
+			p.finish(began, took)
+		}
+	case largeIsDue:
+		p.finish(began, took)
+		p.probeLarge(ctx, took)
+	default:
+		p.finish(began, took)
 	}
 
-	largeIsDue := time.Since(p.largeAt) >= largePeriod-judgeEvery && !p.m.Judged().saturated
-	if largeIsDue || p.largeFailed {
-		p.probeLarge(ctx, took)
-	}
 	if took < floorMS*time.Millisecond && !p.largeFailed {
 		p.next = began.Add(forwardEvery - judgeEvery)
 	}
@@ -114,7 +130,9 @@ func (p *forwardProber) probeLarge(ctx context.Context, smallTook time.Duration)
 
 	if err == nil {
 		p.m.change(p.id, func(r *peerRecord) {
-			r.forward.Abandon()
+			if p.largeFailed {
+				r.forward.Abandon()
+			}
 			r.dropsLarge = false
 		})
 		p.largeAt = began
@@ -157,8 +175,8 @@ func (p *forwardProber) begin(at time.Time) {
 	p.m.change(p.id, func(r *peerRecord) { r.forward.Follow(at.Sub(p.m.started), p.done, p.done+1) })
 }
 
-// finish records that the outstanding probe succeeded with latency took.
-func (p *forwardProber) finish(took time.Duration) {
+// finish records that the outstanding probe succeeded. Its last attempt was sent at began, and had latency took.
+func (p *forwardProber) finish(began time.Time, took time.Duration) {
 	p.done++
 	p.m.change(p.id, func(r *peerRecord) {
 		// An outage's length is not a latency sample. Two outages would otherwise make the link look slow
@@ -167,9 +185,9 @@ func (p *forwardProber) finish(took time.Duration) {
 			r.forward.Abandon()
 		}
 
-		now := time.Since(p.m.started)
-		r.forward.Follow(now, p.done, p.done)
-		if milliseconds(took) > networkFloorMS(r.forward.Timing(now).LeastMS) {
+		ended := began.Add(took).Sub(p.m.started)
+		r.forward.Follow(ended, p.done, p.done)
+		if milliseconds(took) > networkFloorMS(r.forward.Timing(ended).LeastMS) {
 			p.lateAt = time.Now()
 		}
 	})

@@ -72,6 +72,43 @@ func TestProbes_FindALinkThatDropsLargePacketsWhileItsStreamIsBlocked(t *testing
 	})
 }
 
+// Large writes block the connection that they share with the small probes, so no large probe is sent until they stop.
+func TestProbes_KeepALinkBadUntilALargeProbeHasPassed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		pass(time.Second)
+		w.dropsLarge.Store(true)
+		w.refusedVia.Store(new("b"))
+		pass(2 * largeEvery)
+
+		w.refusedVia.Store(new(""))
+		for began := time.Now(); time.Since(began) < largeEvery; pass(judgeEvery) {
+			if link := w.Measure().Links["2"]; link.Forward.WaitingMS < StuckMS {
+				t.Fatalf("%s after the last large write, the link with the leader is %+v", time.Since(began), link)
+			}
+		}
+	})
+}
+
+func TestProbes_ClearALinkWhenForwardingWorksAgain(t *testing.T) {
+	for name, unconnected := range map[string]bool{"the large probe passes": false, "the large probe gets no connection": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := watch(t)
+				w.unconnected.Store(unconnected)
+				w.refusedVia.Store(new("b"))
+				pass(2 * largeEvery)
+
+				w.refusedVia.Store(new(""))
+				pass(2500 * time.Millisecond)
+				if link := w.Measure().Links["2"]; link.Forward.WaitingMS > 0 {
+					t.Errorf("after the repair, the link with the leader is %+v", link)
+				}
+			})
+		})
+	}
+}
+
 func TestProbes_TakeNoFailedConnectionForAWrongMTU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
