@@ -15,6 +15,11 @@ const (
 	peersNotScraped = `group by (namespace, job, peer) (tidal_peer_connected == 1)
 		  unless on (namespace, job, peer) label_replace(tidal_member_info, "peer", "$1", "member_id", "(.+)")`
 
+	// staleRosters selects the members that do not apply the log, and so may still list a peer that was removed. It
+	// selects none in a cluster without a leader, because no member's roster is then known to be newer.
+	staleRosters = `(
+		    (tidal_member_has_leader == 0 or tidal_replica_quarantined == 1) and on (namespace, job) tidal_member_has_leader == 1)`
+
 	// clockSkew is the skew that remains after subtracting the measurement error, and maxDrift is its limit.
 	clockSkew = `abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds)`
 	maxDrift  = `(max by (namespace, job) (tidal_member_clock_max_drift_seconds) or {limit} * group by (namespace, job) (tidal_peer_clock_skew_seconds))`

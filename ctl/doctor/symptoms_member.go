@@ -30,7 +30,9 @@ var memberSymptoms = []Symptom{
 			"if its disk is lost: tidalctl members replace NAME",
 		},
 		Alerts: []Alert{{
-			Expr:    `max by (namespace, job, peer) (tidal_peer_connected) == 0`,
+			Note: "ignores a removed member that only stale rosters still list",
+			Expr: `max by (namespace, job, peer) (tidal_peer_connected) == 0
+				  and on (namespace, job, peer) (tidal_peer_connected unless on (namespace, job, instance) ` + staleRosters + `)`,
 			For:     "10m",
 			Summary: "No member of {{ $labels.job }} is connected to {peer}.",
 		}, {
@@ -41,7 +43,8 @@ var memberSymptoms = []Symptom{
 			Summary: "Network links to {member} are down, slow or refusing new connections.",
 		}, {
 			Note: "for the StatefulSet in deploy/kubernetes, when it was scaled down without removing the members",
-			Expr: `count by (namespace) (group by (namespace, peer_name) (tidal_peer_info{peer_name=~"tidal-[0-9]+"}))
+			Expr: `count by (namespace) (group by (namespace, peer_name) (
+				  tidal_peer_info{peer_name=~"tidal-[0-9]+"} unless on (namespace, job, instance) ` + staleRosters + `))
 				  - max by (namespace) (kube_statefulset_replicas{statefulset="tidal"}) > 0`,
 			For:     "2m",
 			Label:   "cause: scaled_down",

@@ -111,9 +111,11 @@ groups:
             No member of {{ or $labels.job "any cluster" }} responds to Prometheus.
           command: tidalctl status
 
-      - alert: TidalUnreachable
+      - alert: TidalUnreachable   # ignores a removed member that only stale rosters still list
         expr: |
           max by (namespace, job, peer) (tidal_peer_connected) == 0
+            and on (namespace, job, peer) (tidal_peer_connected unless on (namespace, job, instance) (
+              (tidal_member_has_leader == 0 or tidal_replica_quarantined == 1) and on (namespace, job) tidal_member_has_leader == 1))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -135,7 +137,9 @@ groups:
 
       - alert: TidalUnreachable   # for the StatefulSet in deploy/kubernetes, when it was scaled down without removing the members
         expr: |
-          count by (namespace) (group by (namespace, peer_name) (tidal_peer_info{peer_name=~"tidal-[0-9]+"}))
+          count by (namespace) (group by (namespace, peer_name) (
+            tidal_peer_info{peer_name=~"tidal-[0-9]+"} unless on (namespace, job, instance) (
+              (tidal_member_has_leader == 0 or tidal_replica_quarantined == 1) and on (namespace, job) tidal_member_has_leader == 1)))
             - max by (namespace) (kube_statefulset_replicas{statefulset="tidal"}) > 0
         for: 2m
         labels: {severity: ticket, cause: scaled_down}

@@ -216,6 +216,38 @@ tests:
           - exp_labels: {severity: ticket, job: five, peer: "3"}
             exp_annotations: {summary: "No member of five is connected to member 3.", command: tidalctl status}
 
+  - name: member 4 was removed, but b has no leader and c is quarantined, so they still list it; member 5 is down
+    interval: 1m
+    input_series:
+      - {series: 'kube_statefulset_replicas{namespace="feeds", statefulset="tidal"}', values: '1x15'}
+      - {series: 'tidal_member_has_leader{namespace="feeds", job="j", instance="a"}', values: '1x15'}
+      - {series: 'tidal_member_has_leader{namespace="feeds", job="j", instance="b"}', values: '0x15'}
+      - {series: 'tidal_member_has_leader{namespace="feeds", job="j", instance="c"}', values: '1x15'}
+      - {series: 'tidal_replica_quarantined{namespace="feeds", job="j", instance="c", cause="divergent"}', values: '1x15'}
+      - {series: 'tidal_peer_connected{namespace="feeds", job="j", instance="a", peer="5"}', values: '0x15'}
+      - {series: 'tidal_peer_connected{namespace="feeds", job="j", instance="b", peer="4"}', values: '0x15'}
+      - {series: 'tidal_peer_connected{namespace="feeds", job="j", instance="c", peer="4"}', values: '0x15'}
+      - {series: 'tidal_peer_info{namespace="feeds", job="j", instance="a", peer="5", peer_name="tidal-0"}', values: '1x15'}
+      - {series: 'tidal_peer_info{namespace="feeds", job="j", instance="b", peer="4", peer_name="tidal-4"}', values: '1x15'}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: TidalUnreachable
+        exp_alerts:
+          - exp_labels: {severity: ticket, namespace: feeds, job: j, peer: "5"}
+            exp_annotations: {summary: "No member of j is connected to tidal-0.", command: tidalctl status}
+
+  - name: a member is down, and the others have no leader
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_has_leader{job="j", instance="a"}', values: '0x15'}
+      - {series: 'tidal_peer_connected{job="j", instance="a", peer="2"}', values: '0x15'}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: TidalUnreachable
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, peer: "2"}
+            exp_annotations: {summary: "No member of j is connected to member 2.", command: tidalctl status}
+
   - name: the replicas are lowered, and the member is removed only later
     interval: 1m
     input_series:

@@ -66,6 +66,9 @@ var reported = map[string]struct {
 	"StuckSurvivorOfGoneVoters": {
 		Incident{Seed: 700063, Voters: 3, Faults: []Fault{{ReadsHang, 0}, {Gone, 2}, {Gone, 1}}}, "majority_down",
 	},
+	"ReplacementAfterADeletedDirectory": {
+		Incident{Seed: 700211, Voters: 5, NonVoters: 2, Faults: []Fault{{BrokenKey, 4}, {DirectoryDeleted, 2}, {DiskLost, 6}}}, "new_disk",
+	},
 	"DeletedOnlyVoter": {
 		Incident{Seed: 371525, Voters: 1, NonVoters: 1, Faults: []Fault{{LossyLink, 0}, {DirectoryDeleted, 0}, {DirectoryDeleted, 1}}}, "majority_lost",
 	},
