@@ -201,17 +201,24 @@ func decide(all []opinion) opinion {
 	return best
 }
 
-// hasOldRoster reports whether the observer of o has stopped applying the log, as in a quarantine, and lists other members than an
-// observer that has not. Its status would advise removing a member that has already been removed.
+// hasOldRoster reports whether the observer of o lists other members or roles than an observer that has applied more of the
+// log. Its status would advise removing a member that has already been removed, or count a former voter.
 func hasOldRoster(o opinion, all []opinion) bool {
-	applies := func(x opinion) bool {
-		return slices.ContainsFunc(x.Regions, func(r api.Region) bool { return r.Name == x.Observer && r.HasPosition() })
-	}
 	isSameMember := func(a, b api.Region) bool { return a.ID == b.ID && a.Role == b.Role }
 	contradicts := func(other opinion) bool {
-		return applies(other) && !slices.EqualFunc(o.Regions, other.Regions, isSameMember)
+		return appliedByObserver(other.Status) > appliedByObserver(o.Status) && !slices.EqualFunc(o.Regions, other.Regions, isSameMember)
 	}
-	return !applies(o) && slices.ContainsFunc(all, contradicts)
+	return slices.ContainsFunc(all, contradicts)
+}
+
+// appliedByObserver returns the observer's applied index, or 0 if it has stopped applying the log, as in a quarantine.
+func appliedByObserver(s api.Status) uint64 {
+	for _, r := range s.Regions {
+		if r.Name == s.Observer && r.HasPosition() {
+			return *r.AppliedIndex
+		}
+	}
+	return 0
 }
 
 // addLinks adds a reason to s if the observer of other has no links to report, and cannot reach members that respond in s.

@@ -121,6 +121,19 @@ func TestDecide_DistrustsTheRosterOfAMemberThatAppliesNothing(t *testing.T) {
 	}
 }
 
+// With its old roster, the member that missed its demotion counts itself towards a quorum that cannot form.
+func TestDecide_DistrustsTheRosterOfAMemberThatLags(t *testing.T) {
+	lagging := seenBy("a", "", 3, "a", "b")
+	lagging.Regions[0].AppliedIndex = new(uint64(4))
+	current := seenBy("b", "", 3, "a", "b")
+	current.Regions[0].Role = api.RoleNonVoter
+	current.Regions[1].AppliedIndex = new(uint64(8))
+
+	if got := decide([]opinion{{Status: lagging}, {Status: current}}); got.Observer != "b" {
+		t.Errorf("chose the status of %s, want that of b", got.Observer)
+	}
+}
+
 func TestDecide_KeepsTheOwnReasonsOfAMemberThatIsCutOff(t *testing.T) {
 	for code, kept := range map[string]bool{
 		api.ReasonNotReady: true, api.ReasonQuarantined: true, api.ReasonDiskFull: true, api.ReasonDiskHangs: true,
