@@ -317,7 +317,8 @@ func (x *crossing) voters() (voters []*machine) {
 	return voters
 }
 
-// splitVoters draws the smallest majority of the voters. Both results are empty if there are fewer than three.
+// splitVoters draws the smallest majority of the voters. Both results are empty if there are fewer than three, or if
+// the minority's disks have been lost: with no disk left, there would be nothing to recover from.
 func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
 	voters := x.voters()
 	if len(voters) < 3 {
@@ -326,7 +327,13 @@ func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
 
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	quorum := len(voters)/2 + 1
-	return voters[:quorum], voters[quorum:]
+	majority, minority = voters[:quorum], voters[quorum:]
+
+	hasData := func(m *machine) bool { return !m.wiped && !m.gone }
+	if !slices.ContainsFunc(minority, hasData) {
+		return nil, nil
+	}
+	return majority, minority
 }
 
 // loseShard destroys the replicas of a shard whose writes are no longer in the log. The repair then has to reset it.
