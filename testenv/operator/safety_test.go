@@ -245,6 +245,30 @@ func TestJoin_WaitsForTheLinksToAllVoters(t *testing.T) {
 	})
 }
 
+// A restart makes members forget or hide which links are missing.
+func TestJoin_WaitsForTheLinksAcrossRestarts(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		leader := c.machines[0]
+		m := c.addMachine()
+		m.votes = true
+		m.awaitsJoin = true
+		c.mustStart(m)
+		c.isolate(m, true, true)
+		c.setCut(m, leader, false)
+		c.setCut(leader, m, false)
+		c.tidalctl("join", "--endpoint", c.url(m), "--name", m.name, "--seed", c.url(leader), "--yes", "--timeout", "40s")
+		m.awaitsJoin = false
+
+		for _, restarted := range []*machine{m, c.machines[1], c.machines[2], leader, m} {
+			c.restartByCommand(restarted, func() { pass(settleTime) })
+			pass(2 * settleTime)
+			if s := c.status(); s.Quorum.Voters != 3 {
+				c.fail("after the restart of %s, there are %d voters", restarted.name, s.Quorum.Voters)
+			}
+		}
+	})
+}
+
 func TestAdvice_StartsWithTheStepThatRestoresWrites(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		c.inject(DiskHangs, c.machines[1])

@@ -295,9 +295,9 @@ func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 }
 
 // lostTolerance describes the harm if a promotion would lower the number of failures that the cluster survives, because
-// of bad links. A voter that is down hides that harm until it is back, so both situations are considered.
+// of bad links. A member that is down or drained hides that harm until it is back, so both situations are considered.
 func lostTolerance(c Change, p Picture) (harm string, causes Links) {
-	away := names(p.having(func(m Member) bool { return m.Voter && !m.Runs && m.Name != c.Promoted }))
+	away := names(p.having(func(m Member) bool { return !m.Runs && (m.Voter || m.Name == c.Promoted) }))
 	for _, before := range []Picture{p, p.withHealthy(away)} {
 		ideal := before
 		ideal.Links = nil
