@@ -111,6 +111,26 @@ func TestInit_KeepsSecretsPrivateAndOverwritesNothing(t *testing.T) {
 	}
 }
 
+func TestInit_IssuesCertificatesForTheRequestedDays(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.want(0, "a.bundle", "init prod a --dir ~/prod --valid-days 7")
+
+	dir, err := setup.Open(m.path("prod"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	certificate, err := dir.Certificate("a")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const week = 7 * 24 * time.Hour
+	if left := time.Until(certificate.NotAfter).Round(24 * time.Hour); left != week {
+		t.Errorf("the certificate expires in %s, want %s", left, week)
+	}
+}
+
 // A hint that names the context in use would start or change the hosts of another cluster.
 func TestHints_NameTheContextOfTheDirectory(t *testing.T) {
 	t.Parallel()

@@ -399,6 +399,9 @@ func TestTree_EveryCommandKeepsTheRules(t *testing.T) {
 		if cmd.Runnable() && cmd.Example == "" && cmd.Annotations["topic"] == "" && !strings.HasPrefix(name, "tidalctl help ") {
 			t.Errorf("%s has no example", name)
 		}
+		if cmd.PreRun != nil && cmd.PreRunE != nil {
+			t.Errorf("%s has both PreRun and PreRunE, so cobra never calls PreRun", name)
+		}
 		if cmd.HasSubCommands() {
 			if exit, out, errs := run(t, nil, append(path, "no-such-command")...); exit != 64 || out != "" || errs == "" {
 				t.Errorf("%s no-such-command: exit %d, stdout %q, stderr %q", name, exit, out, errs)

@@ -86,10 +86,11 @@ Use this to restore onto new hosts.`,
 			}
 			return nil
 		},
-		PreRun: func(cmd *cobra.Command, _ []string) {
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("valid-days") {
 				o.Lifetime = time.Duration(o.ValidDays) * day
 			}
+			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
 	}
