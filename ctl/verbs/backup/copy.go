@@ -45,8 +45,7 @@ store that it has been mirroring.`,
 		RunE:              o.run(notCopied, runBackupCopy),
 	}
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "if several histories have the index, use the newest without asking")
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster+" or "+staging.UnreadDeletions)
-	kit.FlagWords(cmd, "override", otherCluster, staging.UnreadDeletions)
+	kit.OverrideFlag(cmd, &o.Override, otherCluster, staging.UnreadDeletions)
 	return f.WithPreview(o.Keys.AddIdentity(o.Keys.AddRecipients(cmd)), o.previewCopy)
 }
 

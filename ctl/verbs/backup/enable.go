@@ -67,8 +67,7 @@ Exit 0: a backup was saved. 6: no agent can serve the store, and the policy is a
 		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args[0]) },
 	}
 	o.policy.addTo(cmd)
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
-	kit.FlagWords(cmd, "override", otherCluster)
+	kit.OverrideFlag(cmd, &o.Override, otherCluster)
 	return f.WithPreview(o.addEncryption(cmd), o.preview)
 }
 

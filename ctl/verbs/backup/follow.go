@@ -68,8 +68,7 @@ cluster's backups, and pass --override=other_cluster to keep using its store.`,
 	}
 	cmd.Flags().DurationVar(&o.FullEvery, "full-every", defaultFullEvery, "save a full backup when the newest one reaches this `age`; 0 disables this")
 	cmd.Flags().StringVar(&o.MetricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
-	kit.FlagWords(cmd, "override", otherCluster)
+	kit.OverrideFlag(cmd, &o.Override, otherCluster)
 	return f.WithPreview(o.addEncryption(cmd), o.preview)
 }
 

@@ -68,8 +68,7 @@ corrupt or missing.`,
 	flags.StringVar(&within, "keep-within", "", "keep everything needed to restore to any time in this `period`, such as 7d or 36h")
 	flags.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")
-	flags.StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
-	kit.FlagWords(cmd, "override", otherCluster)
+	kit.OverrideFlag(cmd, &o.Override, otherCluster)
 	return cmd
 }
 

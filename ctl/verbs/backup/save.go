@@ -55,10 +55,9 @@ TidalBackupsStopped alert can report a missed backup.`,
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
 		RunE:              o.run(notSaved, runBackupSave),
 	}
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
 	cmd.Flags().StringVar(&o.Every, "every", "", "the `period` between scheduled backups, such as 24h or 7d; 0 means no schedule")
-	kit.FlagWords(cmd, "override", otherCluster)
+	kit.OverrideFlag(cmd, &o.Override, otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
 	return f.WithPreview(o.addEncryption(cmd), o.previewSave)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -98,11 +97,6 @@ changed.`,
 			if strings.TrimSpace(o.Exec) == "" && o.hosts == nil {
 				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh -t {host} sudo systemctl restart tidald'")
 			}
-			for _, check := range o.Override {
-				if !slices.Contains(overridable(), check) {
-					return kit.BadArgument(fmt.Sprintf("--override: %q is not one of %s", check, strings.Join(overridable(), ", ")))
-				}
-			}
 			return runRolling(cmd.Context(), o)
 		},
 	}
@@ -110,8 +104,7 @@ changed.`,
 	cmd.Flags().StringVar(&o.Version, "expect-version", "", "`version` that each member must run after its restart")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the steps and change nothing")
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
-	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails (repeatable): "+strings.Join(overridable(), ", "))
-	kit.FlagWords(cmd, "override", overridable()...)
+	kit.OverrideFlag(cmd, &o.Override, overridable()...)
 	return cmd
 }
 

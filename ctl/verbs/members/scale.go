@@ -91,10 +91,9 @@ Refusals that may pass, such as for a lagging voter, are retried until then.`,
 	flags.BoolVar(&o.prepare, "prepare", false, "only prepare the cluster for a new replica count")
 	flags.BoolVar(&o.sameVersion, "same-version", false, "check or finalize an upgrade of the pods to this tidalctl's version")
 	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name does not exist, as before the first installation")
-	flags.StringArrayVar(&o.override, "override", nil, "continue even if this `check` fails: healthy")
 	flags.StringVar(&o.confirmed, "confirm", "", "confirm with the StatefulSet's `name` instead of typing it")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the steps and change nothing")
-	kit.FlagWords(cmd, "override", "healthy")
+	kit.OverrideFlag(cmd, &o.override, "healthy")
 	return cmd
 }
 
@@ -107,11 +106,6 @@ func (o *scaleOptions) goal(name string, withNonVoters bool) (scaleGoal, error) 
 	}
 	if o.nonVoters < 0 || o.nonVoters > maxSetSize {
 		return g, kit.BadArgument(fmt.Sprintf("--non-voters is %d; expected 0 to %d", o.nonVoters, maxSetSize), try)
-	}
-	for _, check := range o.override {
-		if check != "healthy" {
-			return g, kit.BadArgument(fmt.Sprintf("--override is %q; expected healthy", check), try)
-		}
 	}
 	if withNonVoters {
 		g.sets = append(g.sets, memberSet{name + "-non-voter", o.nonVoters, false})

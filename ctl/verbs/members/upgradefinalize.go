@@ -2,7 +2,6 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -35,14 +34,6 @@ capabilities are pending, the command does nothing.`,
 		Example:     "  tidalctl upgrade finalize --dry-run\n  tidalctl upgrade finalize --yes",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.NoArgs,
-		PreRunE: func(*cobra.Command, []string) error {
-			for _, check := range override {
-				if check != checkResponding {
-					return kit.BadArgument(fmt.Sprintf("--override is %q; only the check %s can be overridden", check, checkResponding))
-				}
-			}
-			return nil
-		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := f.Client(client.ReadTimeout)
 			if err == nil && !o.DryRun {
@@ -72,8 +63,7 @@ capabilities are pending, the command does nothing.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&o.Yes, "yes", false, kit.UsageYes)
 	flags.BoolVar(&o.DryRun, "dry-run", false, kit.UsageDryRun)
-	flags.StringArrayVar(&override, "override", nil, "continue even if this `check` fails: "+checkResponding)
-	kit.FlagWords(cmd, "override", checkResponding)
+	kit.OverrideFlag(cmd, &override, checkResponding)
 	return cmd
 }
 
