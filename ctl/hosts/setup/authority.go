@@ -21,8 +21,9 @@ import (
 
 const (
 	// DefaultLifetime is the default validity period of a member's certificate.
-	DefaultLifetime   = 365 * 24 * time.Hour
-	authorityLifetime = 10 * DefaultLifetime
+	DefaultLifetime = 365 * 24 * time.Hour
+	// AuthorityLifetime is the validity period of a generated CA.
+	AuthorityLifetime = 10 * DefaultLifetime
 	// backdate lets a host whose clock is behind, or in the wrong time zone, accept a new certificate.
 	backdate = 24 * time.Hour
 )
@@ -49,7 +50,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{cluster}, CommonName: "Tidal authority " + rand.Text()[:8]},
 		NotBefore:             now.Add(-backdate),
-		NotAfter:              now.Add(authorityLifetime),
+		NotAfter:              now.Add(AuthorityLifetime),
 		KeyUsage:              x509.KeyUsageCertSign,
 		IsCA:                  true,
 		BasicConstraintsValid: true,

@@ -34,7 +34,7 @@ func check(t *testing.T, err error) {
 // authorityBelow returns an authority with a key and a usage. Without a parent, it is a root.
 func authorityBelow(parent *Authority, name string, key crypto.Signer, usage x509.KeyUsage) *Authority {
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(authorityLifetime), KeyUsage: usage, IsCA: true, BasicConstraintsValid: true,
+		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(AuthorityLifetime), KeyUsage: usage, IsCA: true, BasicConstraintsValid: true,
 	}
 	if parent == nil {
 		return &Authority{Chain: []*x509.Certificate{must(sign(template, template, key.Public(), key))}, key: key}

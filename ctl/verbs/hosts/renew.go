@@ -3,7 +3,6 @@ package hosts
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -18,11 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-const (
-	// maxValidDays is the lifetime of a generated CA.
-	maxValidDays = 3650
-	day          = 24 * time.Hour
-)
+const day = 24 * time.Hour
 
 // NewCertificatesCmd makes "tidalctl certificates".
 func NewCertificatesCmd(f *kit.Factory) *cobra.Command {
@@ -51,8 +46,10 @@ a broken login months before it matters.` + jobHelp,
 	cmd.Flags().IntVar(&validDays, "valid-days", 0, "`number` of days that new certificates are valid for; default: unchanged")
 
 	return newTaskCmd(f, cmd, func([]string) (*task, error) {
-		if cmd.Flags().Changed("valid-days") && (validDays < 1 || validDays > maxValidDays) {
-			return nil, kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", validDays, maxValidDays))
+		if cmd.Flags().Changed("valid-days") {
+			if err := kit.CheckValidDays(validDays); err != nil {
+				return nil, err
+			}
 		}
 		return renewTask(f, validDays), nil
 	})

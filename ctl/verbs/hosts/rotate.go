@@ -167,8 +167,10 @@ func (o *rotateOptions) complete(args []string) error {
 	if o.Install && o.Exec != "" {
 		return kit.BadArgument("--install and --exec both install the bundles; choose one")
 	}
-	if o.ValidDays < 0 || o.ValidDays > maxValidDays {
-		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
+	if o.ValidDays != 0 {
+		if err := kit.CheckValidDays(o.ValidDays); err != nil {
+			return err
+		}
 	}
 	if o.ValidDays > 0 && o.Certs != "" {
 		return kit.BadArgument("--valid-days has no effect on the certificates in --certs")

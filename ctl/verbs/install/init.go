@@ -26,7 +26,6 @@ import (
 
 const (
 	notInitialized = "the cluster was not set up"
-	maxValidDays   = 3650
 	day            = 24 * time.Hour
 
 	usageCerts = "use externally issued certificates from this `directory`, named NAME.pem and NAME.key"
@@ -155,14 +154,6 @@ func (o *initOptions) lostContext() (contexts.Info, bool) {
 	return former, err == nil && len(o.From) > 0 && former.CAFile != "" && !exists(former.CAFile)
 }
 
-// checkValidDays rejects a certificate lifetime that is out of range.
-func (o *initOptions) checkValidDays() error {
-	if o.ValidDays < 1 || o.ValidDays > maxValidDays {
-		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
-	}
-	return nil
-}
-
 func (o *initOptions) parse(args []string) error {
 	ownSources := 0
 	for _, source := range []string{o.CAKeyFile, o.Certs} {
@@ -176,7 +167,7 @@ func (o *initOptions) parse(args []string) error {
 	case o.CAFile != "" && ownSources != 1:
 		return kit.BadArgument("--ca-file needs either --ca-key-file, to issue the certificates, or --certs, to use existing ones")
 	}
-	if err := o.checkValidDays(); err != nil {
+	if err := kit.CheckValidDays(o.ValidDays); err != nil {
 		return err
 	}
 

@@ -72,7 +72,7 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 		return nil, kit.BadArgument("with --from, --ca-file and --ca-key-file must be used together, and must be the CA that the members already trust")
 	}
 
-	if err := o.checkValidDays(); err != nil {
+	if err := kit.CheckValidDays(o.ValidDays); err != nil {
 		return nil, err
 	}
 
