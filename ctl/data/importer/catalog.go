@@ -45,7 +45,7 @@ func (s shape) without(other shape) shape {
 type entry struct {
 	line  int
 	shape unique.Handle[shape]
-	// blank holds the attributes of shape whose value is an empty string or a placeholder.
+	// blank holds the attributes of shape that the item empties, as isBlank defines it.
 	blank unique.Handle[shape]
 	// filled counts, for each attribute, the variants that have a value for it.
 	filled unique.Handle[counters]
@@ -74,6 +74,7 @@ type Catalog struct {
 	items   map[string]entry
 	runes   map[string]rune // by attribute name
 	kinds   Stock
+	nested  Stock // the fields of the first rows' objects
 
 	counterIndex map[string]int // the index of each attribute in entry.filled
 
@@ -93,6 +94,7 @@ type Catalog struct {
 	// numbered from 1, including rejected ones.
 	lastRow map[uint64]uint64 // last row of each multi-row item, by its first row
 	strays  map[uint64]string // reasons for rows that are rejected only because of other rows
+	copies  map[uint64]bool   // continuation rows that are left out because their item already has an identical row
 
 	overrides map[string][]override // by id, in row order
 
@@ -101,11 +103,13 @@ type Catalog struct {
 
 // head is the first row of the current item.
 type head struct {
-	id                 string
-	row                uint64
-	raw                string // the row as written
-	entry                     // Its shape covers only this row.
-	refused, continued bool   // whether the row was rejected, and whether it has continuation rows
+	id      string
+	row     uint64
+	raw     string // the row as written
+	entry          // Its shape covers only this row.
+	refused bool
+	// rows holds all of the item's rows as written. It is nil until a continuation row follows.
+	rows map[string]bool
 }
 
 // Catalog reads and summarizes an entire file of items or embeddings.
@@ -113,7 +117,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
 		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{}, parentColumns: map[string]bool{},
-		omissions: map[shape]Tally{}, counterIndex: map[string]int{}, parents: map[string]bool{},
+		omissions: map[shape]Tally{}, counterIndex: map[string]int{}, parents: map[string]bool{}, copies: map[uint64]bool{},
 	}
 	var above head
 	var last table.Row
@@ -163,7 +167,12 @@ func (c *Catalog) entryOf(row table.Row, id string) entry {
 
 		given.WriteRune(c.runeOf(f.Name))
 		c.kinds.addValue(f.Name, f.JSON)
-		if isBlank(f.JSON) {
+		if c.Rows <= nestedSample {
+			c.nested.addFields(f.Name, f.JSON)
+		}
+
+		isMergedInto := c.mapping.choices.Merge && f.JSON[0] == '{'
+		if !isMergedInto && isBlank(f.JSON) {
 			blank.WriteRune(c.runeOf(f.Name))
 		}
 	}
@@ -227,15 +236,23 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 	earlier, repeated := c.items[now.id]
 	folds := c.mapping.Kind == Items && choices.Repeats != RepeatsLast
 	switch {
-	case folds && now.id == above.id && (above.continued || choices.Repeats == RepeatsVariants || above.shape.Value().without(given) != ""):
-		isFirst := !above.continued
-		above.continued = true
+	case folds && now.id == above.id && (above.rows != nil || choices.Repeats == RepeatsVariants || above.shape.Value().without(given) != ""):
+		isFirst := above.rows == nil
+		if isFirst {
+			above.rows = map[string]bool{above.raw: true}
+		}
+		isCopy := above.rows[now.raw] && choices.Repeats != RepeatsVariants
+		above.rows[now.raw] = true
+
 		switch {
 		case now.refused:
 		case above.refused:
 			return fmt.Sprintf("the row continues the item %q of line %d, which is refused", now.id, above.line)
 		case c.kinds.Has(variantsName):
 			return fmt.Sprintf("the row continues the item %q, but the file has a column %q for such rows already; rename it", now.id, variantsName)
+		case isCopy:
+			c.Continued.add(row, c.mapping.idColumn())
+			c.copies[now.row] = true
 		default:
 			c.Continued.add(row, c.mapping.idColumn())
 			c.checkContinuation(above, now, row, isFirst)

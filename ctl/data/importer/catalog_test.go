@@ -38,6 +38,12 @@ func TestCatalog_RowsWithTheSameID(t *testing.T) {
 			`"a","attrs":{"title":"A","price":30,"size":"S","variants":[{"price":30,"size":"S"},{"price":32,"size":"L"},{"size":"XL"}]}}`,
 			`"b","attrs":{"title":"B","price":5,"variants":[{"price":5}]}}`,
 		}, "2 2 0 0"},
+		"duplicate variants": {header + "a,A,30,S\na,,32,L\na,,32,L\na,A,30,S\na,,34,XL\na,,32,L\nb,B,32,L\nb,,32,M\r\nb,,32,M", Choices{}, []string{
+			`"a","attrs":{"title":"A","price":30,"size":"S","variants":[{"price":30,"size":"S"},{"price":32,"size":"L"},{"price":34,"size":"XL"}]}}`,
+			`"b","attrs":{"title":"B","price":32,"size":"L","variants":[{"price":32,"size":"L"},{"price":32,"size":"M"}]}}`,
+		}, "2 7 0 0"},
+		"equal variants on request": {header + "a,,1,\na,,1,\n", Choices{Repeats: RepeatsVariants},
+			[]string{`"a","attrs":{"price":1,"variants":[{"price":1},{"price":1}]}}`}, "1 1 0 0"},
 		"further cells": {header + "a,A,,\na,,7,\n", Choices{}, []string{`"a","attrs":{"title":"A","price":7,"variants":[{"price":7}]}}`}, "1 1 0 0"},
 		"whole rows":    {header + "a,A,1,\na,B,2,\n", Choices{}, []string{`"a","attrs":{"title":"B"`}, "1 0 1 0"},
 		"the last good row": {header + "a,A,1,\nb,B,1,\na,C,2,\nc,C,1,\na,D,3,,,x\n", Choices{},

@@ -104,8 +104,11 @@ func (c *Comparison) noteVariantLosses(e entry, list []byte) (dropsValues bool) 
 		return false
 	}
 
-	// The item itself stands for its only variant.
-	given := max(uint64(e.variants), 1)
+	// An item without a list of its own stands for its only variant.
+	given := uint64(e.variants)
+	if !c.file.hasOwnList(e) {
+		given = max(given, 1)
+	}
 	missing := stored.variants - min(given, stored.variants)
 	if missing > 0 {
 		c.MissingVariants += missing
@@ -280,6 +283,9 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 		if remedy := c.typeRemedy(name); remedy != "" && !isText {
 			doubt("the attribute %q would become text; pass %s to keep its type, or --text %s", name, remedy, words.Quote(name))
 		}
+	}
+	if paths := c.nestedNumbersAsText(); paths != nil {
+		doubt("the numbers in %s would become text; export them without quotes, or pass --replace to accept that", quoted(paths))
 	}
 
 	if id := c.file.mapping.Columns[ID]; lacking[id] {

@@ -25,6 +25,10 @@ func TestComparison_DoubtsLossesThatTheFileDoesNotState(t *testing.T) {
 		{plain, `{"id":"a","title":"A","price":null}`, Choices{}, ""},
 		{plain, `[{"id":"a","title":"A"},{"id":"b","price":1}]`, Choices{}, ""},
 		{plain, `{"id":"a","price":"1"}`, Choices{Merge: true}, "--number price"},
+		{varied, `[{"id":"a","price":5,"size":"S","variants":[{"price":"5","size":"S"},{"price":"6","size":"L"}]}]`, Choices{}, `"variants.price" would become text`},
+		{`{"price":{"amount":5}}`, `{"id":"a","price":{"amount":"5"}}`, Choices{}, `"price.amount" would become text`},
+		{`{"price":{"amount":5}}`, `{"id":"a","price":{"amount":"5"}}`, Choices{Replace: true}, ""},
+		{`{"price":{"amount":5}}`, `{"id":"a","price":{"amount":6,"unit":"kg"}}`, Choices{}, ""},
 		{plain, `{"id":"a","Price":1}`, Choices{Merge: true}, "separate attribute"},
 		{`{"tags":["y"]}`, "id,tags\nb,\"[\"\"x\"\"]\"\n", Choices{}, "--list tags"},
 		{`{"place":{"x":2}}`, "id,place\nb,\"{\"\"x\"\":1}\"\n", Choices{}, "--notation json"},
@@ -128,5 +132,47 @@ func TestComparison_DoubtsEmptiedValues(t *testing.T) {
 		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: the losses are %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestComparison_DoubtsEmptiedListsAndObjects(t *testing.T) {
+	const lost = `3 of 3 existing items would lose their value for "a"`
+	for _, c := range []struct {
+		stored, given string
+		choices       Choices
+		want          string
+	}{
+		{`["Boots"]`, `[]`, Choices{}, lost},
+		{`["Boots"]`, `[ ]`, Choices{Merge: true}, lost},
+		{`["Boots"]`, `[null,""]`, Choices{}, lost},
+		{`"Acme"`, `{}`, Choices{}, lost},
+		{`{"name":"Acme"}`, `{"name":null,"sites":[{"url":"#N/A"}]}`, Choices{}, lost},
+		{`{"name":"Acme"}`, `{}`, Choices{Merge: true}, ""},
+		{`["Boots"]`, `[]`, Choices{ClearEmpty: []string{"a"}}, ""},
+		{`["Boots"]`, `["",0]`, Choices{}, ""},
+		{`{"new":true}`, `{"new":false}`, Choices{}, ""},
+		{`[]`, `null`, Choices{}, ""},
+	} {
+		ids := []string{"x", "y", "z"}
+		var text string
+		for _, id := range ids {
+			text += fmt.Sprintf(`{"id":%q,"a":%s}`+"\n", id, c.given)
+		}
+
+		comparison := catalog(t, text, c.choices).Compare()
+		for _, id := range ids {
+			comparison.Add(id, []byte(`{"a":`+c.stored+`}`))
+		}
+		if got := strings.Join(comparison.massLosses(), "; "); got != c.want {
+			t.Errorf("%s to %s: the losses are %q, want %q", c.stored, c.given, got, c.want)
+		}
+	}
+}
+
+func TestComparison_CountsEveryVariantOfAnEmptiedList(t *testing.T) {
+	comparison := catalog(t, `{"id":"a","variants":[]}`, Choices{}).Compare()
+	comparison.Add("a", []byte(`{"variants":[{"size":"S"},{"size":"L"}]}`))
+	if comparison.MissingVariants != 2 {
+		t.Errorf("%d variants are missing, want 2", comparison.MissingVariants)
 	}
 }

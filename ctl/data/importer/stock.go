@@ -1,7 +1,11 @@
 package importer
 
 import (
+	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"errors"
+	"io"
 	"maps"
 	"slices"
 
@@ -49,8 +53,39 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 	return values
 }
 
-// isBlank reports whether a JSON value is an empty string or a placeholder such as "#N/A".
-func isBlank(v []byte) bool { return v[0] == '"' && table.IsMissing(v[1:len(v)-1]) }
+// isBlank reports whether a JSON value is an empty string, a placeholder such as "#N/A", or a list or an object that contains
+// nothing but such values and nulls.
+func isBlank(v []byte) bool {
+	switch v[0] {
+	case '"':
+		return table.IsMissing(v[1 : len(v)-1])
+	case '[', '{':
+		return !containsValue(v)
+	}
+	return false
+}
+
+// containsValue reports whether a JSON list or object has an element, at any depth, that is neither null nor blank.
+func containsValue(v []byte) bool {
+	d := jsontext.NewDecoder(bytes.NewBuffer(v))
+	for {
+		token, err := d.ReadToken()
+		if err != nil {
+			return !errors.Is(err, io.EOF)
+		}
+
+		switch token.Kind() {
+		case '0', 't', 'f':
+			return true
+		case '"':
+			container, length := d.StackIndex(d.StackDepth())
+			isName := container == '{' && length%2 == 1
+			if !isName && !table.IsMissing([]byte(token.String())) {
+				return true
+			}
+		}
+	}
+}
 
 // isUsual reports whether most items have a value for an attribute.
 func (s *Stock) isUsual(name string) bool { return 2*s.filled[name] > s.items }

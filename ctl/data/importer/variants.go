@@ -26,6 +26,9 @@ func (f *File) nextItem() (table.Row, error) {
 		}
 		row, err := f.next()
 		f.rows++
+		if f.catalog.copies[f.rows] && err == nil {
+			continue
+		}
 		if reason, ok := f.catalog.strays[f.rows]; ok && err == nil {
 			err = refuseRow(row, "%s", reason)
 		}

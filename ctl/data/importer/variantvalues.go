@@ -116,10 +116,14 @@ func (c *Catalog) countVariants(row table.Row) (variants uint64, filled counters
 
 // variantValues returns how many variants of the file's item e have a value for an attribute.
 func (c *Catalog) variantValues(e entry, attribute string) uint64 {
-	hasOwnList := c.kinds.Has(variantsName) && e.shape.Value().has(c.runes[variantsName])
 	i, isKnown := c.counterIndex[attribute]
-	if !isKnown || !hasOwnList && !c.varying[attribute] {
+	if !isKnown || !c.hasOwnList(e) && !c.varying[attribute] {
 		return 0
 	}
 	return e.filled.Value().at(i)
+}
+
+// hasOwnList reports whether the file gives item e's variants as a list, rather than as rows.
+func (c *Catalog) hasOwnList(e entry) bool {
+	return c.kinds.Has(variantsName) && e.shape.Value().has(c.runes[variantsName])
 }
