@@ -20,6 +20,23 @@ type Shopper = Pick<Session, "user" | "name">;
 
 const maxNameLength = 40;
 
+/** The attributes that a browser may read. Any that the catalogue gains later, such as a cost price, stay private. */
+const publicAttributes = [
+  "brand",
+  "categories",
+  "colour",
+  "colours",
+  "description",
+  "in_stock",
+  "picture",
+  "price",
+  "product",
+  "rating",
+  "reviews",
+  "stock",
+  "title",
+];
+
 /** The bundled page, by request path. */
 const files = new Map([
   ["/", { name: "index.html", type: "text/html; charset=utf-8" }],
@@ -45,6 +62,7 @@ function tokenFor(tidal: Access, user: string): Promise<string> {
   return scopedToken("page", tidal.pageKey, {
     collections: ["shop"],
     user,
+    attributes: publicAttributes,
     signals: ["shown", "view", "cart"],
     expiresInSeconds: 3600,
   });
