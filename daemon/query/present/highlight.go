@@ -192,8 +192,9 @@ func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) 
 		if part, isText, _ := entity.Value(v); isText && len(all) <= h.most {
 			stored := entity.Unescaped(part)
 			visible, origins := h.corpus.Schema.Shown(path, stored)
-			var places [][2]int
-			for _, p := range h.placesIn(visible) {
+			matches := h.placesIn(visible)
+			places := make([][2]int, 0, len(matches))
+			for _, p := range matches {
 				places = append(places, origins.Of(p.start, p.end)...)
 			}
 			all = appendHighlights(all, stored, element, places)
@@ -260,6 +261,7 @@ func appendHighlights(all []api.Highlight, value string, element int, places [][
 		return units
 	}
 	slices.SortFunc(places, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
+	all = slices.Grow(all, len(places)) // A long text can have thousands of matches.
 	for _, p := range places {
 		if p[1] <= at {
 			continue
