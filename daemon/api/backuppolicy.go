@@ -58,10 +58,18 @@ type BackupPolicy struct {
 	// Version increases whenever the policy is set. An operator's change must name the version that it replaces.
 	Version uint64    `json:"version,omitempty"`
 	SetAt   time.Time `json:"set_at,omitzero"`
+	// RetentionVersion and RetentionSetAt identify the change that chose the retention. They are zero for a default.
+	RetentionVersion uint64    `json:"retention_version,omitempty"`
+	RetentionSetAt   time.Time `json:"retention_set_at,omitzero"`
 	// ClusterID is the cluster that the policy is meant for. In a cluster that inherits it from a backup, it is paused.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// DirectoryID tells a directory store from others that have the same path on other hosts.
 	DirectoryID string `json:"directory_id,omitempty"`
+}
+
+// HasSameRetention reports whether p and other keep the same backups.
+func (p BackupPolicy) HasSameRetention(other BackupPolicy) bool {
+	return p.Keep == other.Keep && p.KeepWithinMS == other.KeepWithinMS
 }
 
 // IsDirectory reports whether the store is a directory rather than a bucket.
@@ -72,6 +80,9 @@ type BackupPolicyChange struct {
 	BackupPolicy
 	// NoEncryption removes the store's recipients. Without it, a change that names none keeps them.
 	NoEncryption bool `json:"no_encryption,omitempty"`
+	// SetsRetention says that the retention was chosen, even if it is the current or the default one. It then replaces a
+	// later one that only the store has a record of.
+	SetsRetention bool `json:"sets_retention,omitempty"`
 }
 
 // IsByOperator reports whether the change replaces the policy whoever has set that. Naming a version lets an operator

@@ -64,7 +64,8 @@ func MayServe(store api.BackupStore, f Findings) error {
 	return nil
 }
 
-// LostRetentionError means that the cluster has lost a change to a store's retention, as it can in a recovery.
+// LostRetentionError means that the cluster has lost a change to a store's retention, as it can in a recovery, or in a
+// restore from another store.
 type LostRetentionError struct{ SetAt time.Time }
 
 func (e *LostRetentionError) Error() string {
@@ -77,10 +78,9 @@ func CheckRetention(p api.BackupPolicy, stored api.BackupPolicies) error {
 	recorded, _ := stored.Find(p.Store)
 
 	// Neither suffices alone: a recovered cluster reuses versions, and a leader's clock may have been ahead.
-	isLater := recorded.Version > p.Version && recorded.SetAt.After(p.SetAt)
-	differs := recorded.Keep != p.Keep || recorded.KeepWithinMS != p.KeepWithinMS
-	if isLater && differs {
-		return &LostRetentionError{SetAt: recorded.SetAt}
+	isLater := recorded.RetentionVersion > p.RetentionVersion && recorded.RetentionSetAt.After(p.RetentionSetAt)
+	if isLater && !recorded.HasSameRetention(p) {
+		return &LostRetentionError{SetAt: recorded.RetentionSetAt}
 	}
 	return nil
 }

@@ -85,17 +85,19 @@ func TestNextSave(t *testing.T) {
 func TestCheckRetention_NoticesAChangeThatARecoveryHasLost(t *testing.T) {
 	t.Parallel()
 	noon := time.Date(2027, 1, 5, 12, 0, 0, 0, time.UTC)
-	stored := api.BackupPolicies{Stores: []api.BackupPolicy{{Store: "/a", Keep: 365, Version: 5, SetAt: noon}}}
+	stored := api.BackupPolicies{Stores: []api.BackupPolicy{{Store: "/a", Keep: 365, RetentionVersion: 5, RetentionSetAt: noon}}}
 
 	for name, c := range map[string]struct {
 		policy api.BackupPolicy
 		isLost bool
 	}{
-		"the change was lost":          {api.BackupPolicy{Store: "/a", Keep: 2, Version: 3, SetAt: noon.Add(-time.Hour)}, true},
-		"it left the retention alone":  {api.BackupPolicy{Store: "/a", Keep: 365, Version: 3, SetAt: noon.Add(-time.Hour)}, false},
-		"the policy was set again":     {api.BackupPolicy{Store: "/a", Keep: 2, Version: 4, SetAt: noon.Add(time.Hour)}, false},
-		"an earlier clock was ahead":   {api.BackupPolicy{Store: "/a", Keep: 2, Version: 6, SetAt: noon.Add(-time.Hour)}, false},
-		"the store has no such policy": {api.BackupPolicy{Store: "/b", Keep: 2, Version: 1}, false},
+		"the change was lost":          {api.BackupPolicy{Store: "/a", Keep: 2, RetentionVersion: 3, RetentionSetAt: noon.Add(-time.Hour)}, true},
+		"the policy was only resumed":  {api.BackupPolicy{Store: "/a", Keep: 2, Version: 9, SetAt: noon.Add(time.Hour), RetentionVersion: 3, RetentionSetAt: noon.Add(-time.Hour)}, true},
+		"a new policy has the default": {api.BackupPolicy{Store: "/a", Keep: 14, Version: 9, SetAt: noon.Add(time.Hour)}, true},
+		"it left the retention alone":  {api.BackupPolicy{Store: "/a", Keep: 365, RetentionVersion: 3, RetentionSetAt: noon.Add(-time.Hour)}, false},
+		"the policy was set again":     {api.BackupPolicy{Store: "/a", Keep: 2, RetentionVersion: 4, RetentionSetAt: noon.Add(time.Hour)}, false},
+		"an earlier clock was ahead":   {api.BackupPolicy{Store: "/a", Keep: 2, RetentionVersion: 6, RetentionSetAt: noon.Add(-time.Hour)}, false},
+		"the store has no such policy": {api.BackupPolicy{Store: "/b", Keep: 2, RetentionVersion: 1}, false},
 	} {
 		if err := CheckRetention(c.policy, stored); (err != nil) != c.isLost {
 			t.Errorf("%s: got %v", name, err)

@@ -129,6 +129,7 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 	}
 
 	p.change = api.BackupPolicyChange{BackupPolicy: next, NoEncryption: o.NoEncryption}
+	p.change.SetsRetention = o.policy.given("keep") || o.policy.given("keep-within")
 	return p, err
 }
 

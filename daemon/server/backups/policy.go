@@ -95,6 +95,10 @@ func apply(all api.BackupPolicies, change api.BackupPolicyChange, o occasion) (a
 	} else {
 		next.SetAt = o.now
 	}
+	if choosesRetention(current, next, change) {
+		next.RetentionVersion = next.Version
+		next.RetentionSetAt = o.now
+	}
 
 	all.Stores = slices.DeleteFunc(all.Stores, func(p api.BackupPolicy) bool { return p.Store == next.Store })
 	if change.SetBy == api.SetByAgent && next.SetBy == api.SetByAgent {
@@ -106,14 +110,22 @@ func apply(all api.BackupPolicies, change api.BackupPolicyChange, o occasion) (a
 	return all, err
 }
 
+// choosesRetention reports whether change, which turns current into next, is a decision about the retention. Resuming a
+// policy is none, and neither is the default of a new one: the store may know of a later decision that this cluster has lost.
+func choosesRetention(current, next api.BackupPolicy, change api.BackupPolicyChange) bool {
+	isDefault := change.IsByOperator() && !hasSchedule(current)
+	return change.SetsRetention || !isDefault && !next.HasSameRetention(current)
+}
+
+// hasSchedule reports whether a policy calls for any backups when it is enabled. A first "backup enable" that fails leaves a
+// policy without a schedule, which is no decision against the store.
+func hasSchedule(p api.BackupPolicy) bool { return p.EveryMS != 0 || p.Follow }
+
 // changed returns what a change makes of a store's policy, which is zero if the store has none.
 func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion) api.BackupPolicy {
 	if len(change.Recipients) == 0 && !change.NoEncryption {
 		change.Recipients = current.Recipients
 	}
-
-	// A first "backup enable" that fails leaves a policy without a schedule, which is no decision against the store.
-	hasSchedule := current.EveryMS != 0 || current.Follow
 
 	switch {
 	case change.IsByOperator():
@@ -125,13 +137,15 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 			current.Recipients = change.Recipients
 		}
 		return current
-	case change.SetBy == api.SetByAgent && current.SetBy == api.SetByOperator && hasSchedule:
+	case change.SetBy == api.SetByAgent && current.SetBy == api.SetByOperator && hasSchedule(current):
 		return current
 	}
 
 	next := change.BackupPolicy
 	next.Version = current.Version
 	next.SetAt = current.SetAt
+	next.RetentionVersion = current.RetentionVersion
+	next.RetentionSetAt = current.RetentionSetAt
 	next.TakesOver = change.TakesOver && change.IsByOperator()
 	switch {
 	case change.IsByOperator():

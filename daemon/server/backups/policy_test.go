@@ -148,6 +148,33 @@ func TestPolicy_StaysPausedInARestoredCluster(t *testing.T) {
 	}
 }
 
+func TestPolicy_RemembersWhichChangeChoseTheRetention(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	want := func(step string, p api.BackupPolicy, version uint64) {
+		t.Helper()
+		if p.RetentionVersion != version || p.RetentionSetAt.IsZero() != (version == 0) {
+			t.Errorf("%s: the retention is from version %d at %s, want version %d", step, p.RetentionVersion, p.RetentionSetAt, version)
+		}
+	}
+
+	policy := enabled(bucket)
+	want("the default", c.set(policy), 0)
+	policy.Keep = 365
+	want("a change", c.set(policy), 2)
+	policy.Enabled = false
+	want("disabling", c.set(policy), 2)
+	policy.Enabled = true
+	want("resuming", c.set(policy), 2)
+
+	if err := c.try(api.BackupPolicyChange{BackupPolicy: c.policy(bucket), SetsRetention: true}); err != nil {
+		t.Fatal(err)
+	}
+	want("a confirmation", c.policy(bucket), 5)
+	want("an agent's flags", c.set(declared(directory, 14)), 6)
+	want("the same flags again", c.set(declared(directory, 14)), 6)
+}
+
 func TestPolicy_CanBePutBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
