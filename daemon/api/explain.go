@@ -88,7 +88,7 @@ func healthExplanations() []Explanation {
 		{"member_partitioned", nil, "A member has no contact with the leader", "It responds to the member that collected the status, but receives no new data. The cause is either a network partition between it and the leader, or a fault injected by a drill.",
 			[]string{"tidalctl faults list", "tidalctl members show NAME"}},
 		{"outbox_failed", nil, "A member cannot accept writes with ack=local", "Its disk has failed, or its outbox file is corrupt. Other writes continue. The member retries the file every few seconds. If its data directory was deleted or moved, see lost_group instead.",
-			[]string{"repair the disk; the member continues automatically", "if the file is corrupt: move it out of the outbox directory, which discards the writes after the corruption"}},
+			[]string{"repair the disk; the member continues automatically", "if the file is corrupt: move it out of the outbox directory, which discards the writes after the corruption, and keep the member running until its outbox works again"}},
 	}
 	for i := range rows {
 		rows[i].About = []string{AboutHealth}
@@ -134,6 +134,15 @@ func diskExplanations() []Explanation {
 		{"former_history", quarantineOrRefusal, "The cluster was recovered without this disk",
 			"The cluster lost its quorum and was recovered from another disk. The recovery removed this member, so the others reject it and its replica stays closed. Its data is not deleted.",
 			[]string{lookAtDisk, rejoin}},
+		{CauseForked, quarantine, "The cluster went on without writes that this member has",
+			"While this member was away, a voter whose disk had lost acknowledged writes helped to elect a leader without them, for example after it was restored from an image. This disk may have the only copy of those writes, and lacks the ones made since. The two logs cannot be merged, so the replica stays closed until you choose one.",
+			[]string{
+				lookAtDisk,
+				"copy this member's data directory before you change anything",
+				"to keep this member's writes: stop all other members, and run " + recover,
+				"to keep the writes made since: " + newDir,
+				withoutMajority,
+			}},
 		{"other_history", refusal, "The cluster was recovered twice",
 			"The cluster was recovered separately from two different disks. There are now two clusters with the same cluster id, and each rejects the other's members. You have to decide which one to keep.",
 			[]string{"stop the members of the cluster that you are not keeping", rejoin}},

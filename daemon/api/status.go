@@ -302,6 +302,9 @@ type Quarantine struct {
 	EndsWith string `json:"ends_with,omitempty"`
 }
 
+// CauseForked is the cause of a quarantine if the leader lacks entries that the replica has committed.
+const CauseForked = "forked"
+
 // CauseLostGroup is the cause of a quarantine if the replica's files were deleted or moved while the member ran.
 const CauseLostGroup = "lost_group"
 

@@ -21,7 +21,7 @@ func NewerLogs(p api.RecoverPlan, survivor api.RecoverView, views []api.RecoverV
 	for _, v := range views {
 		isSameMember := func(other api.RecoverView) bool { return other.ID == v.ID && other.Running }
 		isSuperseded := !v.Running && slices.ContainsFunc(views, isSameMember)
-		if HasMore(v, p) && !isSuperseded && !isLeftBehind(v, survivor) {
+		if HasMore(v, p) && !isSuperseded && !isLeftBehind(v, survivor) && !isForked(v) {
 			newer = append(newer, v)
 		}
 	}
@@ -221,6 +221,27 @@ func MissingLogs(p api.RecoverPlan, views []api.RecoverView, statuses []api.Loca
 			"its files are missing or unreadable; if they were moved, move them back, restart it, and make a new plan",
 			m.Name, last, end.Index, consequence(g.CommitIndex, end))
 		leftOut = append(leftOut, LeftOut{Member: m.Name, Detail: detail})
+	}
+	return leftOut
+}
+
+// isForked reports whether v has committed entries that a later leader lacked.
+func isForked(v api.RecoverView) bool {
+	return v.Quarantine != nil && v.Quarantine.Cause == api.CauseForked
+}
+
+// ForkedLogs describes the logs that have committed entries in the place of the survivor's, however early they end.
+func ForkedLogs(p api.RecoverPlan, views []api.RecoverView) (leftOut []LeftOut) {
+	if p.Quarantine == api.CauseForked {
+		return nil
+	}
+
+	for _, v := range views {
+		if isForked(v) && v.History == p.HistoryWas {
+			detail := fmt.Sprintf("%s's log has acknowledged writes that %s's lacks, and the two cannot be merged; "+
+				"to continue from %[1]s instead, stop all other members and make a new plan", v.Name, p.Survivor.Name)
+			leftOut = append(leftOut, LeftOut{Member: v.Name, Detail: detail})
+		}
 	}
 	return leftOut
 }

@@ -42,6 +42,7 @@ func chooseSurvivor(all []api.RecoverView) (views []api.RecoverView, best api.Re
 		return cmp.Or(
 			compareBool(!a.StateUnreadable, !b.StateUnreadable),
 			compareBool(!mayBeWrong(a), !mayBeWrong(b)),
+			compareBool(!isForked(a), !isForked(b)),
 			compareBool(!failsToOpen(a), !failsToOpen(b)),
 			compareLogs(a.Last, b.Last),
 			compareBool(!lastResort(a, views), !lastResort(b, views)),

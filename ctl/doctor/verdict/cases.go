@@ -184,6 +184,11 @@ func lostMajority(s *situation) *found {
 	return f
 }
 
+// isForked reports whether r has committed entries that the leader lacks.
+func isForked(_ *situation, r api.Region) bool {
+	return r.Quarantine != nil && r.Quarantine.Cause == api.CauseForked
+}
+
 // unusableDisks finds the members that cannot recover with their data directories as they are.
 func unusableDisks(s *situation) *found {
 	f := among(s.members(endsWith(api.EndsWithReplacement)))

@@ -284,6 +284,12 @@ func recoveries() []Remedy {
 			find: withLastRelease(because(api.ReasonUnfinalized)),
 		},
 		{
+			Code: api.CauseForked, Kind: Outside, Symptom: "A leader was elected without acknowledged writes that an absent member has.",
+			Action: "{member} has acknowledged writes that the leader lacks. Keep its data", Lead: "Steps:",
+			Command: "tidalctl explain " + api.CauseForked,
+			find:    with(isForked),
+		},
+		{
 			Code: "no_sound_data", Kind: Outside, Symptom: "All members are quarantined.",
 			Action: "No member has intact data, so manual recovery is needed", Lead: "To find a backup:", Command: "tidalctl backup list STORE",
 			find: func(s *situation) *found {

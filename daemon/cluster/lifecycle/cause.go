@@ -7,6 +7,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/base/durable"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/datadir"
@@ -31,6 +32,7 @@ const (
 	CauseVotesBehind      Cause = "votes_behind"       // the log knows a later term than the votes: an old copy
 	CauseDuplicate        Cause = "duplicate_identity" // two processes run on copies of one disk
 	CauseFormerHistory    Cause = "former_history"     // the cluster was recovered without this disk
+	CauseForked           Cause = api.CauseForked      // the leader lacks entries that this replica has committed
 	CauseAssertion        Cause = "assertion"          // the replica contradicted itself
 )
 
@@ -94,7 +96,7 @@ func (c Cause) gravity() gravity {
 func Causes() []Cause {
 	return []Cause{
 		CauseDivergent, CauseStateError, CauseUpgradeRequired, CauseLogCorrupt, CauseLogWrite, CauseCommittedMissing,
-		CauseAmnesia, CauseVotesBehind, CauseDuplicate, CauseFormerHistory, CauseAssertion, CauseNoRoom,
+		CauseAmnesia, CauseVotesBehind, CauseDuplicate, CauseFormerHistory, CauseForked, CauseAssertion, CauseNoRoom,
 	}
 }
 
@@ -122,6 +124,8 @@ func causeOf(err error) Cause {
 		return CauseVotesBehind
 	case is[*consensus.LostEntriesError](err):
 		return CauseAmnesia
+	case is[*consensus.ForkError](err):
+		return CauseForked
 	case is[*consensus.BootError](err), is[*datadir.LostGroupError](err):
 		return CauseCommittedMissing
 	case is[*stateError](err):

@@ -38,6 +38,7 @@ func TestCauseOf_SaysWhatIsWrongAndNotWhereItWasMet(t *testing.T) {
 		{"a marker that is damaged", &durable.CorruptError{}, CauseLogCorrupt},
 		{"a row that is damaged", met(replica.StageState, &durable.CorruptError{}), CauseStateError},
 		{"a state that is damaged", &stateError{&durable.CorruptError{}}, CauseStateError},
+		{"a leader without a committed entry", met(replica.StageMachine, &consensus.FatalError{Cause: &consensus.ForkError{}}), CauseForked},
 		{"old votes", &replica.VotesBehindError{}, CauseVotesBehind},
 	} {
 		if got := causeOf(tc.err); got != tc.want {

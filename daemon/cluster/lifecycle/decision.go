@@ -36,7 +36,7 @@ const (
 //	                                            holds what was durable
 //	log_corrupt, committed_missing              leaves it closed          a reseed
 //	amnesia, votes_behind, duplicate_identity,  leaves it closed          an empty directory
-//	former_history, assertion
+//	former_history, forked, assertion
 //
 // upgrade_required is not stored: the binary finds the unknown record again at each start.
 type decision struct {

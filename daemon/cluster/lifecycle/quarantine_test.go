@@ -28,6 +28,7 @@ func TestCause_Conduct(t *testing.T) {
 		CauseVotesBehind:      {},
 		CauseDuplicate:        {},
 		CauseFormerHistory:    {},
+		CauseForked:           {},
 		CauseAssertion:        {},
 	}
 	for _, c := range Causes() {

@@ -50,6 +50,18 @@ func (e *LostEntriesError) Error() string {
 		e.Leader, e.Acknowledged, e.Last)
 }
 
+// ForkError is a cause of FatalError: the leader's log lacks an entry that this replica has committed. Raft rules that
+// out, so another voter's disk must have lost entries that it had acknowledged.
+type ForkError struct {
+	Leader ident.MemberID
+	// Committed is this replica's entry, and Other is the leader's at the same index.
+	Committed, Other ident.EntryID
+}
+
+func (e *ForkError) Error() string {
+	return fmt.Sprintf("this replica has committed entry %s, but leader %d has entry %s in its place", e.Committed, e.Leader, e.Other)
+}
+
 // LogError is a cause of FatalError: what the log holds cannot be read.
 type LogError struct{ Err error }
 

@@ -413,6 +413,12 @@ func (m *Machine) receive(msg *pb.Message) error {
 			}
 			return nil
 		}
+	case pb.MsgApp:
+		if current {
+			if err := m.checkFork(msg); err != nil {
+				return err
+			}
+		}
 	case pb.MsgHeartbeat:
 		// A leader's heartbeat never commits more than this replica has acknowledged to it.
 		if current && msg.GetCommit() > m.last {

@@ -33,7 +33,7 @@ func TestExplanations_CoverWhatIsNamed(t *testing.T) {
 		api.AboutQuarantine: {
 			string(lifecycle.CauseLogCorrupt), string(lifecycle.CauseLogWrite), string(lifecycle.CauseStateError), string(lifecycle.CauseCommittedMissing),
 			string(lifecycle.CauseAmnesia), string(lifecycle.CauseVotesBehind), string(lifecycle.CauseDuplicate), string(lifecycle.CauseFormerHistory),
-			string(lifecycle.CauseUpgradeRequired), string(lifecycle.CauseAssertion),
+			string(lifecycle.CauseUpgradeRequired), string(lifecycle.CauseAssertion), string(lifecycle.CauseForked),
 		},
 		api.AboutRefusal: {
 			peer.ReasonAmnesia, peer.ReasonDuplicate, peer.ReasonFormerHistory, peer.ReasonOtherHistory, peer.ReasonIncarnationChanged,
