@@ -96,3 +96,18 @@ func TestRecover_RefusesWhileARestoreIsUnfinished(t *testing.T) {
 		}
 	}
 }
+
+// A survivor behind a partition cannot reach the other members, but the operator may.
+func TestRecoverApply_RefusesWhileAGivenUpMemberRespondsToTheOperator(t *testing.T) {
+	t.Parallel()
+	cutOff := survivor(t)
+	file := filepath.Join(t.TempDir(), "plan.json")
+	if exit, out, errs := run(t, []string{cutOff.url}, "recover", "plan", "--out", file); exit != exitcode.OK {
+		t.Fatalf("recover plan exits with %d\n%s%s", exit, out, errs)
+	}
+
+	exit, out, errs := run(t, []string{cutOff.url, memberWithoutLog(t, "3")}, "recover", "apply", file, "--confirm=us-west")
+	if exit != exitcode.Refused || !strings.Contains(errs, string(api.CodeStillAnswers)) || len(cutOff.got) > 0 {
+		t.Errorf("recover apply exits with %d after sending %d plans\n%s%s", exit, len(cutOff.got), out, errs)
+	}
+}

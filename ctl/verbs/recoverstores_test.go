@@ -14,6 +14,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/tidaldb/tidal/ctl/base/exitcode"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -47,9 +48,11 @@ func survivorWithStores(t *testing.T, record api.BackupRecord, canErase bool) st
 
 	self := api.Member{ID: "1", Name: "a", Role: api.RoleVoter, HTTPAddr: server.Listener.Addr().String()}
 	roster := api.Roster{Members: []api.Member{self, {ID: "2", Name: "b", Role: api.RoleVoter}, {ID: "3", Name: "c", Role: api.RoleVoter}}}
+	local := api.LocalStatus{Name: "a", ClusterID: recoveredCluster, Upkeep: &api.Upkeep{Backups: &record}}
+	local.Outbox.Pending = 3
 	serve("/healthz", struct{}{})
 	serve("/cluster/members", api.Members{Roster: api.Roster{Members: []api.Member{self}}})
-	serve("/cluster/status/local", api.LocalStatus{Name: "a", ClusterID: recoveredCluster, Upkeep: &api.Upkeep{Backups: &record}})
+	serve("/cluster/status/local", local)
 	serve("/cluster/recover", api.RecoverView{
 		Name: "a", ID: "1", ClusterID: recoveredCluster, Group: "0", Running: true, Term: 7, Last: api.EntryRef{Term: 7, Index: 90},
 		CommitIndex: 90, History: "0", Roster: roster, CanErase: canErase,
@@ -132,7 +135,8 @@ func TestRecoverPlan_TakesTheMissingDeletionsFromEachRecordedStore(t *testing.T)
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantPlan(t, survivorWithStores(t, record, true), nil, entity.Erasures{lostDeletion},
-				"erases 1 user ", "deletions up to 2026-12-25T14:00:00Z", "up to index 95", "tidalctl backup restore "+store+"@01")
+				"erases 1 user ", "deletions up to 2026-12-25T14:00:00Z", "up to index 95", "tidalctl backup restore "+store+"@01",
+				"If you restore instead, the queued ack=local writes on a,")
 		})
 	}
 }
@@ -235,4 +239,32 @@ func TestRecoverPlan_AbandonsAStoreThatHangs(t *testing.T) {
 
 	flags := []string{"--store", hung, "--store", good, "--timeout", "5s"}
 	wantPlan(t, survivorWithStores(t, api.BackupRecord{}, true), flags, entity.Erasures{lostDeletion}, "pass a longer --timeout")
+}
+
+// The other members may have gone on, and erased a user, between the plan and their loss.
+func TestRecoverApply_RefusesAPlanThatAStoreHasOvertaken(t *testing.T) {
+	t.Parallel()
+	planned := storeWithErasures(t, recoveredCluster, 95)
+	survivor := survivorWithStores(t, api.BackupRecord{SavedIn: api.SavedStore{At: time.Now(), Store: planned}}, true)
+	file := filepath.Join(t.TempDir(), "plan.json")
+	if exit, out, errs := run(t, []string{survivor}, "recover", "plan", "--out", file); exit != 0 {
+		t.Fatalf("recover plan: exit %d\n%s%s", exit, out, errs)
+	}
+	if exit, out, errs := run(t, []string{survivor}, "recover", "apply", file, "--dry-run"); exit != 0 {
+		t.Fatalf("the dry run of a current plan: exit %d\n%s%s", exit, out, errs)
+	}
+
+	if err := os.RemoveAll(planned); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(storeWithErasures(t, recoveredCluster, 96, lostDeletion), planned); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, flag := range []string{"--dry-run", "--confirm=a"} {
+		exit, out, errs := run(t, []string{survivor}, "recover", "apply", file, flag)
+		if exit != exitcode.Refused || !strings.Contains(out+errs, "index 96") {
+			t.Errorf("recover apply %s: exit %d\n%s%s", flag, exit, out, errs)
+		}
+	}
 }

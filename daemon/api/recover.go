@@ -120,6 +120,8 @@ type RecoverPlan struct {
 	ShardsFromLog []int `json:"shards_from_log,omitempty"`
 	ShardsToReset []int `json:"shards_to_reset,omitempty"`
 
+	// StoreIndex is the last index in the backup stores that were read, if that is after the recovered log. The survivor ignores it.
+	StoreIndex uint64 `json:"store_index,omitempty"`
 	// Erasures has the user deletions that the backup stores have and the survivor may lack, in the format of a store's
 	// erasure files. The recovery repeats them.
 	Erasures []byte `json:"erasures,omitempty"`

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -93,6 +94,76 @@ func TestSoak_RestoredOldDisk(t *testing.T) {
 	}
 	a.leads("us-east")
 	if _, err := a.Do(http.MethodPost, a.Member("us-east"), "/items", map[string]string{"id": "after-the-recovery"}, nil); err != nil {
+		t.Error(err)
+	}
+}
+
+// If the only member that could recognize an old disk is down, the others elect a leader without the latest writes. When that
+// member returns, it must neither follow them nor serve reads, and a recovery must not discard its writes without asking.
+func TestSoak_RestoredOldDiskForksTheLog(t *testing.T) {
+	tidald := Binary(t)
+	a := takeApart(t, Start(t, tidald, Options{}), tidald)
+	image := filepath.Join(t.TempDir(), "image")
+	onDisk := func(script string) {
+		t.Helper()
+		pid := strconv.Itoa(a.processes["us-west"].PID())
+		if code, _, words := a.command("sh", "-ec", `cd "$1"; image=$2 pid=$3; `+script, "sh", a.Member("us-west").Dir, image, pid); code != 0 {
+			t.Fatal(words)
+		}
+	}
+
+	a.start("us-east", "us-west")
+	a.leads("us-east", "us-west")
+	onDisk(`kill -STOP $pid; cp -a . "$image"; kill -CONT $pid`)
+
+	// A commit index reaches the disk with a later entry, on a follower sometimes only with the one after that.
+	for _, id := range []string{"before-the-fork", "second", "third"} {
+		if _, err := a.Do(http.MethodPost, a.Member("us-east"), "/items", map[string]string{"id": id}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.end("us-east", syscall.SIGKILL)
+
+	// The files are overwritten in place, because a member recognizes a copied directory by itself.
+	onDisk(`kill -STOP $pid; for f in $(find . -type f); do [ -e "$image/$f" ] || rm "$f"; done; cp -r "$image/." .`)
+	a.powerLoss()
+
+	a.start("us-west", "ap-south")
+	a.leads("us-west", "ap-south")
+	if _, err := a.Do(http.MethodPost, a.Member("ap-south"), "/items", map[string]string{"id": "after-the-fork"}, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	a.start("us-east")
+	a.Until("a member has found the fork", func() error {
+		if _, out, _ := a.at("ap-south", "status"); !strings.Contains(out, "tidalctl explain "+api.CauseForked) {
+			return errors.New(out)
+		}
+		return nil
+	})
+
+	a.end("us-west", syscall.SIGTERM)
+	plan := filepath.Join(t.TempDir(), "plan.json")
+	a.Until("the plan asks which writes to lose", func() error {
+		if code, out, words := a.at("ap-south", "recover", "plan", "--out", plan); code != 6 || !strings.Contains(words, "newer_log") {
+			return fmt.Errorf("exit %d\n%s%s", code, out, words)
+		}
+		return nil
+	})
+
+	// The operator keeps the writes from before the fork.
+	a.end("ap-south", syscall.SIGTERM)
+	a.Until("there is a plan", func() error {
+		if code, out, words := a.at("us-east", "recover", "plan", "--out", plan); code != 0 {
+			return fmt.Errorf("exit %d\n%s%s", code, out, words)
+		}
+		return nil
+	})
+	if code, out, words := a.at("us-east", "recover", "apply", plan, "--confirm", "us-east"); code != 0 {
+		t.Fatalf("recover apply: exit %d\n%s%s", code, out, words)
+	}
+	a.leads("us-east")
+	if err := a.Get(a.Member("us-east"), "/items/before-the-fork?consistency=linearizable", new(any)); err != nil {
 		t.Error(err)
 	}
 }

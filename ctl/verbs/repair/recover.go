@@ -122,10 +122,10 @@ func newRecoverApplyCmd(f *kit.Factory) *cobra.Command {
 log is committed, and the members that the plan gives up are removed. This cannot be undone.
 
 The command fails without changing anything if one of those members responds, if any member
-has a leader, or if the cluster has changed since the plan was made. Applying the same plan
-twice is harmless. Afterwards, restore or reset each shard that the command lists, and add
-members with "tidalctl join". To reuse a removed member's name, join with an empty data
-directory and --rejoin.
+has a leader, or if the survivor or one of the cluster's backup stores has changed since the
+plan was made. Applying the same plan twice is harmless. Afterwards, restore or reset each
+shard that the command lists, and add members with "tidalctl join". To reuse a removed
+member's name, join with an empty data directory and --rejoin.
 
 A removed member stops as soon as it contacts the recovered cluster. Until then, split brain
 is possible: if a majority of the old members start up on their own, they can elect a leader
@@ -192,7 +192,8 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil {
 		return ctl.Failed(notMade, err)
 	}
-	p, err = discardLogs(p, slices.Concat(leftOut, unreadLogs(p, running), recovery.MissingLogs(p, views, running)), override)
+	leftOut = slices.Concat(leftOut, unreadLogs(p, running), recovery.MissingLogs(p, views, running), recovery.ForkedLogs(p, views))
+	p, err = discardLogs(p, leftOut, override)
 	if err != nil {
 		return ctl.Failed(notMade, err)
 	}
@@ -339,7 +340,7 @@ func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
 		return v.RecoverView, kit.BadArgument(name+" is not the output of tidald inspect -o json", "tidald inspect -o json DIR")
 	case v.State == "in_use":
 		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", name, v.Name)}
-	case !hasUsableLog, v.Pending == "amnesia", v.Pending == "former_history":
+	case !hasUsableLog, v.Pending == "amnesia", v.Pending == "former_history", v.Pending == api.CauseForked:
 		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); start its member so that the plan can use what is intact, or leave out this file to give the member up", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
 	}
 	return v.RecoverView, nil
@@ -359,13 +360,10 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 		return ctl.Failed(notDone, err)
 	}
 
-	// The survivor cannot check this, because an emptied member no longer counts as the one that the plan gives up.
-	lookup, endLookup := context.WithTimeout(ctx, client.ReadTimeout)
-	running := c.LocalStatuses(lookup)
-	endLookup()
-	if err := refuseDuringRestore(p, running); err != nil {
+	if err := checkFromHere(ctx, f, c, p); err != nil {
 		return ctl.Failed(notDone, err)
 	}
+	p.StoreIndex = 0 // A survivor of the last release would reject the field.
 
 	ctx, cancel := f.Within(ctx, recoverTimeout)
 	defer cancel()
@@ -480,70 +478,4 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 			[]string{"then start new members with --seed, each with an empty data directory", "a member that reuses a removed member's name also needs --rejoin"},
 		), Sections: []output.Section{t}}
 	}}
-}
-
-func previewRecover(f *kit.Factory) kit.Preview {
-	return func(ctx context.Context, args []string) ([]api.Check, error) {
-		p, err := readPlan(f.IO, args[0])
-		if err != nil {
-			return nil, err
-		}
-		c, err := f.Connect()
-		if err != nil {
-			return nil, err
-		}
-		views, running, err := askMembers(ctx, c)
-		if err != nil {
-			return nil, err
-		}
-		if err := refuseDuringRestore(p, running); err != nil {
-			return nil, err
-		}
-
-		kit.WouldAsk(ctx, p.Survivor.Name)
-		return planChecks(p, views, running), nil
-	}
-}
-
-// planChecks checks p against the members' current views, using the same rules as the survivor.
-func planChecks(p api.RecoverPlan, views []api.RecoverView, running []api.LocalStatus) []api.Check {
-	i := slices.IndexFunc(views, func(v api.RecoverView) bool { return v.Name == p.Survivor.Name })
-	if i < 0 {
-		return []api.Check{{Code: "survivor", Detail: "the survivor, " + p.Survivor.Name + ", does not respond"}}
-	}
-	now, quarantine := views[i], ""
-	if now.Quarantine != nil {
-		quarantine = now.Quarantine.Cause
-	}
-	applied := now.History == p.History && now.ID == p.Survivor.ID
-	if applied && quarantine == "" {
-		return []api.Check{kit.Effect("the plan was already applied, so nothing would change")}
-	}
-	lost, leaderless, fresh := kit.Passed("given_up", "none of the members to be removed is responding"), kit.Passed("leaderless", "no member has a leader"), kit.Passed("plan", "%s still matches the plan", now.Name)
-	for _, m := range p.GivesUp {
-		hasView := slices.ContainsFunc(views, func(v api.RecoverView) bool { return v.ID == m.ID })
-		if hasView || recovery.IsRunning(p, m, running) {
-			lost.OK = false
-			lost.Detail = recovery.Label(p, m) + " would be removed by the plan, but is responding"
-		}
-	}
-	for _, v := range views {
-		if v.Leader != nil {
-			leaderless.OK, leaderless.Detail = false, v.Name+" has a leader, "+*v.Leader
-		}
-	}
-	for _, field := range []struct {
-		what      string
-		plan, now any
-	}{
-		{"cluster", p.ClusterID, now.ClusterID}, {"member", p.Survivor.ID, now.ID}, {"incarnation", p.Survivor.Incarnation, now.Incarnation},
-		{"history", p.HistoryWas, now.History}, {"roster version", p.RosterVersion, now.Roster.Version}, {"term", p.Term, now.Term},
-		{"last entry", p.Last, now.Last}, {"quarantine", cmp.Or(p.Quarantine, "none"), cmp.Or(quarantine, "none")},
-	} {
-		if fresh.OK && !applied && field.plan != field.now {
-			fresh.OK, fresh.Detail = false, fmt.Sprintf("the %s is %v in the plan, and %v now; make a new plan", field.what, field.plan, field.now)
-		}
-	}
-	checks := []api.Check{lost, leaderless, fresh}
-	return kit.WithEffect(checks, kit.AllPass(checks), "%s", strings.Join(planSummary(p), " "))
 }

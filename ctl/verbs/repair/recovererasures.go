@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/base/words"
@@ -27,7 +28,23 @@ func (s storeSearch) complete(ctx context.Context, f *kit.Factory, c *client.Cli
 	}
 
 	reports := storeReader{f: f, keys: s.keys, survivor: survivor}.readAll(ctx, places)
-	return withStores(p, survivor.CanErase, known, reports)
+	answer := withStores(p, survivor.CanErase, known, reports)
+
+	if queued := queuedOn(p.ClusterID, running); len(queued) > 0 && answer.Plan.StoreIndex > 0 {
+		answer.Plan.MayLose = append(answer.Plan.MayLose,
+			"If you restore instead, the queued ack=local writes on "+strings.Join(queued, " and ")+", because a restored cluster never receives them.")
+	}
+	return answer
+}
+
+// queuedOn returns the names of a cluster's running members that have queued ack=local writes.
+func queuedOn(clusterID string, running []api.LocalStatus) (names []string) {
+	for _, s := range running {
+		if s.ClusterID == clusterID && s.Outbox.Pending > 0 {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 // survivorView returns the view that p was made from. A running member's view takes precedence over an inspection.
@@ -67,6 +84,9 @@ func withStores(p api.RecoverPlan, canErase bool, known tombstones, reports []st
 	var sets [][]entity.Erasure
 	for _, r := range reports {
 		sets = append(sets, r.users)
+		if r.Ahead != nil {
+			p.StoreIndex = max(p.StoreIndex, r.Ahead.Index)
+		}
 	}
 	missing := entity.MergeErasures(sets...).For(known.salt).Without(known.users)
 
