@@ -206,12 +206,13 @@ stage_advisories() {
 }
 
 stage_properties() { # the tests whose body calls rapid, also those that call testenv.Long
-  local packages package tests
+  local packages package tests failed=0
   packages=$(packages_with 'seeded\.Properties\(\)' '*_test.go' | slice)
   for package in $packages; do
     tests=$(tests_with 'rapid[.](Make)?Check[(]' "$package" | exactly)
-    go_test -tags soak -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks 1000
+    go_test -tags soak -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks 1000 || failed=1
   done
+  return $failed
 }
 
 # cluster_tests runs the soak tests of testenv/cluster that the arguments select.
