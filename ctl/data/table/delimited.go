@@ -86,13 +86,18 @@ type delimited struct {
 	columns []*column
 	units   int // The line of a second header row, or 0.
 
+	hasOptionalEnd bool // See endsInOptionalCell.
+
 	narrowest    int    // The fewest cells that any row has had, or 0 before the first row.
 	shortLastRow int    // The latest row's line if it has fewer cells than every earlier row, or else 0.
 	openColumn   string // See Reader.OpenColumn.
 	firstMessage int    // The line of the first error message since the latest complete row, or 0.
 }
 
-func (d *delimited) lookAhead() source {
+func (d *delimited) lookAhead() source { return d.copyAhead() }
+
+// copyAhead returns a reader of the buffered rows that leaves d where it is.
+func (d *delimited) copyAhead() *delimited {
 	c := *d
 	c.window, c.splitter = d.preview(), splitter{delimiter: d.delimiter, dialect: d.dialect}
 	return &c
@@ -148,18 +153,55 @@ func (d *delimited) pairsStrayQuotes(raw []byte) bool {
 }
 
 // enclosesRows reports whether every line of a multi-line record has as many delimiters as a full row, which
-// suggests that stray quotes have swallowed several rows. Except in TSV, it returns false for narrow tables
-// and short records, where commas in prose could match by chance.
+// suggests that stray quotes have swallowed several rows. Commas in a few lines of prose could match by chance, so
+// except in TSV, such lines must also have a number or a date in the same column.
 func (d *delimited) enclosesRows(raw []byte) bool {
-	lines := 0
-	for ; len(raw) > 0; lines++ {
+	var rows [][][]byte
+	for len(raw) > 0 {
 		end := lineEnd(raw)
 		if bytes.Count(raw[:end], []byte{d.delimiter}) != len(d.columns)-1 {
 			return false
 		}
+		rows = append(rows, bytes.Split(raw[:end], []byte{d.delimiter}))
 		raw = raw[afterLineEnd(raw, end):]
 	}
-	return len(d.columns) > 2 && lines > 3 || len(d.columns) > 1 && d.delimiter == '\t'
+
+	if d.delimiter == '\t' {
+		return len(d.columns) > 1
+	}
+	return len(d.columns) > 2 && (len(rows) > 3 || haveValueColumn(rows))
+}
+
+// haveValueColumn reports whether rows, which are equally long, all have a number or a date in some column.
+func haveValueColumn(rows [][][]byte) bool {
+	for column := range rows[0] {
+		lacksValue := func(row [][]byte) bool { return !isValue(row[column]) }
+		if !slices.ContainsFunc(rows, lacksValue) {
+			return true
+		}
+	}
+	return false
+}
+
+// endsInOptionalCell reports whether the rows ahead end in an empty last column more often than in an extra cell. In such a
+// file, an unquoted delimiter can shift a value into that column without pushing another one out of the row.
+func (d *delimited) endsInOptionalCell() bool {
+	ahead := d.copyAhead()
+	empty, extra := 0, 0
+	for range lookAheadRows {
+		rec, err := ahead.scan()
+		if err != nil {
+			break
+		}
+
+		switch width := len(d.columns); {
+		case len(rec.cells) > width:
+			extra++
+		case len(rec.cells) == width && !rec.cells[width-1].filled():
+			empty++
+		}
+	}
+	return empty > extra
 }
 
 // next reads the next record that holds data.
@@ -269,7 +311,7 @@ func (d *delimited) endsWithinLine() bool {
 func (d *delimited) misfit(cells []cell) string {
 	width := len(d.columns)
 	switch {
-	case len(cells) > width && (slices.ContainsFunc(cells[width:], cell.filled) || splitsProse(cells)):
+	case len(cells) > width && d.isShifted(cells):
 		return fmt.Sprintf("the row has %d cells, but there are %d columns; put quotes around a cell that contains %q",
 			len(cells), width, string(d.delimiter))
 	case len(cells) == 1 && width > 1 && bytes.ContainsAny(cells[0].text, " \t,;"):
@@ -280,6 +322,13 @@ func (d *delimited) misfit(cells []cell) string {
 		return "the last row is a total; remove it"
 	}
 	return ""
+}
+
+// isShifted reports whether a row with extra cells has more than trailing delimiters.
+func (d *delimited) isShifted(cells []cell) bool {
+	width := len(d.columns)
+	fillsOptionalEnd := d.hasOptionalEnd && cells[width-1].filled()
+	return fillsOptionalEnd || slices.ContainsFunc(cells[width:], cell.filled) || splitsProse(cells)
 }
 
 // splitsProse reports whether some but not all cells start with a space, which suggests an unquoted comma as
