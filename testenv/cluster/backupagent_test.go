@@ -165,6 +165,8 @@ func TestBackupSave_EncryptsALostStoreAgain(t *testing.T) {
 	if !isEncrypted(t, store) {
 		t.Fatal("an agent without recipients has written plaintext")
 	}
+	p.tidalctlOn(c, exitcode.Refused, "backup enable DIR/second", "--no-encryption")
+	p.tidalctlOn(c, exitcode.OK, "backup enable DIR/second --no-encryption --dry-run", "")
 	stop(syscall.SIGTERM)
 
 	loseStore()

@@ -238,6 +238,9 @@ func (x *crossing) checkTakeover(faultAt time.Time) {
 }
 
 func (x *crossing) enableCommand(s *store, flags ...string) *command {
+	if s.encryption == Plain { // The other store may be encrypted.
+		flags = append(flags, "--no-encryption")
+	}
 	return newCommand("backup enable", slices.Concat([]string{s.path, "--timeout", "60s"}, flags)...)
 }
 

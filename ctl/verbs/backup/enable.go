@@ -117,6 +117,8 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 	next.Recipients = recordedPolicy(p.status.BackupPolicies(), next.Store).Recipients
 	if len(named) > 0 || o.NoEncryption {
 		next.Recipients = named
+	} else if err := checkNewPlaintext(p.status.BackupPolicies(), next); err != nil {
+		return p, err
 	}
 
 	p.host, err = o.planHost(ctx, p.status)

@@ -24,7 +24,7 @@ import (
 
 // addEncryption adds the flags of a command that saves the cluster's data.
 func (o *backupOptions) addEncryption(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&o.NoEncryption, "no-encryption", false, "save in plaintext although the cluster has recorded recipients for the store")
+	cmd.Flags().BoolVar(&o.NoEncryption, "no-encryption", false, "save in plaintext although the cluster has recorded recipients")
 	return o.Keys.AddRecipients(cmd)
 }
 
@@ -108,6 +108,24 @@ func chooseRecipients(policy api.BackupPolicy, named []string, noEncryption bool
 		return named, nil
 	}
 	return policy.Recipients, nil
+}
+
+// checkNewPlaintext refuses next, for which no flag has chosen the encryption, if it would start a plaintext store for data
+// that is encrypted in another one.
+func checkNewPlaintext(all api.BackupPolicies, next api.BackupPolicy) error {
+	if _, isKnown := all.Find(next.Store); isKnown || len(next.Recipients) > 0 {
+		return nil
+	}
+
+	for _, other := range all.Stores {
+		if len(other.Recipients) > 0 {
+			return &cmderr.RefusedError{
+				Code:   "recipients",
+				Detail: other.Store + " is encrypted, but the new store would not be; name its recipients with --recipient or --recipients-file, or pass --no-encryption",
+			}
+		}
+	}
+	return nil
 }
 
 // confirmPlaintext refuses to start an unencrypted store if openForSaving could not ask the cluster, and the cluster
