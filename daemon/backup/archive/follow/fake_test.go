@@ -35,6 +35,7 @@ type world struct {
 
 	history   string
 	logs      map[string][]entry // by history; entry N is at N-1
+	term      uint64
 	compacted uint64
 	reset     uint64
 	saves     int
@@ -49,6 +50,7 @@ type world struct {
 type entry struct {
 	text string
 	at   time.Time
+	term uint64
 }
 
 func newWorld(seed uint64) *world {
@@ -68,7 +70,7 @@ func (w *world) last() uint64 { return uint64(len(w.logs[w.history])) }
 func (w *world) write(n int) {
 	w.locked(func() {
 		for range n {
-			w.logs[w.history] = append(w.logs[w.history], entry{fmt.Sprintf("%s/%d", w.history, w.last()+1), now()})
+			w.logs[w.history] = append(w.logs[w.history], entry{fmt.Sprintf("%s/%d/%d", w.history, w.term, w.last()+1), now(), w.term})
 		}
 	})
 }
@@ -129,7 +131,7 @@ func (p *process) snapshot(after, last uint64) (api.Snapshot, []byte) {
 	f := fileOf("file", text)
 	return api.Snapshot{
 		ID: fileOf("", append(text, p.history...)).Sum[:32], ClusterID: "c", History: p.history, Index: last, Bytes: f.Bytes, Files: []api.SnapshotFile{f},
-		Stamp: p.logs[p.history][last-1].at, Until: now(), ShardsBegan: p.reset,
+		Stamp: p.logs[p.history][last-1].at, Until: now(), ShardsBegan: p.reset, Term: p.logs[p.history][last-1].term,
 	}, text
 }
 
@@ -141,13 +143,17 @@ func (p *process) End(ctx context.Context) (s api.Snapshot, err error) {
 	return s, err
 }
 
-func (p *process) Log(ctx context.Context, after uint64, _ int64) (s api.Snapshot, file []byte, err error) {
+func (p *process) Log(ctx context.Context, after uint64, maxBytes int64) (s api.Snapshot, file []byte, err error) {
 	err = p.call(ctx, func() error {
 		if after < p.compacted || after > p.last() {
 			return ErrGap
 		}
 		s, file = p.snapshot(after, p.last())
-		if last := after + uint64(p.logLimit); p.logLimit > 0 && last < p.last() {
+		limit := p.logLimit
+		if maxBytes == 1 {
+			limit = 1
+		}
+		if last := after + uint64(limit); limit > 0 && last < p.last() {
 			s, file = p.snapshot(after, last)
 			s.Until = s.Stamp
 		}

@@ -106,6 +106,9 @@ type follower struct {
 	manifests   map[string]bool // the names in the store's backups directory at the last look
 	ownerLooked time.Time       // when that was
 
+	// comparedTerm is the term in which checkFork has last passed, or nil if it has to be repeated.
+	comparedTerm *uint64
+
 	unremoved time.Time // when removing a segment last failed
 
 	failing, reminded time.Time // when rounds started failing (zero if healthy), and when that was last logged
@@ -130,6 +133,7 @@ func Run(ctx context.Context, o Options) error {
 		}
 		f.report(err)
 		if err != nil {
+			f.comparedTerm = nil
 			began, pause = time.Now(), hurry
 		} else if pause > 0 {
 			f.removeReplaced(ctx, began.Add(pause))
@@ -233,6 +237,15 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 		f.listed = time.Time{}
 		return 0, nil
 	}
+
+	// This follows the read, so that it also covers a fork just before it.
+	if f.comparedTerm == nil || *f.comparedTerm != s.Term {
+		if err := f.checkFork(ctx); err != nil {
+			return 0, err
+		}
+		f.comparedTerm = new(s.Term)
+	}
+
 	segment := archive.Segment{History: s.History, After: after, Last: s.Index, Until: s.Until, Sum: s.Files[0].Sum, Bytes: s.Bytes}
 	if now := time.Now(); segment.Until.Sub(now) > maxAhead { // A wrong clock must not make the store look current for long.
 		segment.Until = now.Truncate(time.Millisecond).UTC()
@@ -341,6 +354,7 @@ func (f *follower) relist(ctx context.Context) error {
 		f.Log(line)
 	}
 	f.view, f.listed = v, time.Now()
+	f.comparedTerm = nil
 	return nil
 }
 

@@ -1,0 +1,93 @@
+package follow
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+)
+
+// fork replaces the last entries with more new ones within the same history, as a cluster does that was started from a disk image.
+func (w *world) fork(lost uint64) {
+	w.locked(func() {
+		kept := w.last() - lost
+		w.logs[w.history] = w.logs[w.history][:kept:kept]
+		w.term++
+	})
+	w.write(int(lost) + 5)
+}
+
+func TestRun_NeverContinuesTheStoreWithAForkedLog(t *testing.T) {
+	for name, c := range map[string]struct{ hasSegments, restarts, saves bool }{
+		"while following":      {hasSegments: true},
+		"between two runs":     {hasSegments: true, restarts: true},
+		"and a backup follows": {hasSegments: true, restarts: true, saves: true},
+		"before a full backup": {restarts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(1)
+				w.write(10)
+				stop := w.follow(0)
+				if c.hasSegments {
+					w.writeFor(time.Minute)
+				}
+				<-time.After(time.Minute + time.Second)
+				before := w.wantCurrent(t)[0].LastIndex
+
+				if c.restarts {
+					_ = stop(true)
+				}
+				w.fork(3)
+				if c.saves {
+					must((&process{world: w}).Save(t.Context()))
+				}
+				if c.restarts {
+					stop = w.follow(0)
+				}
+				w.writeFor(time.Minute)
+
+				err := stop(false)
+				if _, isFatal := errors.AsType[*FatalError](err); !isFatal || !strings.Contains(err.Error(), "use another store") {
+					t.Errorf("Run = %v", err)
+				}
+				if after := w.lastArchived(t); after != before {
+					t.Errorf("the store's log has grown from index %d to %d", before, after)
+				}
+			})
+		})
+	}
+}
+
+func TestRun_DoesNotTakeATruncatedSegmentForAFork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1)
+		stop := w.follow(0)
+		w.writeFor(time.Minute)
+		_ = stop(true)
+		w.locked(func() {
+			for name, data := range w.files {
+				if strings.HasPrefix(name, "log/") {
+					w.files[name] = data[:len(data)-1]
+				}
+			}
+		})
+
+		stop = w.follow(0)
+		w.writeFor(time.Minute)
+		if err := stop(false); err != nil || w.lastArchived(t) != w.last() {
+			t.Errorf("Run = %v, with the log up to index %d of %d", err, w.lastArchived(t), w.last())
+		}
+	})
+}
+
+func (w *world) lastArchived(t *testing.T) (last uint64) {
+	t.Helper()
+	for _, s := range must(archive.List(t.Context(), &process{world: w})) {
+		last = max(last, s.Last)
+	}
+	return last
+}
