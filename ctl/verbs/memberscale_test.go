@@ -69,7 +69,7 @@ func TestMembersScale(t *testing.T) {
 		{"db --voters 1", nil, exitcode.Usage, 0, "--confirm=db"},
 		{"db --confirm=db", nil, exitcode.Usage, 0, "--voters is 0; expected 1 to 1000"},
 		{"db --voters 1 --non-voters -1 --confirm=db", nil, exitcode.Usage, 0, "--non-voters is -1"},
-		{"db --voters 1 --override=last_copy --confirm=db", nil, exitcode.Usage, 0, "expected healthy"},
+		{"db --voters 1 --override=last_copy --confirm=db", nil, exitcode.Usage, 0, "can be overridden: healthy"},
 		{"tidal --voters 1 --confirm=tidal", nil, exitcode.Usage, 0, `"tidal-0"`},
 	} {
 		var changes atomic.Int32
