@@ -18,9 +18,10 @@ const (
 func (s *Stock) addFields(attribute string, v []byte) {
 	// Other values have no fields, so decoding errors do not matter.
 	var objects []map[string]json.RawMessage
-	if v[0] == '[' {
+	switch v[0] {
+	case '[':
 		_ = json.Unmarshal(v, &objects)
-	} else if v[0] == '{' {
+	case '{':
 		objects = make([]map[string]json.RawMessage, 1)
 		_ = json.Unmarshal(v, &objects[0])
 	}
