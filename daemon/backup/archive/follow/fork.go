@@ -77,7 +77,7 @@ func (f *follower) segmentDiffers(ctx context.Context, s archive.Segment) (bool,
 		return false, nil
 	}
 
-	// The size is that of the stored file, so it is wrong if the file is corrupt.
+	// A truncated segment also fails the comparison, because s.Bytes comes from the store's listing.
 	err = archive.Read(ctx, f.Store, s, io.Discard)
 	if _, isCorrupt := errors.AsType[*backup.DamagedError](err); isCorrupt {
 		return false, nil
