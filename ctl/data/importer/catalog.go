@@ -74,7 +74,7 @@ type Catalog struct {
 	items   map[string]entry
 	runes   map[string]rune // by attribute name
 	kinds   Stock
-	nested  Stock // the fields of the first rows' objects
+	census  census // of the rows
 
 	counterIndex map[string]int // the index of each attribute in entry.filled
 
@@ -167,15 +167,14 @@ func (c *Catalog) entryOf(row table.Row, id string) entry {
 
 		given.WriteRune(c.runeOf(f.Name))
 		c.kinds.addValue(f.Name, f.JSON)
-		if c.Rows <= nestedSample {
-			c.nested.addFields(f.Name, f.JSON)
-		}
+		c.census.add(f.Name, f.JSON)
 
 		isMergedInto := c.mapping.choices.Merge && f.JSON[0] == '{'
 		if !isMergedInto && isBlank(f.JSON) {
 			blank.WriteRune(c.runeOf(f.Name))
 		}
 	}
+	c.census.endItem()
 
 	var variants uint64
 	var filled counters

@@ -33,8 +33,8 @@ type Comparison struct {
 
 	file  *Catalog
 	stock Stock
-	// nested tallies the fields of the objects in the first Existing items.
-	nested Stock
+	// census counts the values of the Existing items.
+	census census
 	// stored describes the existing items that the file has, and unchanged counts those that Changed has left out.
 	stored    fingerprints
 	unchanged atomic.Uint64
@@ -96,11 +96,10 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	c.Existing++
 	given, values := e.shape.Value(), c.stock.Add(attrs)
 	c.remember(id, attrs, given)
-	if c.Existing <= nestedSample {
-		for name, value := range values {
-			c.nested.addFields(name, value)
-		}
+	for name, value := range values {
+		c.census.add(name, value)
 	}
+	c.census.endItem()
 
 	hasRows := given.has(c.file.runes[variantsName])
 	if choices.Merge && !hasRows {

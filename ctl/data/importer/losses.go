@@ -159,8 +159,7 @@ func (c *Comparison) noteVariantValues(attribute string, before, after, missing 
 // have. It only protects attributes that nearly all of them have, because others, such as a sale price, come and go.
 func (c *Comparison) exceedsLimit(losing, filled, all uint64) bool {
 	limit := c.file.mapping.choices.MaxMissing
-	isRequired := 10*filled >= 9*all
-	return limit != nil && isRequired && losing >= minMassLoss && float64(losing) > *limit*float64(filled)
+	return limit != nil && isNearlyAll(filled, all) && losing >= minMassLoss && float64(losing) > *limit*float64(filled)
 }
 
 // emptiedItems describes the items that would lose an attribute, or returns "" if that looks like an ordinary edit. It
@@ -201,6 +200,7 @@ func (c *Comparison) massLosses() (losses []string) {
 			losses = append(losses, loss)
 		}
 	}
+	losses = append(losses, c.emptiedFields()...)
 
 	all := c.stock.variants
 	for _, name := range slices.Sorted(maps.Keys(c.variantLosses)) {
@@ -269,6 +269,11 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 
 	if losses := c.massLosses(); losses != nil {
 		doubt("%s; check that the export is complete, then pass --clear-empty with the columns that may be empty, or --replace to accept all losses", strings.Join(losses, ", and "))
+	}
+
+	for _, p := range c.zeroed() {
+		doubt("%s of %s for %q would be 0; check the export, or pass --clear-empty %s to accept that",
+			words.Count(p.after.zeros), words.Plural(p.after.values, "value"), p.attribute+p.path, words.Quote(p.attribute))
 	}
 
 	lacking := maps.Clone(c.lacking)

@@ -139,7 +139,7 @@ func (s *Stock) usual(name string) (usual table.Type, values uint64) {
 		values += n
 	}
 	for kind, n := range s.kinds[name] {
-		if 10*n >= 9*values {
+		if isNearlyAll(n, values) {
 			usual = kind
 		}
 	}

@@ -1,0 +1,82 @@
+package importer
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// doubtsAbout compares two catalogues of n items, whose attributes are JSON objects without their braces. The first changed
+// items have the attributes after in the file, and the others are as stored.
+func doubtsAbout(t *testing.T, choices Choices, n, changed int, before, after string) string {
+	t.Helper()
+	var file strings.Builder
+	for i := range n {
+		attrs := before
+		if i < changed {
+			attrs = after
+		}
+		fmt.Fprintf(&file, `{"id":"i%d",%s}`+"\n", i, attrs)
+	}
+
+	comparison := catalog(t, file.String(), choices).Compare()
+	for i := range n {
+		comparison.Add(fmt.Sprintf("i%d", i), []byte("{"+before+"}"))
+	}
+	return strings.Join(comparison.Doubts(nil), "; ")
+}
+
+func TestComparison_DoubtsRuinedContents(t *testing.T) {
+	const money = `"price":{"amount":5,"currency":"EUR"}`
+	var (
+		sync    = Choices{DeleteMissing: true}
+		limited = Choices{DeleteMissing: true, MaxMissing: new(0.05)}
+		allowed = Choices{DeleteMissing: true, ClearEmpty: []string{"price"}}
+	)
+
+	for name, c := range map[string]struct {
+		choices       Choices
+		changed       int // of 20
+		before, after string
+		want          string
+	}{
+		"zero prices":              {sync, 20, `"price":5`, `"price":0.00`, `20 of 20 values for "price" would be 0`},
+		"mostly zero prices":       {sync, 11, `"price":5`, `"price":0`, `11 of 20 values for "price" would be 0`},
+		"zero with a currency":     {sync, 20, `"price":"5.00 USD"`, `"price":"0.00 USD"`, `for "price" would be 0`},
+		"nested zeros":             {sync, 20, money, `"price":{"amount":0,"currency":"EUR"}`, `for "price.amount" would be 0`},
+		"zeros in variants":        {sync, 20, `"variants":[{"price":5},{"price":6}]`, `"variants":[{"price":0},{"price":0}]`, `for "variants.price" would be 0`},
+		"some items sell out":      {sync, 8, `"stock":5`, `"stock":0`, ""},
+		"a list of sold-out items": {Choices{}, 20, `"stock":5`, `"stock":0`, ""},
+		"zeros that are allowed":   {allowed, 20, `"price":5`, `"price":0`, ""},
+		"zeros as before":          {sync, 20, `"weight":0`, `"weight":0`, ""},
+
+		"a null field":            {Choices{}, 20, money, `"price":{"amount":null,"currency":"EUR"}`, `20 of 20 existing items would lose their value for "price.amount"`},
+		"a renamed field":         {Choices{}, 20, money, `"price":{"value":5,"currency":"EUR"}`, `their value for "price.amount"`},
+		"a field two levels down": {Choices{}, 20, `"a":[{"b":{"c":1,"d":1}}]`, `"a":[{"b":{"d":1}}]`, `their value for "a.b.c"`},
+		"a field above the limit": {limited, 3, money, `"price":{"amount":"","currency":"EUR"}`, `3 of 20 existing items`},
+		"a field of a few items":  {sync, 3, money, `"price":{"currency":"EUR"}`, ""},
+		"a field that may go":     {allowed, 20, money, `"price":{"currency":"EUR"}`, ""},
+		"a merged field":          {Choices{Merge: true}, 20, money, `"price":{"currency":"USD"}`, ""},
+		"a shorter list":          {limited, 20, `"reviews":[{"stars":1},{"stars":2},{"stars":3}]`, `"reviews":[{"stars":1}]`, ""},
+		"keys that are dates":     {limited, 20, `"slots":{"2026-01-01":3}`, `"slots":{"2026-01-02":3}`, ""},
+		"an escaped name":         {limited, 20, `"size":{"größe":3}`, `"size":{"gr\u00f6\u00dfe":3}`, ""},
+	} {
+		got := doubtsAbout(t, c.choices, 20, c.changed, c.before, c.after)
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: the doubts are %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestComparison_ALargeMapHidesNoOtherAttribute(t *testing.T) {
+	var names []string
+	for i := range 10 * maxPaths {
+		names = append(names, fmt.Sprintf(`"%c%c%c":1`, 'a'+i/676, 'a'+i/26%26, 'a'+i%26))
+	}
+	likes := `"likes":{` + strings.Join(names, ",") + "},"
+
+	got := doubtsAbout(t, Choices{}, 2, 2, likes+`"price":{"amount":5}`, likes+`"price":{"amount":"5"}`)
+	if want := `the numbers in "price.amount" would become text`; !strings.HasPrefix(got, want) {
+		t.Errorf("the doubts are %q, want %q", got, want)
+	}
+}
