@@ -203,6 +203,9 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		return BackupStore{State: StoreNoAgent, Detail: noAgent, cure: startAgent(s, p.Host)}
 	case isUnserved && hostIsAbsent:
 		detail := "the directory is on " + p.Host + ", whose agent is not running"
+		if last := store.Progress; last.Failure != "" { // Starting the agent may not be enough.
+			detail += "; the last error was from " + last.Agent + ": " + last.Failure
+		}
 		return BackupStore{State: StoreHostGone, Detail: detail, cure: replaceHost(s, p)}
 	case isUnserved && failures != "":
 		return BackupStore{State: StoreFailing, Detail: failures, cure: retry(s, p)}

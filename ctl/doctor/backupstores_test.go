@@ -127,6 +127,10 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 			b.offer("c", api.StoreOffer{Failure: "elsewhere"})
 		}, doctor.StoreFailing, doctor.Ticket, "b: disk full; a, c: elsewhere", enable},
 		{"a directory whose agent has stopped", func(b *backedUp) { b.lose(time.Hour) }, doctor.StoreHostGone, doctor.Ticket, "is on b", start},
+		{"a directory whose agent has stopped after an error", func(b *backedUp) {
+			b.lose(time.Hour)
+			b.report.Failure = "the logs have forked"
+		}, doctor.StoreHostGone, doctor.Ticket, "the logs have forked", start},
 		{"a directory whose host is gone", func(b *backedUp) {
 			b.lose(time.Hour)
 			b.policy.Host = "former"
