@@ -141,7 +141,14 @@ func TestBackupSave_EncryptsALostStoreAgain(t *testing.T) {
 		}
 	}
 
+	p.tidalctlOn(c, exitcode.OK, "backup save DIR/plain", "")
 	p.tidalctlOn(c, exitcode.OK, "backup save DIR/store --recipient "+someRecipient, "")
+	p.tidalctlOn(c, exitcode.OK, "backup save DIR/plain", "")
+	for _, command := range []string{"save", "save --dry-run", "follow --timeout 5s"} {
+		p.tidalctlOn(c, exitcode.Refused, "backup "+command+" DIR/new", "--no-encryption")
+	}
+	p.tidalctlOn(c, exitcode.OK, "backup save DIR/new --no-encryption", "")
+
 	loseStore()
 	p.tidalctlOn(c, exitcode.OK, "backup save DIR/store", "")
 	if !isEncrypted(t, store) {

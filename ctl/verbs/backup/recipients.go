@@ -67,6 +67,9 @@ func (o *backupOptions) openForSaving(ctx context.Context, c *client.Client) (ba
 	}
 	o.usesRecorded = len(named) == 0 && len(recipients) > 0
 	store, err := o.Keys.OpenFor(o.f, o.Store, recipients)
+	if err == nil && len(recipients) == 0 && !o.NoEncryption {
+		err = o.checkFirstBackup(ctx, store, s.BackupPolicies())
+	}
 	return store, destination, err
 }
 
@@ -128,6 +131,24 @@ func checkNewPlaintext(all api.BackupPolicies, next api.BackupPolicy) error {
 	return nil
 }
 
+// checkFirstBackup is checkNewPlaintext for a manual save. The cluster has no policy for the plaintext stores of users' own
+// jobs, so only a store's contents show that it is in use.
+func (o *backupOptions) checkFirstBackup(ctx context.Context, store backup.Store, all api.BackupPolicies) error {
+	refusal := checkNewPlaintext(all, api.BackupPolicy{Store: stores.Name(o.Store)})
+	if refusal == nil {
+		return nil
+	}
+
+	if recipients, err := stores.RecipientsOf(ctx, store); recipients != nil || err != nil {
+		return err
+	}
+	catalog, err := backup.Scan(ctx, store)
+	if err != nil || len(catalog.All()) > 0 {
+		return err
+	}
+	return refusal
+}
+
 // confirmPlaintext refuses to start an unencrypted store if openForSaving could not ask the cluster, and the cluster
 // turns out to have recipients for it.
 func (o *backupOptions) confirmPlaintext(ctx context.Context, c *client.Client, store backup.Store) error {
@@ -142,7 +163,7 @@ func (o *backupOptions) confirmPlaintext(ctx context.Context, c *client.Client, 
 	if policy := recordedPolicy(s.BackupPolicies(), stores.Name(o.Store)); len(policy.Recipients) > 0 {
 		return &cmderr.RefusedError{Code: "recipients", Detail: "the store is not encrypted, but the cluster has recorded recipients for it; run the command again"}
 	}
-	return nil
+	return o.checkFirstBackup(ctx, store, s.BackupPolicies())
 }
 
 // recordRecipients tells the cluster whom the store is encrypted for, unless it knows already.
