@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/base/words"
 )
@@ -152,6 +153,8 @@ type pathChange struct {
 	before, after   valueCounts
 }
 
+func (p pathChange) name() string { return p.attribute + p.path }
+
 // pathChanges iterates over the stored items' paths in order. It omits those that the file's census had no room for.
 func (c *Comparison) pathChanges() iter.Seq[pathChange] {
 	return func(yield func(pathChange) bool) {
@@ -179,8 +182,9 @@ func (c *Comparison) nestedNumbersAsText() (fields []string) {
 	for p := range c.pathChanges() {
 		wasNumber := isNearlyAll(p.before.numbers, p.before.values)
 		isText := p.after.values > 0 && isNearlyAll(p.after.texts, p.after.values)
-		if p.path != "" && wasNumber && isText {
-			fields = append(fields, p.attribute+p.path)
+		newTexts := p.after.texts - min(p.after.texts, p.before.texts)
+		if p.path != "" && wasNumber && (isText || c.exceedsLimit(newTexts, p.before.values, p.before.values)) {
+			fields = append(fields, p.name())
 		}
 	}
 	return fields
@@ -194,10 +198,7 @@ func (c *Comparison) emptiedFields() (losses []string) {
 	}
 
 	for p := range c.pathChanges() {
-		// Other checks cover the variants, and attributes that go as a whole.
-		isCovered := p.path == "" || p.attribute == variantsName || len(c.file.census.counts[p.attribute]) == 0 || c.emptiedItems(p.attribute) != ""
-		isText := c.typeRemedy(p.attribute) != ""
-		if isCovered || isText || m.isOptional(p.attribute) {
+		if c.isJudgedAsWhole(p) || m.isOptional(p.name()) {
 			continue
 		}
 
@@ -206,13 +207,24 @@ func (c *Comparison) emptiedFields() (losses []string) {
 		losesMost := losing >= minMassLoss && 2*losing > c.Existing
 		if losesMost || c.exceedsLimit(losing, p.before.items, c.Existing) {
 			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
-				words.Count(losing), words.Plural(c.Existing, "existing item"), p.attribute+p.path))
+				words.Count(losing), words.Plural(c.Existing, "existing item"), p.name()))
 		}
 	}
 	return losses
 }
 
-// zeroed returns the paths at which most items have an amount that is hardly ever 0, but mostly 0 in the file. It only
+// isJudgedAsWhole reports whether other checks cover the loss of a path: it is an attribute of the items or their variants, or
+// lies within one that is lost or becomes text.
+func (c *Comparison) isJudgedAsWhole(p pathChange) bool {
+	if p.attribute == variantsName && strings.Count(p.path, ".") == 1 {
+		return true
+	}
+
+	isGone := len(c.file.census.counts[p.attribute]) == 0 || c.emptiedItems(p.attribute) != ""
+	return p.path == "" || isGone || c.typeRemedy(p.attribute) != ""
+}
+
+// zeroed returns the paths at which most items have an amount that is rarely 0, but too often 0 in the file. It only
 // examines a whole catalogue, because a partial file may well list nothing but the items that have sold out.
 func (c *Comparison) zeroed() (changes []pathChange) {
 	m := c.file.mapping
@@ -222,13 +234,31 @@ func (c *Comparison) zeroed() (changes []pathChange) {
 
 	for p := range c.pathChanges() {
 		isUsual := p.before.items >= minMassLoss && 2*p.before.items > c.offers.items
-		wasNonzero := isNearlyAll(p.before.nonzeros, p.before.values)
-		isZero := 2*p.after.zeros > p.after.values
-		if isUsual && wasNonzero && isZero && !m.isOptional(p.attribute) {
+		if !isUsual || !isNearlyAll(p.before.nonzeros, p.before.values) || m.isOptional(p.name()) {
+			continue
+		}
+
+		// Much of the stock can sell out in a day, but a price of 0 is as bad as none.
+		isSuspect := p.after.zeros > 0 && p.after.nonzeros == 0
+		if strings.Contains(strings.ToLower(p.name()), "price") {
+			newZeros := p.after.zeros - min(p.after.zeros, c.storedZeros(p))
+			isRequired := isNearlyAll(p.before.items, c.offers.items)
+			isSuspect = 2*p.after.zeros > p.after.values || isRequired && c.exceedsLimit(newZeros, p.after.values, p.after.values)
+		}
+		if isSuspect {
 			changes = append(changes, p)
 		}
 	}
 	return changes
+}
+
+// storedZeros returns the number of stored zeros that correspond to the file's values at a path. If the file has a row for
+// each variant, those are in the variants.
+func (c *Comparison) storedZeros(p pathChange) uint64 {
+	if inVariants := c.census.counts[variantsName]["."+p.name()]; inVariants != nil {
+		return p.before.zeros + inVariants.zeros
+	}
+	return p.before.zeros
 }
 
 // isNearlyAll reports whether part is at least 90% of all.

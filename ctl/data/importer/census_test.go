@@ -31,8 +31,8 @@ func TestComparison_DoubtsRuinedContents(t *testing.T) {
 	var (
 		sync    = Choices{DeleteMissing: true}
 		limited = Choices{DeleteMissing: true, MaxMissing: new(0.05)}
-		allowed = Choices{DeleteMissing: true, ClearEmpty: []string{"price"}}
 	)
+	clearing := func(name string) Choices { return Choices{DeleteMissing: true, ClearEmpty: []string{name}} }
 
 	for name, c := range map[string]struct {
 		choices       Choices
@@ -45,9 +45,14 @@ func TestComparison_DoubtsRuinedContents(t *testing.T) {
 		"zero with a currency":     {sync, 20, `"price":"5.00 USD"`, `"price":"0.00 USD"`, `for "price" would be 0`},
 		"nested zeros":             {sync, 20, money, `"price":{"amount":0,"currency":"EUR"}`, `for "price.amount" would be 0`},
 		"zeros in variants":        {sync, 20, `"variants":[{"price":5},{"price":6}]`, `"variants":[{"price":0},{"price":0}]`, `for "variants.price" would be 0`},
-		"some items sell out":      {sync, 8, `"stock":5`, `"stock":0`, ""},
+		"some items sell out":      {limited, 19, `"stock":5`, `"stock":0`, ""},
+		"no stock at all":          {sync, 20, `"stock":5`, `"stock":0`, `--clear-empty stock`},
+		"zeros above the limit":    {limited, 3, `"price":5`, `"price":0`, `3 of 20 values`},
+		"one free item":            {limited, 1, `"price":5`, `"price":0`, ""},
+		"stock that may be zero":   {clearing("stock"), 20, `"variants":[{"stock":5}]`, `"variants":[{"stock":0}]`, ""},
+		"only stock may be zero":   {clearing("variants.stock"), 20, `"variants":[{"stock":5,"price":5}]`, `"variants":[{"stock":0,"price":0}]`, `--clear-empty variants.price`},
 		"a list of sold-out items": {Choices{}, 20, `"stock":5`, `"stock":0`, ""},
-		"zeros that are allowed":   {allowed, 20, `"price":5`, `"price":0`, ""},
+		"zeros that are allowed":   {clearing("price"), 20, `"price":5`, `"price":0`, ""},
 		"zeros as before":          {sync, 20, `"weight":0`, `"weight":0`, ""},
 
 		"a null field":            {Choices{}, 20, money, `"price":{"amount":null,"currency":"EUR"}`, `20 of 20 existing items would lose their value for "price.amount"`},
@@ -55,7 +60,11 @@ func TestComparison_DoubtsRuinedContents(t *testing.T) {
 		"a field two levels down": {Choices{}, 20, `"a":[{"b":{"c":1,"d":1}}]`, `"a":[{"b":{"d":1}}]`, `their value for "a.b.c"`},
 		"a field above the limit": {limited, 3, money, `"price":{"amount":"","currency":"EUR"}`, `3 of 20 existing items`},
 		"a field of a few items":  {sync, 3, money, `"price":{"currency":"EUR"}`, ""},
-		"a field that may go":     {allowed, 20, money, `"price":{"currency":"EUR"}`, ""},
+		"a field that may go":     {clearing("price"), 20, money, `"price":{"currency":"EUR"}`, ""},
+		"the end of a sale":       {clearing("price.was"), 20, `"price":{"amount":5,"was":6}`, `"price":{"amount":6}`, ""},
+		"only the sale may end":   {clearing("price.was"), 20, `"price":{"amount":5,"was":6,"unit":"kg"}`, `"price":{"unit":"kg"}`, `"price.amount"; check`},
+		"a field of the variants": {sync, 20, `"variants":[{` + money + `}]`, `"variants":[{"price":{"currency":"EUR"}}]`, `their value for "variants.price.amount"`},
+		"text above the limit":    {limited, 3, money, `"price":{"amount":"5","currency":"EUR"}`, `"price.amount" would become text`},
 		"a merged field":          {Choices{Merge: true}, 20, money, `"price":{"currency":"USD"}`, ""},
 		"a shorter list":          {limited, 20, `"reviews":[{"stars":1},{"stars":2},{"stars":3}]`, `"reviews":[{"stars":1}]`, ""},
 		"keys that are dates":     {limited, 20, `"slots":{"2026-01-01":3}`, `"slots":{"2026-01-02":3}`, ""},

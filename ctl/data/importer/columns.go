@@ -362,12 +362,23 @@ func (m *Mapping) findCleared(r *table.Reader, all string) error {
 	return nil
 }
 
-// isOptional reports whether any number of items or variants may lose an attribute. The file need not have it, because JSON
-// exports omit empty fields.
-func (m *Mapping) isOptional(attribute string) bool {
-	return slices.ContainsFunc(m.choices.ClearEmpty, func(given string) bool {
-		return bare(strings.TrimPrefix(given, variantsName+".")) == bare(attribute)
-	})
+// isOptional reports whether any number of items or variants may lose an attribute, or a field such as "price.was".
+// Naming an object covers its fields. The file need not have the attribute, because JSON exports omit empty fields.
+func (m *Mapping) isOptional(path string) bool {
+	// An attribute and its copy in the variants count as one.
+	inItem := func(path string) string { return bare(strings.TrimPrefix(path, variantsName+".")) }
+
+	for {
+		if slices.ContainsFunc(m.choices.ClearEmpty, func(given string) bool { return inItem(given) == inItem(path) }) {
+			return true
+		}
+
+		parent, _, isNested := strings.CutLast(path, ".")
+		if !isNested {
+			return false
+		}
+		path = parent
+	}
 }
 
 // anonymousColumn returns an unused column that holds an anonymous visitor id from an analytics tool, or "".

@@ -204,7 +204,7 @@ func (c *Comparison) massLosses() (losses []string) {
 
 	all := c.stock.variants
 	for _, name := range slices.Sorted(maps.Keys(c.variantLosses)) {
-		if isOptional(name) {
+		if isOptional(variantsName + "." + name) {
 			continue
 		}
 
@@ -273,7 +273,7 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 
 	for _, p := range c.zeroed() {
 		doubt("%s of %s for %q would be 0; check the export, or pass --clear-empty %s to accept that",
-			words.Count(p.after.zeros), words.Plural(p.after.values, "value"), p.attribute+p.path, words.Quote(p.attribute))
+			words.Count(p.after.zeros), words.Plural(p.after.values, "value"), p.name(), words.Quote(p.name()))
 	}
 
 	lacking := maps.Clone(c.lacking)

@@ -86,7 +86,7 @@ type delimited struct {
 	columns []*column
 	units   int // The line of a second header row, or 0.
 
-	hasOptionalEnd bool // See endsInOptionalCell.
+	ends rowEnds
 
 	narrowest    int    // The fewest cells that any row has had, or 0 before the first row.
 	shortLastRow int    // The latest row's line if it has fewer cells than every earlier row, or else 0.
@@ -181,27 +181,6 @@ func haveValueColumn(rows [][][]byte) bool {
 		}
 	}
 	return false
-}
-
-// endsInOptionalCell reports whether the rows ahead end in an empty last column more often than in an extra cell. In such a
-// file, an unquoted delimiter can shift a value into that column without pushing another one out of the row.
-func (d *delimited) endsInOptionalCell() bool {
-	ahead := d.copyAhead()
-	empty, extra := 0, 0
-	for range lookAheadRows {
-		rec, err := ahead.scan()
-		if err != nil {
-			break
-		}
-
-		switch width := len(d.columns); {
-		case len(rec.cells) > width:
-			extra++
-		case len(rec.cells) == width && !rec.cells[width-1].filled():
-			empty++
-		}
-	}
-	return empty > extra
 }
 
 // next reads the next record that holds data.
@@ -311,8 +290,8 @@ func (d *delimited) endsWithinLine() bool {
 func (d *delimited) misfit(cells []cell) string {
 	width := len(d.columns)
 	switch {
-	case len(cells) > width && d.isShifted(cells):
-		return fmt.Sprintf("the row has %d cells, but there are %d columns; put quotes around a cell that contains %q",
+	case len(cells) > width && d.ends.isShifted(cells):
+		return fmt.Sprintf("the row has %d cells, but there are %d columns; put quotes around a cell that contains %q, or remove the extra one",
 			len(cells), width, string(d.delimiter))
 	case len(cells) == 1 && width > 1 && bytes.ContainsAny(cells[0].text, " \t,;"):
 		return fmt.Sprintf("the line has no delimiter %q, but there are %d columns", string(d.delimiter), width)
@@ -322,25 +301,6 @@ func (d *delimited) misfit(cells []cell) string {
 		return "the last row is a total; remove it"
 	}
 	return ""
-}
-
-// isShifted reports whether a row with extra cells has more than trailing delimiters.
-func (d *delimited) isShifted(cells []cell) bool {
-	width := len(d.columns)
-	fillsOptionalEnd := d.hasOptionalEnd && cells[width-1].filled()
-	return fillsOptionalEnd || slices.ContainsFunc(cells[width:], cell.filled) || splitsProse(cells)
-}
-
-// splitsProse reports whether some but not all cells start with a space, which suggests an unquoted comma as
-// in "Café, noir".
-func splitsProse(cells []cell) bool {
-	var padded, tight bool
-	for _, c := range cells[1:] {
-		if c.filled() {
-			padded, tight = padded || c.padded, tight || !c.padded
-		}
-	}
-	return padded && tight
 }
 
 func (d *delimited) repeatsHeader(cells []cell) bool {

@@ -216,7 +216,7 @@ func (r *Reader) openDelimited(w window) error {
 	r.nameColumns(names)
 	d.columns = r.columns
 	d.units = unitsLine(d.lookAhead())
-	d.hasOptionalEnd = d.endsInOptionalCell()
+	d.ends = d.findRowEnds()
 	return d.checkEscapes()
 }
 
