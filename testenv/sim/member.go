@@ -81,7 +81,8 @@ type member struct {
 	fenced       map[fencedLife]bool // processes that it refuses because there are two with one identity
 	// tainted: what it fetched last came from a member whose copies may be bad.
 	tainted bool
-	// emptied: it has given up a state that it could not open, and so has no stand-in. It cannot vote until it has a snapshot.
+	// emptied: it has given up its log, or a state that it could not open, and so has no stand-in. It cannot vote until it
+	// has a snapshot.
 	emptied bool
 	// trouble is why a start may fail, or the replica may fail closed; nil: it must not.
 	trouble error

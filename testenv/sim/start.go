@@ -200,6 +200,12 @@ func (m *member) closed(err error) {
 	}
 	m.noteExpelled()
 	q, ok := errors.AsType[*lifecycle.QuarantinedError](err)
+
+	// On a full disk, the leader may let a member delete its log along with its failed state.
+	if ok && !m.damaged && q.Quarantine.Cause == lifecycle.CauseStateError && m.logGivenUp() {
+		m.emptied = true
+	}
+
 	switch {
 	case ok && m.damaged:
 		c.sometimes("quarantined for damage: " + string(q.Quarantine.Cause))
