@@ -225,27 +225,6 @@ func MissingLogs(p api.RecoverPlan, views []api.RecoverView, statuses []api.Loca
 	return leftOut
 }
 
-// isForked reports whether v has committed entries that a later leader lacked.
-func isForked(v api.RecoverView) bool {
-	return v.Quarantine != nil && v.Quarantine.Cause == api.CauseForked
-}
-
-// ForkedLogs describes the logs that have committed entries in the place of the survivor's, however early they end.
-func ForkedLogs(p api.RecoverPlan, views []api.RecoverView) (leftOut []LeftOut) {
-	if p.Quarantine == api.CauseForked {
-		return nil
-	}
-
-	for _, v := range views {
-		if isForked(v) && v.History == p.HistoryWas {
-			detail := fmt.Sprintf("%s's log has acknowledged writes that %s's lacks, and the two cannot be merged; "+
-				"to continue from %[1]s instead, stop all other members and make a new plan", v.Name, p.Survivor.Name)
-			leftOut = append(leftOut, LeftOut{Member: v.Name, Detail: detail})
-		}
-	}
-	return leftOut
-}
-
 // LeftOut is a member's log that may have acknowledged writes, but that a plan cannot include.
 type LeftOut struct {
 	Member string

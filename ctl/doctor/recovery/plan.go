@@ -233,7 +233,11 @@ func nextHistory(history string, nonce uint64) (string, error) {
 func mayLose(v api.RecoverView, voters int) []string {
 	var lines []string
 	if q := v.Quarantine; q != nil && !mayBeWrong(v) {
-		lines = append(lines, fmt.Sprintf("Entries after index %d may be missing, including acknowledged ones: %s is quarantined (%s: %s).", v.Last.Index, v.Name, q.Cause, q.Detail))
+		missing := fmt.Sprintf("Entries after index %d", v.Last.Index)
+		if wasRolledBack(v) { // It may have stored other entries in their place since.
+			missing = "Entries from after the copy of its disk was made"
+		}
+		lines = append(lines, fmt.Sprintf("%s may be missing, including acknowledged ones: %s is quarantined (%s: %s).", missing, v.Name, q.Cause, q.Detail))
 	} else {
 		quorum := fmt.Sprintf("a majority of the %d voters", voters)
 		if voters == 1 {

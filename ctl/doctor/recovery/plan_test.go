@@ -95,7 +95,7 @@ func quarantined(v api.RecoverView, cause string) api.RecoverView {
 func TestPlan_SaysWhatAQuarantineMeans(t *testing.T) {
 	t.Parallel()
 	for cause, want := range map[string]string{
-		"amnesia":   "Entries after index 9 may be missing, including acknowledged ones: a is quarantined (amnesia: what was found).",
+		"amnesia":   "Entries from after the copy of its disk was made may be missing, including acknowledged ones: a is quarantined (amnesia: what was found).",
 		"assertion": "Any data on a may be wrong: it is quarantined (assertion: what was found).",
 	} {
 		p, err := Plan([]api.RecoverView{quarantined(lostCluster(3, 1, 5, 9), cause)}, 7, time.Time{})

@@ -176,8 +176,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err != nil && (len(views) == 0 || len(found) > 0) { // Inspections can stand in only for members that are down.
 		return ctl.Failed(notMade, err)
 	}
-	views = append(views, found...)
-	p, err := recovery.Plan(views, nonce(), time.Now())
+	p, views, err := planAroundForks(ctx, f, append(views, found...))
 	if err != nil {
 		return ctl.Failed(notMade, &cmderr.RefusedError{Code: "no_plan", Detail: err.Error()})
 	}

@@ -22,6 +22,28 @@ const checkNewerLog = "newer_log"
 // logTimeout is the default limit for reading a member's log entries, for which it scans its whole log.
 const logTimeout = time.Minute
 
+// planAroundForks is recovery.Plan after recovery.MarkForks. It also returns the marked views.
+func planAroundForks(ctx context.Context, f *kit.Factory, views []api.RecoverView) (api.RecoverPlan, []api.RecoverView, error) {
+	p, err := recovery.Plan(views, nonce(), time.Now())
+	if err != nil {
+		return p, views, err
+	}
+
+	survivor := survivorView(p, views)
+	views, hasFork := recovery.MarkForks(views, survivor, func(entry api.EntryRef) bool {
+		c, err := f.Client(f.Timeout(logTimeout))
+		if err != nil {
+			return false
+		}
+		log, err := c.RecoverLog(ctx, survivor.Name, entry.Index)
+		return err == nil && log.After == entry
+	})
+	if hasFork {
+		p, err = recovery.Plan(views, nonce(), time.Now())
+	}
+	return p, views, err
+}
+
 // includeNewestLog returns p, remade with the newest log entries that any member can supply, and the logs that it still
 // lacks.
 func includeNewestLog(ctx context.Context, f *kit.Factory, p api.RecoverPlan, views []api.RecoverView) (api.RecoverPlan, []recovery.LeftOut) {
