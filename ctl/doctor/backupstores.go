@@ -119,6 +119,7 @@ type storeAgents struct {
 	running  []string
 	holder   string
 	owner    string   // another cluster that the store belongs to, if an agent has found one
+	isAhead  bool     // an agent has found writes in the store that the cluster has lost
 	failures []string // one for each distinct error, with the agents that report it
 }
 
@@ -147,6 +148,7 @@ func agentsOf(s api.Status, store api.BackupStore) storeAgents {
 			a.holder = agent.Agent
 		}
 		a.owner = cmp.Or(a.owner, offer.Owner)
+		a.isAhead = a.isAhead || offer.Ahead
 		if offer.Failure == "" {
 			continue
 		}
@@ -183,7 +185,13 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 	isTakenOver := agents.holder == "" && agents.owner != "" && !store.RecoveryPoint().IsZero()
 	hostIsAbsent := p.IsDirectory() && p.Host != "" && !slices.Contains(agents.running, p.Host)
 
+	record, _ := s.BackupRecord()
+	isJustRestored := s.At.Sub(record.RestoredAt) < api.BackupLogLimit
+	isAboutToResume := isJustRestored && slices.Contains(s.ReplacedClusters(), p.ClusterID)
+
 	switch {
+	case store.Paused && isAboutToResume:
+		return BackupStore{State: StoreWaiting, Detail: joinDetails("the cluster was just restored, and an agent is about to resume its backups", failures)}
 	case store.Paused:
 		detail := "the policy was restored from a backup; in a copy such as staging, end it with backup disable; " +
 			"if this cluster replaces the original, resume it with backup enable --override=other_cluster"
@@ -196,6 +204,11 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		}}
 	case !agents.known:
 		return BackupStore{State: StoreUnknown, Detail: noLeader}
+	case agents.isAhead:
+		return BackupStore{State: StoreFailing, Detail: failures, cure: cure{
+			"The cluster has lost writes. To see how to restore them:",
+			"tidalctl backup restore " + words.Quote(p.Store),
+		}}
 	case isTakenOver:
 		detail := fmt.Sprintf("cluster %.8s has taken the store over, so this cluster is no longer backed up to it", agents.owner)
 		return BackupStore{State: StoreFailing, Detail: detail, cure: cure{"To take it back or use another store:", "tidalctl explain backups_stopped"}}

@@ -136,6 +136,18 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 			b.policy.Host = "former"
 		}, doctor.StoreHostGone, doctor.Ticket, "is on former", "sudo " + enable},
 		{"just restored", func(b *backedUp) { b.inherit(time.Hour) }, doctor.StorePaused, doctor.Warning, "--override=other_cluster", disable},
+		{"restored in place a moment ago", func(b *backedUp) {
+			b.inherit(5 * time.Second)
+			b.in.Regions[0].Upkeep.ReplacedClusters = []string{b.policy.ClusterID}
+		}, doctor.StoreWaiting, "", "about to resume", ""},
+		{"restored in place, but not resumed", func(b *backedUp) {
+			b.inherit(time.Hour)
+			b.in.Regions[0].Upkeep.ReplacedClusters = []string{b.policy.ClusterID}
+		}, doctor.StorePaused, doctor.Warning, "paused", disable},
+		{"a store that has lost writes of the cluster", func(b *backedUp) {
+			b.lose(time.Second)
+			b.offer("b", api.StoreOffer{Failure: "the logs differ", Ahead: true})
+		}, doctor.StoreFailing, doctor.Ticket, "the logs differ", "tidalctl backup restore '/my backups'"},
 		{"restored days ago", func(b *backedUp) { b.inherit(2 * day) }, doctor.StorePaused, doctor.Ticket, "paused", disable},
 		{"a store that was just taken over", func(b *backedUp) {
 			b.lose(time.Second)

@@ -78,6 +78,7 @@ var backupSymptoms = []Symptom{
 			"if a policy is paused in a copy, such as staging: tidalctl backup disable --store STORE",
 			"if a policy is paused, and this cluster replaces the one that was backed up: tidalctl backup enable STORE --override=other_cluster",
 			"if another cluster has taken the store over by mistake, disable its backups, and then in this cluster: tidalctl backup enable STORE --override=other_cluster",
+			"if the store has writes that the cluster has lost, restore them: tidalctl backup restore STORE",
 			"if pruning fails, look for corruption: tidalctl backup verify STORE",
 			"if you schedule backup save or backup follow yourself, restart that job",
 			"if only one of several stores is no longer needed: tidalctl backup disable --store STORE",

@@ -116,3 +116,13 @@ type HubSource struct {
 	OverdueMS *int64 `json:"overdue_ms,omitempty"`
 	Error     string `json:"error,omitempty"` // error from the last attempt
 }
+
+// ReplacedClusters returns the ids of the clusters whose data a restore has set aside on any member's host.
+func (s Status) ReplacedClusters() (ids []string) {
+	for _, r := range s.Regions {
+		if r.Upkeep != nil {
+			ids = append(ids, r.Upkeep.ReplacedClusters...)
+		}
+	}
+	return ids
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
@@ -44,6 +45,7 @@ type worker struct {
 	failure   string
 	noSecret  bool   // the failure is ErrNoSecret
 	owner     string // set if the failure is an *OtherClusterError
+	isAhead   bool   // the failure is follow.ErrStoreAhead
 	hasLease  bool
 	endLease  context.CancelFunc // set while serving
 }
@@ -54,7 +56,7 @@ func (w *worker) offer() (api.StoreOffer, bool) {
 	defer w.mu.Unlock()
 	return api.StoreOffer{
 		Store: w.store.Policy.Store, Version: w.version,
-		Failure: w.failure, AwaitsSecret: w.noSecret, Owner: w.owner, Empty: w.isEmpty, Serving: w.hasLease,
+		Failure: w.failure, AwaitsSecret: w.noSecret, Owner: w.owner, Ahead: w.isAhead, Empty: w.isEmpty, Serving: w.hasLease,
 	}, w.isChecked
 }
 
@@ -158,6 +160,7 @@ func (w *worker) fail(err error) {
 	w.failure = failure
 	w.noSecret = errors.Is(err, ErrNoSecret)
 	w.owner = owner
+	w.isAhead = errors.Is(err, follow.ErrStoreAhead)
 	w.hasLease = false
 	w.mu.Unlock()
 

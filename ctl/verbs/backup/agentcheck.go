@@ -153,13 +153,7 @@ func checkSharedOwner(ctx context.Context, s api.BackupStore, found backupagent.
 // findingsIn returns what the cluster's status tells an agent.
 func findingsIn(status api.Status, agent string) backupagent.Findings {
 	record, _ := status.BackupRecord()
-	found := backupagent.Findings{Agent: agent, Cluster: status.ClusterID, RestoredAt: record.RestoredAt}
-	for _, r := range status.Regions {
-		if r.Upkeep != nil {
-			found.Replaced = append(found.Replaced, r.Upkeep.ReplacedClusters...)
-		}
-	}
-	return found
+	return backupagent.Findings{Agent: agent, Cluster: status.ClusterID, RestoredAt: record.RestoredAt, Replaced: status.ReplacedClusters()}
 }
 
 // findOwner adds to found whom the store belongs to, and when another cluster has last written to it.

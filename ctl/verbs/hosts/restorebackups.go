@@ -54,7 +54,7 @@ func (o *restoreOptions) awaitBackups(ctx context.Context, r *restoration.Restor
 			stores = resumedStores(s)
 		}
 
-		mayResume := isCurrent && len(replacedClusters(s)) > 0
+		mayResume := isCurrent && len(s.ReplacedClusters()) > 0
 		if mayResume && len(stores) > 0 && !isAnnounced {
 			isAnnounced = true
 			o.f.Note("the cluster is serving; waiting for the backup agents, which resume by saving its first backup")
@@ -104,21 +104,11 @@ func resumedStores(s api.Status) []resumedStore {
 			store.failure = agent + ": " + failures[agent]
 
 			owner := cmp.Or(backupagent.OtherOwner(s, b.Policy), b.Policy.ClusterID)
-			store.isForeign = !slices.Contains(replacedClusters(s), owner)
+			store.isForeign = !slices.Contains(s.ReplacedClusters(), owner)
 		}
 		stores = append(stores, store)
 	}
 	return stores
-}
-
-// replacedClusters returns the clusters whose data a restore has set aside on the members' hosts.
-func replacedClusters(s api.Status) (ids []string) {
-	for _, r := range s.Regions {
-		if r.Upkeep != nil {
-			ids = append(ids, r.Upkeep.ReplacedClusters...)
-		}
-	}
-	return ids
 }
 
 // recreateDirectories creates the replaced cluster's backup directories if they have been lost, which an agent lacks the
@@ -127,7 +117,7 @@ func recreateDirectories(ctx context.Context, hosts *ssh.Runner, members []bundl
 	for _, b := range s.BackupStores() {
 		p := b.Policy
 		i := slices.IndexFunc(members, func(m bundle.Member) bool { return m.Name == p.Host })
-		isOurs := !b.Paused || slices.Contains(replacedClusters(s), p.ClusterID)
+		isOurs := !b.Paused || slices.Contains(s.ReplacedClusters(), p.ClusterID)
 		if p.IsDirectory() && isOurs && i >= 0 {
 			request := hoststep.StoreRequest{ClusterID: s.ClusterID, Dir: p.Store, OnlyIfEmpty: true}
 			_, _ = hoststep.Call[hoststep.StoreReport](ctx, hosts, members[i], hoststep.Backups, request)

@@ -337,7 +337,7 @@ func (f *follower) relist(ctx context.Context) error {
 	v.backups = indexes(c.Backups, end.History)
 	p, based := v.chain()
 	if p.Range.LastIndex > end.Index {
-		return &FatalError{fmt.Errorf("the store contains this cluster's log up to index %d, but the cluster's log ends at %d, so its data was replaced by an older copy; use another store", p.Range.LastIndex, end.Index)}
+		return &FatalError{fmt.Errorf("the store's log ends at index %d, and the cluster's at %d: %w", p.Range.LastIndex, end.Index, ErrStoreAhead)}
 	}
 	if v.history != f.view.history {
 		if f.view.history != "" {

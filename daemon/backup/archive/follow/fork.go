@@ -19,6 +19,10 @@ import (
 // Such a fork takes an outage and an election, so the follower looks for one after a failed round, in a new term, and whenever
 // it lists the store.
 
+// ErrStoreAhead means that a store has entries of the cluster's own history that the cluster has lost.
+var ErrStoreAhead = errors.New("the cluster was started from older copies of its disks, and has lost writes and user deletions that the store has; " +
+	"restore from the store to get them back, or give them up and use another store")
+
 // checkFork returns a *FatalError if the newest entries in the store differ from the cluster's. By Raft's Log Matching Property,
 // they stand for all earlier ones. Entries that the members have discarded cannot be compared, and pass.
 func (f *follower) checkFork(ctx context.Context) error {
@@ -50,9 +54,7 @@ func forkError(index uint64, differs bool, err error) error {
 	case errors.Is(err, ErrGap):
 		return nil
 	case err == nil && differs:
-		const format = "the store contains this cluster's log up to index %d, but the cluster has other entries there, " +
-			"so its data was replaced by an older copy; use another store"
-		return &FatalError{fmt.Errorf(format, index)}
+		return &FatalError{fmt.Errorf("the store's log differs from the cluster's at index %d: %w", index, ErrStoreAhead)}
 	}
 	return err
 }
