@@ -129,6 +129,28 @@ func TestBackupAgent_OfAStagingCopyLeavesTheStoreAlone(t *testing.T) {
 	p.tidalctlOn(production, exitcode.Refused, "backup save DIR/store", "other_cluster")
 }
 
+func TestBackupEnable_ResumesWithTheStoresLatestRetention(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	production := Start(t, Binary(t), Options{Nodes: 1})
+	p := &twoClusters{t: t, dir: t.TempDir()}
+	stop := production.startAgent("db1")
+	production.untilBackups("the agent", func(s api.Status) bool { return len(s.BackupAgents()) == 1 })
+
+	p.tidalctlOn(production, exitcode.OK, "backup enable DIR/store --keep 2 --follow=false", "keeps 2 backups")
+	p.tidalctlOn(production, exitcode.OK, "backup copy DIR/store DIR/offsite", "")
+	p.tidalctlOn(production, exitcode.OK, "backup enable DIR/store --keep 30", "keeps 30 backups")
+	stop(syscall.SIGTERM)
+
+	restored := Start(t, Binary(t), Options{Nodes: 1, Args: []string{"--restore", filepath.Join(p.dir, "offsite")}})
+	restored.startAgent("db1")
+	restored.untilBackups("the agent", func(s api.Status) bool { return len(s.BackupAgents()) == 1 })
+
+	// A refused attempt must not make the inherited retention look like a later choice.
+	p.tidalctlOn(restored, exitcode.Refused, "backup enable DIR/store", "--override=other_cluster")
+	p.tidalctlOn(restored, exitcode.OK, "backup enable DIR/store --override=other_cluster", "keeps 30 backups")
+}
+
 func TestBackupSave_EncryptsALostStoreAgain(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -174,6 +196,8 @@ func TestBackupSave_EncryptsALostStoreAgain(t *testing.T) {
 	}
 	p.tidalctlOn(c, exitcode.Refused, "backup enable DIR/second", "--no-encryption")
 	p.tidalctlOn(c, exitcode.OK, "backup enable DIR/second --no-encryption --dry-run", "")
+	p.tidalctlOn(c, exitcode.OK, "backup copy DIR/store DIR/mirror", "")
+	p.tidalctlOn(c, exitcode.OK, "backup enable DIR/mirror --dry-run", "encrypted for 1 recipient")
 	stop(syscall.SIGTERM)
 
 	loseStore()
