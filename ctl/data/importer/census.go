@@ -224,8 +224,8 @@ func (c *Comparison) isJudgedAsWhole(p pathChange) bool {
 	return p.path == "" || isGone || c.typeRemedy(p.attribute) != ""
 }
 
-// zeroed returns the paths at which most items have an amount that is rarely 0, but too often 0 in the file. It only
-// examines a whole catalogue, because a partial file may well list nothing but the items that have sold out.
+// zeroed returns the paths with an amount that is rarely 0, but too often 0 in the file. It only examines a whole catalogue,
+// because a partial file may well list nothing but the items that have sold out.
 func (c *Comparison) zeroed() (changes []pathChange) {
 	m := c.file.mapping
 	if !m.choices.DeleteMissing {
@@ -233,23 +233,28 @@ func (c *Comparison) zeroed() (changes []pathChange) {
 	}
 
 	for p := range c.pathChanges() {
-		isUsual := p.before.items >= minMassLoss && 2*p.before.items > c.offers.items
-		if !isUsual || !isNearlyAll(p.before.nonzeros, p.before.values) || m.isOptional(p.name()) {
-			continue
-		}
-
-		// Much of the stock can sell out in a day, but a price of 0 is as bad as none.
-		isSuspect := p.after.zeros > 0 && p.after.nonzeros == 0
-		if strings.Contains(strings.ToLower(p.name()), "price") {
-			newZeros := p.after.zeros - min(p.after.zeros, c.storedZeros(p))
-			isRequired := isNearlyAll(p.before.items, c.offers.items)
-			isSuspect = 2*p.after.zeros > p.after.values || isRequired && c.exceedsLimit(newZeros, p.after.values, p.after.values)
-		}
-		if isSuspect {
+		wasNonzero := isNearlyAll(p.before.nonzeros, p.before.values)
+		if wasNonzero && c.hasTooManyZeros(p) && !m.isOptional(p.name()) {
 			changes = append(changes, p)
 		}
 	}
 	return changes
+}
+
+func (c *Comparison) hasTooManyZeros(p pathChange) bool {
+	if p.after.zeros < minMassLoss {
+		return false
+	}
+
+	// Much of the stock can sell out in a day, but a price of 0 gives an item away.
+	if !strings.Contains(strings.ToLower(p.name()), "price") {
+		isUsual := 2*p.before.items > c.offers.items
+		return isUsual && p.after.nonzeros == 0
+	}
+
+	newZeros := p.after.zeros - min(p.after.zeros, c.storedZeros(p))
+	all := max(p.after.values, c.offers.items)
+	return 2*newZeros > all || c.exceedsLimit(newZeros, all, all)
 }
 
 // storedZeros returns the number of stored zeros that correspond to the file's values at a path. If the file has a row for

@@ -77,6 +77,20 @@ func TestComparison_DoubtsRuinedContents(t *testing.T) {
 	}
 }
 
+func TestComparison_DoubtsEmptyPricesThatBecomeZero(t *testing.T) {
+	const file = "id,sale_price\na,5\nb,0.00\nc,0.00\nd,0.00\n"
+	comparison := catalog(t, file, Choices{DeleteMissing: true}).Compare()
+	comparison.Add("a", []byte(`{"sale_price":5}`))
+	for _, id := range []string{"b", "c", "d"} {
+		comparison.Add(id, []byte(`{}`))
+	}
+
+	got := strings.Join(comparison.Doubts(nil), "; ")
+	if want := `3 of 4 values for "sale_price" would be 0`; !strings.HasPrefix(got, want) {
+		t.Errorf("the doubts are %q, want %q", got, want)
+	}
+}
+
 func TestComparison_ALargeMapHidesNoOtherAttribute(t *testing.T) {
 	var names []string
 	for i := range 10 * maxPaths {

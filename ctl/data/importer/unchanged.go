@@ -12,7 +12,8 @@ import (
 )
 
 // fingerprints remembers the stored items by their hashes, so that an import can skip the lines that would change nothing.
-// Values are compared as text, apart from the order of keys, so at worst a value that is spelled differently is written again.
+// Values are compared as text, apart from escapes and the order of keys, so at worst a number that is spelled differently is
+// written again.
 type fingerprints struct {
 	seed   maphash.Seed
 	hashes map[uint64]struct{}
@@ -54,9 +55,10 @@ func (p fingerprints) whole(id string, attrs map[string]json.RawMessage) fact {
 	return f
 }
 
-// sortedText returns a JSON value with the keys of its objects in order. The cluster does not always keep the file's order.
+// sortedText returns a JSON value with the keys of its objects in order, and without needless escapes. The cluster does not
+// always keep the file's order or spelling.
 func sortedText(value []byte) string {
-	if !bytes.ContainsRune(value, '{') {
+	if !bytes.ContainsAny(value, `{\`) {
 		return string(value)
 	}
 

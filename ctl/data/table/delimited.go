@@ -152,17 +152,18 @@ func (d *delimited) pairsStrayQuotes(raw []byte) bool {
 	return problem == "" && len(s.cells) == len(d.columns) && len(d.columns) > 1
 }
 
-// enclosesRows reports whether every line of a multi-line record has as many delimiters as a full row, which
+// enclosesRows reports whether every line of a multi-line record has as many cells as a full row, which
 // suggests that stray quotes have swallowed several rows. Commas in a few lines of prose could match by chance, so
 // except in TSV, such lines must also have a number or a date in the same column.
 func (d *delimited) enclosesRows(raw []byte) bool {
 	var rows [][][]byte
 	for len(raw) > 0 {
 		end := lineEnd(raw)
-		if bytes.Count(raw[:end], []byte{d.delimiter}) != len(d.columns)-1 {
+		cells := d.splitLoosely(raw[:end])
+		if len(cells) != len(d.columns) {
 			return false
 		}
-		rows = append(rows, bytes.Split(raw[:end], []byte{d.delimiter}))
+		rows = append(rows, cells)
 		raw = raw[afterLineEnd(raw, end):]
 	}
 
@@ -170,6 +171,26 @@ func (d *delimited) enclosesRows(raw []byte) bool {
 		return len(d.columns) > 1
 	}
 	return len(d.columns) > 2 && (len(rows) > 3 || haveValueColumn(rows))
+}
+
+// splitLoosely divides one line into raw cells, taking any quote that does not enclose a whole cell for text.
+func (d *delimited) splitLoosely(line []byte) (cells [][]byte) {
+	for {
+		from := 0 // where to look for the delimiter
+		if len(line) > 0 && line[0] == d.quote {
+			closing, _ := d.closingQuote(line, 1)
+			if closing >= 0 && (closing+1 == len(line) || line[closing+1] == d.delimiter) {
+				from = closing
+			}
+		}
+
+		length := bytes.IndexByte(line[from:], d.delimiter)
+		if length < 0 {
+			return append(cells, line)
+		}
+		cells = append(cells, line[:from+length])
+		line = line[from+length+1:]
+	}
 }
 
 // haveValueColumn reports whether rows, which are equally long, all have a number or a date in some column.

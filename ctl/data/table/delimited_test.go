@@ -55,6 +55,7 @@ func TestDelimited_IrregularRows(t *testing.T) {
 		{name: "unclosed quote", file: header + "1,\"a,2\n2,b,3\n3,\"c\",4\n", want: rows("refused line 2: cell 2 has a stray quote…", `id=2 t="b" n=3`, `id=3 t="c" n=4`)},
 		{name: "closed by a later row", file: header + "1,\"a,2\n2,b,3\n3,c,4\"\n", opts: Options{Text: rows("n")}, want: rows("refused line 2: …stray quote…", `id=2 t="b" n="3"`, `id=3 t="c" n="4\""`)},
 		{name: "enclosed rows", file: header + "1,\"a,2\n2,b,3\n3,c,4\n4,d\",5\n5,e,6\n", want: rows("refused line 2: a quoted cell encloses…", `id=5 t="e" n=6`)},
+		{name: "enclosed rows with a quoted delimiter", file: "id,t,tags,n\na,\"A,x,2\nb,12\",\"x, y\",3\nc,C,x,4\n", want: rows("refused line 2: a quoted cell encloses…", `id="c" t="C" tags="x" n=4`)},
 		{name: "two enclosed rows", file: header + "a,\"A,2\nb,12\",3.5\nc,C,4\n", want: rows("refused line 2: a quoted cell encloses…", `id="c" t="C" n=4`)},
 		{name: "prose with as many commas as a row", file: header + "1,\"Soft, warm\nRed, blue\",2\n", want: rows(`id=1 t="Soft, warm\nRed, blue" n=2`)},
 		{name: "backslashes", file: header + `1,"a \"b\"",2`, want: rows("refused line 2: …stray quote…")},
