@@ -206,7 +206,7 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		return BackupStore{State: StoreUnknown, Detail: noLeader}
 	case agents.isAhead:
 		return BackupStore{State: StoreFailing, Detail: failures, cure: cure{
-			"The cluster has lost writes. To see how to restore them:",
+			"The store has writes that these members lack. To see how to restore them:",
 			"tidalctl backup restore " + words.Quote(p.Store),
 		}}
 	case isTakenOver:

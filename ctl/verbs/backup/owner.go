@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
 )
 
 // claim checks that the snapshot's cluster may save to store, and prepares saver to make its backup the newest.
@@ -23,6 +24,10 @@ func claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backu
 	c, err := backup.Scan(ctx, store)
 	if err != nil {
 		return nil // The next step reports an unreadable store.
+	}
+
+	if err := follow.CheckNotAbandoned(s, c.All()); err != nil {
+		return err
 	}
 
 	saver.Supersedes = c.Takeover(s)

@@ -90,7 +90,7 @@ func membersView(j kit.Judged, wide bool) output.View {
 		if t.Notified && slices.Contains(j.Verdict.Next.Members, t.Name) {
 			continue
 		}
-		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t)))
+		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t, s)))
 	}
 	v.Notes = append(v.Notes, rankedNotes(j.Verdict.Steps)...)
 	if next := j.Verdict.Next; next.Command != "" {
@@ -138,8 +138,13 @@ func rankedNotes(steps []verdict.RankedAdvice) (notes []string) {
 }
 
 // tombstoneText describes how far the notification of a removed member got.
-func tombstoneText(t api.Tombstone) string {
+func tombstoneText(t api.Tombstone, s api.Status) string {
+	responds := slices.ContainsFunc(s.Addresses, func(a api.AddressTest) bool { return a.Responder == t.Name })
+	hasSuccessor := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == t.Name && r.ID != t.ID })
+
 	switch {
+	case responds && !hasSuccessor && !t.Notified:
+		return "the cluster cannot reach it, but this machine can; if it still has its old data, stop it, because any writes that it accepts will be lost"
 	case t.Expired:
 		return "expired, because it never connected"
 	case t.Notified:

@@ -87,6 +87,18 @@ func (h History) Name(cluster ClusterID) string {
 	return fmt.Sprintf("%s%08x%016x", cluster, h.Epoch, h.Nonce)
 }
 
+// EpochOf returns the epoch in a result of History.Name. It is 0 for a cluster that was never recovered.
+func EpochOf(name string) uint64 {
+	const start = 2 * len(ClusterID{})
+	const end = start + 8
+	if len(name) < end {
+		return 0
+	}
+
+	epoch, _ := strconv.ParseUint(name[start:end], 16, 32) // Anything else is no name of a recovered history.
+	return epoch
+}
+
 // ParseHistory reads what String prints.
 func ParseHistory(s string) (History, error) {
 	var h History

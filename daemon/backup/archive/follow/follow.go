@@ -313,7 +313,7 @@ func (f *follower) relist(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := f.Accept(end.ClusterID, c.All()); err != nil {
+	if err := cmp.Or(f.Accept(end.ClusterID, c.All()), CheckNotAbandoned(end, c.All())); err != nil {
 		return &FatalError{err}
 	}
 	v := f.view
@@ -337,7 +337,7 @@ func (f *follower) relist(ctx context.Context) error {
 	v.backups = indexes(c.Backups, end.History)
 	p, based := v.chain()
 	if p.Range.LastIndex > end.Index {
-		return &FatalError{fmt.Errorf("the store's log ends at index %d, and the cluster's at %d: %w", p.Range.LastIndex, end.Index, ErrStoreAhead)}
+		return &FatalError{fmt.Errorf("the store's log ends at index %d, and the cluster's at %d: %w", p.Range.LastIndex, end.Index, errRolledBack)}
 	}
 	if v.history != f.view.history {
 		if f.view.history != "" {

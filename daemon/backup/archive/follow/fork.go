@@ -9,8 +9,10 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // A cluster that is started from a disk image keeps its history, but writes other entries at indexes that the store already
@@ -19,9 +21,23 @@ import (
 // Such a fork takes an outage and an election, so the follower looks for one after a failed round, in a new term, and whenever
 // it lists the store.
 
-// ErrStoreAhead means that a store has entries of the cluster's own history that the cluster has lost.
-var ErrStoreAhead = errors.New("the cluster was started from older copies of its disks, and has lost writes and user deletions that the store has; " +
-	"restore from the store to get them back, or give them up and use another store")
+// ErrStoreAhead means that a store has entries of the same cluster that its members lack.
+var ErrStoreAhead = errors.New("the store has writes and user deletions that the members lack")
+
+var errRolledBack = fmt.Errorf("%w, because they were started from older copies of their disks; "+
+	"restore from the store, or give those writes up and use another store", ErrStoreAhead)
+
+// CheckNotAbandoned returns an error if a store's backups show that a recovery has ended the history of s. The members that
+// it gave up can still form a majority, and a backup from them would hide the recovered cluster's writes from a restore.
+func CheckNotAbandoned(s api.Snapshot, backups []backup.Backup) error {
+	for _, b := range backups {
+		if b.ClusterID == s.ClusterID && ident.EpochOf(b.History) > ident.EpochOf(s.History) {
+			return fmt.Errorf("%w, because the cluster was recovered without them; "+
+				"stop them or, if the recovered members are lost, restore from the store", ErrStoreAhead)
+		}
+	}
+	return nil
+}
 
 // checkFork returns a *FatalError if the newest entries in the store differ from the cluster's. By Raft's Log Matching Property,
 // they stand for all earlier ones. Entries that the members have discarded cannot be compared, and pass.
@@ -54,7 +70,7 @@ func forkError(index uint64, differs bool, err error) error {
 	case errors.Is(err, ErrGap):
 		return nil
 	case err == nil && differs:
-		return &FatalError{fmt.Errorf("the store's log differs from the cluster's at index %d: %w", index, ErrStoreAhead)}
+		return &FatalError{fmt.Errorf("the store's log differs from the cluster's at index %d: %w", index, errRolledBack)}
 	}
 	return err
 }

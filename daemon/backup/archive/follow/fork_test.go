@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // fork replaces the last entries with more new ones within the same history, as a cluster does that was started from a disk image.
@@ -18,6 +19,32 @@ func (w *world) fork(lost uint64) {
 		w.term++
 	})
 	w.write(int(lost) + 5)
+}
+
+func TestRun_LeavesTheStoreToARecoveredHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		abandoned := ident.History{}.Name(ident.ClusterID{})
+		recovered := ident.History{Epoch: 1, Nonce: 7}.Name(ident.ClusterID{})
+
+		w := newWorld(1)
+		w.history = recovered
+		w.write(10)
+		stop := w.follow(0)
+		w.writeFor(time.Minute)
+		_ = stop(false)
+
+		w.locked(func() { w.history = abandoned })
+		w.write(5)
+		stop = w.follow(0)
+		w.writeFor(time.Minute)
+
+		if err := stop(false); !errors.Is(err, ErrStoreAhead) {
+			t.Errorf("Run = %v", err)
+		}
+		if newest := w.ranges(t)[0].History; newest != recovered {
+			t.Errorf("the store's newest history is %s, want %s", newest, recovered)
+		}
+	})
 }
 
 func TestRun_NeverContinuesTheStoreWithAForkedLog(t *testing.T) {
