@@ -17,7 +17,8 @@ const (
 
 // The values of BackupPolicy.SetBy, in ascending order of authority.
 const (
-	// SetBySave means that a backup command has only recorded the store's recipients.
+	// SetBySave means that a backup command has only recorded the store's recipients. With SetsRetention, such a change can
+	// also lengthen the retention.
 	SetBySave = "save"
 	// SetByAgent means that the policy comes from an agent's flags, and follows them when they change.
 	SetByAgent = "agent"
@@ -70,6 +71,20 @@ type BackupPolicy struct {
 // HasSameRetention reports whether p and other keep the same backups.
 func (p BackupPolicy) HasSameRetention(other BackupPolicy) bool {
 	return p.Keep == other.Keep && p.KeepWithinMS == other.KeepWithinMS
+}
+
+// KeepingAlso returns p with the shortest retention that also keeps every backup that other keeps.
+func (p BackupPolicy) KeepingAlso(other BackupPolicy) BackupPolicy {
+	var keepsEverything BackupPolicy
+	if p.HasSameRetention(keepsEverything) || other.HasSameRetention(keepsEverything) {
+		p.Keep = 0
+		p.KeepWithinMS = 0
+		return p
+	}
+
+	p.Keep = max(p.Keep, other.Keep)
+	p.KeepWithinMS = max(p.KeepWithinMS, other.KeepWithinMS)
+	return p
 }
 
 // IsDirectory reports whether the store is a directory rather than a bucket.

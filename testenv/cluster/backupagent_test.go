@@ -147,7 +147,7 @@ func TestBackupEnable_ResumesWithTheStoresLatestRetention(t *testing.T) {
 	restored.untilBackups("the agent", func(s api.Status) bool { return len(s.BackupAgents()) == 1 })
 
 	// A refused attempt must not make the inherited retention look like a later choice.
-	p.tidalctlOn(restored, exitcode.Refused, "backup enable DIR/store", "--override=other_cluster")
+	p.tidalctlOn(restored, exitcode.Refused, "backup enable DIR/store --keep 10", "--override=other_cluster")
 	p.tidalctlOn(restored, exitcode.OK, "backup enable DIR/store --override=other_cluster", "keeps 30 backups")
 }
 

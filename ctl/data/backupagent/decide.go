@@ -66,21 +66,25 @@ func MayServe(store api.BackupStore, f Findings) error {
 
 // LostRetentionError means that the cluster has lost a change to a store's retention, as it can in a recovery, or in a
 // restore from another store.
-type LostRetentionError struct{ SetAt time.Time }
-
-func (e *LostRetentionError) Error() string {
-	return fmt.Sprintf("the cluster has lost the retention that was set at %s, so no backups are removed; "+
-		"set it again with backup enable and --keep or --keep-within", e.SetAt.UTC().Format(time.RFC3339))
+type LostRetentionError struct {
+	// Recorded is the policy that the store has recorded.
+	Recorded api.BackupPolicy
 }
 
-// CheckRetention returns a *LostRetentionError if the policies in p's store have a later retention for it than p.
+func (e *LostRetentionError) Error() string {
+	return fmt.Sprintf("the cluster has lost the retention that was set at %s, so no backups are removed until it has that again",
+		e.Recorded.RetentionSetAt.UTC().Format(time.RFC3339))
+}
+
+// CheckRetention returns a *LostRetentionError if the policies in p's store have a later retention for it than p, which keeps
+// backups that p would remove.
 func CheckRetention(p api.BackupPolicy, stored api.BackupPolicies) error {
 	recorded, _ := stored.Find(p.Store)
 
 	// Neither suffices alone: a recovered cluster reuses versions, and a leader's clock may have been ahead.
 	isLater := recorded.RetentionVersion > p.RetentionVersion && recorded.RetentionSetAt.After(p.RetentionSetAt)
-	if isLater && !recorded.HasSameRetention(p) {
-		return &LostRetentionError{SetAt: recorded.RetentionSetAt}
+	if isLater && !p.KeepingAlso(recorded).HasSameRetention(p) {
+		return &LostRetentionError{Recorded: recorded}
 	}
 	return nil
 }

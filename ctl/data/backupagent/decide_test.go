@@ -97,6 +97,7 @@ func TestCheckRetention_NoticesAChangeThatARecoveryHasLost(t *testing.T) {
 		"it left the retention alone":  {api.BackupPolicy{Store: "/a", Keep: 365, RetentionVersion: 3, RetentionSetAt: noon.Add(-time.Hour)}, false},
 		"the policy was set again":     {api.BackupPolicy{Store: "/a", Keep: 2, RetentionVersion: 4, RetentionSetAt: noon.Add(time.Hour)}, false},
 		"an earlier clock was ahead":   {api.BackupPolicy{Store: "/a", Keep: 2, RetentionVersion: 6, RetentionSetAt: noon.Add(-time.Hour)}, false},
+		"the lost one keeps less":      {api.BackupPolicy{Store: "/a", Keep: 400, RetentionVersion: 3, RetentionSetAt: noon.Add(-time.Hour)}, false},
 		"the store has no such policy": {api.BackupPolicy{Store: "/b", Keep: 2, RetentionVersion: 1}, false},
 	} {
 		if err := CheckRetention(c.policy, stored); (err != nil) != c.isLost {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/base/beat"
 )
@@ -63,7 +64,7 @@ func (s *service) trySavePolicies(ctx context.Context, minRevision uint64) (uint
 
 	err = s.checkRetention(ctx)
 	if _, isLost := errors.AsType[*backupagent.LostRetentionError](err); isLost {
-		return all.Revision, nil // The store has the only record of that retention.
+		return 0, nil // The store may still have the only record of that retention.
 	}
 	if err != nil {
 		return 0, err
@@ -76,11 +77,30 @@ func (s *service) trySavePolicies(ctx context.Context, minRevision uint64) (uint
 }
 
 // checkRetention is backupagent.CheckRetention for the policies in the store. It ignores corrupt ones, which the next
-// backup replaces.
+// backup replaces. It gives a lost retention back to the cluster, whose new policy then restarts the service.
 func (s *service) checkRetention(ctx context.Context) error {
 	stored, err := backup.ReadPolicies(ctx, s.store)
 	if _, isCorrupt := errors.AsType[*backup.DamagedError](err); err != nil && !isCorrupt {
 		return err
 	}
-	return backupagent.CheckRetention(s.policy, stored.BackupPolicies)
+
+	err = backupagent.CheckRetention(s.policy, stored.BackupPolicies)
+	if lost, ok := errors.AsType[*backupagent.LostRetentionError](err); ok {
+		return errors.Join(err, s.restoreRetention(ctx, lost.Recorded))
+	}
+	return err
+}
+
+func (s *service) restoreRetention(ctx context.Context, recorded api.BackupPolicy) error {
+	ctx, cancel := context.WithTimeout(ctx, checkWithin)
+	defer cancel()
+
+	c, err := s.agent.connect(ctx)
+	if err != nil {
+		return err
+	}
+
+	retention := api.BackupPolicy{Store: s.policy.Store, SetBy: api.SetBySave, Keep: recorded.Keep, KeepWithinMS: recorded.KeepWithinMS}
+	_, err = c.SetBackupPolicy(ctx, api.BackupPolicyChange{BackupPolicy: retention, SetsRetention: true})
+	return err
 }

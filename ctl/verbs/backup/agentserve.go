@@ -82,6 +82,11 @@ func (o *agentOptions) serve(ctx context.Context, store api.BackupStore) error {
 		s.takesOver = owner.ClusterID
 	}
 
+	// This precedes the first backup, so that "backup enable" reports the right retention. Pruning checks again.
+	if err := s.checkRetention(ctx); err != nil {
+		s.log(err.Error())
+	}
+
 	work, working := errgroup.WithContext(ctx)
 	work.Go(func() error { return s.keepSchedule(working) })
 	work.Go(func() error { return s.keepReporting(working) })

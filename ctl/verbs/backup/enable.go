@@ -114,21 +114,15 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 	next.Declarer = ""
 	next.ClusterID = "" // This resumes a policy that was inherited from a backup.
 	next.TakesOver = slices.Contains(o.Override, otherCluster)
-
-	stored := readStoreSettings(ctx, store)
-	setsRetention := o.policy.given("keep") || o.policy.given("keep-within")
-	if !setsRetention {
-		next, setsRetention = stored.withLatestRetention(next)
-	}
-
 	next.Recipients = recordedPolicy(p.status.BackupPolicies(), next.Store).Recipients
-	if len(next.Recipients) == 0 {
-		next.Recipients = stored.recipients
-	}
 	if len(named) > 0 || o.NoEncryption {
 		next.Recipients = named
-	} else if err := checkNewPlaintext(p.status.BackupPolicies(), next); err != nil {
-		return p, err
+	} else if refusal := checkNewPlaintext(p.status.BackupPolicies(), next); refusal != nil {
+		// The store may be an encrypted copy that the cluster has never saved to.
+		next.Recipients = readRecipients(ctx, store)
+		if len(next.Recipients) == 0 {
+			return p, refusal
+		}
 	}
 
 	p.host, err = o.planHost(ctx, p.status)
@@ -140,7 +134,8 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 		next.Host = ""
 	}
 
-	p.change = api.BackupPolicyChange{BackupPolicy: next, NoEncryption: o.NoEncryption, SetsRetention: setsRetention}
+	p.change = api.BackupPolicyChange{BackupPolicy: next, NoEncryption: o.NoEncryption}
+	p.change.SetsRetention = o.policy.given("keep") || o.policy.given("keep-within")
 	return p, err
 }
 
@@ -256,13 +251,6 @@ func (o *enableOptions) withdraw(ctx context.Context, p enablePlan, failed api.B
 	before.Version = failed.Version
 	before.SetBy = cmp.Or(p.before.SetBy, api.SetBySave)
 	before.TakesOver = false
-
-	// Going back to an inherited retention would count as choosing it, although the store may have a later one. A paused
-	// policy prunes nothing, so it can keep the new one.
-	if isPaused := p.before.ClusterID != "" && p.before.ClusterID != p.status.ClusterID; isPaused {
-		before.Keep = failed.Keep
-		before.KeepWithinMS = failed.KeepWithinMS
-	}
 
 	if _, err := p.client.SetBackupPolicy(ctx, before); err != nil {
 		return kit.Halfway("the first backup has not been saved", errors.Join(cause, err), "backups are on, and the agents keep trying; see tidalctl status")

@@ -124,11 +124,27 @@ func checkNewPlaintext(all api.BackupPolicies, next api.BackupPolicy) error {
 		if len(other.Recipients) > 0 {
 			return &cmderr.RefusedError{
 				Code:   "recipients",
-				Detail: other.Store + " is encrypted, but the new store would not be; name its recipients with --recipient or --recipients-file, or pass --no-encryption",
+				Detail: other.Store + " is encrypted, but a new store would not be; name its recipients with --recipient or --recipients-file, or pass --no-encryption",
 			}
 		}
 	}
 	return nil
+}
+
+// readRecipients returns the recipients that the store at place lists, or none if this machine cannot read it.
+func readRecipients(ctx context.Context, place string) []string {
+	ctx, cancel := context.WithTimeout(ctx, client.ReadTimeout)
+	defer cancel()
+
+	store, err := stores.Open(place)
+	if err != nil {
+		return nil
+	}
+	recipients, err := stores.RecipientsOf(ctx, store)
+	if err != nil {
+		return nil
+	}
+	return recipients.Names()
 }
 
 // checkFirstBackup is checkNewPlaintext for a manual save. The cluster has no policy for the plaintext stores of users' own

@@ -90,12 +90,19 @@ func apply(all api.BackupPolicies, change api.BackupPolicyChange, o occasion) (a
 
 	all.Revision++
 	next.Version = all.Revision
-	if current.Enabled && change.SetBy == api.SetBySave && !change.IsByOperator() {
+	isOnlyLearned := change.SetBy == api.SetBySave && !change.IsByOperator() && next.HasSameRetention(current)
+	if current.Enabled && isOnlyLearned {
 		next.Version = current.Version // Learning the recipients does not call for another backup.
 	} else {
 		next.SetAt = o.now
 	}
-	if choosesRetention(current, next, change) {
+
+	switch {
+	case change.IsByOperator() && next.ClusterID != o.cluster:
+		// A failed "backup enable" returns to an inherited policy, whose retention must not pass for a new choice.
+		next.RetentionVersion = change.RetentionVersion
+		next.RetentionSetAt = change.RetentionSetAt
+	case choosesRetention(current, next, change):
 		next.RetentionVersion = next.Version
 		next.RetentionSetAt = o.now
 	}
@@ -135,6 +142,11 @@ func changed(current api.BackupPolicy, change api.BackupPolicyChange, o occasion
 		// Only whoever set an enabled policy may replace its recipients.
 		if !current.Enabled || len(current.Recipients) == 0 {
 			current.Recipients = change.Recipients
+		}
+
+		// An agent has found a retention in the store that this cluster has lost. Its key must not be able to shorten one.
+		if change.SetsRetention {
+			return current.KeepingAlso(change.BackupPolicy)
 		}
 		return current
 	case change.SetBy == api.SetByAgent && current.SetBy == api.SetByOperator && hasSchedule(current):

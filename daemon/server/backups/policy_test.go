@@ -175,6 +175,29 @@ func TestPolicy_RemembersWhichChangeChoseTheRetention(t *testing.T) {
 	want("the same flags again", c.set(declared(directory, 14)), 6)
 }
 
+func TestPolicy_AnAgentCanOnlyLengthenTheRetention(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	policy := enabled(bucket)
+	policy.Keep = 10
+	version := c.set(policy).Version
+
+	for _, step := range []struct {
+		keep, want int
+		restarts   bool
+	}{{keep: 2, want: 10}, {keep: 30, want: 30, restarts: true}} {
+		found := api.BackupPolicy{Store: bucket, SetBy: api.SetBySave, Keep: step.keep}
+		if err := c.try(api.BackupPolicyChange{BackupPolicy: found, SetsRetention: true}); err != nil {
+			t.Fatal(err)
+		}
+
+		got := c.policy(bucket)
+		if got.Keep != step.want || (got.Version != version) != step.restarts || got.SetBy != api.SetByOperator {
+			t.Errorf("after a retention of %d, the policy is %+v, want %+v", step.keep, got, step)
+		}
+	}
+}
+
 func TestPolicy_CanBePutBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
