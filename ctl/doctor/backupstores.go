@@ -191,7 +191,8 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 
 	switch {
 	case store.Paused && isAboutToResume:
-		return BackupStore{State: StoreWaiting, Detail: joinDetails("the cluster was just restored, and an agent is about to resume its backups", failures)}
+		detail := joinDetails("the cluster was just restored, and an agent is about to resume its backups", failures)
+		return BackupStore{State: StorePaused, Detail: detail, cure: cure{"To see whether it has:", "tidalctl status"}}
 	case store.Paused:
 		detail := "the policy was restored from a backup; in a copy such as staging, end it with backup disable; " +
 			"if this cluster replaces the original, resume it with backup enable --override=other_cluster"

@@ -139,7 +139,7 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 		{"restored in place a moment ago", func(b *backedUp) {
 			b.inherit(5 * time.Second)
 			b.in.Regions[0].Upkeep.ReplacedClusters = []string{b.policy.ClusterID}
-		}, doctor.StoreWaiting, "", "about to resume", ""},
+		}, doctor.StorePaused, doctor.Warning, "about to resume", "tidalctl status"},
 		{"restored in place, but not resumed", func(b *backedUp) {
 			b.inherit(time.Hour)
 			b.in.Regions[0].Upkeep.ReplacedClusters = []string{b.policy.ClusterID}
