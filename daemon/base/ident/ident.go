@@ -95,7 +95,7 @@ func EpochOf(name string) uint64 {
 		return 0
 	}
 
-	epoch, _ := strconv.ParseUint(name[start:end], 16, 32) // Anything else is no name of a recovered history.
+	epoch, _ := strconv.ParseUint(name[start:end], 16, 32) // A malformed name counts as epoch 0.
 	return epoch
 }
 

@@ -22,7 +22,7 @@ import (
 // it lists the store.
 
 // ErrStoreAhead means that a store has entries of the same cluster that its members lack.
-var ErrStoreAhead = errors.New("the store has writes and user deletions that the members lack")
+var ErrStoreAhead = errors.New("the store has writes, possibly including user deletions, that the members lack")
 
 var errRolledBack = fmt.Errorf("%w, because they were started from older copies of their disks; "+
 	"restore from the store, or give those writes up and use another store", ErrStoreAhead)
