@@ -346,7 +346,7 @@ func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
 }
 
 func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string) error {
-	const notDone = "the cluster was not recovered"
+	const notDone = "the plan was not applied"
 	p, err := readPlan(f.IO, file)
 	if err != nil {
 		return ctl.Failed(notDone, err)
