@@ -160,6 +160,29 @@ func TestBackup_GoesAroundDamageAsAMemberDoes(t *testing.T) {
 	backupSays(t, "copy "+dir+"@index=360 "+t.TempDir(), 0, "03030303", "skips")
 }
 
+func TestBackupCopy_DoesNotHideARecoveredHistory(t *testing.T) {
+	t.Parallel()
+	storeWith := func(id string, history ident.History, until time.Time) string {
+		s := snapshotOf("c", id)
+		s.History = history.Name(ident.ClusterID{})
+		s.Until = until
+
+		dir := t.TempDir()
+		if _, err := backup.Save(t.Context(), backup.Dir{Path: dir}, s, one, until, nil); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	beforeRecovery := storeWith("01", ident.History{}, newYear)
+	recovered := storeWith("02", ident.History{Epoch: 1, Nonce: 7}, newYear.Add(time.Hour))
+	fromGivenUpMembers := storeWith("03", ident.History{}, newYear.Add(2*time.Hour))
+
+	backupSays(t, "copy "+beforeRecovery+" "+recovered, 0, "01010101")
+	backupSays(t, "copy --dry-run "+fromGivenUpMembers+" "+recovered, 6, "abandoned_history")
+	backupSays(t, "copy "+fromGivenUpMembers+" "+recovered, 6, "abandoned_history")
+	backupSays(t, "restore "+recovered, 0, "backup 02020202")
+}
+
 func TestBackupPrune_RespectsTheRanges(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

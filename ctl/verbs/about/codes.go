@@ -51,6 +51,7 @@ func explainAdvice(r verdict.Remedy) api.Explanation {
 
 // commandCodes lists the errors that originate in tidalctl.
 var commandCodes = []struct{ code, title, try string }{
+	{"abandoned_history", "The backup is from members that a recovery gave up, and would become the newest in the store", "copy it to another store"},
 	{"authority_ends", "A certificate is due for renewal, but a new one would expire just as soon", "tidalctl rotate authority --install"},
 	{"bad_argument", "An argument or flag value is invalid", "tidalctl help COMMAND"},
 	{"bad_config", "An environment variable, the contexts file or a file they refer to is unusable", "tidalctl help environment"},

@@ -72,6 +72,14 @@ func (o *backupOptions) claimForCopy(ctx context.Context, to, from backup.Store,
 
 	sourceOwner, _ := source.Owner()
 	nextOwner, _ := target.With(b).Owner()
+	if !nextOwner.SameHistory(owner) && follow.CheckNotAbandoned(nextOwner.Snapshot, target.All()) != nil {
+		return time.Time{}, &cmderr.RefusedError{
+			Code: "abandoned_history", Try: []string{"tidalctl backup list " + words.Quote(place)},
+			Detail: "this backup is from members that a recovery gave up, and would hide the recovered cluster's backups in " +
+				place + "; choose another store",
+		}
+	}
+
 	isKnown := hasBackupOf(target, sourceOwner.ClusterID) && nextOwner.ClusterID == owner.ClusterID
 	switch {
 	case owner.ClusterID != b.ClusterID && slices.Contains(o.Override, otherCluster):

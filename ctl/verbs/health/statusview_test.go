@@ -20,3 +20,21 @@ func TestMembersView_DoesNotCallALaggingReplicaMissing(t *testing.T) {
 		t.Errorf("the notes are\n%s\nwant\n%s", notes, want)
 	}
 }
+
+func TestTombstoneText_SaysToStopAGivenUpMemberThatResponds(t *testing.T) {
+	givenUp := api.Tombstone{Name: "a", ID: "1"}
+	responds := []api.AddressTest{{Responder: "a"}}
+
+	for name, tc := range map[string]struct {
+		status   api.Status
+		mustStop bool
+	}{
+		"it responds":                 {status: api.Status{Addresses: responds}, mustStop: true},
+		"it is silent":                {},
+		"its successor has responded": {status: api.Status{Addresses: responds, Regions: []api.Region{{Name: "a", ID: "4"}}}},
+	} {
+		if text := tombstoneText(givenUp, tc.status); strings.Contains(text, "stop it") != tc.mustStop {
+			t.Errorf("%s: the text is %q", name, text)
+		}
+	}
+}
